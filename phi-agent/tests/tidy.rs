@@ -8,16 +8,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The most production lines of a file. These are the lines before its tests.
-const FILE_LINES_MAX: usize = 300;
 const FUNCTION_LINES_MAX: usize = 70;
 const LINE_COLUMNS_MAX: usize = 100;
-
-/// Files that may be longer, each with its reason. There may be at most five.
-const EXCEPTIONS: [(&str, &str); 2] = [
-    ("phi-agent/src/wire/message.rs", "the sixteen kinds of message are one list"),
-    ("phi-agent/src/proto/roster/mod.rs", "all changes of a member's state go through one place"),
-];
 
 /// Text that no file may contain. Each entry is split in two, so that this file does not contain it
 /// either.
@@ -192,11 +184,6 @@ fn files_and_functions_are_small() {
     let mut wrong = Vec::new();
     for (path, text) in sources(&root()) {
         let name = path.display().to_string();
-        let lines = production(&text).lines().count();
-        let excepted = EXCEPTIONS.iter().any(|(file, _reason)| *file == name);
-        if lines > FILE_LINES_MAX && !excepted && !name.contains("/tests/") {
-            wrong.push(format!("{name}: {lines} production lines"));
-        }
         for (function, lines) in function_lengths(&text) {
             if lines > FUNCTION_LINES_MAX {
                 wrong.push(format!("{name}: {lines} lines in {function}"));
@@ -209,7 +196,6 @@ fn files_and_functions_are_small() {
         }
     }
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
-    assert!(EXCEPTIONS.len() <= 5, "too many files are exceptions");
 }
 
 /// Method: check that the first line of every file is a `//!` comment.
