@@ -14,7 +14,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::events::EventLog;
-use crate::names::node_name;
+use crate::names::{SEEDS, address, node_name};
 use crate::net::Network;
 use crate::programs::{Place, Program};
 use crate::tool;
@@ -45,7 +45,7 @@ impl Agent {
         let folder = setup.folder.join(&name);
         fs::create_dir(&folder).with_context(|| folder.display().to_string())?;
         let error_log = setup.folder.join(format!("{name}.log"));
-        let mut command = command(setup, &Place { node, nodes: setup.nodes, folder: &folder });
+        let mut command = command(setup, node, &folder);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(File::create(&error_log)?);
         let mut child = command.spawn().with_context(|| format!("agent {name}"))?;
         let lines = child.stdout.take().map(BufReader::new);
@@ -124,15 +124,24 @@ impl Drop for Agent {
 
 /// Returns the command. Its programs replace each other in the same process, and the last one is
 /// the agent.
-fn command(setup: &Setup<'_>, place: &Place<'_>) -> Command {
+fn command(setup: &Setup<'_>, node: u8, folder: &Path) -> Command {
+    let seeds: Vec<_> = (1..=SEEDS).map(address).collect();
+    let place = Place {
+        node: node.into(),
+        bind: address(node),
+        seeds: &seeds,
+        profile: "lan",
+        nodes: setup.nodes.into(),
+        folder,
+    };
     let mut command = tool::tied_to_parent();
-    command.args(["ip", "netns", "exec", &setup.network.namespace(place.node)]);
-    command.args(setup.program.command(place));
+    command.args(["ip", "netns", "exec", &setup.network.namespace(node)]);
+    command.args(setup.program.command(&place));
     command
 }
 
 /// Returns the last line of a file, or its last 1 kB.
-fn last_line(path: &Path) -> Result<String> {
+pub(crate) fn last_line(path: &Path) -> Result<String> {
     const TAIL_BYTES_MAX: u64 = 1_000;
     let mut file = File::open(path)?;
     let length = file.metadata()?.len();

@@ -11,6 +11,7 @@ use nix::sys::utsname::uname;
 
 use crate::campaign::{APART, Campaign};
 use crate::features;
+use crate::form;
 use crate::leftovers;
 use crate::machine;
 use crate::names::{NODES_MAX, RunName, SEEDS};
@@ -36,8 +37,10 @@ use crate::table::{render, word};
 /// missed a failure; 2: wrong arguments; 69: a program, an agent or a kernel feature is missing;
 /// 77: not root; 129, 130, 143: stopped by a signal.
 #[derive(clap::Parser)]
-#[command(version)]
+#[command(version, args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
+    #[command(subcommand)]
+    command: Option<Command>,
     /// The agents to compare
     #[arg(
         long = "peer",
@@ -97,6 +100,11 @@ pub(crate) struct Args {
     output: Output,
 }
 
+#[derive(clap::Subcommand)]
+enum Command {
+    Form(form::Args),
+}
+
 /// Where the results go.
 #[derive(clap::Args)]
 struct Output {
@@ -110,6 +118,9 @@ struct Output {
 }
 
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
+    if let Some(Command::Form(args)) = &args.command {
+        return form::run(args);
+    }
     refuse_crowds(args)?;
     requirements::check()?;
     let interrupt = Interrupt::install()?;

@@ -43,7 +43,7 @@ pub(crate) enum Verdict {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Line {
     Report {
-        subject: u8,
+        subject: u16,
         verdict: Verdict,
     },
     /// An event that does not matter here.
@@ -82,10 +82,12 @@ impl EventLog {
         let mut contents = self.contents();
         match line {
             Line::Report { .. } if contents.reports.len() == REPORTS_MAX => contents.dropped += 1,
-            Line::Report { subject, verdict } if subject != observer => {
-                contents.reports.push(Report { observer, subject, verdict, at_ns });
+            Line::Report { subject, verdict } => {
+                if let Some(subject) = u8::try_from(subject).ok().filter(|it| *it != observer) {
+                    contents.reports.push(Report { observer, subject, verdict, at_ns });
+                }
             }
-            Line::Report { .. } | Line::Other => {}
+            Line::Other => {}
             Line::Unreadable => contents.unreadable += 1,
         }
     }

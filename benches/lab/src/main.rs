@@ -15,6 +15,7 @@
 //!   scenarios/              single trials
 //!   texts                   a test of what `phi` tells an operator
 //!   campaign                all trials
+//!   form/                   the start of a large cluster on loopback
 //!   command · roles         commands for users and helpers
 //! ```
 
@@ -26,6 +27,7 @@ mod command;
 mod events;
 mod faults;
 mod features;
+mod form;
 mod goals;
 mod helper;
 mod judge;

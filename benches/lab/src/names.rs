@@ -5,9 +5,11 @@
 //!   n7                          its agent, and its port of the bridge
 //! ```
 
+use std::fmt::Display;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use std::process;
+use std::str::FromStr;
 
 /// The highest number of nodes. The node is the last number of its address.
 pub(crate) const NODES_MAX: u8 = 254;
@@ -22,18 +24,24 @@ const PREFIX: &str = "phi-lab-";
 
 /// Returns the name of a node: `n1`, `n2`, … Its agent and its port of the bridge have the same
 /// name.
-pub(crate) fn node_name(node: u8) -> String {
+pub(crate) fn node_name(node: impl Display) -> String {
     format!("n{node}")
 }
 
 /// Returns the node with this name.
-pub(crate) fn node_of(name: &str) -> Option<u8> {
+pub(crate) fn node_of<N: FromStr + Display + Copy>(name: &str) -> Option<N> {
     name.strip_prefix('n')?.parse().ok().filter(|node| node_name(*node) == name)
 }
 
 /// Returns the address of a node's agent.
 pub(crate) fn address(node: u8) -> SocketAddrV4 {
     SocketAddrV4::new(Ipv4Addr::new(10, 77, 0, node), PORT)
+}
+
+/// Returns the address of a node's agent in a cluster on loopback.
+pub(crate) fn loopback_address(node: u16) -> SocketAddrV4 {
+    let [high, low] = node.to_be_bytes();
+    SocketAddrV4::new(Ipv4Addr::new(127, 77, high, low), PORT)
 }
 
 /// Returns the hardware address of a node.
@@ -94,7 +102,7 @@ mod tests {
             assert_eq!(node_of(&node_name(node)), Some(node));
         }
         for other in ["n", "n01", "n+1", "n256", "m1", "1", ""] {
-            assert_eq!(node_of(other), None, "{other}");
+            assert_eq!(node_of::<u8>(other), None, "{other}");
         }
     }
 

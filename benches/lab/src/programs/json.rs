@@ -1,25 +1,33 @@
 //! Parses the JSON lines that `phi run --events -` writes: `{"event":"up","name":"n7",…}`.
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::events::{Line, Verdict};
 use crate::names::node_of;
 
+/// The fields that matter. Skipping the others is cheap: 1,000 agents write a million lines.
+#[derive(Deserialize)]
+struct Fields<'a> {
+    event: Option<&'a str>,
+    #[serde(default)]
+    name: Value,
+}
+
 pub(super) fn parse(line: &[u8]) -> Line {
-    let Ok(value) = serde_json::from_slice::<Value>(line) else {
+    let Ok(Fields { event, name }) = serde_json::from_slice(line) else {
         return Line::Unreadable;
     };
-    let text = |key| value.get(key).and_then(Value::as_str);
-    let verdict = match text("event") {
+    let verdict = match event {
         Some("up") => Verdict::Up,
         Some("suspect") => Verdict::Suspect,
         Some("down") => Verdict::Down,
         Some("left") => Verdict::Left,
         Some("link-not-heard" | "link-not-hearing") => Verdict::LinkFault,
+        Some("gap") | None => return Line::Unreadable,
         Some(_) => return Line::Other,
-        None => return Line::Unreadable,
     };
-    match text("name").map(node_of) {
+    match name.as_str().map(node_of) {
         Some(Some(subject)) => Line::Report { subject, verdict },
         Some(None) => Line::Other,
         None => Line::Unreadable,

@@ -9,7 +9,7 @@ use std::ffi::OsString;
 use anyhow::Result;
 
 use super::{Place, Program, json};
-use crate::names::{SEEDS, address, node_name};
+use crate::names::node_name;
 use crate::requirements::Refusal;
 use crate::results::AgentName;
 
@@ -68,10 +68,10 @@ fn arguments(place: &Place<'_>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = Vec::new();
     let mut add = |flag: &str, value: String| arguments.extend([flag.into(), value.into()]);
     add("--name", node_name(place.node));
-    add("--bind", address(place.node).to_string());
+    add("--bind", place.bind.to_string());
     add("--nodes", place.nodes.to_string());
-    for seed in 1..=SEEDS {
-        add("--seed", address(seed).to_string());
+    for seed in place.seeds {
+        add("--seed", seed.to_string());
     }
     arguments
 }

@@ -8,6 +8,7 @@ mod phi;
 mod serf;
 
 use std::ffi::OsString;
+use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
@@ -34,9 +35,13 @@ pub(crate) struct Program {
 
 /// Where an agent runs.
 pub(crate) struct Place<'a> {
-    pub(crate) node: u8,
+    pub(crate) node: u16,
+    pub(crate) bind: SocketAddrV4,
+    pub(crate) seeds: &'a [SocketAddrV4],
+    /// The kind of network, for the agents that have profiles.
+    pub(crate) profile: &'a str,
     /// The number of agents in the cluster.
-    pub(crate) nodes: u8,
+    pub(crate) nodes: u16,
     /// A folder that only this agent uses.
     pub(crate) folder: &'a Path,
 }

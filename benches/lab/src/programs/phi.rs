@@ -1,4 +1,4 @@
-//! `phi-agent` with default settings: profile `lan`, a heartbeat each second, and a key.
+//! `phi-agent` with default settings and a key.
 
 use std::env;
 use std::ffi::OsString;
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use super::{Place, Program, json};
-use crate::names::{SEEDS, address, node_name};
+use crate::names::node_name;
 use crate::requirements::Refusal;
 use crate::results::AgentName;
 use crate::tool;
@@ -62,15 +62,15 @@ pub(super) fn find(named: Option<&Path>) -> Result<Program> {
 fn arguments(place: &Place<'_>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = Vec::new();
     let mut add = |flag: &str, value: OsString| arguments.extend([flag.into(), value]);
-    add("--bind", address(place.node).to_string().into());
+    add("--bind", place.bind.to_string().into());
     add("--name", node_name(place.node).into());
-    for seed in 1..=SEEDS {
-        add("--seed", address(seed).to_string().into());
+    for seed in place.seeds {
+        add("--seed", seed.to_string().into());
     }
     add("--state-dir", place.folder.into());
     add("--socket", socket(place.folder).into());
     add("--events", "-".into());
-    add("--interval", "1s".into());
+    add("--profile", place.profile.into());
     add("--keys", key_folder().into());
     add("--config", "/dev/null".into()); // not the settings of this host
     arguments

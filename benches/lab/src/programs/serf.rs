@@ -1,4 +1,4 @@
-//! `serf agent` from Debian, with its LAN profile.
+//! `serf agent` from Debian.
 //!
 //! Its log reports members like this:
 //!
@@ -12,7 +12,7 @@ use anyhow::Result;
 
 use super::{Place, Program};
 use crate::events::{Line, Verdict};
-use crate::names::{SEEDS, address, node_name, node_of};
+use crate::names::{node_name, node_of};
 use crate::requirements::{Refusal, is_installed};
 use crate::results::AgentName;
 use crate::tool;
@@ -32,7 +32,7 @@ pub(super) fn find() -> Result<Program> {
         arguments,
         parse,
         version: format!("{}{package}", version.lines().next().unwrap_or_default()),
-        configuration: "-profile=lan; not encrypted",
+        configuration: "defaults; not encrypted",
         is_phi: false,
     })
 }
@@ -40,13 +40,13 @@ pub(super) fn find() -> Result<Program> {
 fn arguments(place: &Place<'_>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = vec![
         format!("-node={}", node_name(place.node)).into(),
-        format!("-bind={}", address(place.node)).into(),
-        "-rpc-addr=127.0.0.1:7373".into(),
-        "-profile=lan".into(),
+        format!("-bind={}", place.bind).into(),
+        format!("-rpc-addr={}:7373", place.bind.ip()).into(),
+        format!("-profile={}", place.profile).into(),
         "-retry-interval=1s".into(),
     ];
-    let seeds = (1..=SEEDS).filter(|seed| *seed != place.node);
-    arguments.extend(seeds.map(|seed| format!("-retry-join={}", address(seed)).into()));
+    let seeds = place.seeds.iter().filter(|seed| **seed != place.bind);
+    arguments.extend(seeds.map(|seed| format!("-retry-join={seed}").into()));
     arguments
 }
 

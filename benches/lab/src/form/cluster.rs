@@ -1,0 +1,130 @@
+//! Many agents on the loopback device of a new network namespace, and what they have cost so far.
+
+use std::fs;
+use std::path::Path;
+use std::process::id;
+
+use anyhow::{Context as _, Result};
+use nix::sched::{CloneFlags, unshare};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use serde::Serialize;
+
+use super::process::{Process, cpu_s};
+use super::views::Views;
+use crate::events::Parse;
+use crate::measure::processes::{memory, receive_drops};
+use crate::names::{SEEDS, loopback_address, node_name};
+use crate::programs::{Place, Program};
+use crate::tool;
+
+/// The agents. They are killed when this is dropped.
+pub(super) struct Cluster {
+    agents: Vec<Process>,
+    started: usize,
+    parse: Parse,
+    views: Views,
+    own_cpu_before_s: f64,
+}
+
+/// The totals since the start. Traffic and processor time are means per agent.
+#[derive(Serialize)]
+pub(super) struct Sample {
+    pub(super) view_min: usize,
+    pub(super) view_median: usize,
+    pub(super) sent_kb: f64,
+    pub(super) sent_packets: f64,
+    pub(super) cpu_s: f64,
+    pub(super) false_downs: u64,
+    pub(super) suspicions: u64,
+    pub(super) unreadable_lines: u64,
+    pub(super) receive_drops: u64,
+    pub(super) laboratory_cpu_s: f64,
+}
+
+impl Cluster {
+    /// Moves this process into a new network namespace, and prepares `nodes` agents there.
+    pub(super) fn prepare(
+        program: &Program,
+        nodes: u16,
+        profile: &str,
+        folder: &Path,
+    ) -> Result<Self> {
+        unshare(CloneFlags::CLONE_NEWNET).context("cannot create a network namespace")?;
+        tool::run("ip", &["link", "set", "lo", "up"], "")?;
+        let (_, files_max) = getrlimit(Resource::RLIMIT_NOFILE)?;
+        setrlimit(Resource::RLIMIT_NOFILE, files_max, files_max)?;
+        let seeds: Vec<_> = (1..=SEEDS.into()).map(loopback_address).collect();
+        let prepare = |node| {
+            let (bind, folder) = (loopback_address(node), &folder.join(node_name(node)));
+            Process::prepare(program, &Place { node, bind, seeds: &seeds, profile, nodes, folder })
+        };
+        // The laboratory must keep time on an overloaded host. The agents get the usual priority.
+        set_own_nice("0");
+        let agents = (1..=nodes).map(prepare).collect::<Result<_>>()?;
+        set_own_nice("-20");
+        let (views, own_cpu_before_s) = (Views::new(nodes), cpu_s(id())?);
+        Ok(Self { agents, started: 0, parse: program.parse, views, own_cpu_before_s })
+    }
+
+    /// Starts agents until `count` run. Returns whether all run.
+    pub(super) fn start(&mut self, count: usize) -> bool {
+        self.agents.iter_mut().take(count).for_each(Process::start);
+        self.started = count;
+        count >= self.agents.len()
+    }
+
+    /// Reads the new events. Returns whether all agents see each other.
+    pub(super) fn read(&mut self) -> Result<bool> {
+        for (node, agent) in (1..).zip(&mut self.agents).take(self.started) {
+            agent.read(|line| self.views.record(node, (self.parse)(line)))?;
+        }
+        Ok(self.views.is_full())
+    }
+
+    /// Returns the totals, or an error if an agent has ended.
+    pub(super) fn sample(&mut self) -> Result<Sample> {
+        self.agents.iter_mut().try_for_each(Process::check)?;
+        let devices = fs::read_to_string("/proc/self/net/dev")?;
+        let line = devices.lines().find_map(|line| line.trim_start().strip_prefix("lo:"));
+        let mut counters = line.unwrap_or_default().split_whitespace();
+        let mut next = || -> Result<f64> {
+            let total: f64 = counters.next().context("loopback has no counters")?.parse()?;
+            Ok(total / self.agents.len() as f64)
+        };
+        let [view_min, view_median] = self.views.sizes();
+        Ok(Sample {
+            view_min,
+            view_median,
+            sent_kb: next()? / 1e3,
+            sent_packets: next()?,
+            cpu_s: self.mean(cpu_s)?,
+            false_downs: self.views.false_downs,
+            suspicions: self.views.suspicions,
+            unreadable_lines: self.views.unreadable,
+            receive_drops: receive_drops(id())?,
+            laboratory_cpu_s: cpu_s(id())? - self.own_cpu_before_s,
+        })
+    }
+
+    /// Returns the mean resident memory of an agent.
+    pub(super) fn resident_mib(&self) -> Result<f64> {
+        self.mean(|pid| Ok(memory(pid)?.resident as f64 / 1024.0))
+    }
+
+    fn mean(&self, of: impl Fn(u32) -> Result<f64>) -> Result<f64> {
+        let sum: Result<f64> = self.agents.iter().map(|agent| of(agent.pid())).sum();
+        Ok(sum? / self.agents.len() as f64)
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        // All at once, or the survivors would be busy with each death.
+        self.agents.iter_mut().for_each(Process::kill);
+    }
+}
+
+/// A container may forbid this. Times can then only come out longer.
+fn set_own_nice(nice: &str) {
+    tool::run("renice", &["--priority", nice, "-p", &id().to_string()], "").ok();
+}

@@ -1,0 +1,199 @@
+//! `phi-lab form`: starts a large cluster on loopback, and measures how it forms.
+
+mod cluster;
+mod process;
+mod views;
+
+use std::fmt;
+use std::fs;
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result};
+use clap::value_parser;
+use humantime::parse_duration;
+use serde::Serialize;
+
+use self::cluster::{Cluster, Sample};
+use crate::names::{RunName, SEEDS};
+use crate::programs::Program;
+use crate::requirements::{self, Interrupt};
+use crate::results::{AgentName, AgentVersion};
+use crate::table::word;
+use crate::{leftovers, machine};
+
+/// How often events are read. This is the resolution of all times.
+const READ_EVERY: Duration = Duration::from_millis(100);
+const PROGRESS_EVERY: Duration = Duration::from_secs(5);
+
+/// Start a large cluster on loopback, and measure how it forms (needs root)
+///
+/// The agents share a new network namespace, and join through the first three. phi uses a key.
+/// The exit code is 1 if phi reaches no full view or reports a false down.
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// The agents to compare, one kind after the other
+    #[arg(long = "peer", value_name = "AGENT", value_enum, num_args = 1.., default_value = "phi")]
+    agents: Vec<AgentName>,
+    /// The number of agents
+    #[arg(long, default_value_t = 320)]
+    #[arg(value_parser = value_parser!(u16).range(i64::from(SEEDS)..=2_048))]
+    nodes: u16,
+    /// Agents that start per second [default: all at once]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
+    rate: Option<u16>,
+    /// The profile of phi and serf; the other agents keep their settings for a LAN
+    #[arg(long, default_value = "lan", value_parser = ["local", "lan", "wan"])]
+    profile: String,
+    /// The longest wait for a full view after the last start
+    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
+    limit: Duration,
+    /// How long to keep watching after the full view
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_duration)]
+    settle: Duration,
+    /// The program phi [default: in the folder of this program]
+    #[arg(long = "agent", value_name = "PATH")]
+    phi_agent: Option<PathBuf>,
+    /// Print one line of JSON for each kind of agent
+    #[arg(long)]
+    json: bool,
+    /// Keep the events and logs of all agents in this folder
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+}
+
+/// The figures for one kind of agent.
+#[derive(Serialize)]
+struct Outcome<'a> {
+    #[serde(flatten)]
+    agent: AgentVersion,
+    machine: String,
+    nodes: u16,
+    rate: Option<u16>,
+    profile: &'a str,
+    /// Counted from the last start.
+    full_view_s: Option<f64>,
+    at_full_view: Option<Sample>,
+    /// Counted from the first start.
+    end_s: f64,
+    at_end: Sample,
+    resident_mib: f64,
+}
+
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
+    requirements::check()?;
+    let interrupt = Interrupt::install()?;
+    let programs = args.agents.iter().map(|name| Program::find(*name, args.phi_agent.as_deref()));
+    let programs = programs.collect::<Result<Vec<_>>>()?;
+    leftovers::remove()?;
+    let mut code = ExitCode::SUCCESS;
+    for program in &programs {
+        let folder = leftovers::run_folder(RunName::own())?;
+        let outcome = measure(args, program, folder.path(), &interrupt)?;
+        let text = if args.json { serde_json::to_string(&outcome)? } else { outcome.to_string() };
+        writeln!(io::stdout(), "{text}")?;
+        if let Some(out) = &args.out {
+            let out = out.join(word(&program.name));
+            copy_files(folder.path(), &out).with_context(|| out.display().to_string())?;
+        }
+        let Sample { false_downs, unreadable_lines, .. } = outcome.at_end;
+        if program.is_phi && (outcome.full_view_s.is_none() || false_downs + unreadable_lines > 0) {
+            code = ExitCode::FAILURE;
+        }
+    }
+    Ok(code)
+}
+
+fn measure<'a>(
+    args: &'a Args,
+    program: &Program,
+    folder: &Path,
+    interrupt: &Interrupt,
+) -> Result<Outcome<'a>> {
+    let mut cluster = Cluster::prepare(program, args.nodes, &args.profile, folder)?;
+    let began = Instant::now();
+    let (mut last_start, mut full_view) = (None, None);
+    let (mut end, mut next_progress) = (Duration::MAX, PROGRESS_EVERY);
+    while began.elapsed() < end {
+        interrupt.check()?;
+        let now = began.elapsed();
+        let due = args.rate.map_or(usize::MAX, |rate| (now * rate.into()).as_secs() as usize + 1);
+        if last_start.is_none() && cluster.start(due) {
+            (last_start, end) = (Some(now), now.saturating_add(args.limit));
+        }
+        thread::sleep(READ_EVERY);
+        let is_full = cluster.read()?;
+        let now = began.elapsed();
+        if let Some(last_start) = last_start.filter(|_| is_full && full_view.is_none()) {
+            full_view = Some((now.saturating_sub(last_start).as_secs_f64(), cluster.sample()?));
+            end = now.saturating_add(args.settle);
+        }
+        if now >= next_progress {
+            next_progress += PROGRESS_EVERY;
+            let Sample { view_min, view_median, sent_kb, cpu_s, false_downs, .. } =
+                cluster.sample()?;
+            let view = format!("median view {view_median}, smallest {view_min}");
+            let cost = format!("{sent_kb:.0} kB and {cpu_s:.3} s of CPU per agent");
+            writeln!(io::stderr(), "{now:>5.0?}: {view}; {cost}; {false_downs} false downs").ok();
+        }
+    }
+    let (full_view_s, at_full_view) = full_view.unzip();
+    let has_profiles = matches!(program.name, AgentName::Phi | AgentName::Serf);
+    Ok(Outcome {
+        agent: program.version(),
+        machine: machine::describe(),
+        nodes: args.nodes,
+        rate: args.rate,
+        profile: if has_profiles { &args.profile } else { "lan" },
+        full_view_s,
+        at_full_view,
+        end_s: began.elapsed().as_secs_f64(),
+        at_end: cluster.sample()?,
+        resident_mib: cluster.resident_mib()?,
+    })
+}
+
+fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        if entry.file_type()?.is_file() {
+            fs::copy(entry.path(), to.join(entry.file_name()))?;
+        }
+    }
+    Ok(())
+}
+
+impl fmt::Display for Outcome<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { nodes, profile, at_end, .. } = self;
+        let AgentVersion { version, configuration, .. } = &self.agent;
+        let rate = self.rate.map_or_else(|| "once".into(), |rate| format!("{rate} a second"));
+        writeln!(f, "{version} ({configuration}), profile {profile}: {nodes} agents at {rate}")?;
+        let mut row = |name: &str, value: String| writeln!(f, "  {name:<32}{value}");
+        let cost = |Sample { sent_kb, sent_packets, cpu_s, .. }: &Sample| {
+            format!("{sent_kb:.1} kB sent in {sent_packets:.0} packets, {cpu_s:.3} s of CPU")
+        };
+        if let Some((seconds, sample)) = self.full_view_s.zip(self.at_full_view.as_ref()) {
+            row("full view", format!("{seconds:.1} s after the last start"))?;
+            row("per agent, until then", cost(sample))?;
+        } else {
+            let Sample { view_min, view_median, .. } = at_end;
+            row("full view", format!("not reached: median {view_median}, smallest {view_min}"))?;
+        }
+        row(&format!("per agent, in all {:.0} s", self.end_s), cost(at_end))?;
+        row("resident memory per agent", format!("{:.1} MiB", self.resident_mib))?;
+        row("false downs", at_end.false_downs.to_string())?;
+        if self.agent.agent == AgentName::Phi {
+            row("suspicions", at_end.suspicions.to_string())?;
+        }
+        row("drops at full receive buffers", at_end.receive_drops.to_string())?;
+        if at_end.unreadable_lines > 0 {
+            row("gaps in the events", at_end.unreadable_lines.to_string())?;
+        }
+        row("CPU of the laboratory", format!("{:.2} s", at_end.laboratory_cpu_s))
+    }
+}
