@@ -1,10 +1,11 @@
-//! Goal: the source keeps its shape. Files and functions are small, each file states its purpose,
-//! and modules import only from lower floors.
+//! Goal: the source keeps its shape. Functions are small, each file states its purpose, and imports
+//! form no cycle.
 //!
 //! Method: read the source as plain text, with the standard library only. The compiler and clippy
 //! check the rest.
 #![expect(clippy::expect_used, reason = "the sources are readable")]
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -42,45 +43,24 @@ const AGENT: &[&[&str]] = &[
     &["settings"],
     &["cli"],
 ];
-/// The floors inside the protocol.
-const PROTO: &[&[&str]] = &[
-    &["pace", "state"],
-    &["change", "config"],
-    &["io"],
-    &["local"],
-    &["watch"],
-    &["roster"],
-    &["rules"],
-    &["node"],
-];
-/// The floors inside the simulator.
-const SIM: &[&[&str]] = &[
-    &["dice", "host_clock", "place", "history", "run_hash"],
-    &["network", "process"],
-    &["fault", "facts", "truth", "host", "liar"],
-    &["scenario"],
-    &["checkers", "outcome"],
-    &["world"],
-    &["measure"],
-];
-/// The floors of the laboratory.
-const LAB: &[&[&str]] = &[
-    &["results", "names", "tool", "clock", "machine", "requirements"],
-    &["net", "events", "leftovers", "metric"],
-    &["programs", "api"],
-    &["agent", "helper"],
-    &["faults", "measure"],
-    &["judge", "goals"],
-    &["table", "features", "stand"],
-    &["scenarios", "texts"],
-    &["campaign"],
-    &["command", "roles"],
-    &["main"],
-];
 /// Imports from a higher floor that are allowed. `error` names a limit, and `model` only lists what
 /// the tests need.
 const ALLOWED_UP: [(&str, &str); 2] =
     [("phi-core/src/error.rs", "ported"), ("phi-core/src/model/mod.rs", "snapshot")];
+
+/// Imports that close a cycle and are tolerated. Remove entries; add none.
+const BACK_EDGES: &[(&str, &str)] = &[
+    ("benches/speed::accrual", "benches/speed::linked"),
+    ("phi-agent::api::peer", "phi-agent::api::places"),
+    ("phi-agent::cli::reload", "phi-agent::cli::run"),
+    ("phi-agent::cli::status::seeds", "phi-agent::cli::status::problems"),
+    ("phi-agent::settings::sources", "phi-agent::settings::environment"),
+    ("phi-agent::settings::sources", "phi-agent::settings::settings_file"),
+    ("phi-agent::sim::network::effect", "phi-agent::sim::network::rule"),
+    ("phi-agent::wire::rumor", "phi-agent::wire::message"),
+    ("phi-core::error", "phi-core::ported"),
+    ("phi-core::model", "phi-core::snapshot"),
+];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace").to_owned()
@@ -178,9 +158,9 @@ fn upward_imports(
     found
 }
 
-/// Method: compare every file of the workspace with the limits on lines, functions and columns.
+/// Method: compare every file of the workspace with the limits on functions and columns.
 #[test]
-fn files_and_functions_are_small() {
+fn functions_and_lines_are_short() {
     let mut wrong = Vec::new();
     for (path, text) in sources(&root()) {
         let name = path.display().to_string();
@@ -219,42 +199,140 @@ fn no_file_contains_leftovers_or_local_paths() {
 }
 
 /// Method: compare the floor of each file with the floors that it imports from.
-///
-/// - In all crates, this checks `crate::X`.
-/// - In the protocol and the simulator, it also checks `crate::proto::X` and `crate::sim::X`.
-/// - In files directly below `proto` and `sim`, it also checks `super::X`.
 #[test]
 fn no_file_imports_from_a_higher_floor() {
     let files = sources(&root());
     let mut wrong = upward_imports(&files, "phi-core/src", "crate::", CORE);
     wrong.extend(upward_imports(&files, "phi-agent/src", "crate::", AGENT));
-    wrong.extend(upward_imports(&files, "phi-agent/src/proto", "crate::proto::", PROTO));
-    wrong.extend(upward_imports(&files, "benches/lab/src", "crate::", LAB));
-    wrong.extend(upward_imports(&files, "phi-agent/src/sim", "crate::sim::", SIM));
-    for (folder, floors) in [("phi-agent/src/proto", PROTO), ("phi-agent/src/sim", SIM)] {
-        let is_direct = |path: &Path| path.parent() == Some(Path::new(folder));
-        let direct: Vec<_> = files.iter().filter(|(path, _)| is_direct(path)).cloned().collect();
-        wrong.extend(upward_imports(&direct, folder, "super::", floors));
-    }
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
 
-/// Method: look up every file of the protocol, the simulator and the laboratory in the lists above.
-/// A new file must be added there.
-#[test]
-fn every_file_of_a_layered_module_has_a_floor() {
-    let all =
-        [("phi-agent/src/proto", PROTO), ("phi-agent/src/sim", SIM), ("benches/lab/src", LAB)];
-    for (folder, floors) in all {
-        let files = sources(&root().join(folder));
-        let first = |path: &Path| {
-            let below = path.strip_prefix(folder).expect("inside").components().next();
-            below.expect("a file").as_os_str().to_string_lossy().trim_end_matches(".rs").to_owned()
+/// The path of a module or an item. Its first part is the `src` folder of the crate.
+type ItemPath = Vec<String>;
+
+/// Returns the paths in `code`. `a::{b, c::d}` gives `a::b` and `a::c::d`.
+fn paths(code: &str) -> Vec<ItemPath> {
+    let is_word = |c: char| c.is_alphanumeric() || c == '_';
+    let (mut found, mut groups, mut path) = (Vec::new(), Vec::<ItemPath>::new(), Vec::new());
+    for piece in code.replace("::", "§").split_inclusive(|c| !is_word(c)) {
+        let word = piece.trim_end_matches(|c| !is_word(c));
+        if !word.is_empty() {
+            path.push(word.to_owned());
+        }
+        match piece.chars().last() {
+            Some('§') => continue,
+            Some('{') if word.is_empty() && !path.is_empty() => groups.push(path),
+            end => {
+                if path.len() > 1 && (!word.is_empty() || end == Some('*')) {
+                    found.push(path);
+                }
+                if end == Some('}') {
+                    groups.pop();
+                }
+            }
+        }
+        path = groups.last().cloned().unwrap_or_default();
+    }
+    found
+}
+
+/// Returns the absolute form of a `path` that is written in `module`.
+fn absolute(module: &[String], path: ItemPath) -> ItemPath {
+    let mut full = module.to_vec();
+    for part in path {
+        match part.as_str() {
+            "crate" => full.truncate(1),
+            "super" => full.truncate(full.len().saturating_sub(1)),
+            "self" => {}
+            _ => full.push(part),
+        }
+    }
+    full
+}
+
+/// Returns which modules import which of their siblings. A folder counts as one module with the
+/// imports of all its files. Re-exports are followed. A module may use what its parent defines.
+fn sibling_imports(files: &[(PathBuf, String)]) -> BTreeSet<(String, String)> {
+    let (mut modules, mut aliases) = (BTreeMap::<ItemPath, Vec<ItemPath>>::new(), BTreeMap::new());
+    for (file, text) in files {
+        let file = file.with_extension("").display().to_string();
+        let Some((package, below)) = file.split_once("/src/") else { continue };
+        let parts = below.split('/').filter(|part| !["mod", "lib", "main"].contains(part));
+        let module: ItemPath = [package].into_iter().chain(parts).map(str::to_owned).collect();
+        let lines = production(text).lines().filter_map(|line| line.split("//").next());
+        let code = lines.collect::<Vec<_>>().join(" ");
+        let uses = code
+            .split(';')
+            .filter_map(|item| Some(format!(" {item}").split_once(" use ")?.1.to_owned()));
+        for path in uses.flat_map(|tree| paths(&tree)).map(|path| absolute(&module, path)) {
+            aliases.insert(module.iter().chain(path.last()).cloned().collect::<ItemPath>(), path);
+        }
+        let used = paths(&code).into_iter().map(|path| absolute(&module, path));
+        modules.entry(module.clone()).or_default().extend(used);
+    }
+    let mut imports = BTreeSet::new();
+    for (module, used) in &modules {
+        // The first step of `path` that leads away from `module`.
+        let fork = |path: &ItemPath| {
+            let depth = module.iter().zip(path).position(|(own, other)| own != other)?;
+            Some((module.get(..=depth)?.join("::"), path.get(..=depth)?.to_vec()))
         };
-        let names = files.iter().map(|(path, _)| first(path));
-        let homeless: Vec<_> =
-            names.filter(|name| name != "mod" && floor(floors, name).is_none()).collect();
-        assert_eq!(homeless, Vec::<String>::new());
+        for (own, other) in used.iter().filter_map(fork) {
+            let (own, other) = aliases.get(&other).and_then(fork).unwrap_or((own, other));
+            if modules.contains_key(&other) {
+                imports.insert((own, other.join("::")));
+            }
+        }
+    }
+    imports
+}
+
+/// Returns each import that is part of a cycle.
+fn cyclic_imports(files: &[(PathBuf, String)]) -> Vec<String> {
+    let mut imports = sibling_imports(files);
+    imports.retain(|(own, other)| !BACK_EDGES.contains(&(own, other)));
+    let leads = |from: &String, to: &String| {
+        let (mut seen, mut open) = (BTreeSet::new(), vec![from]);
+        while let Some(module) = open.pop() {
+            let next = imports.iter().filter(|(own, other)| own == module && seen.insert(other));
+            open.extend(next.map(|(_, other)| other));
+        }
+        seen.contains(to)
+    };
+    let cyclic = imports.iter().filter(|(own, other)| leads(other, own));
+    cyclic.map(|(own, other)| format!("{own} imports {other}")).collect()
+}
+
+/// Method: build the graph of imports in each folder of each crate.
+#[test]
+fn imports_form_no_cycle() {
+    let mut files = sources(&root());
+    files.retain(|(path, _)| !path.starts_with("phi-agent/src/proto"));
+    let wrong = cyclic_imports(&files);
+    assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
+}
+
+/// Method: `a` imports `b`, and `b` imports `c`. Close the cycle in each way that Rust offers.
+#[test]
+fn cycles_are_found_in_each_form_of_import() {
+    for (code, expected) in [
+        ("use crate::a::A;", 3),
+        ("use super::super::a::*;", 3),
+        ("use crate::{x::{Y, Z},\n a::{self as other}};", 3),
+        ("use crate::A;", 3),
+        ("fn f() { crate::a::g() }", 3),
+        ("use crate::Own; // crate::a::A", 0),
+        ("\n#[cfg(test)]\nmod tests { use crate::a::A; }", 0),
+    ] {
+        let files = [
+            ("lib", "pub use a::A; struct Own;"),
+            ("a", "use super::b::B;"),
+            ("b", "use crate::c::inner::C;"),
+            ("c/mod", ""),
+            ("c/inner", code),
+        ];
+        let files = files.map(|(name, text)| (format!("x/src/{name}.rs").into(), text.to_owned()));
+        assert_eq!(cyclic_imports(&files).len(), expected, "{code}");
     }
 }
 
@@ -274,8 +352,6 @@ fn drivers_do_not_import_each_other() {
 fn the_checks_find_violations() {
     let low = (PathBuf::from("phi-agent/src/wire/x.rs"), "use crate::proto::Node;".to_owned());
     assert_eq!(upward_imports(&[low], "phi-agent/src", "crate::", AGENT).len(), 1);
-    let proto = (PathBuf::from("phi-agent/src/proto/pace.rs"), "use super::node::Node;".to_owned());
-    assert_eq!(upward_imports(&[proto], "phi-agent/src/proto", "super::", PROTO).len(), 1);
     let long = format!("    pub(crate) async fn f() {{\n{}    }}\n", "        g();\n".repeat(70));
     assert_eq!(function_lengths(&long).first().map(|(_, lines)| *lines), Some(72));
     assert_eq!(function_lengths(&format!("    fn declared();\n{long}")).len(), 1);

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::state_error::StateError;
+use super::state_error::{StateError, VERSION};
 use super::{clock, entropy, memory_file, private};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::Memory;
@@ -25,8 +25,6 @@ pub(crate) const STATE_FILE: &str = "state.json";
 pub(crate) const LEFT_FILE: &str = "left";
 const LOCK_FILE: &str = "lock";
 const MEMBERS_FILE: &str = "members";
-/// The format of the state file.
-pub(super) const VERSION: u32 = 1;
 
 /// Errors that show a wrong path in the settings. All others come from the disk.
 const WRONG_PATH: [io::ErrorKind; 2] = [io::ErrorKind::NotADirectory, io::ErrorKind::AlreadyExists];

@@ -5,8 +5,10 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use super::state_dir::VERSION;
 use crate::ident::NodeId;
+
+/// The format of the state file.
+pub(super) const VERSION: u32 = 1;
 
 /// Why the state directory cannot be used.
 #[derive(Debug, Error)]
