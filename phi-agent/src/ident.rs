@@ -185,6 +185,23 @@ impl Name {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// Returns false if other programs would read the name as an option, an address or their own
+    /// host. Members choose their names, so such a name must not enter a command or `/etc/hosts`.
+    pub(crate) fn is_host_name(&self) -> bool {
+        let name = self.0.to_ascii_lowercase();
+        let is_number = |part: &str| match part.strip_prefix("0x") {
+            Some(digits) => digits.bytes().all(|byte| byte.is_ascii_hexdigit()),
+            None => part.bytes().all(|byte| byte.is_ascii_digit()),
+        };
+        let is_local = |part: &str| {
+            ["localhost", "localhost4", "localhost6", "ip6-localhost", "ip6-loopback"]
+                .contains(&part)
+        };
+        !(name.starts_with(['-', '.'])
+            || name.split('.').all(is_number)
+            || name.split('.').any(is_local))
+    }
 }
 
 impl FromStr for Name {
@@ -267,6 +284,15 @@ mod tests {
         assert_eq!(id.to_string().parse(), Ok(id));
         for bad in ["", "0f", "+0000000000000000000000000000000f", &"g".repeat(32)] {
             assert_eq!(bad.parse::<NodeId>(), Err(ParseNodeIdError), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn options_addresses_and_loopback_are_not_host_names() {
+        let is_host = |name: &str| name.parse::<Name>().expect("legal").is_host_name();
+        assert!(["db1", "1a", "DB2.example.com", "web.1", "a-V"].into_iter().all(is_host));
+        for name in ["-V", "..", "10.0.0.1", "0x7f.1", "LocalHost.", "a.localhost"] {
+            assert!(!is_host(name), "{name}");
         }
     }
 }

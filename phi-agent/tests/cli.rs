@@ -37,7 +37,7 @@ fn program(args: &[&str]) -> Command {
 
 /// Returns the command for an agent that keeps its files in `dir`.
 fn agent(name: &str, dir: &Path) -> Command {
-    let mut command = program(&["run", "--name", name, "--bind", "127.0.0.1:0"]);
+    let mut command = program(&["run", &format!("--name={name}"), "--bind", "127.0.0.1:0"]);
     command.arg("--state-dir").arg(dir).arg("--socket").arg(dir.join("phi.sock"));
     command
 }
@@ -817,6 +817,57 @@ fn empty_and_misspelt_variables_are_harmless() {
     let [said, warned] =
         [out.stdout, out.stderr].map(|text| String::from_utf8(text).expect("text"));
     assert!(said.contains("interval = \"1s\"") && warned.contains("PHI_INTERVALL"), "{said}");
+}
+
+/// Goal: the name of another member does not become an option, or redirect `localhost`.
+#[test]
+fn names_of_members_stay_text() {
+    let one = Running::start("DB2.example.com", &[]);
+    let (seed, socket) = (one.addr(), one.socket());
+    let ask = |args: &[&str]| outcome(&[&[args[0], "--socket", &socket], &args[1..]].concat());
+    let _local = Running::start("localhost", &["--seed", &seed]);
+    assert_eq!(one.next_event()["event"], "up");
+    let mut dash = Running::start("-V", &["--seed", &seed]);
+    dash.logged(&["WARN", "`-V` cannot serve"]);
+    while one.next_event()["name"] != "-V" {}
+    assert_eq!(ask(&["members", "--format", "hosts"]).1, "127.0.0.1\tDB2.example.com\n");
+    for name in ["db2", "db2.EXAMPLE.com"] {
+        let (code, _, why) = ask(&["status", name]);
+        assert!(code == 1 && why.contains("try \"DB2.example.com\""), "{why}");
+    }
+    dash.child.kill().expect("it runs");
+    while one.next_event()["event"] != "down" {}
+    let (_, text, _) = ask(&["status", "--", "-V"]);
+    assert!(text.contains("ssh 127.0.0.1 ") && !text.contains("forget -V"), "{text}");
+}
+
+/// Goal: a folder with mode 1777, as Kubernetes mounts it, is accepted only if it is read-only.
+#[test]
+fn a_read_only_key_folder_may_have_any_mode() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let keys = dir.path().display().to_string();
+    assert_eq!(outcome(&["key", "new", "--keys", &keys]).0, 0);
+    fs::set_permissions(&keys, fs::Permissions::from_mode(0o1777)).expect("own folder");
+    assert_eq!(outcome(&["check-config", "--keys", &keys]).0, 78);
+    let script = r#"mount -o bind,ro "$1" "$1" && echo && "$0" check-config /dev/null --keys "$1""#;
+    let args = ["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_phi"), &keys];
+    // Without output, this host allows no mount namespace.
+    let out = Command::new("unshare").args(args).output().ok().filter(|it| !it.stdout.is_empty());
+    if let Some(out) = out {
+        assert!(String::from_utf8_lossy(&out.stdout).contains("0.0.0.0:16180"), "{out:?}");
+    }
+}
+
+#[test]
+#[cfg(feature = "sim")]
+fn doubtful_input_gets_a_warning_and_succeeds() {
+    let (code, _, why) = outcome(&["check-config", "--label", "a=b,c=d"]);
+    assert!(code == 0 && why.contains("repeat --label"), "{why}");
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let fault = "[[fault]]\nat = '2m'\nfault = 'pause'\nnodes = [1]";
+    fs::write(&file, format!("title = 't'\nnodes = 4\nduration = '1m'\n{fault}")).expect("free");
+    let (code, _, why) = outcome(&["simulate", "--scenario", &file.path().display().to_string()]);
+    assert!(code == 0 && why.contains("2m never happens: it is after the duration"), "{why}");
 }
 
 /// Goal: all hosts can share one settings file.

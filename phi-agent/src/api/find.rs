@@ -3,7 +3,7 @@
 use super::problem::Problem;
 use super::value::is_id;
 use crate::driver::{MemberObservation, SelfObservation};
-use crate::ident::NodeId;
+use crate::ident::{Name, NodeId};
 use crate::proto::Liveness;
 
 /// Returns the member with this name, this id, or an id that begins like this.
@@ -35,10 +35,18 @@ pub(super) fn find_gone<'a>(
 
 /// Returns a better answer than "no such member" for one from before the start of the agent.
 pub(super) fn explain(problem: Problem, agent: &SelfObservation) -> Problem {
-    let Problem::NoSuchMember(name) = &problem else { return problem };
+    let Problem::NoSuchMember { name, .. } = &problem else { return problem };
     let before = agent.not_met.iter().find(|(known, _)| known.as_str() == name);
     let before = before.map(|(name, addr)| Problem::NotMet { name: name.clone(), addr: *addr });
     before.unwrap_or(problem)
+}
+
+/// Returns a name that differs from `wanted` only in letter case or domain.
+fn similar(members: &[MemberObservation], wanted: &str) -> Option<Name> {
+    let host = |name: &str| name.split('.').next().map(str::to_ascii_lowercase);
+    let names = members.iter().map(|member| &member.name);
+    let same_host = names.filter(|name| host(name.as_str()) == host(wanted));
+    same_host.min_by_key(|name| !name.as_str().eq_ignore_ascii_case(wanted)).cloned()
 }
 
 /// Returns the member with the lowest `rank` that has this name.
@@ -58,7 +66,10 @@ fn find_first<'a, R: Ord>(
     let by_id = || members.iter().filter(|member| is_id(name_or_id, &member.id.to_string()));
     let found = if found.is_empty() { by_id().collect() } else { found };
     match found.as_slice() {
-        [] => Err(Problem::NoSuchMember(name_or_id.chars().take(64).collect())),
+        [] => Err(Problem::NoSuchMember {
+            name: name_or_id.chars().take(64).collect(),
+            similar: similar(members, name_or_id),
+        }),
         [only] => Ok(only),
         several => {
             let ids = several.iter().map(|member| (member.id.to_string(), member.addr)).collect();

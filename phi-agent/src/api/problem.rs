@@ -30,10 +30,11 @@ pub(super) enum Problem {
     )]
     MethodNotAllowed,
     #[error(
-        "no member has the name or id {0:?}; list all members with `phi members` or \
-         GET /v1/members"
+        "no member has the name or id {name:?}; {}list all members with `phi members` or \
+         GET /v1/members",
+        similar.as_ref().map(|name| format!("try \"{name}\", or ")).unwrap_or_default()
     )]
-    NoSuchMember(String),
+    NoSuchMember { name: String, similar: Option<Name> },
     #[error("this agent has not met \"{name}\" since its start; before, it was at {addr}")]
     NotMet { name: Name, addr: SocketAddr },
     /// With the ids and addresses of all members that have the name.
@@ -104,7 +105,9 @@ impl Problem {
             Self::MethodNotAllowed => {
                 (StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", "Method not allowed")
             }
-            Self::NoSuchMember(_) => (StatusCode::NOT_FOUND, "no-such-member", "Member not found"),
+            Self::NoSuchMember { .. } => {
+                (StatusCode::NOT_FOUND, "no-such-member", "Member not found")
+            }
             Self::NotMet { .. } => {
                 (StatusCode::NOT_FOUND, "not-met", "Member not met since the start")
             }

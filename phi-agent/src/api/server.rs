@@ -210,10 +210,10 @@ async fn forget(
     let seen = agent.observe().await?;
     let own = [seen.node.as_member(seen.as_of)];
     let member = match find_gone(&seen.members, &name) {
-        Err(Problem::NoSuchMember(_)) if find(&own, &name).is_ok() => {
+        Err(Problem::NoSuchMember { .. }) if find(&own, &name).is_ok() => {
             return Err(Problem::NotForgotten { name, error: ForgetError::Present });
         }
-        Err(Problem::NoSuchMember(_))
+        Err(Problem::NoSuchMember { .. })
             if query.without_majority && agent.forget_missing(name.clone()).await? =>
         {
             return Ok(Json(None));

@@ -39,6 +39,9 @@ pub(super) fn run(args: CheckConfigArgs) -> Exit {
 fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     let sources = sources(args.file.as_ref(), args.flags)?;
     let settings = sources.resolve(&Surroundings::here())?;
+    for warning in &settings.warnings {
+        exit::warn(warning);
+    }
     let failed = |error: &dyn std::error::Error| Exit::Failed(error.to_string());
     if args.json {
         let json = json(&sources, &settings).map_err(|error| failed(&error))?;

@@ -11,6 +11,7 @@ pub(super) fn hosts(members: &[MemberView]) -> String {
     // A host that has not met any other does not know its address yet.
     let known = there.filter(|member| !member.addr.ip().is_unspecified());
     let lines: BTreeSet<(&str, String)> = known
+        .filter(|member| member.name.is_host_name())
         .map(|member| (member.name.as_str(), format!("{}\t{}\n", member.addr.ip(), member.name)))
         .collect();
     lines.into_iter().map(|(_, line)| line).collect()

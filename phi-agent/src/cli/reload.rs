@@ -32,6 +32,9 @@ impl Reloader {
                 return tracing::error!("The settings are invalid, so nothing changes: {reason}");
             }
         };
+        for warning in &settings.warnings {
+            tracing::warn!("{warning}");
+        }
         // The agent stays where it is bound, so that is what the keys must fit.
         let options = Options { bind: agent.local_addr(), ..settings.options.clone() };
         let keys = match options.ring() {

@@ -93,6 +93,9 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
     for variable in ignored_variables() {
         tracing::warn!("{variable} is ignored: unknown setting. See phi run --help");
     }
+    for warning in &settings.warnings {
+        tracing::warn!("{warning}");
+    }
     let mut signals = Signals::catch()?;
     let Some((sockets, mut agent)) = start_until_signal(&settings, &mut signals).await? else {
         return Ok(());

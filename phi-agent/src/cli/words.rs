@@ -9,7 +9,7 @@ use crate::api::keys::UnknownKeyView;
 use crate::api::value::short_id;
 use crate::api::view::{MemberView, MembersView};
 use crate::driver::PORT_DEFAULT;
-use crate::ident::Name;
+use crate::ident::{Name, NodeId};
 use crate::proto::Liveness;
 
 /// Times that are longer ago get a date (s).
@@ -77,12 +77,17 @@ pub(super) fn doubt(why: &WhyView) -> String {
     reason(why).replace(SILENT, "no sign of life")
 }
 
+/// Returns the name of `member` for a command, unless the command could take it for something else.
+pub(super) fn argument(member: &MemberView) -> Option<&str> {
+    let name = member.name.as_str();
+    let is_unique = member.same_name.is_empty() && name.parse::<NodeId>().is_err();
+    (is_unique && member.name.is_host_name()).then_some(name)
+}
+
 /// Returns what to do about a member that is down or suspect.
 pub(super) fn advice(member: &MemberView) -> String {
     let (ip, port) = (member.addr.ip(), member.addr.port());
-    // A name that is shared may lead to the wrong host.
-    let is_shared = !member.same_name.is_empty();
-    let host = if is_shared { ip.to_string() } else { member.name.to_string() };
+    let host = argument(member).map_or_else(|| ip.to_string(), str::to_owned);
     let why = member.why.as_ref();
     let host_answers = why.is_some_and(|why| why.host_answers);
     match why.and_then(|why| why.reason.as_deref()) {

@@ -97,7 +97,7 @@ fn hmac(key: &[u8; KEY_LEN], parts: &[&[u8]]) -> [u8; 32] {
 #[non_exhaustive]
 pub enum ParseKeyError {
     /// It does not have the form of a key.
-    #[error("not a key; a key file has one line like phikey1:50201d52:AAEC…")]
+    #[error("not a key; `phi key new` makes a key file, with one line like phikey1:50201d52:AAEC…")]
     Format,
     /// The id does not match the key, so a part of the line was changed.
     #[error("the key is damaged: its id does not match it; copy the file again")]

@@ -23,6 +23,8 @@ pub struct Settings {
     pub away_on_stop: Option<Duration>,
     /// How long a member with the interval of this agent must be silent before that counts.
     pub patience: HumanDuration,
+    /// Values that are legal, but probably mistakes. [`Sources`](super::Sources) finds them.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Settings {
@@ -43,7 +45,7 @@ impl Settings {
         options.check_reach().map_err(SettingsError::Plaintext)?;
         let socket = values.socket.get_or_insert_with(|| surroundings.socket.clone()).clone();
         let away_on_stop = values.away_on_stop.map(|away| away.0).filter(|away| !away.is_zero());
-        Ok(Self { values, options, socket, away_on_stop, patience })
+        Ok(Self { values, options, socket, away_on_stop, patience, warnings: Vec::new() })
     }
 
     /// Returns what the log contains.

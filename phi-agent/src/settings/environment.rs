@@ -27,8 +27,15 @@ pub struct EnvError {
 /// Returns the names that start with `PHI_` but mean nothing to this program.
 pub fn unknown_variables(names: impl Iterator<Item = String>) -> Vec<String> {
     let known: BTreeSet<String> = keys().into_iter().map(|key| key.variable).collect();
-    let ours = names.filter(|name| name.starts_with("PHI_"));
-    ours.filter(|name| !known.contains(name) && !OTHERS.contains(&name.as_str())).collect()
+    let ours: Vec<String> = names.filter(|name| name.starts_with("PHI_")).collect();
+    // Kubernetes sets variables for each Service, and one may be called `phi` or `phi-seeds`.
+    let is_of_service = |name: &str| {
+        let services = ours.iter().filter_map(|name| name.strip_suffix("SERVICE_HOST"));
+        let mut rests = services.filter_map(|service| name.strip_prefix(service));
+        rests.any(|rest| rest.starts_with("PORT") || rest.starts_with("SERVICE_"))
+    };
+    let is_known = |name: &str| known.contains(name) || OTHERS.contains(&name);
+    ours.iter().filter(|name| !is_known(name) && !is_of_service(name)).cloned().collect()
 }
 
 /// Returns the settings of all variables. An empty variable counts as not set.
@@ -111,5 +118,14 @@ mod tests {
             let error = layer(name, value).expect_err("illegal").to_string();
             assert!([name, value, reason].iter().all(|part| error.contains(part)), "{error}");
         }
+    }
+
+    #[test]
+    fn variables_of_a_kubernetes_service_are_not_reported() {
+        let unknown = |names: &str| unknown_variables(names.split(' ').map(str::to_owned));
+        let pod =
+            "PHI_PORT PHI_SERVICE_HOST PHI_PORT_16180_UDP PHI_A_SERVICE_HOST PHI_A_PORT PHI_X";
+        assert_eq!(unknown(pod), ["PHI_X"]);
+        assert_eq!(unknown("PHI_PORT"), ["PHI_PORT"]);
     }
 }

@@ -2,9 +2,11 @@
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, fchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
+use nix::fcntl::OFlag;
+use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::unistd::Group;
 use tempfile::NamedTempFile;
 use thiserror::Error;
@@ -15,20 +17,28 @@ use crate::seal::{Key, ParseKeyError, Ring, RingError};
 /// The default folder.
 pub const KEYS_DEFAULT: &str = "/etc/phi/keys.d";
 
-/// The longest key file (bytes). A key takes 62.
-const FILE_BYTES_MAX: u64 = 1_000;
+/// How much of a key file is read (bytes). A key takes 62, and the rest is for comments.
+const FILE_BYTES_MAX: u16 = 4_096;
 
 /// The group of the packaged agent. It may read the keys.
 const AGENT_GROUP: &str = "phi";
 
 /// Reads all files `*.key` in `folder`, in order of their names. A missing folder has no keys.
+/// Hidden files that hold no key are skipped: editors and macOS leave such files behind.
 ///
 /// # Errors
 ///
 /// [`KeyFolderError`] if one of them cannot be used. Then none is.
 pub fn read_keys(folder: &Path) -> Result<Vec<Key>, KeyFolderError> {
-    let keys: Vec<Key> =
-        files(folder)?.iter().map(|path| read_key(path)).collect::<Result<_, _>>()?;
+    let mut keys = Vec::new();
+    for path in files(folder)? {
+        match read_key(&path) {
+            Err(KeyFolderError::Key { .. }) if is_hidden(&path) => {}
+            // The lock file of Emacs is a link that leads nowhere.
+            Err(_) if is_hidden(&path) && matches!(path.try_exists(), Ok(false)) => {}
+            read => keys.push(read?),
+        }
+    }
     let folder = || folder.to_owned();
     Ring::new(keys.clone(), true)
         .map_err(|source| KeyFolderError::Ring { folder: folder(), source })?;
@@ -81,7 +91,8 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, KeyFolderError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(failed(error)),
     };
-    if fs::metadata(folder).map_err(failed)?.mode() & 0o002 != 0 {
+    // Kubernetes mounts a Secret with mode 1777, but read-only.
+    if fs::metadata(folder).map_err(failed)?.mode() & 0o002 != 0 && !is_read_only(folder) {
         return Err(KeyFolderError::Open { folder: folder.to_owned() });
     }
     let paths = entries.map(|entry| entry.map(|entry| entry.path()));
@@ -91,17 +102,60 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, KeyFolderError> {
     Ok(paths)
 }
 
+/// Returns a file that may be meant as a key, in a folder that has no keys.
+pub(super) fn ignored_file(folder: &Path) -> Option<PathBuf> {
+    let paths = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
+    paths.map(|path| (is_hidden(&path), path)).min().map(|(_, path)| path)
+}
+
+fn is_hidden(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+}
+
+fn is_read_only(path: &Path) -> bool {
+    statvfs(path).is_ok_and(|mount| mount.flags().contains(FsFlags::ST_RDONLY))
+}
+
 fn read_key(path: &Path) -> Result<Key, KeyFolderError> {
     let failed = |source| KeyFolderError::Read { path: path.to_owned(), source };
     // Kubernetes mounts links, so they are followed. What counts is the file that is opened.
-    let file = File::open(path).map_err(failed)?;
+    // Without the flag, a named pipe would block the start.
+    let file = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path);
+    let file = file.map_err(failed)?;
     let metadata = file.metadata().map_err(failed)?;
-    if !metadata.is_file() || metadata.mode() & 0o026 != 0 {
+    let mut bytes = Zeroizing::new(Vec::with_capacity(FILE_BYTES_MAX.into()));
+    if metadata.is_file() {
+        file.take(FILE_BYTES_MAX.into()).read_to_end(&mut bytes).map_err(failed)?;
+    }
+    let key =
+        parse(bytes).map_err(|source| KeyFolderError::Key { path: path.to_owned(), source })?;
+    if metadata.mode() & 0o026 != 0 {
         return Err(KeyFolderError::Exposed { path: path.to_owned() });
     }
-    let mut line = Zeroizing::new(String::with_capacity(128));
-    file.take(FILE_BYTES_MAX).read_to_string(&mut line).map_err(failed)?;
-    line.parse().map_err(|source| KeyFolderError::Key { path: path.to_owned(), source })
+    Ok(key)
+}
+
+/// Returns the key on the only line that is neither blank nor a comment.
+fn parse(mut bytes: Zeroizing<Vec<u8>>) -> Result<Key, ParseKeyError> {
+    // This undoes a BOM and UTF-16, in place. A key is ASCII, and its id reveals any damage.
+    bytes.retain(|byte| byte.is_ascii() && *byte != 0);
+    let lines = str::from_utf8(&bytes).unwrap_or_default().split(['\n', '\r']).map(str::trim);
+    let mut lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
+    match (lines.next(), lines.next()) {
+        (Some(line), None) => line.parse(),
+        _ => Err(ParseKeyError::Format),
+    }
+}
+
+fn read_advice(path: &Path, error: &io::Error) -> String {
+    let path = path.display();
+    if error.kind() == io::ErrorKind::PermissionDenied {
+        format!("; the agent's user must be able to read it, for example by `chgrp -R phi {path}`")
+    } else if error.kind() == io::ErrorKind::NotADirectory {
+        "; name the folder that holds the key file".to_owned()
+    } else {
+        String::new()
+    }
 }
 
 /// The keys in a folder cannot be used. Each text says what to do.
@@ -109,10 +163,7 @@ fn read_key(path: &Path) -> Result<Key, KeyFolderError> {
 #[non_exhaustive]
 pub enum KeyFolderError {
     /// A file or the folder cannot be read.
-    #[error(
-        "cannot read {path}: {source}; the agent's user must be able to read it, for example by \
-         `chgrp -R phi {path}`"
-    )]
+    #[error("cannot read {path}: {source}{}", read_advice(path, source))]
     Read {
         /// The file or the folder.
         path: PathBuf,
@@ -128,7 +179,10 @@ pub enum KeyFolderError {
         source: io::Error,
     },
     /// Others than the owner and the group know the key, or can change it.
-    #[error("{path}: other users can read or change this key; run `chmod 640 {path}`")]
+    #[error(
+        "{path}: other users can read or change this key; run `chmod 640 {path}`, or \
+         mount a Kubernetes Secret with `defaultMode: 0440`"
+    )]
     Exposed {
         /// The file.
         path: PathBuf,
@@ -211,5 +265,38 @@ mod tests {
         fs::set_permissions(&path, Permissions::from_mode(0o600)).expect("own file");
         fs::write(&path, damaged).expect("own file");
         assert!(error(folder).contains("damaged"), "{}", error(folder));
+    }
+
+    fn put(folder: &Path, name: &str, bytes: &[u8], mode: u32) {
+        fs::write(folder.join(name), bytes).expect("writable");
+        fs::set_permissions(folder.join(name), Permissions::from_mode(mode)).expect("own file");
+    }
+
+    #[test]
+    fn keys_survive_editors_and_other_files_name_the_fix() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let line = key(1).to_line().trim().to_owned();
+        let windows = format!("\u{feff}{line}\r\n");
+        let utf16: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for text in [windows.as_bytes(), &utf16, format!("# Managed\n\n {line}").as_bytes()] {
+            put(dir.path(), "1.key", text, 0o600);
+            assert_eq!(read_keys(dir.path()).expect("legal"), [key(1)]);
+        }
+        for text in [&line.as_bytes()[17..], &[0xc3; 32], windows.repeat(2).as_bytes()] {
+            put(dir.path(), "1.key", text, 0o600);
+            let error = error(dir.path());
+            assert!(error.contains("not a key") && error.contains("phi key new"), "{error}");
+        }
+    }
+
+    #[test]
+    fn hidden_files_are_skipped_unless_they_are_keys() {
+        let dir = tempfile::tempdir().expect("a directory");
+        put(dir.path(), "._1.key", b"\0\x05\x16\x07", 0o644);
+        std::os::unix::fs::symlink("user@host.1:2", dir.path().join(".#1.key")).expect("free");
+        put(dir.path(), ".1.key", key(1).to_line().as_bytes(), 0o600);
+        assert_eq!(read_keys(dir.path()).expect("legal"), [key(1)]);
+        put(dir.path(), ".1.key", key(1).to_line().as_bytes(), 0o644);
+        assert!(error(dir.path()).contains("chmod 640"));
     }
 }

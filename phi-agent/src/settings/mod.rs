@@ -26,8 +26,10 @@ mod log;
 mod settings_file;
 mod socket_path;
 mod sources;
+mod suggest;
 mod surroundings;
 mod value;
+mod warnings;
 
 pub use bind::Bind;
 pub use effective::Settings;
@@ -38,6 +40,8 @@ pub use labels::{CollectLabelsError, Label, ParseLabelError};
 pub use layer::Layer;
 pub use log::{LogFormat, LogLevels, ParseLevelError};
 pub use settings_file::ReadError;
+#[cfg(feature = "sim")]
+pub(crate) use settings_file::read_text;
 pub use socket_path::{PrivateDirError, check_private_dir, create_private_dir};
 pub use sources::{FILE_DEFAULT, Key, Origin, SourcedError, Sources, changed_keys, keys};
 pub use surroundings::Surroundings;

@@ -1,14 +1,14 @@
 //! The settings file: TOML, with errors that name the line and column.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 use toml::de::DeTable;
 
-use super::{Layer, keys};
+use super::{Layer, keys, suggest};
 
 /// The maximum length of a settings file (bytes).
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -51,6 +51,8 @@ pub(super) struct Places {
     path: PathBuf,
     /// Line and column of each key, both from 1.
     keys: BTreeMap<String, (usize, usize)>,
+    /// Settings that follow the line `[labels]`, and therefore are labels.
+    misplaced: Vec<(String, (usize, usize))>,
 }
 
 impl Places {
@@ -58,58 +60,99 @@ impl Places {
     pub(super) fn of(&self, key: &str) -> Option<(&Path, (usize, usize))> {
         self.keys.get(key).map(|place| (self.path.as_path(), *place))
     }
+
+    /// Returns a warning for each setting that has become a label.
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.misplaced.iter().map(|(key, (line, column))| {
+            format!("{}:{line}:{column}: {}", self.path.display(), became_label(key))
+        })
+    }
 }
 
 /// Returns the settings of the file at `path`, and the places of its keys.
 pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
-    let failed = |source| ReadError::Io { path: path.to_owned(), source };
-    if fs::metadata(path).map_err(failed)?.len() > FILE_BYTES_MAX {
-        return Err(ReadError::TooLong { path: path.to_owned() });
-    }
-    let text = fs::read_to_string(path).map_err(failed)?;
+    let (text, is_lossy) = read_text(path)?;
     let illegal = |(line, column), message| ReadError::Illegal {
         path: path.to_owned(),
         line,
         column,
         message,
     };
-    let wrong = |error: toml::de::Error| {
+    let wrong = |error: toml::de::Error, misplaced: &[(String, (usize, usize))]| {
         let place = position(&text, error.span().map_or(0, |span| span.start));
-        illegal(place, error.message().to_owned())
+        let label = misplaced.iter().find(|(_, (line, _))| *line == place.0);
+        let message = match (label, text.lines().nth(place.0 - 1).and_then(suggest::line)) {
+            (Some((key, _)), _) => became_label(key),
+            (None, Some(line)) => format!("{}; did you mean `{line}`?", error.message()),
+            (None, None) => error.message().to_owned(),
+        };
+        illegal(place, message)
     };
-    let keys = places(&text).map_err(wrong)?;
-    if let Some((key, place)) = keys.iter().find(|(key, _)| !is_key(key)) {
-        return Err(illegal(*place, unknown(key)));
+    let table = DeTable::parse(&text).map_err(|error| wrong(error, &[]))?.into_inner();
+    let known = keys();
+    let is_known = |name: &str| known.iter().any(|key| key.name == name);
+    // A position takes a pass over the text, so only a bounded number of keys gets one.
+    let place = |(name, offset): (&str, usize)| (name.to_owned(), position(&text, offset));
+    let first_unknown = offsets(&table).filter(|it| !is_known(it.0)).min_by_key(|it| it.1);
+    if let Some((name, place)) = first_unknown.map(place) {
+        return Err(illegal(place, unknown(&name)));
     }
-    let layer = parse(&text).map_err(wrong)?;
-    Ok((layer, Places { path: path.to_owned(), keys }))
+    let is_section = |start: usize| text.as_bytes().get(start) == Some(&b'[');
+    let labels = table.get("labels").filter(|labels| is_section(labels.span().start));
+    let labels = labels.and_then(|labels| labels.get_ref().as_table()).into_iter();
+    let misplaced: Vec<_> =
+        labels.flat_map(offsets).filter(|it| is_known(it.0)).map(place).collect();
+    let keys: BTreeMap<_, _> = offsets(&table).map(place).collect();
+    let layer = parse(&text).map_err(|error| wrong(error, &misplaced))?;
+    // Another encoding does no harm in a comment, but would change a value.
+    let values = toml::Table::try_from(&layer).unwrap_or_default();
+    let garbled =
+        values.iter().find(|(_, value)| is_lossy && value.to_string().contains('\u{fffd}'));
+    if let Some(place) = garbled.and_then(|(key, _)| keys.get(key)) {
+        return Err(illegal(*place, "this value is not UTF-8; save the file as UTF-8".to_owned()));
+    }
+    Ok((layer, Places { path: path.to_owned(), keys, misplaced }))
+}
+
+/// Returns the text of a TOML file, and whether bytes that are not UTF-8 were replaced.
+pub(crate) fn read_text(path: &Path) -> Result<(String, bool), ReadError> {
+    let mut bytes = Vec::new();
+    // Pipes and devices state no length.
+    File::open(path)
+        .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
+        .map_err(|source| ReadError::Io { path: path.to_owned(), source })?;
+    let path = path.to_owned();
+    if bytes.len() as u64 > FILE_BYTES_MAX {
+        return Err(ReadError::TooLong { path });
+    }
+    if let [0xff, 0xfe, ..] | [0xfe, 0xff, ..] = bytes.as_slice() {
+        let message = "the file is UTF-16; save it as UTF-8".to_owned();
+        return Err(ReadError::Illegal { path, line: 1, column: 1, message });
+    }
+    Ok((String::from_utf8_lossy(&bytes).into_owned(), str::from_utf8(&bytes).is_err()))
 }
 
 pub(super) fn parse(text: &str) -> Result<Layer, toml::de::Error> {
     toml::from_str(text)
 }
 
-/// Returns the line and column of each key.
-fn places(text: &str) -> Result<BTreeMap<String, (usize, usize)>, toml::de::Error> {
-    let table = DeTable::parse(text)?;
-    let place = |key: &toml::Spanned<_>| position(text, key.span().start);
-    let keys = table.get_ref().keys();
-    Ok(keys.map(|key| (key.get_ref().to_string(), place(key))).collect())
+/// Returns each key of `table` with its offset in the file.
+fn offsets<'a>(table: &'a DeTable<'_>) -> impl Iterator<Item = (&'a str, usize)> {
+    table.keys().map(|key| (key.get_ref().as_ref(), key.span().start))
 }
 
-fn is_key(name: &str) -> bool {
-    keys().iter().any(|key| key.name == name)
+fn became_label(key: &str) -> String {
+    format!(
+        "`{key}` is a label here, because it follows [labels]; move the setting up, or write \
+         labels as `labels = {{ … }}`"
+    )
 }
 
 /// Returns the message for an unknown key.
 fn unknown(name: &str) -> String {
-    let keys = keys();
-    let nearest = keys.iter().min_by_key(|key| strsim::levenshtein(&key.name, name));
-    let nearest = nearest.map_or("", |key| &key.name);
-    format!(
-        "unknown setting `{name}`; did you mean `{nearest}`? `phi run --help` lists all \
-         settings"
-    )
+    let hint = suggest::setting(name).map(|key| format!("did you mean `{key}`? "));
+    let hint = hint.unwrap_or_default();
+    format!("unknown setting `{name:.80}`; {hint}`phi run --help` lists all settings")
 }
 
 /// Returns the line and column of the byte at `offset`, both from 1.
@@ -122,9 +165,11 @@ fn position(text: &str, offset: usize) -> (usize, usize) {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
-    fn error_of(text: &str) -> String {
+    fn error_of(text: impl AsRef<[u8]>) -> String {
         let file = tempfile::NamedTempFile::new().expect("a temporary file");
         fs::write(file.path(), text).expect("writable");
         let error = read(file.path()).expect_err("illegal").to_string();
@@ -168,5 +213,38 @@ mod tests {
         let written = toml::to_string(&layer).expect("writable");
         assert_eq!(parse(&written).expect("legal"), layer);
         assert_eq!(written.lines().filter(|line| line.contains(" = ")).count(), 15, "{written}");
+    }
+
+    #[test]
+    fn errors_suggest_what_was_meant() {
+        for (text, hint) in [
+            ("INTERVAL = '2s'", "mean `interval`"),
+            ("port = 16180", "mean `bind`"),
+            ("colour = 1", "`colour`; `phi run --help`"),
+            ("interval = 2", "`interval = \"2s\"`"),
+            ("interval = 2s", "`interval = \"2s\"`"),
+            ("metrics = ':16181'", "`metrics = \"0.0.0.0:16181\"`"),
+            ("seeds = 'a, b'", "`seeds = [\"a\", \"b\"]`"),
+            ("observers = '4'", "`observers = 4`"),
+            ("[labels]\nobservers = 4", "follows [labels]"),
+        ] {
+            assert!(error_of(text).contains(hint), "{}", error_of(text));
+        }
+    }
+
+    #[test]
+    fn another_encoding_is_harmless_only_in_comments() {
+        let file = tempfile::NamedTempFile::new().expect("a temporary file");
+        fs::write(file.path(), b"# Z\xfcrich\ninterval = '2s'").expect("writable");
+        assert_eq!(read(file.path()).expect("legal").0, parse("interval = '2s'").expect("legal"));
+        assert!(error_of(b"\nlabels.a = 'Z\xfcrich'").starts_with(":2:1: this value is not UTF-8"));
+        assert!(error_of(b"\xff\xfea\0").contains("UTF-16"));
+    }
+
+    #[test]
+    fn huge_files_are_refused() {
+        assert!(matches!(read(Path::new("/dev/zero")), Err(ReadError::TooLong { .. })));
+        let many: Vec<String> = (1..=90_000).map(|n| format!("k{n}=1")).collect();
+        assert!(error_of(many.join("\n")).starts_with(":1:1: unknown setting `k1`"));
     }
 }

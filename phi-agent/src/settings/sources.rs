@@ -8,7 +8,9 @@ use clap::{Arg, ArgAction, Args};
 use thiserror::Error;
 
 use super::settings_file::{self, Places};
-use super::{EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment};
+use super::{
+    EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment, warnings,
+};
 use crate::proto::Profile;
 
 /// The settings file of a host. It is read if no other one is named.
@@ -106,11 +108,17 @@ impl Sources {
     /// [`SourcedError`] when a setting is illegal, or when two contradict each other.
     pub fn resolve(&self, surroundings: &Surroundings) -> Result<Settings, SourcedError> {
         let layer = self.flags.clone().over(self.env.clone()).over(self.file.clone());
-        Settings::resolve(layer, surroundings).map_err(|error| {
+        let mut settings = Settings::resolve(layer.clone(), surroundings).map_err(|error| {
             let set = |key| Some((key, self.set_by(key)?));
             let set = error.keys().into_iter().filter_map(set).collect();
             SourcedError { error, set }
-        })
+        })?;
+        let doubtful = warnings::all(&layer, &settings).into_iter().map(|(key, text)| {
+            let origin = self.set_by(key).map(|origin| format!("{origin}: ")).unwrap_or_default();
+            format!("{origin}{key}: {text}")
+        });
+        settings.warnings = doubtful.chain(self.places.warnings()).collect();
+        Ok(settings)
     }
 
     /// Returns the origin of the value that `key` has in `settings`.

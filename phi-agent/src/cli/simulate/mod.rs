@@ -4,16 +4,15 @@ mod report;
 mod sweep;
 mod table;
 
-use std::fs;
 use std::io::Write;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use super::exit::Exit;
+use super::exit::{self, Exit};
 use crate::proto::Profile;
-use crate::settings::{HumanDuration, ProfileName};
+use crate::settings::{HumanDuration, ProfileName, read_text};
 use crate::sim::{NAMED, Outcome, Scenario};
 
 /// The default number of members in random scenarios.
@@ -21,9 +20,6 @@ const NODES: usize = 5;
 
 /// The default length of random scenarios.
 const DURATION: Duration = Duration::from_secs(600);
-
-/// The longest scenario file (bytes).
-const FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
@@ -124,6 +120,10 @@ fn try_run(args: &SimulateArgs, out: &mut impl Write) -> std::io::Result<Exit> {
         Ok(scenario) => scenario,
         Err(exit) => return Ok(exit),
     };
+    if let Some(at) = scenario.first_late_fault() {
+        let (at, end) = (HumanDuration(at), HumanDuration(scenario.duration));
+        exit::warn(&format!("the fault at {at} never happens: it is after the duration of {end}"));
+    }
     if args.story {
         let (outcome, story) = crate::sim::run_with_story(&scenario, args.seed.unwrap_or(0));
         out.write_all(report::story(&story).as_bytes())?;
@@ -212,10 +212,6 @@ fn is_path(name: &str) -> bool {
 
 fn read(path: &Path) -> Result<Scenario, Exit> {
     let name = path.display().to_string();
-    let failed = |error| Exit::BadSettings(format!("cannot read {name}: {error}"));
-    if fs::metadata(path).map_err(failed)?.len() > FILE_BYTES_MAX {
-        return Err(Exit::BadSettings(format!("{name} is longer than {FILE_BYTES_MAX} bytes")));
-    }
-    let text = fs::read_to_string(path).map_err(failed)?;
+    let (text, _is_lossy) = read_text(path)?;
     Scenario::parse(&name, &text).map_err(|error| Exit::BadSettings(error.to_string()))
 }

@@ -231,7 +231,8 @@ fn then(member: &MemberView, events: &[EventView], all: &MembersView) -> Vec<Str
     }
     // The order of events at the same moment stays.
     lines.sort_by(|a, b| a.0.cmp(&b.0));
-    let more = (skipped > 0).then(|| format!("{skipped} earlier ones: phi events {}", member.name));
+    let name = words::argument(member).unwrap_or_else(|| short_id(&member.id));
+    let more = (skipped > 0).then(|| format!("{skipped} earlier ones: phi events {name}"));
     more.into_iter().chain(lines.into_iter().map(|(_, line)| line)).collect()
 }
 
@@ -252,9 +253,7 @@ fn to_do(member: &MemberView, all: &MembersView) -> Vec<String> {
     }
     match member.state {
         Liveness::Down | Liveness::Suspect => {
-            let name = member.name.to_string();
-            let name =
-                if member.same_name.is_empty() { name } else { short_id(&member.id).to_owned() };
+            let name = words::argument(member).unwrap_or_else(|| short_id(&member.id));
             let forget = format!("phi forget {name}, if it is gone for good");
             let forget = (member.state == Liveness::Down).then_some(forget);
             [advice(member)].into_iter().chain(forget).collect()

@@ -165,6 +165,12 @@ impl Scenario {
         }))
     }
 
+    /// Returns the time of the first fault that is planned after the end.
+    pub(crate) fn first_late_fault(&self) -> Option<Duration> {
+        let Faults::Planned(faults) = &self.faults else { return None };
+        faults.iter().map(|fault| fault.at).filter(|at| *at > self.duration).min()
+    }
+
     fn titled(self, title: &str) -> Self {
         Self { title: title.to_owned(), ..self }
     }

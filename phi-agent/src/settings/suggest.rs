@@ -1,0 +1,42 @@
+//! Guesses what a wrong line of the settings file was meant to say.
+
+use super::{Layer, keys};
+
+/// Lines that are longer get no suggestion (bytes).
+const LINE_BYTES_MAX: usize = 200;
+
+/// Returns the setting that `name` probably means, or `None` if no setting is similar.
+pub(super) fn setting(name: &str) -> Option<String> {
+    let name = Some(name).filter(|name| name.len() <= LINE_BYTES_MAX)?;
+    let name = name.to_ascii_lowercase().replace('_', "-");
+    let name = match name.trim_start_matches("phi-").trim_start_matches('-') {
+        "port" | "listen" | "address" => "bind",
+        "peers" | "join" => "seeds",
+        "timeout" => "tolerate-pause",
+        other => other,
+    };
+    let rated = keys().into_iter().map(|key| (strsim::osa_distance(&key.name, name), key.name));
+    let similar = rated.filter(|(edits, key)| edits * 3 <= name.len() || name.contains(key));
+    similar.min().map(|(_, key)| key)
+}
+
+/// Returns a legal line that differs from `line` only in the spelling of its value.
+pub(super) fn line(line: &str) -> Option<String> {
+    let is_legal = |line: &str| toml::from_str::<Layer>(line).is_ok();
+    let line = Some(line).filter(|line| line.len() <= LINE_BYTES_MAX && !is_legal(line))?;
+    let (key, value) = line.split(" #").next()?.split_once(['=', ':'])?;
+    let (key, value) = (key.trim(), value.trim().trim_matches(['"', '\'', '“', '”']));
+    let port = value.trim_start_matches(':').parse::<u16>().ok();
+    let port = port.filter(|_| ["bind", "metrics"].contains(&key));
+    let plain = value.to_lowercase().replace(',', ".");
+    let list: Vec<&str> = value.split(',').map(str::trim).collect();
+    let spellings = [
+        port.map(|port| format!("\"0.0.0.0:{port}\"")),
+        Some(format!("{value:?}")),
+        Some(format!("{list:?}")),
+        Some(format!("{plain:?}")),
+        plain.parse::<f64>().ok().map(|_| format!("\"{plain}s\"")),
+        Some(plain),
+    ];
+    spellings.into_iter().flatten().map(|value| format!("{key} = {value}")).find(|it| is_legal(it))
+}
