@@ -50,6 +50,7 @@ pub use fault::{FaultKind, faults};
 pub use history::{Change, Finding, Moment, State};
 pub use measure::{Figure, Goal, Row, Summary, rows};
 pub use network::Counts;
+pub use network::recorded::LinkSample;
 pub use outcome::{Death, Outcome};
 pub use place::HOSTS_MAX;
 pub use process::safeguard_names;

@@ -77,6 +77,7 @@ pub(super) struct StartConfig {
     pub(super) safeguards: Safeguards,
     /// The profile, which sets the tolerated pause.
     pub(super) profile: Profile,
+    pub(super) tolerate_pause: Option<Duration>,
     pub(super) seed: [u8; 32],
 }
 
@@ -138,6 +139,8 @@ impl Process {
         let incarnation = Incarnation::of_start(member.start);
         let tolerated = member.profile.tolerated_intervals();
         let detection = Detection::default().with_tolerated_intervals(tolerated);
+        let pause = member.tolerate_pause;
+        let detection = pause.map_or(detection, |pause| detection.with_tolerated_pause(pause));
         let config = Config::new(member.id, name, incarnation, member.interval).ok()?;
         let config = Config { detection, safeguards: member.safeguards, ..config };
         Some(Self { node: Node::new(config, &member.seed, now), deadline: now })

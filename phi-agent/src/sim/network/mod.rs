@@ -7,6 +7,7 @@ mod burst;
 pub(super) mod delay;
 pub(super) mod effect;
 mod queue;
+pub(super) mod recorded;
 pub(super) mod rule;
 
 use std::time::Duration;
@@ -17,6 +18,7 @@ use super::dice::Dice;
 use super::place::HostId;
 use delay::Delay;
 use effect::{Entering, Passage};
+use recorded::RecordedLink;
 use rule::Rule;
 
 /// All ways between hosts.
@@ -26,6 +28,7 @@ pub(super) struct Network {
     loss: f64,
     dice: Dice,
     rules: Vec<Rule>,
+    pub(super) recorded: RecordedLink,
     pub(super) counts: Counts,
 }
 
@@ -76,7 +79,8 @@ pub(super) struct Damage {
 
 impl Network {
     pub(super) fn new(delay: Delay, loss: f64, dice: Dice) -> Self {
-        Self { delay, loss, dice, rules: Vec::new(), counts: Counts::default() }
+        let recorded = RecordedLink::default();
+        Self { delay, loss, dice, rules: Vec::new(), recorded, counts: Counts::default() }
     }
 
     pub(super) fn add(&mut self, rule: Rule) {
@@ -99,7 +103,9 @@ impl Network {
                 return fate;
             }
         }
-        if self.dice.chance(self.loss) {
+        let sample = self.recorded.sample(from, to, now);
+        passage.extra += sample.map_or(Duration::ZERO, |sample| sample.delay);
+        if self.dice.chance(sample.map_or(self.loss, |sample| sample.loss)) {
             self.counts.lost += 1;
             return Fate::Lost;
         }

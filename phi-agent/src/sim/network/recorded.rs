@@ -40,7 +40,8 @@ impl RecordedLink {
 
     /// Returns the sample for a datagram, if it takes this link.
     pub(super) fn sample(&self, from: HostId, to: HostId, now: Timestamp) -> Option<&LinkSample> {
-        let elapsed = (from.index() == 0 || to.index() == 0).then(|| now.saturating_since(START))?;
+        let elapsed =
+            (from.index() == 0 || to.index() == 0).then(|| now.saturating_since(START))?;
         self.0.get(self.0.partition_point(|it| it.at <= Duration::from(elapsed)).checked_sub(1)?)
     }
 }

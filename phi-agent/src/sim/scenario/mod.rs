@@ -12,6 +12,7 @@ use std::time::Duration;
 use super::dice::Dice;
 use super::fault::{Action, Fault, HostFault, Targets};
 use super::network::delay::Delay;
+use super::network::recorded::{LinkSample, RecordedLink};
 use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
 use crate::proto::Profile;
@@ -40,6 +41,8 @@ pub struct Scenario {
     pub interval: Duration,
     /// The profile, which sets how long a member may pause without a report.
     pub profile: Profile,
+    /// The tolerated pause, in place of that of the profile.
+    pub tolerate_pause: Option<Duration>,
     /// The limits that checkers apply.
     pub bounds: Bounds,
     /// The time from which traffic counts.
@@ -50,6 +53,7 @@ pub struct Scenario {
     pub(super) keys: BTreeSet<u8>,
     pub(super) delay: Delay,
     pub(super) loss: f64,
+    pub(super) recorded: RecordedLink,
     pub(super) drift_ppm_max: u32,
     pub(super) faults: Faults,
 }
@@ -129,6 +133,8 @@ impl Scenario {
             keys: BTreeSet::from([0]),
             delay: Delay::default(),
             loss: 0.0,
+            recorded: RecordedLink::default(),
+            tolerate_pause: None,
             drift_ppm_max: 50,
             faults: Faults::Planned(Vec::new()),
         }
@@ -150,6 +156,14 @@ impl Scenario {
         };
         (self.interval, self.profile) = (profile.interval(), profile);
         self
+    }
+
+    /// Gives all datagrams from and to member 0 these losses and delays.
+    ///
+    /// The checkers do not know of them, so their findings can be wrong.
+    #[must_use]
+    pub fn with_recorded_link(self, samples: Vec<LinkSample>) -> Self {
+        Self { recorded: RecordedLink::new(samples), ..self }
     }
 
     /// Gives all members a key, in place of plaintext.

@@ -103,6 +103,7 @@ impl World {
             hosts,
             faults,
         };
+        world.network.recorded = scenario.recorded.clone();
         world.schedule_start();
         world
     }

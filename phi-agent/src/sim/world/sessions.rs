@@ -31,6 +31,7 @@ impl World {
             safeguards: self.scenario.safeguards,
             interval: self.scenario.interval,
             profile: self.scenario.profile,
+            tolerate_pause: self.scenario.tolerate_pause,
             seed: self.dice.seed(),
         };
         let now = host.clock.shown(self.now);
