@@ -20,6 +20,10 @@ const FINISH_MAX: Duration = Duration::from_millis(500);
 /// The time between two attempts to write to a disk that fails.
 const RETRY: Duration = Duration::from_secs(60);
 
+/// The pause between two writes of the members file, for each member in it. So the cost per second
+/// does not grow with the table. With 1,000 members, a power cut can lose 5 s of news.
+const PAUSE_PER_MEMBER: Duration = Duration::from_millis(5);
+
 /// Saves the state of this member. Does nothing for a member without a state directory.
 #[derive(Debug)]
 pub(super) struct Keeper(Option<Writer>);
@@ -37,7 +41,7 @@ struct Writer {
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Changes {
     start: Option<(NodeId, u64)>,
-    memory: Option<Memory>,
+    memory: Option<Arc<Memory>>,
     has_left: bool,
 }
 
@@ -66,7 +70,7 @@ impl Keeper {
     /// Saves what the next process should know about the cluster. A failure is only logged.
     pub(super) fn save_memory(&self, memory: Memory) {
         if let Some(writer) = &self.0 {
-            writer.newest.send_modify(|newest| newest.memory = Some(memory));
+            writer.newest.send_modify(|newest| newest.memory = Some(Arc::new(memory)));
         }
     }
 
@@ -127,11 +131,25 @@ async fn write_newest(
             }
             Err(error) => tracing::error!(%error, "The writer of the state failed"),
         }
-        let wait = if is_failing { RETRY } else { Duration::MAX };
-        if let Ok(Err(_sender_is_gone)) = tokio::time::timeout(wait, newest.changed()).await {
+        if !wait_for_work(&mut newest, &now, is_failing).await {
             return;
         }
     }
+}
+
+/// Waits until the next write after `last` is due. Returns false if none will ever be.
+async fn wait_for_work(
+    newest: &mut watch::Receiver<Changes>,
+    last: &Changes,
+    is_failing: bool,
+) -> bool {
+    let members = last.memory.as_ref().map_or(0, |memory| memory.members.len());
+    let pause = PAUSE_PER_MEMBER * u32::try_from(members).unwrap_or(u32::MAX);
+    // The identity and the end of the agent do not wait. A clone leaves the changes unseen.
+    let is_urgent = |new: &Changes| (new.start, new.has_left) != (last.start, last.has_left);
+    drop(tokio::time::timeout(pause, newest.clone().wait_for(is_urgent)).await);
+    let wait = if is_failing { RETRY } else { Duration::MAX };
+    !matches!(tokio::time::timeout(wait, newest.changed()).await, Ok(Err(_sender_is_gone)))
 }
 
 /// Writes the parts of `now` that differ from `last`. Returns what is on the disk then.
@@ -189,6 +207,21 @@ mod tests {
         assert_eq!(next.remembered, memory(2));
     }
 
+    #[tokio::test]
+    async fn only_news_of_members_waits_for_the_pause() {
+        use futures_util::FutureExt as _;
+        let last = Changes { memory: Some(Arc::new(memory(2_000))), ..Changes::default() };
+        let (sender, mut newest) = watch::channel(last.clone());
+        let mut is_due = || wait_for_work(&mut newest, &last, false).now_or_never();
+        sender.send_modify(|new| new.memory = Some(Arc::new(memory(1))));
+        assert_eq!(is_due(), None);
+        sender.send_modify(|new| new.has_left = true);
+        assert_eq!(is_due(), Some(true));
+        sender.send_modify(|new| new.has_left = false);
+        drop(sender);
+        assert_eq!([is_due(), is_due()], [Some(true), Some(false)], "the end saves the rest");
+    }
+
     /// Goal: a hanging disk delays no one, not even at the end.
     ///
     /// Method: replace the file with a named pipe. Opening it blocks until a reader opens it too.
@@ -202,8 +235,10 @@ mod tests {
             keeper.save_memory(memory(known));
             tokio::task::yield_now().await;
         }
-        keeper.finish().await;
+        let finished = tokio::time::timeout(LIMIT, keeper.finish()).await;
+        let was_hanging = !dir.path().join("members").exists();
         let _unblocks_the_writer = std::fs::read(&pipe);
+        assert!(finished.is_ok() && was_hanging);
     }
 
     /// Goal: a start that a full disk did not take is saved as soon as there is room.
@@ -228,6 +263,8 @@ mod tests {
         let id = state.id;
         let keeper = Keeper::start(state);
         keeper.save_start(id, 7);
+        assert!(keeper.0.is_none(), "no task writes");
+        assert_eq!(keeper.problem(), None);
         keeper.finish_within(LIMIT).await;
     }
 }

@@ -21,6 +21,7 @@ mod memory_file;
 mod observation;
 mod options;
 mod outputs;
+mod overflow;
 pub(crate) mod private;
 mod resolver;
 mod routes;

@@ -11,6 +11,7 @@ use super::host_check::HostChecks;
 use super::inquiries::{Inquiries, Testimony};
 use super::keeper::Keeper;
 use super::listeners::Listeners;
+use super::overflow::Overflow;
 use super::routes::Routes;
 use super::seed_watch::SeedWatch;
 use super::socket::Socket;
@@ -30,6 +31,7 @@ pub(super) struct Outputs {
     history: History,
     socket: Arc<Socket>,
     events: broadcast::Sender<Arc<Event>>,
+    overflow: Overflow,
     unsent: Unsent,
     next_timer: Timestamp,
     stopped: bool,
@@ -53,6 +55,7 @@ impl Outputs {
             history: History::new(now),
             socket,
             events,
+            overflow: Overflow::default(),
             unsent: Unsent::default(),
             next_timer: now,
             stopped: false,
@@ -118,7 +121,7 @@ impl Outputs {
     }
 
     fn send(&mut self, to: SocketAddr, bytes: &[u8], now: Timestamp) {
-        let sent = self.socket.send(to, self.routes.source(to), bytes);
+        let sent = self.overflow.send(&self.socket, (to, self.routes.source(to)), bytes, now);
         self.seeds.record_sending(to, sent.is_ok(), now);
         if let Err(error) = sent {
             self.unsent.record(to, &error);

@@ -27,6 +27,9 @@ use crate::seal::Ring;
 /// good-bye for half a second. With longer intervals it would take longer than users want to wait.
 const LEAVE_MAX: Duration = Duration::from_millis(600);
 
+/// How long a backlog of datagrams may delay a timer that is due, such as that of a heartbeat.
+const READ_MAX: Duration = Duration::from_millis(5);
+
 /// A request from another task.
 #[derive(Debug)]
 pub(super) enum Command {
@@ -153,7 +156,8 @@ impl Runner {
         inbox.read_refusals(|to, quoted| {
             outputs.handle(node, Input::Unreachable { to, quoted }, clock::now());
         });
-        inbox.drain(|Arrival { from, to, at: arrived }, bytes, now| {
+        let until = outputs.next_timer().max(clock::now().saturating_add(READ_MAX));
+        inbox.drain(until, |Arrival { from, to, at: arrived }, bytes, now| {
             if let Some(own) = to {
                 outputs.routes.note(from, own, node);
             }

@@ -4,6 +4,7 @@
 
 use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, SocketAddr, UdpSocket as StdUdpSocket};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
 
 use nix::sys::socket::{setsockopt, sockopt};
@@ -74,6 +75,23 @@ fn explain(error: &io::Error) -> String {
     }
 }
 
+/// Returns a non-blocking socket for the address family of `addr`.
+pub(super) fn unbound(addr: SocketAddr) -> io::Result<socket2::Socket> {
+    let (domain, kind) = (Domain::for_address(addr), Type::DGRAM.nonblocking());
+    let socket = socket2::Socket::new(domain, kind, Some(Protocol::UDP))?;
+    if addr.is_ipv6() {
+        // Otherwise, IPv4 senders would appear with IPv6 addresses.
+        socket.set_only_v6(true)?;
+    }
+    Ok(socket)
+}
+
+impl AsFd for Socket {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.io.as_fd()
+    }
+}
+
 impl Socket {
     /// Binds `addr`. Must be called inside a tokio runtime.
     pub(super) fn bind(addr: SocketAddr) -> Result<Self, BindError> {
@@ -81,12 +99,7 @@ impl Socket {
     }
 
     fn try_bind(addr: SocketAddr) -> io::Result<Self> {
-        let socket =
-            socket2::Socket::new(Domain::for_address(addr), Type::DGRAM, Some(Protocol::UDP))?;
-        if addr.is_ipv6() {
-            // Otherwise, IPv4 senders would appear with IPv6 addresses.
-            socket.set_only_v6(true)?;
-        }
+        let socket = unbound(addr)?;
         socket.bind(&SockAddr::from(addr))?;
         let socket = StdUdpSocket::from(socket);
         errors::enable(&socket, addr.is_ipv6())?;
@@ -129,10 +142,21 @@ impl Socket {
         from: Option<IpAddr>,
         bytes: &[u8],
     ) -> io::Result<()> {
+        self.send_through(self, to, from, bytes)
+    }
+
+    /// Does the same as [`Self::send`] through `io`, which has the same address.
+    pub(super) fn send_through(
+        &self,
+        io: &impl AsFd,
+        to: SocketAddr,
+        from: Option<IpAddr>,
+        bytes: &[u8],
+    ) -> io::Result<()> {
         let send = |src_ip| {
             let (ecn, segment_size) = (None, None);
             let transmit = Transmit { destination: to, ecn, contents: bytes, segment_size, src_ip };
-            self.state.try_send(UdpSockRef::from(&self.io), &transmit)
+            self.state.try_send(UdpSockRef::from(io), &transmit)
         };
         let has_failed = |sent: &io::Result<()>| {
             sent.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::WouldBlock)
@@ -187,10 +211,11 @@ impl Inbox {
     /// Reads all datagrams that have arrived. Calls `datagram` for each one with its arrival, its
     /// bytes and the current time.
     ///
-    /// If there are more datagrams than [`DATAGRAMS_MAX`], returns when the last one arrived that
-    /// was read.
+    /// Stops early after [`DATAGRAMS_MAX`] datagrams or at the time `until`, and then returns when
+    /// the last one arrived that was read.
     pub(super) fn drain(
         &mut self,
+        until: Timestamp,
         mut datagram: impl FnMut(Arrival, &[u8], Timestamp),
     ) -> Option<Timestamp> {
         let mut last_arrival = None;
@@ -223,6 +248,9 @@ impl Inbox {
             if is_last {
                 self.last_drain = stamps.now();
                 return None;
+            }
+            if stamps.now() >= until {
+                break;
             }
         }
         last_arrival
@@ -294,7 +322,7 @@ mod tests {
             let sent = clock::now();
             std::thread::sleep(Duration::from_millis(5));
             let mut stamped = false;
-            inbox.drain(|arrival, _, _| stamped = arrival.at <= sent);
+            inbox.drain(Timestamp::MAX, |arrival, _, _| stamped = arrival.at <= sent);
             stamped
         })
     }
@@ -308,7 +336,7 @@ mod tests {
     async fn a_pause_does_not_change_arrival_times() {
         let socket = Socket::bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("free");
         let mut inbox = Inbox::new(Arc::new(socket), clock::now());
-        assert_eq!(inbox.drain(|_, _, _| {}), None, "nothing has arrived yet");
+        assert_eq!(inbox.drain(Timestamp::MAX, |_, _, _| {}), None, "nothing has arrived yet");
         let sender = StdUdpSocket::bind("127.0.0.1:0").expect("free");
         assert!(wait_for_stamps(&mut inbox, &sender), "the kernel stamps no datagrams");
         let count = 500_u16;
@@ -318,7 +346,7 @@ mod tests {
         let sent = clock::now();
         std::thread::sleep(Duration::from_millis(50));
         let mut numbers = Vec::new();
-        let unread = inbox.drain(|Arrival { at: arrived, .. }, bytes, now| {
+        let unread = inbox.drain(Timestamp::MAX, |Arrival { at: arrived, .. }, bytes, now| {
             assert!(arrived <= sent, "late by {:?}", arrived.saturating_since(sent));
             assert!(now > sent);
             numbers.push(u16::from_be_bytes(bytes.try_into().expect("two bytes")));
@@ -326,6 +354,20 @@ mod tests {
         assert_eq!(unread, None);
         assert_eq!(numbers, (0..count).collect::<Vec<_>>());
         assert_eq!(inbox.socket().drops().count().ok(), Some(0));
+    }
+
+    #[tokio::test]
+    async fn a_due_timer_interrupts_a_backlog() {
+        let socket = Socket::bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("free");
+        for _ in 0..100 {
+            socket.send(socket.local_addr(), None, b"!").expect("sent");
+        }
+        let mut inbox = Inbox::new(Arc::new(socket), clock::now());
+        let mut read = 0;
+        assert!(inbox.drain(clock::now(), |_, _, _| read += 1).is_some());
+        assert_eq!(read, SLOTS);
+        assert_eq!(inbox.drain(Timestamp::MAX, |_, _, _| read += 1), None);
+        assert_eq!(read, 100);
     }
 
     /// Goal: a host that gets a new address can still reach the others.
@@ -350,7 +392,7 @@ mod tests {
         let client = StdUdpSocket::bind("127.0.0.1:0").expect("free");
         client.send_to(b"?", asked).expect("sent");
         let mut arrival = None;
-        inbox.drain(|datagram, _, _| arrival = Some(datagram));
+        inbox.drain(Timestamp::MAX, |datagram, _, _| arrival = Some(datagram));
         let arrival = arrival.expect("on loopback, it has arrived");
         assert_eq!(arrival.to, Some(asked.ip()));
         inbox.socket().send(arrival.from, arrival.to, b"!").expect("sent");
