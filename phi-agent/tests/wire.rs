@@ -2,9 +2,7 @@
 #![expect(clippy::expect_used, reason = "the sample bytes are well-formed")]
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::time::Duration;
 
 use phi_agent::ident::{Incarnation, NodeId, SessionId};
@@ -319,23 +317,16 @@ fn encoded_messages_match_the_sample_bytes() {
 /// Goal: hosts can be upgraded one after the other, because agents understand the datagrams of the
 /// version before.
 ///
-/// Method: `tests/datagrams` has one datagram of each kind for each released version. The file of
-/// the current version must have the present ones. To write it, set `PHI_ACCEPT_DOCUMENTS`.
+/// Method: the released datagrams must decode to the sample messages, and encode to the same bytes.
 #[test]
 fn datagrams_of_earlier_versions_are_understood() {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/datagrams");
-    let current = dir.join(concat!(env!("CARGO_PKG_VERSION"), ".txt"));
-    let encoded = golden().into_iter().map(|(_, message, _)| datagram(message).encode());
-    let lines = encoded.map(|bytes| hex(&bytes.expect("fits")) + "\n").collect::<String>();
-    if std::env::var_os("PHI_ACCEPT_DOCUMENTS").is_some() {
-        fs::write(&current, &lines).expect("writable");
-    }
-    assert_eq!(fs::read_to_string(current).expect("the current version has a file"), lines);
-    for file in fs::read_dir(dir).expect("a folder") {
-        let text = fs::read_to_string(file.expect("readable").path()).expect("text");
-        for line in text.lines() {
-            assert!(Datagram::decode(&unhex(line)).is_ok(), "{line}");
-        }
+    let samples: Vec<_> = golden().into_iter().map(|(_, message, _)| datagram(message)).collect();
+    let released = include_str!("released/b5d95de/datagrams.txt");
+    assert_eq!(released.lines().count(), 18);
+    for line in released.lines() {
+        let decoded = Datagram::decode(&unhex(line)).expect(line);
+        assert!(samples.contains(&decoded), "{decoded:?}");
+        assert_eq!(hex(&decoded.encode().expect("fits")), line);
     }
 }
 

@@ -21,10 +21,10 @@ use super::resolver;
 use super::runner::{Command, Runner, Sources};
 use super::seeds::Seed;
 use super::socket::{Inbox, Socket};
-use super::state_dir::State;
+use super::state_dir::{State, StateDir};
 use super::{clock, entropy};
 use crate::ident::NodeId;
-use crate::proto::{Event, ForgetError, Heard, Node};
+use crate::proto::{Event, ForgetError, Heard, Node, SEEDS_MAX};
 use crate::seal::Ring;
 
 /// The most requests that wait for the loop. Further callers wait until there is room.
@@ -68,7 +68,11 @@ impl Agent {
 
         let (command_sender, commands) = mpsc::channel(COMMANDS_MAX);
         let (events, first_events) = broadcast::channel(EVENTS_MAX);
-        let seeds = resolver::start(options.seeds, local_addr);
+        let mut seeds = options.seeds;
+        let saved = state.dir.iter().flat_map(StateDir::load_addrs);
+        let room = SEEDS_MAX.saturating_sub(seeds.len());
+        seeds.extend(saved.filter_map(|addr| addr.to_string().parse::<Seed>().ok()).take(room));
+        let seeds = resolver::start(seeds, local_addr);
         let now = clock::now();
         let node = Node::new(config, &seed, now);
         let inbox = Inbox::new(Arc::clone(&socket), now);

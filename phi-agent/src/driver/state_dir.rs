@@ -11,6 +11,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -89,6 +90,9 @@ impl State {
     pub(super) fn open(path: &Path) -> Result<Self, StateError> {
         let failed = |what| move |source| StateError::Io { what, dir: path.to_owned(), source };
         let dir = StateDir::lock(path)?;
+        if let Err(error) = dir.adopt_predecessor() {
+            tracing::warn!(dir = %path.display(), %error, "Cannot take over the state of phi-agent");
+        }
         let file = path.join(STATE_FILE);
         let known = match read(&file) {
             Ok(Found::Nothing) => None,
@@ -149,6 +153,22 @@ impl StateDir {
         Ok(Self { path: path.to_owned(), _lock: lock })
     }
 
+    /// Moves the state of the folder `phi-agent` into a new folder `phi` next to it. These are the
+    /// defaults of release 0e5c395 and of today.
+    fn adopt_predecessor(&self) -> io::Result<()> {
+        let old = self.path.with_file_name("phi-agent");
+        let has_state = |dir: &Path| dir.join(STATE_FILE).exists();
+        if !self.path.ends_with("phi") || has_state(&self.path) || !has_state(&old) {
+            return Ok(());
+        }
+        // The identity of another user, or of an agent that still runs, is not ours.
+        private::open(File::options().read(true), &old.join(STATE_FILE))?;
+        let _locked = Self::lock(&old).map_err(io::Error::other)?;
+        // The identity moves last, so the next start completes a move that was interrupted.
+        let mut names = [MEMBERS_FILE, STATE_FILE].into_iter().filter(|it| old.join(it).exists());
+        names.try_for_each(|name| fs::rename(old.join(name), self.path.join(name)))
+    }
+
     /// Saves the number of starts.
     pub(super) fn save_start(&self, id: NodeId, start: u64) -> io::Result<()> {
         let check = check(id, start);
@@ -171,11 +191,18 @@ impl StateDir {
 
     /// Returns what was saved. A damaged file counts as none: the seeds know the members, too.
     fn load_memory(&self) -> Memory {
+        memory_file::parse(&self.members_text(), clock::wall_time(clock::now())).unwrap_or_default()
+    }
+
+    /// Returns the members that release 0e5c395 saved, with one address per line.
+    pub(super) fn load_addrs(&self) -> Vec<SocketAddr> {
+        self.members_text().lines().map_while(|line| line.parse().ok()).collect()
+    }
+
+    fn members_text(&self) -> String {
         let path = self.path.join(MEMBERS_FILE);
         let is_short = fs::metadata(&path).is_ok_and(|it| it.len() <= memory_file::BYTES_MAX);
-        let text = is_short.then(|| fs::read_to_string(path).ok()).flatten();
-        let now = clock::wall_time(clock::now());
-        text.and_then(|text| memory_file::parse(&text, now)).unwrap_or_default()
+        is_short.then(|| fs::read_to_string(path).ok()).flatten().unwrap_or_default()
     }
 
     /// Replaces the content of the file `name`. After a crash, it has the old or the new content.
@@ -290,6 +317,37 @@ mod tests {
             let state = State::open(dir.path()).expect("usable");
             assert_eq!((state.id, state.incarnation), (id, Incarnation::of_start(start)));
         }
+    }
+
+    #[test]
+    fn state_and_members_of_b5d95de_open() {
+        use crate::wire::Finding::{Alive, Away, Down, Left};
+        let dir = dir();
+        let text = include_str!("../../tests/released/b5d95de/state.json");
+        let members = include_str!("../../tests/released/b5d95de/members");
+        fs::write(dir.path().join(STATE_FILE), text).expect("writable");
+        fs::write(dir.path().join(MEMBERS_FILE), members).expect("writable");
+        let state = State::open(dir.path()).expect("released");
+        assert!(text.contains(&state.id.to_string()));
+        assert_eq!(state.incarnation, Incarnation::of_start(2));
+        let Memory { mut members, forgotten } = state.remembered;
+        members.sort_by_key(|member| member.addr);
+        let names: Vec<_> = members.iter().map(|member| member.name.as_str()).collect();
+        assert_eq!(names, ["up", "up2", "up3", "down", "away", "left"]);
+        let findings: Vec<_> = members.iter().map(|member| member.finding).collect();
+        assert!(matches!(findings[..], [Alive, Alive, Alive, Down, Away { .. }, Left { .. }]));
+        assert_eq!(forgotten.len(), 1);
+    }
+
+    #[test]
+    fn a_predecessor_is_not_adopted_while_it_runs_nor_over_an_identity() {
+        let dir = dir();
+        let open = |name| State::open(&dir.path().join(name)).expect("usable");
+        let old = open("phi-agent");
+        let id = open("phi").id;
+        assert_ne!(id, old.id);
+        drop(old);
+        assert_eq!(open("phi").id, id);
     }
 
     /// Goal: two running agents never share an identity.

@@ -4,12 +4,10 @@
 //! fields, and a field that it does not name is an error.
 #![expect(clippy::expect_used, reason = "the document and the answers are legal")]
 
-mod agents;
-
 use std::path::Path;
 use std::time::Duration;
 
-use agents::{LIMIT, serve, start, until_up};
+use crate::agents::{LIMIT, serve, start, until_up};
 use phi_agent::driver::Handle;
 use phi_agent::proto::Liveness;
 use serde_json::{Value, json};
@@ -17,7 +15,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 use tokio::process::Command;
 
-const DOCUMENT: &str = include_str!("../openapi/phi.json");
+const DOCUMENT: &str = include_str!("../../openapi/phi.json");
 
 /// Checks `answer` against the schema `name` of the document.
 fn check(name: &str, answer: &Value) {

@@ -1,15 +1,13 @@
 //! Goal: the local API of running agents answers as documented.
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
-mod agents;
-
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use agents::{LIMIT, options, serve, start, until_up};
+use crate::agents::{LIMIT, options, serve, start, until_up};
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
 use phi_agent::api::listener::{ApiListener, BindSocketError};
@@ -232,11 +230,9 @@ async fn a_half_closed_request_is_answered() {
 ///
 /// Method: another process runs [`open_300_connections`] as another user. Only root can start it.
 #[tokio::test]
-async fn one_user_cannot_take_all_connections() {
+#[ignore = "needs root"]
+async fn as_root_one_user_cannot_take_all_connections() {
     const OTHER_USER: u32 = 65_534;
-    if !nix::unistd::geteuid().is_root() {
-        return;
-    }
     let dir = tempfile::tempdir().expect("a directory");
     let one = start("one", None);
     let (path, _stop) = serve(&one, dir.path());
@@ -247,7 +243,7 @@ async fn one_user_cannot_take_all_connections() {
         fs::set_permissions(path, fs::Permissions::from_mode(0o777)).expect("its own");
     }
     let mut greedy = Command::new(program)
-        .args(["--ignored", "--exact", "--nocapture", "open_300_connections"])
+        .args(["--ignored", "--exact", "--nocapture", "clients::open_300_connections"])
         .env("SOCKET", &path)
         .uid(OTHER_USER)
         .stdin(Stdio::piped())
@@ -267,7 +263,7 @@ async fn one_user_cannot_take_all_connections() {
 const OPENED: &str = "300 connections were opened";
 
 #[test]
-#[ignore = "a part of `one_user_cannot_take_all_connections`"]
+#[ignore = "a part of `as_root_one_user_cannot_take_all_connections`"]
 fn open_300_connections() {
     let path = std::env::var_os("SOCKET").expect("a path");
     let connect = |_| std::os::unix::net::UnixStream::connect(&path).expect("it is served");

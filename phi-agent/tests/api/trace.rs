@@ -1,9 +1,7 @@
 //! Goal: the heartbeats of a member can be recorded at its observers, and only there.
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
-mod agents;
-
-use agents::{LIMIT, serve, start, until_up};
+use crate::agents::{LIMIT, serve, start, until_up};
 use phi_agent::api::arrivals::ArrivalView;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;

@@ -1,4 +1,5 @@
 //! Starts agents inside a test process, for the tests of the local API.
+#![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

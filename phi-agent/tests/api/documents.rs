@@ -4,8 +4,6 @@
 //! change, run this test with `PHI_ACCEPT_DOCUMENTS=1`, and commit the files.
 #![expect(clippy::expect_used, reason = "the documents are there to be read")]
 
-mod agents;
-
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,6 +13,8 @@ use phi_agent::cli;
 use phi_agent::settings::{Key, Sources, keys};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
+
+use crate::agents;
 
 /// Returns all settings, with help for readers of a document, who see no flags.
 fn settings() -> impl Iterator<Item = Key> {

@@ -1,0 +1,8 @@
+//! Tests with agents inside the test process. They share one binary, which saves build time.
+
+mod agents;
+mod clients;
+mod documents;
+mod openapi;
+mod released;
+mod trace;

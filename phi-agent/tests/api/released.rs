@@ -1,0 +1,55 @@
+//! Goal: the key, the settings and the state of released versions still work.
+//!
+//! Method: `tests/released` has the files. No test writes them.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use phi_agent::driver::{Agent, Options};
+
+use crate::agents::{options, start, until_up};
+
+/// Method: switch on each line of the released sample in turn, with the released key.
+#[test]
+fn settings_and_key_of_b5d95de_are_accepted() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (key, file) = (dir.path().join("1.key"), dir.path().join("phi.toml"));
+    let text = include_str!("../released/b5d95de/test.key");
+    fs::write(&key, text).expect("writable");
+    fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).expect("its own");
+    let sample = include_str!("../released/b5d95de/phi.toml").lines();
+    let lines = sample.filter_map(|line| line.strip_prefix('#'));
+    let lines: Vec<_> = lines.filter(|line| line.starts_with(char::is_alphabetic)).collect();
+    assert_eq!(lines.len(), 29);
+    for line in lines {
+        let is_of_normal =
+            ["window", "min-std", "acceptable"].iter().any(|key| line.starts_with(key));
+        let model = if is_of_normal { "model = \"normal\"" } else { "" };
+        fs::write(&file, format!("{line}\n{model}")).expect("writable");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+        // This address is refused without a key. The seed spares a look-up of the sample's names.
+        command.env_clear().args(["check-config", "--bind", "0.0.0.0", "--seed", "127.0.0.1"]);
+        command.arg(&file).arg("--keys").arg(dir.path());
+        let output = command.output().expect("it runs");
+        assert!(output.status.success(), "{line}: {output:?}");
+    }
+}
+
+/// Method: 0e5c395 wrote the same `state.json` as b5d95de, and one address per line in `members`.
+#[tokio::test]
+async fn state_of_0e5c395_is_taken_from_its_default_folder() {
+    let other = start("other", None);
+    let home = tempfile::tempdir().expect("a directory");
+    let old = home.path().join("phi-agent");
+    let state = include_str!("../released/b5d95de/state.json");
+    fs::create_dir(&old).expect("writable");
+    fs::write(old.join("state.json"), state).expect("writable");
+    fs::write(old.join("members"), format!("{}\n", other.handle().local_addr())).expect("writable");
+    let state_dir = Some(home.path().join("phi"));
+    let agent = Agent::start(Options { state_dir, ..options("own", None) }).expect("it starts");
+    until_up(&agent.handle(), 1).await;
+    let identity = agent.handle().observe().await.expect("it runs").node.config.identity;
+    assert!(state.contains(&identity.id.to_string()));
+    assert_eq!(identity.incarnation.start, 2);
+}
