@@ -4,16 +4,16 @@ use phi_agent::wire::{
     DATAGRAM_BYTES_MAX, Datagram, EncodeError, HEADER_LEN, Pass, SEAL_BYTES, VERSION,
 };
 
-/// The number of kinds of message.
-const KINDS: u8 = 14;
+/// Kinds below this number are tried: all that exist, and room for new ones.
+const KINDS: u8 = 32;
 
-/// Decodes `data` as it is, and once more with a legal start. Plain random bytes rarely have one.
+/// Decodes `data` as it is, and with a legal start of each kind. Random bytes rarely have one.
 pub(crate) fn run(data: &[u8]) {
     decode(data);
     let mut legal = data.to_vec();
-    if let Some(start) = legal.first_chunk_mut::<6>() {
-        let [_, kind, ..] = *start;
-        *start = [VERSION, 1 + kind % KINDS, 0, 0, 0, 0];
+    for kind in 0..KINDS {
+        let Some(start) = legal.first_chunk_mut::<6>() else { return };
+        *start = [VERSION, kind, 0, 0, 0, 0];
         decode(&legal);
     }
 }

@@ -9,7 +9,7 @@ use phi_agent::ident::{Incarnation, Name, NodeId, SessionId};
 use phi_agent::wire::{
     Accusation, Ack, Challenge, Digest, Echo, Farewell, Finding, Gossip, Grounds, Heartbeat, Hello,
     Identity, Interval, Join, Labels, Leave, LeaveAck, List, Message, Page, Pass, Presence, Probe,
-    Proof, Pull, Refusal, Refused, Relay, Rumor, SentAt, Span, Welcome,
+    Proof, Pull, Query, Refusal, Refused, Relay, Report, Rumor, SentAt, Sight, Span, Welcome,
 };
 
 use crate::world;
@@ -168,6 +168,11 @@ impl Lie {
                 let back_within = returns.then_some(stall);
                 Message::Leave(Leave { incarnation, back_within, farewell: Farewell([0; 16]) })
             }
+            // More variants of `Kind` would change the meaning of every input in the corpus.
+            Kind::Relay if accused.is_some() => {
+                Message::Query(Query { incarnation, subject, padding: [0; Query::PADDING] })
+            }
+            Kind::LeaveAck if accused.is_some() => Message::Report(self.report()),
             Kind::LeaveAck => Message::LeaveAck(LeaveAck { incarnation }),
             Kind::Gossip => Message::Gossip(Gossip { incarnation, rumors }),
             Kind::Probe => Message::Probe(Probe { subject, incarnation, sent, accused, rumors }),
@@ -179,6 +184,16 @@ impl Lie {
                 Message::Page(Page { incarnation, members })
             }
         }
+    }
+
+    fn report(&self) -> Report {
+        let sight = self.news.first().map(|news| Sight {
+            last_heartbeat: Some(news.number.span()),
+            phi: None,
+            patience: self.time.span(),
+            stall: None,
+        });
+        Report { incarnation: self.life.get(), subject: self.about.id(), sight }
     }
 
     fn identity(&self) -> Identity {
