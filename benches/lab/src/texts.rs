@@ -80,7 +80,7 @@ impl Desk<'_> {
 
 #[test]
 #[ignore = "needs root, network namespaces and a minute"]
-fn operators_get_the_right_reason_for_each_fault() {
+fn as_root_operators_get_the_right_reason_for_each_fault() {
     requirements::check().expect("root, and all programs");
     // The test runs in `target/debug/deps`, and the agent is one folder above.
     let phi = env::current_exe().expect("Linux").with_file_name("../phi");
