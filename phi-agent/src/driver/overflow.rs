@@ -146,31 +146,33 @@ mod tests {
             assert!(String::from_utf8_lossy(&output.stdout).contains("ok. 1 passed"), "{output:?}");
             return;
         }
-        for (bind, live) in [("0.0.0.0:7000", "10.77.9.1:7001"), ("[::]:7000", "[::1]:7001")] {
-            let socket = Socket::bind(bind.parse().expect("legal")).expect("free");
-            let peer = UdpSocket::bind(live).expect("free");
-            peer.set_read_timeout(Some(Duration::from_secs(30))).expect("legal");
-            let live = peer.local_addr().expect("bound");
-            let mut overflow = Overflow::default();
-            let mut send =
-                |to, kind| overflow.send(&socket, (to, None), &datagram(kind), clock::now());
-            for host in (1..=500_u16).cycle().take(2_000) {
-                let [high, low] = host.to_be_bytes();
-                let ip: IpAddr = if live.is_ipv4() {
-                    [10, 77, high, low].into()
-                } else {
-                    [0xfd77, 0, 0, 0, 0, 0, 0, host].into()
-                };
-                send((ip, 7_000).into(), Kind::Hello).expect("sent");
-            }
-            let control = socket.send(live, None, b"!").expect_err("the buffer is full");
-            assert_eq!(control.kind(), io::ErrorKind::WouldBlock);
-            for kind in [Kind::Heartbeat, Kind::Probe, Kind::Gossip, Kind::Hello] {
-                send(live, kind).expect("sent");
-                let mut bytes = [0; 62];
-                let (_, from) = peer.recv_from(&mut bytes).expect("it arrives");
-                assert_eq!((bytes.to_vec(), from.port()), (datagram(kind), 7_000));
-            }
+        check_absent_hosts("0.0.0.0:7000", "10.77.9.1:7001");
+        check_absent_hosts("[::]:7000", "[::1]:7001");
+    }
+
+    fn check_absent_hosts(bind: &str, live: &str) {
+        let socket = Socket::bind(bind.parse().expect("legal")).expect("free");
+        let peer = UdpSocket::bind(live).expect("free");
+        peer.set_read_timeout(Some(Duration::from_secs(30))).expect("legal");
+        let live = peer.local_addr().expect("bound");
+        let mut overflow = Overflow::default();
+        let mut send = |to, kind| overflow.send(&socket, (to, None), &datagram(kind), clock::now());
+        for host in (1..=500_u16).cycle().take(2_000) {
+            let [high, low] = host.to_be_bytes();
+            let ip: IpAddr = if live.is_ipv4() {
+                [10, 77, high, low].into()
+            } else {
+                [0xfd77, 0, 0, 0, 0, 0, 0, host].into()
+            };
+            send((ip, 7_000).into(), Kind::Hello).expect("sent");
+        }
+        let control = socket.send(live, None, b"!").expect_err("the buffer is full");
+        assert_eq!(control.kind(), io::ErrorKind::WouldBlock);
+        for kind in [Kind::Heartbeat, Kind::Probe, Kind::Gossip, Kind::Hello] {
+            send(live, kind).expect("sent");
+            let mut bytes = [0; 62];
+            let (_, from) = peer.recv_from(&mut bytes).expect("it arrives");
+            assert_eq!((bytes.to_vec(), from.port()), (datagram(kind), 7_000));
         }
     }
 }
