@@ -80,6 +80,7 @@
 
 pub mod api;
 pub mod cli;
+mod diagnosis;
 pub mod driver;
 pub mod ident;
 pub mod proto;
@@ -87,4 +88,5 @@ pub mod seal;
 pub mod settings;
 #[cfg(feature = "sim")]
 pub mod sim;
+mod views;
 pub mod wire;

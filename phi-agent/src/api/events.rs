@@ -16,12 +16,12 @@ use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 
 use super::change::EventView;
-use super::filter::Filter;
 use super::json::{self, line};
 use super::line::{GapView, SnapshotView};
 use super::view::MembersView;
 use crate::driver::{Handle, Stopped, Subscription};
 use crate::proto::{Change, Event};
+use crate::views::filter::Filter;
 
 /// Returns a response with the events of `agent` that `filter` admits, for the client with `place`.
 pub(super) async fn stream(

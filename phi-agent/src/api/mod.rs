@@ -2,6 +2,7 @@
 //!
 //! | request | response |
 //! |---|---|
+//! | `GET /v1/status` | whether all is well; if not: what, since when, and what to do |
 //! | `GET /v1/self` | identity, settings and counters of this agent |
 //! | `GET /v1/members` | all members, with their current φ |
 //! | `GET /v1/members/{name-or-id}` | one member; 409 if several members have the name |
@@ -27,26 +28,20 @@
 
 pub mod arrivals;
 pub mod ask_error;
-pub mod change;
 pub mod client;
 mod clients;
 pub(crate) mod events;
-mod filter;
 mod find;
 mod json;
-pub mod keys;
 pub mod leave;
 pub mod line;
 pub mod listener;
 mod metrics;
 pub mod metrics_port;
-pub mod own;
-pub mod past;
 mod peer;
 mod places;
 mod problem;
 pub mod server;
-pub mod testimony;
-pub mod value;
-pub mod view;
 pub(crate) mod visible;
+
+pub use crate::views::{change, keys, own, past, testimony, value, view};

@@ -16,7 +16,7 @@ use crate::proto::ForgetError;
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum Problem {
     #[error(
-        "unknown path; use /v1/self, /v1/members, /v1/members/{{name-or-id}}, \
+        "unknown path; use /v1/status, /v1/self, /v1/members, /v1/members/{{name-or-id}}, \
          /v1/members/{{name-or-id}}/arrivals, /v1/events, /v1/history or /v1/leave"
     )]
     NoSuchPath,

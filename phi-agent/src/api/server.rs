@@ -25,7 +25,6 @@ use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
 use super::clients::Clients;
-use super::filter::Filter;
 use super::find::{explain, find, find_gone};
 use super::json::Json;
 use super::leave::{LeaveRequest, LeaveResponse};
@@ -37,9 +36,11 @@ use super::peer::Peer;
 use super::problem::Problem;
 use super::view::{MemberView, MembersView};
 use super::{arrivals, events};
+use crate::diagnosis::Status;
 use crate::driver::{Handle, ListenError, Observation, Stopped};
 use crate::ident::Name;
 use crate::proto::ForgetError;
+use crate::views::filter::Filter;
 
 /// The longest request line with all headers (bytes). Longer ones get status 431.
 const HEAD_BYTES_MAX: usize = 16 << 10;
@@ -86,6 +87,7 @@ pub async fn serve(
 
 fn routes(agent: Handle) -> Router {
     Router::new()
+        .route("/v1/status", get(status))
         .route("/v1/self", get(own))
         .route("/v1/members", get(members))
         .route("/v1/members/{name_or_id}", get(member).delete(forget))
@@ -105,6 +107,18 @@ fn routes(agent: Handle) -> Router {
 async fn close_connection(mut response: Response) -> Response {
     response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     response
+}
+
+async fn status(State(agent): State<Handle>) -> Result<Json<Status>, Problem> {
+    let (seen, recent) = (agent.observe().await?, agent.recent().await?);
+    // This reads the file of the time zone, and takes a while if many members are down.
+    let status = spawn_blocking(move || {
+        let members = MembersView::new(&seen, &Filter::default());
+        let mut past = PastView::new(&recent, None).events;
+        past.retain(|event| event.seq <= members.seq);
+        Status::new(&members, &SelfView::new(&seen, None), &past)
+    });
+    status.await.map(Json).map_err(|_cancelled| Problem::Stopping)
 }
 
 async fn own(State(agent): State<Handle>) -> Result<Json<SelfView>, Problem> {

@@ -9,13 +9,13 @@ use phi_core::Timestamp;
 
 use super::exit::Exit;
 use super::terminal::Screen;
-use super::words::{address, coarse, time};
-use super::{SocketArg, connect, words};
+use super::{SocketArg, connect};
 use crate::api::change::EventView;
 use crate::api::client::{ApiClient, Lines};
 use crate::api::line::LineView;
 use crate::api::past::PastView;
 use crate::api::value::is_id;
+use crate::diagnosis::words::{self, address, coarse, time};
 use crate::ident::Name;
 use crate::settings::HumanDuration;
 

@@ -1,10 +1,10 @@
 //! `phi forget`: removes a member that is gone from the lists of all hosts.
 
 use super::exit::{self, Exit};
-use super::status::seeds::old_seed;
-use super::words::address;
 use super::{SocketArg, connect};
 use crate::api::own::SeedView;
+use crate::diagnosis::old_seed;
+use crate::diagnosis::words::address;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -52,7 +52,7 @@ async fn try_run(args: &ForgetArgs) -> Result<String, Exit> {
     let name = forgotten.as_ref().map_or(args.name.as_str(), |member| member.name.as_str());
     let at = forgotten.as_ref().map(|member| format!(" ({})", address(member.addr)));
     let at = at.unwrap_or_default();
-    let mut lines = vec![if own.standing == "connected" {
+    let mut lines = vec![if own.is_connected() {
         format!("All hosts forget {name}{at}.")
     } else {
         format!("This host forgets {name}{at}. It is cut off, so the others do not.")

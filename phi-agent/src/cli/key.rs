@@ -9,10 +9,10 @@ use clap::Subcommand;
 use serde_json::json;
 
 use super::exit::{self, Exit};
-use super::words::few;
 use super::{SocketArg, connect, named, path_or_nothing};
 use crate::api::keys::{KeyView, UnknownKeyView};
 use crate::api::own::SelfView;
+use crate::diagnosis::words::few;
 use crate::driver::new_key;
 use crate::ident::Name;
 use crate::proto::Liveness;

@@ -6,12 +6,12 @@ use comfy_table::{CellAlignment, Table, presets};
 
 use super::exit::{self, Exit};
 use super::terminal::{length, level};
-use super::words::{address, coarse, is_missing};
-use super::{SocketArg, connect, formats, words};
-use crate::api::value::short_id;
+use super::{SocketArg, connect, formats};
 use crate::api::view::{MemberView, MembersView};
+use crate::diagnosis::words::{self, address, coarse, is_missing, name, warning};
 use crate::ident::Name;
 use crate::proto::Liveness;
+use crate::views::terms::Standing;
 
 /// The width of the table. Without `--wide`, longer lines are cut.
 const COLUMNS: usize = 80;
@@ -82,7 +82,7 @@ async fn try_run(args: &MembersArgs) -> Result<(String, bool), Exit> {
     let client = connect::client(&args.socket)?;
     let states = if args.down { &[Liveness::Down, Liveness::Suspect][..] } else { &[] };
     let view = client.members_with(states, args.label.as_deref()).await?;
-    let is_connected = view.standing == "connected";
+    let is_connected = view.is_connected();
     let text = match args.format.or_else(|| args.json.then_some(Format::Json)) {
         Some(Format::Json) => exit::json(&view)?,
         Some(Format::Prometheus) => client.metrics().await?,
@@ -92,23 +92,13 @@ async fn try_run(args: &MembersArgs) -> Result<(String, bool), Exit> {
     Ok((text, is_connected))
 }
 
-/// Says that this host is cut off, if it is. What it knows about the others is old then.
-pub(super) fn warning(view: &MembersView) -> Option<String> {
-    let what = match view.standing.as_str() {
-        "cut-off" => "this host hears no other member",
-        "not-heard" => "the others do not hear this host",
-        _ => return None,
-    };
-    Some(format!("CUT OFF for {}: {what}", coarse(view.standing_age_s)))
-}
-
 fn text(mut view: MembersView, wide: bool) -> String {
     sort(&mut view.members);
     let is_alone = view.majority.known < 2 || view.members.len() < 2;
     let old = if is_alone { "" } else { ". The list shows what it knew before" };
     let warning = warning(&view).map(|it| it + old + ".\n\n");
     // A host that is cut off does not know what happened to the others after that.
-    let blind = if view.standing == "cut-off" { view.standing_age_s } else { 0.0 };
+    let blind = if view.standing() == Standing::CutOff { view.standing_age_s } else { 0.0 };
     for member in view.members.iter_mut().filter(|member| !member.is_self) {
         member.state_age_s = member.state_age_s.map(|age| (age - blind).max(0.0));
     }
@@ -200,14 +190,6 @@ fn details(member: &MemberView) -> [String; 6] {
         member.rtt_s.filter(|_| member.observed).map_or_else(String::new, length),
         member.agent_age_s.map_or_else(String::new, coarse),
     ]
-}
-
-/// Returns the name of a member, with the start of its id if another member has the same name.
-pub(super) fn name(member: &MemberView) -> String {
-    if member.same_name.is_empty() {
-        return member.name.to_string();
-    }
-    format!("{} ({})", member.name, short_id(&member.id))
 }
 
 /// Returns the state of a member, and the most important detail about it.

@@ -21,7 +21,6 @@ mod systemd;
 mod terminal;
 mod trace;
 mod watch;
-mod words;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -8,6 +8,7 @@ use crossterm::cursor::MoveToPreviousLine;
 use crossterm::terminal::{Clear, ClearType};
 
 use crate::api::visible::visible;
+pub(super) use crate::diagnosis::words::{length, level};
 
 /// The width of a bar, from φ = 0 to the threshold.
 const BAR_CELLS: usize = 24;
@@ -85,30 +86,6 @@ pub(super) fn bar(phi: f64, threshold: f64) -> String {
     )]
     let filled = (share * BAR_CELLS as f64).round() as usize;
     format!("{}{}", "█".repeat(filled), "·".repeat(BAR_CELLS.saturating_sub(filled)))
-}
-
-/// Formats φ with two decimals, or with none if it is large.
-pub(super) fn level(phi: f64) -> String {
-    if phi < 100.0 {
-        format!("{phi:.2}")
-    } else if phi < 1e6 {
-        format!("{phi:.0}")
-    } else {
-        format!("{phi:.1e}")
-    }
-}
-
-/// Formats a time in seconds with a readable unit.
-pub(super) fn length(seconds: f64) -> String {
-    if seconds.abs() < 0.000_999_5 {
-        format!("{:.0} µs", seconds * 1e6)
-    } else if seconds.abs() < 0.999_5 {
-        format!("{:.0} ms", seconds * 1e3)
-    } else if seconds.abs() < 120.0 {
-        format!("{seconds:.2} s")
-    } else {
-        format!("{:.0} min", seconds / 60.0)
-    }
 }
 
 #[cfg(test)]

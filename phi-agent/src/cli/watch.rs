@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use super::exit::Exit;
-use super::members::{name, sort, warning};
+use super::members::sort;
 use super::terminal::{Screen, bar, length, level};
-use super::{SocketArg, connect, words};
+use super::{SocketArg, connect};
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::view::{MemberView, MembersView};
+use crate::diagnosis::words::{self, name, warning};
 use crate::settings::HumanDuration;
 
 #[derive(Debug, clap::Args)]

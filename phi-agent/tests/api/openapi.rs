@@ -17,9 +17,25 @@ use tokio::process::Command;
 
 const DOCUMENT: &str = include_str!("../../openapi/phi.json");
 
+/// Forbids fields that a schema does not name. The published schemas must allow them.
+fn close(schema: &mut Value) {
+    if let Some(items) = schema.as_array_mut() {
+        items.iter_mut().for_each(close);
+    } else if let Some(fields) = schema.as_object_mut() {
+        fields.values_mut().for_each(close);
+        if fields.contains_key("properties") {
+            let published = fields.insert("additionalProperties".to_owned(), false.into());
+            assert_eq!(published, None, "clients must accept new fields");
+        }
+    }
+}
+
 /// Checks `answer` against the schema `name` of the document.
 fn check(name: &str, answer: &Value) {
-    let document: Value = serde_json::from_str(DOCUMENT).expect("JSON");
+    let mut document: Value = serde_json::from_str(DOCUMENT).expect("JSON");
+    let schemas = document.pointer_mut("/components/schemas").and_then(Value::as_object_mut);
+    let answers = schemas.expect("schemas").iter_mut().filter(|it| !it.0.ends_with("Request"));
+    answers.for_each(|(_, schema)| close(schema));
     let reference = format!("#/components/schemas/{name}");
     let schema = json!({ "$ref": reference, "components": document.get("components") });
     let validator = jsonschema::validator_for(&schema).expect("a schema");
@@ -110,7 +126,12 @@ async fn answers_match_the_document() {
     assert_eq!((&down["name"], &down["reason"]), (&"late".into(), &"did-not-return".into()));
     check("Problem", &one(socket, "/v1/history?since=soon").await);
 
-    check("Status", &program(socket, &["status", "--json"]).await);
+    for status in [one(socket, "/v1/status").await, program(socket, &["status", "--json"]).await] {
+        check("Status", &status);
+        let problem = &status["problems"][0];
+        assert_eq!((&status["well"], &problem["problem"]), (&false.into(), &"down".into()));
+        assert!(problem["what"].as_str().expect("text").contains("; away since "), "{problem}");
+    }
     check("MemberStatus", &program(socket, &["status", "late", "--json"]).await);
     check("Members", &program(socket, &["members", "--json"]).await);
     check("Member", &program(socket, &["forget", "late", "--json"]).await);

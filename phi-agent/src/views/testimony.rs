@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::terms::StallKind;
 use super::value::seconds;
 use crate::driver::finite;
 use crate::ident::Name;
@@ -37,17 +38,21 @@ pub struct TestimonyView {
 }
 
 impl PatienceView {
-    pub(super) fn of(length: Duration, stall: Option<Stall>) -> Self {
+    pub(crate) fn reason(&self) -> Option<StallKind<'_>> {
+        self.reason.as_deref().map(StallKind::parse)
+    }
+
+    pub(crate) fn of(length: Duration, stall: Option<Stall>) -> Self {
         Self {
             length_s: seconds(length),
-            reason: stall.map(|stall| stall.of.as_str().to_owned()),
+            reason: stall.map(|stall| StallKind::from(stall.of).as_str().to_owned()),
             stall_s: stall.map(|stall| seconds(stall.length())),
         }
     }
 }
 
 impl TestimonyView {
-    pub(super) fn of(by: &Name, sight: &Sight) -> Self {
+    pub(crate) fn of(by: &Name, sight: &Sight) -> Self {
         Self {
             by: by.clone(),
             phi: sight.phi.and_then(Level::get).and_then(finite),

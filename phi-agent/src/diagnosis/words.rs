@@ -3,47 +3,48 @@
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-use super::terminal::length;
-use crate::api::change::{EventName, EventView, WhyView};
-use crate::api::keys::UnknownKeyView;
-use crate::api::value::short_id;
-use crate::api::view::{MemberView, MembersView};
 use crate::driver::PORT_DEFAULT;
 use crate::ident::{Name, NodeId};
 use crate::proto::Liveness;
+use crate::views::change::{EventName, EventView, WhyView};
+use crate::views::keys::UnknownKeyView;
+use crate::views::own::SelfView;
+use crate::views::terms::{EventKind, Reason, Standing};
+use crate::views::value::short_id;
+use crate::views::view::{MemberView, MembersView};
 
 /// Times that are longer ago get a date (s).
 const TODAY_S: f64 = 12.0 * 3_600.0;
 
 /// A host needs some seconds after its start, or after it was cut off, to learn what happened (s).
-pub(super) const JUST_CONNECTED_S: f64 = 4.0;
+pub(crate) const JUST_CONNECTED_S: f64 = 4.0;
 
 /// Says that this host has had no time yet to learn what happened, if that is so.
-pub(super) fn just_connected(view: &MembersView) -> Option<&'static str> {
-    let is_new = view.standing == "connected" && view.standing_age_s < JUST_CONNECTED_S;
+pub(crate) fn just_connected(view: &MembersView) -> Option<&'static str> {
+    let is_new = view.is_connected() && view.standing_age_s < JUST_CONNECTED_S;
     (is_new && view.majority.known > 1)
         .then_some("This host has just connected: ask again in some seconds")
 }
 
 /// Returns a state, in capitals if it is a reason to worry.
-pub(super) fn state(state: Liveness) -> String {
+pub(crate) fn state(state: Liveness) -> String {
     let name = state.as_str();
     if state.is_accused() { name.to_uppercase() } else { name.to_owned() }
 }
 
 /// Returns the state of a member. One that is away without a word is a reason to worry, too.
-pub(super) fn state_of(member: &MemberView) -> String {
+pub(crate) fn state_of(member: &MemberView) -> String {
     if is_missing(member) { "NOT BACK".to_owned() } else { state(member.state) }
 }
 
 /// Returns whether the member is away without a word, as after a power cut. When it was lost is not
 /// known.
-pub(super) fn is_missing(member: &MemberView) -> bool {
+pub(crate) fn is_missing(member: &MemberView) -> bool {
     member.state == Liveness::Away && member.why.is_some()
 }
 
 /// Why a member is away without a word.
-pub(super) const MISSING: &str = "not back yet after a power cut or a restart of all hosts";
+pub(crate) const MISSING: &str = "not back yet after a power cut or a restart of all hosts";
 
 /// Why a member is down if there is no better explanation.
 const SILENT: &str = "silent: host down, cut off or blocked";
@@ -52,64 +53,65 @@ const SILENT: &str = "silent: host down, cut off or blocked";
 const LATE: &str = "not back in time";
 
 /// Returns why a member is down, for a person who has never read the documents.
-pub(super) fn reason(why: &WhyView) -> &str {
-    match why.reason.as_deref() {
-        Some("refused") => {
+pub(crate) fn reason(why: &WhyView) -> &str {
+    match why.reason() {
+        Some(Reason::Refused) => {
             "port refused: the agent has ended, the host lives (or a firewall rejects it)"
         }
-        Some("silent") if why.host_answers => {
+        Some(Reason::Silent) if why.host_answers => {
             "the host answers, the agent hangs or its UDP is blocked"
         }
-        Some("silent") => SILENT,
-        Some("deaf") => "does not hear the others",
-        Some("did-not-return" | "missing") if why.host_answers => {
+        Some(Reason::Silent) => SILENT,
+        Some(Reason::Deaf) => "does not hear the others",
+        Some(Reason::DidNotReturn | Reason::Missing) if why.host_answers => {
             "not back in time: the host lives, its agent does not run"
         }
-        Some("missing") => "not back in time after a power cut or a restart of all hosts",
-        Some("did-not-return") => LATE,
-        Some(other) => other,
+        Some(Reason::Missing) => "not back in time after a power cut or a restart of all hosts",
+        Some(Reason::DidNotReturn) => LATE,
+        Some(Reason::Unknown(name)) => name,
         None => "the reason is not known here",
     }
 }
 
 /// Returns the same for a suspect. It is too early to know why it is silent.
-pub(super) fn doubt(why: &WhyView) -> String {
+pub(crate) fn doubt(why: &WhyView) -> String {
     reason(why).replace(SILENT, "no sign of life")
 }
 
 /// Returns the name of `member` for a command, unless the command could take it for something else.
-pub(super) fn argument(member: &MemberView) -> Option<&str> {
+pub(crate) fn argument(member: &MemberView) -> Option<&str> {
     let name = member.name.as_str();
     let is_unique = member.same_name.is_empty() && name.parse::<NodeId>().is_err();
     (is_unique && member.name.is_host_name()).then_some(name)
 }
 
 /// Returns what to do about a member that is down or suspect.
-pub(super) fn advice(member: &MemberView) -> String {
+pub(crate) fn advice(member: &MemberView) -> String {
     let (ip, port) = (member.addr.ip(), member.addr.port());
     let host = argument(member).map_or_else(|| ip.to_string(), str::to_owned);
     let why = member.why.as_ref();
     let host_answers = why.is_some_and(|why| why.host_answers);
-    match why.and_then(|why| why.reason.as_deref()) {
-        Some("refused") => format!("ssh {host} systemctl status phi"),
-        Some("did-not-return" | "missing") if host_answers => {
+    match why.and_then(WhyView::reason) {
+        Some(Reason::Refused) => format!("ssh {host} systemctl status phi"),
+        Some(Reason::DidNotReturn | Reason::Missing) if host_answers => {
             format!("ssh {host} systemctl start phi")
         }
         _ if host_answers => {
             format!("ssh {host} phi: it says there whether the agent hangs or is blocked")
         }
-        Some("deaf") => format!("let UDP port {port} pass from the others to {host}"),
-        _ => format!(
+        Some(Reason::Deaf) => format!("let UDP port {port} pass from the others to {host}"),
+        Some(Reason::Silent | Reason::DidNotReturn | Reason::Missing | Reason::Unknown(_))
+        | None => format!(
             "ping {ip}; if it answers, ssh {host} systemctl status phi; if not, see its console"
         ),
     }
 }
 
 /// The most things that one line lists.
-pub(super) const FEW: usize = 5;
+pub(crate) const FEW: usize = 5;
 
 /// Lists the first few things, and says how many more there are.
-pub(super) fn few(all: &[impl AsRef<str>]) -> String {
+pub(crate) fn few(all: &[impl AsRef<str>]) -> String {
     // One more name is as short as the words for it.
     let count = if all.len() == FEW + 1 { all.len() } else { FEW };
     let shown = all.iter().take(count).map(AsRef::as_ref).collect::<Vec<_>>().join(", ");
@@ -119,7 +121,7 @@ pub(super) fn few(all: &[impl AsRef<str>]) -> String {
 
 /// Returns what is wrong if `who` uses a key that this host lacks, and what to do. `outsider` is
 /// the host with the wrong key.
-pub(super) fn missing_key(key: &UnknownKeyView, who: &str, outsider: &str) -> (String, String) {
+pub(crate) fn missing_key(key: &UnknownKeyView, who: &str, outsider: &str) -> (String, String) {
     if key.id == "plaintext" {
         let what = format!("{who} uses no key, so this host ignores it");
         return (what, format!("copy the key file to {who}, and restart its agent"));
@@ -133,13 +135,17 @@ pub(super) fn missing_key(key: &UnknownKeyView, who: &str, outsider: &str) -> (S
 }
 
 /// Returns the reason in one or two words, for a table.
-pub(super) fn short_reason(why: &WhyView) -> Option<&str> {
-    let reason = why.reason.as_deref()?;
-    Some(if reason == "silent" && why.host_answers { "host answers" } else { reason })
+pub(crate) fn short_reason(why: &WhyView) -> Option<&str> {
+    let reason = why.reason()?;
+    Some(if reason == Reason::Silent && why.host_answers {
+        "host answers"
+    } else {
+        reason.as_str()
+    })
 }
 
 /// Returns who accuses a member: `db1, web1 (2 of its 4 observers)`.
-pub(super) fn accusers(why: &WhyView) -> String {
+pub(crate) fn accusers(why: &WhyView) -> String {
     let names: Vec<&str> = why.accused_by.iter().map(Name::as_str).collect();
     match (names.len(), usize::from(why.observers)) {
         (0, _) => "not known here".to_owned(),
@@ -149,7 +155,7 @@ pub(super) fn accusers(why: &WhyView) -> String {
 }
 
 /// Describes an event in a few words.
-pub(super) fn event(event: &EventView) -> String {
+pub(crate) fn event(event: &EventView) -> String {
     let is_doubt = event.event == Liveness::Suspect;
     let because = |word: &str| match &event.why {
         Some(why) if why.reason.is_some() => {
@@ -162,57 +168,59 @@ pub(super) fn event(event: &EventView) -> String {
         _ => word.to_owned(),
     };
     let age = event.state_age_s.map(|age| format!(" for {}", coarse(age))).unwrap_or_default();
-    let name = match &event.event {
+    match &event.event {
         EventName::State(Liveness::Away) => {
             let left = event.back_within_s.unwrap_or_default();
             let due = time(&later(&event.time, left), left);
-            return match &event.why {
+            match &event.why {
                 Some(_) => format!("NOT BACK  {MISSING}"),
                 None => format!("away{age}, back by {due}"),
-            };
+            }
         }
         EventName::State(Liveness::Left) => {
             let before = event.state_age_s.map(|age| format!(", {} before", coarse(age)));
-            return "left for good".to_owned() + &before.unwrap_or_default();
+            "left for good".to_owned() + &before.unwrap_or_default()
         }
-        EventName::State(Liveness::Up) => return up(event.agent_age_s),
-        EventName::State(now) => {
-            return because(&format!("{}{age}", state(*now)));
-        }
-        EventName::Other(name) => name.as_str(),
-    };
+        EventName::State(Liveness::Up) => up(event.agent_age_s),
+        EventName::State(now) => because(&format!("{}{age}", state(*now))),
+        EventName::Other(name) => other_event(EventKind::parse(name), event, &age),
+    }
+}
+
+/// Describes an event that is no change of state.
+fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
     let seen = event.majority.map(|it| format!("{} of {} members", it.present, it.known));
     let seen = seen.unwrap_or_default();
-    match name {
-        "reason-changed" => match &event.why {
+    match kind {
+        EventKind::ReasonChanged => match &event.why {
             // It is news that its host no longer answers.
             Some(why) if reason(why) == LATE => {
                 format!("{LATE}, and its host does not answer")
             }
             why => why.as_ref().map_or("", reason).to_owned(),
         },
-        "link-not-heard" => "this host does not hear it, but others do".to_owned(),
-        "link-not-hearing" => "it does not hear this host, but hears others".to_owned(),
-        "link-healed" => "the link to this host works again".to_owned(),
-        "name-taken" => "another member has the same name".to_owned(),
-        "restarted" => "restarted".to_owned(),
-        "renamed" => format!("has another name now: phi status {}", short_id(&event.id)),
-        "address-changed" => {
+        EventKind::LinkNotHeard => "this host does not hear it, but others do".to_owned(),
+        EventKind::LinkNotHearing => "it does not hear this host, but hears others".to_owned(),
+        EventKind::LinkHealed => "the link to this host works again".to_owned(),
+        EventKind::NameTaken => "another member has the same name".to_owned(),
+        EventKind::Restarted => "restarted".to_owned(),
+        EventKind::Renamed => format!("has another name now: phi status {}", short_id(&event.id)),
+        EventKind::AddressChanged => {
             let before = event.old_addr.map_or_else(String::new, |addr| address(addr) + " to ");
             format!("has moved from {before}{}", address(event.addr))
         }
-        "forgotten" => "forgotten, because it was gone".to_owned(),
-        "replaced" => "the old one is forgotten: its host was installed again".to_owned(),
-        "cut-off" => format!("CUT OFF{age}: this host hears no other member"),
-        "not-heard" => "CUT OFF: the others do not hear this host".to_owned(),
-        "connected" => "connected".to_owned(),
-        "stalled" => {
+        EventKind::Forgotten => "forgotten, because it was gone".to_owned(),
+        EventKind::Replaced => "the old one is forgotten: its host was installed again".to_owned(),
+        EventKind::CutOff => format!("CUT OFF{age}: this host hears no other member"),
+        EventKind::NotHeard => "CUT OFF: the others do not hear this host".to_owned(),
+        EventKind::Connected => "connected".to_owned(),
+        EventKind::Stalled => {
             format!("this agent did not run for {}", coarse(event.stall_s.unwrap_or_default()))
         }
-        "new-identity" => "is a new member now: its state directory was copied".to_owned(),
-        "majority-held" => format!("sees a majority: {seen}"),
-        "majority-lost" => format!("sees NO MAJORITY: {seen}"),
-        other => other.to_owned(),
+        EventKind::NewIdentity => "is a new member now: its state directory was copied".to_owned(),
+        EventKind::MajorityHeld => format!("sees a majority: {seen}"),
+        EventKind::MajorityLost => format!("sees NO MAJORITY: {seen}"),
+        EventKind::Unknown(name) => name.to_owned(),
     }
 }
 
@@ -227,35 +235,35 @@ fn up(agent_age_s: Option<f64>) -> String {
 }
 
 /// Returns an address, without the port if it is the usual one.
-pub(super) fn address(addr: std::net::SocketAddr) -> String {
+pub(crate) fn address(addr: std::net::SocketAddr) -> String {
     if addr.port() == PORT_DEFAULT { addr.ip().to_string() } else { addr.to_string() }
 }
 
 /// Returns a wall-clock time of the API in the time zone of this host. It has a date if it is long
 /// ago.
-pub(super) fn time(rfc3339: &str, age_s: f64) -> String {
+pub(crate) fn time(rfc3339: &str, age_s: f64) -> String {
     format(rfc3339, if age_s < TODAY_S { "%H:%M:%S" } else { "%b %e %H:%M" })
 }
 
 /// Returns the same with tenths of a second, and with the date if it is long ago.
-pub(super) fn exact_time(rfc3339: &str, age_s: f64) -> String {
+pub(crate) fn exact_time(rfc3339: &str, age_s: f64) -> String {
     format(rfc3339, if age_s < TODAY_S { "%H:%M:%S%.1f" } else { "%b %e %H:%M:%S%.1f" })
 }
 
 /// Returns since when a member is in its state, and how long that is. It is not known for one that
 /// is up or missing.
-pub(super) fn since(member: &MemberView) -> Option<(String, String)> {
+pub(crate) fn since(member: &MemberView) -> Option<(String, String)> {
     let age = member.state_age_s?;
     Some((time(member.since.as_ref()?, age), coarse(age)))
 }
 
 /// Returns when a member that is away should be back.
-pub(super) fn due(member: &MemberView) -> Option<String> {
+pub(crate) fn due(member: &MemberView) -> Option<String> {
     Some(time(member.back_by.as_ref()?, member.back_within_s?))
 }
 
 /// Returns the wall-clock time that is this much after `rfc3339`, in the format of the API.
-pub(super) fn later(rfc3339: &str, by_s: f64) -> String {
+pub(crate) fn later(rfc3339: &str, by_s: f64) -> String {
     let by = SignedDuration::try_from_secs_f64(by_s).unwrap_or_default();
     let later = rfc3339.parse::<Timestamp>().ok().and_then(|time| time.checked_add(by).ok());
     let format = |time: Timestamp| time.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string();
@@ -270,7 +278,7 @@ fn format(rfc3339: &str, format: &str) -> String {
 }
 
 /// Formats a time in seconds with one number, which is enough for a time that has passed.
-pub(super) fn coarse(seconds: f64) -> String {
+pub(crate) fn coarse(seconds: f64) -> String {
     let (minute, hour, day) = (60.0, 3_600.0, 86_400.0);
     if seconds < 1.0 {
         length(seconds)
@@ -282,6 +290,58 @@ pub(super) fn coarse(seconds: f64) -> String {
         format!("{:.0} h", seconds / hour)
     } else {
         format!("{:.0} days", seconds / day)
+    }
+}
+
+/// Returns whether this host has had no time yet to hear of a problem.
+pub(crate) fn is_new(own: &SelfView) -> bool {
+    own.standing_age_s < JUST_CONNECTED_S
+}
+
+/// Returns the living member with this name.
+pub(crate) fn bearer<'a>(name: &Name, members: &'a [MemberView]) -> Option<&'a MemberView> {
+    members.iter().find(|it| it.name == *name && it.state.is_present())
+}
+
+/// Says that this host is cut off, if it is. What it knows about the others is old then.
+pub(crate) fn warning(view: &MembersView) -> Option<String> {
+    let what = match view.standing() {
+        Standing::CutOff => "this host hears no other member",
+        Standing::NotHeard => "the others do not hear this host",
+        Standing::Connected | Standing::Unknown(_) => return None,
+    };
+    Some(format!("CUT OFF for {}: {what}", coarse(view.standing_age_s)))
+}
+
+/// Returns the name of a member, with the start of its id if another member has the same name.
+pub(crate) fn name(member: &MemberView) -> String {
+    if member.same_name.is_empty() {
+        return member.name.to_string();
+    }
+    format!("{} ({})", member.name, short_id(&member.id))
+}
+
+/// Formats φ with two decimals, or with none if it is large.
+pub(crate) fn level(phi: f64) -> String {
+    if phi < 100.0 {
+        format!("{phi:.2}")
+    } else if phi < 1e6 {
+        format!("{phi:.0}")
+    } else {
+        format!("{phi:.1e}")
+    }
+}
+
+/// Formats a time in seconds with a readable unit.
+pub(crate) fn length(seconds: f64) -> String {
+    if seconds.abs() < 0.000_999_5 {
+        format!("{:.0} µs", seconds * 1e6)
+    } else if seconds.abs() < 0.999_5 {
+        format!("{:.0} ms", seconds * 1e3)
+    } else if seconds.abs() < 120.0 {
+        format!("{seconds:.2} s")
+    } else {
+        format!("{:.0} min", seconds / 60.0)
     }
 }
 

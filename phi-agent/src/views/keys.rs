@@ -48,7 +48,7 @@ pub struct UnknownKeyView {
 }
 
 impl UnknownKeyView {
-    pub(super) fn new(key: &UnknownKey, now: Timestamp) -> Self {
+    pub(crate) fn new(key: &UnknownKey, now: Timestamp) -> Self {
         let id = if key.id.is_key() { key.id.to_string() } else { "plaintext".to_owned() };
         let age_s = seconds(now.saturating_since(key.last).into());
         Self { id, from: key.from, count: key.count, age_s }

@@ -7,6 +7,7 @@ use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::keys::{KeyView, UnknownKeyView};
+use super::terms::{SeedFault, Standing};
 use super::value::{MonoNs, label_table, seconds, wall};
 use crate::driver::{Lateness, Observation, SeedObservation, explain_refusal};
 use crate::ident::{Incarnation, Name};
@@ -171,10 +172,14 @@ pub struct SeedView {
 }
 
 impl SeedView {
+    pub(crate) fn problem(&self) -> Option<SeedFault<'_>> {
+        self.problem.as_deref().map(SeedFault::parse)
+    }
+
     fn of(seed: &SeedObservation, as_of: Timestamp) -> Self {
         Self {
             seed: seed.seed.clone(),
-            problem: seed.problem.map(|problem| problem.as_str().to_owned()),
+            problem: seed.problem.map(|problem| SeedFault::from(problem).as_str().to_owned()),
             detail: seed.problem.map(|problem| problem.to_string()),
             age_s: seconds(as_of.saturating_since(seed.since).into()),
         }
@@ -192,8 +197,16 @@ impl SeedView {
 }
 
 impl SelfView {
+    pub(crate) fn standing(&self) -> Standing<'_> {
+        Standing::parse(&self.standing)
+    }
+
+    pub(crate) fn is_connected(&self) -> bool {
+        self.standing() == Standing::Connected
+    }
+
     /// Returns the document of the agent that saw `seen`.
-    pub(super) fn new(seen: &Observation, receive_drops: Option<u64>) -> Self {
+    pub(crate) fn new(seen: &Observation, receive_drops: Option<u64>) -> Self {
         let node = &seen.node;
         let identity = &node.config.identity;
         let refused_by = node.refusals.iter().map(|(addr, reason)| {
@@ -217,7 +230,7 @@ impl SelfView {
             model: node.config.detection.model().as_str().to_owned(),
             patience_s: seconds(node.config.detection.patience(identity.interval)),
             threshold: node.config.detection.threshold(identity.interval).value(),
-            standing: node.standing.as_str().to_owned(),
+            standing: Standing::from(node.standing).as_str().to_owned(),
             standing_since: wall(node.standing_since),
             standing_age_s: seconds(seen.as_of.saturating_since(node.standing_since).into()),
             majority: node.majority.into(),

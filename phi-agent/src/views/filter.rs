@@ -12,7 +12,7 @@ const STATES: [Liveness; 5] =
 /// The conditions for a member. Without any, it admits all.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub(super) struct Filter {
+pub(crate) struct Filter {
     state: Option<States>,
     label: Option<Label>,
 }
@@ -30,14 +30,14 @@ struct Label {
 
 impl Filter {
     /// Returns whether a member with this state and these labels meets all conditions.
-    pub(super) fn admits(&self, state: Liveness, labels: &Labels) -> bool {
+    pub(crate) fn admits(&self, state: Liveness, labels: &Labels) -> bool {
         let has_state = self.state.as_ref().is_none_or(|states| states.0.contains(&state));
         let has = |label: &Label| labels.iter().any(|it| it == (&label.key, label.value.as_str()));
         has_state && self.label.as_ref().is_none_or(has)
     }
 
     /// Returns whether there is a condition for the state.
-    pub(super) const fn names_states(&self) -> bool {
+    pub(crate) const fn names_states(&self) -> bool {
         self.state.is_some()
     }
 }

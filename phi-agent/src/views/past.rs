@@ -11,7 +11,7 @@ use crate::driver::Recent;
 /// The query of the request: `?since=1h`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub(super) struct PastQuery {
+pub(crate) struct PastQuery {
     since: Option<String>,
 }
 
@@ -34,7 +34,7 @@ pub struct PastView {
 
 impl PastQuery {
     /// Returns how far back the events shall reach. The error says what is wrong.
-    pub(super) fn since(&self) -> Result<Option<Duration>, String> {
+    pub(crate) fn since(&self) -> Result<Option<Duration>, String> {
         let parse = |text: &String| {
             humantime::parse_duration(text)
                 .map_err(|error| format!("since={text}: {error}; write a time such as 90s or 1h"))
@@ -45,7 +45,7 @@ impl PastQuery {
 
 impl PastView {
     /// Returns the events of `recent` that are not older than `since`.
-    pub(super) fn new(recent: &Recent, since: Option<Duration>) -> Self {
+    pub(crate) fn new(recent: &Recent, since: Option<Duration>) -> Self {
         let from = since.map_or(recent.complete_since, |since| recent.as_of.saturating_sub(since));
         let events = recent.events.iter().filter(|event| event.at >= from || since.is_none());
         let complete_since = recent.complete_since.max(from);

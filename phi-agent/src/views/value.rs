@@ -42,29 +42,29 @@ impl TryFrom<String> for MonoNs {
     }
 }
 
-pub(super) fn label_table(labels: &Labels) -> BTreeMap<Name, String> {
+pub(crate) fn label_table(labels: &Labels) -> BTreeMap<Name, String> {
     labels.iter().map(|(key, value)| (key.clone(), value.to_owned())).collect()
 }
 
 /// Returns the wall-clock time of `then`, for people.
-pub(super) fn wall(then: Timestamp) -> String {
+pub(crate) fn wall(then: Timestamp) -> String {
     wall_before(then, Duration::ZERO)
 }
 
 /// Returns the wall-clock time that was `ago` before `then`. The host may have started since.
-pub(super) fn wall_before(then: Timestamp, ago: Duration) -> String {
+pub(crate) fn wall_before(then: Timestamp, ago: Duration) -> String {
     let wall = clock::wall_time(then);
     let wall = wall.checked_sub(ago).filter(|wall| *wall > SystemTime::UNIX_EPOCH);
     humantime::format_rfc3339_millis(wall.unwrap_or(SystemTime::UNIX_EPOCH)).to_string()
 }
 
 /// Returns the wall-clock time that lies `left` after `then`.
-pub(super) fn wall_after(then: Timestamp, left: Duration) -> String {
+pub(crate) fn wall_after(then: Timestamp, left: Duration) -> String {
     let wall = clock::wall_time(then).checked_add(left).unwrap_or(SystemTime::UNIX_EPOCH);
     humantime::format_rfc3339_millis(wall).to_string()
 }
 
 /// Returns `length` in seconds, rounded to microseconds, because more digits are only noise.
-pub(super) fn seconds(length: Duration) -> f64 {
+pub(crate) fn seconds(length: Duration) -> f64 {
     (length.as_secs_f64() * 1e6).round() / 1e6
 }

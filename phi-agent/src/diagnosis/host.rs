@@ -1,10 +1,11 @@
 //! What is wrong with this host itself: it reaches no others, or too few.
 
-use super::problem::Problem;
-use crate::api::own::SelfView;
-use crate::api::view::{MemberView, MembersView};
-use crate::cli::words::{JUST_CONNECTED_S, address, few, just_connected};
+use super::problem::{Kind, Problem};
+use super::words::{JUST_CONNECTED_S, address, few, just_connected};
 use crate::proto::Liveness;
+use crate::views::own::SelfView;
+use crate::views::terms::{SeedFault, Standing};
+use crate::views::view::{MemberView, MembersView};
 
 /// Returns the problem of a host that cannot reach the others.
 pub(super) fn standing(view: &MembersView, own: &SelfView) -> Option<Problem> {
@@ -13,28 +14,28 @@ pub(super) fn standing(view: &MembersView, own: &SelfView) -> Option<Problem> {
     let mut others: Vec<&MemberView> = view.members.iter().filter(|it| !it.is_self).collect();
     others.sort_by_key(|member| member.state != Liveness::Up);
     let other = others.first().map(|member| member.addr.ip().to_string()).unwrap_or_default();
-    let (kind, what, advice) = match own.standing.as_str() {
-        "cut-off" if others.is_empty() => {
+    let (kind, what, advice) = match own.standing() {
+        Standing::CutOff if others.is_empty() => {
             let (what, advice) = alone(view, own);
-            return Some(about_self("cut-off", own, what, advice));
+            return Some(about_self(Kind::CutOff, own, what, advice));
         }
-        "cut-off" => (
-            "cut-off",
+        Standing::CutOff => (
+            Kind::CutOff,
             "this host hears no other member",
             format!("check the network and the firewall of this host: ip link; ping {other}"),
         ),
-        "not-heard" => (
-            "not-heard",
+        Standing::NotHeard => (
+            Kind::NotHeard,
             "the others do not hear this host",
             format!("let UDP port {port} pass from this host to the others"),
         ),
-        _ => return None,
+        Standing::Connected | Standing::Unknown(_) => return None,
     };
     Some(about_self(kind, own, what.to_owned(), advice))
 }
 
 /// Returns the problem of this host since its standing changed.
-fn about_self(kind: &'static str, own: &SelfView, what: String, advice: String) -> Problem {
+fn about_self(kind: Kind, own: &SelfView, what: String, advice: String) -> Problem {
     let (since, age_s) = (Some(own.standing_since.clone()), Some(own.standing_age_s));
     Problem { name: Some(own.name.clone()), since, age_s, ..Problem::new(kind, what, advice) }
 }
@@ -43,7 +44,7 @@ fn about_self(kind: &'static str, own: &SelfView, what: String, advice: String) 
 pub(super) fn not_met_yet(own: &SelfView, view: &MembersView) -> Option<Problem> {
     let names = not_met(own).filter(|_| view.members.len() > 1)?;
     let what = format!("this host has just started, and has not met {names} yet");
-    Some(Problem::new("not-met", what, "ask again in some seconds"))
+    Some(Problem::new(Kind::NotMet, what, "ask again in some seconds"))
 }
 
 /// Returns the problem of a host that sees no majority.
@@ -66,7 +67,7 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
     } else {
         alone(view, own)
     };
-    (!majority.held).then(|| Problem::new("no-majority", what, advice))
+    (!majority.held).then(|| Problem::new(Kind::NoMajority, what, advice))
 }
 
 /// Returns what is wrong with a host that has met no other since its start, and what to do.
@@ -95,7 +96,7 @@ fn alone(view: &MembersView, own: &SelfView) -> (String, String) {
 
 /// Returns whether another host has answered, although no agent runs there.
 pub(super) fn has_network(own: &SelfView) -> bool {
-    own.seeds.iter().any(|seed| seed.problem.as_deref() == Some("refused"))
+    own.seeds.iter().any(|seed| seed.problem() == Some(SeedFault::Refused))
 }
 
 /// Lists the members from before the start of this agent that it has not met since.

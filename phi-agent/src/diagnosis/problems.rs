@@ -3,28 +3,23 @@
 use std::collections::BTreeMap;
 
 use super::host::{majority, not_met_yet, standing};
-use super::problem::Problem;
-use super::{keys, seeds};
-use crate::api::change::{EventName, EventView, WhyView};
-use crate::api::own::SelfView;
-use crate::api::value::short_id;
-use crate::api::view::{MemberView, MembersView};
-use crate::cli::words::{
-    FEW, JUST_CONNECTED_S, MISSING, accusers, address, advice, coarse, doubt, few, later, reason,
-    time,
+use super::problem::{Kind, Problem};
+use super::words::{
+    FEW, MISSING, accusers, address, advice, bearer, coarse, doubt, few, later, reason, time,
 };
-use crate::ident::Name;
+use super::{keys, seeds};
 use crate::proto::Liveness;
-
-/// Returns whether this host has had no time yet to hear of a problem.
-pub(super) fn is_new(own: &SelfView) -> bool {
-    own.standing_age_s < JUST_CONNECTED_S
-}
+use crate::views::change::{EventName, EventView, WhyView};
+use crate::views::own::SelfView;
+use crate::views::terms::{EventKind, LinkFault};
+use crate::views::value::short_id;
+use crate::views::view::{MemberView, MembersView};
+use crate::wire::Refusal;
 
 /// Returns all problems that this host knows about. `past` are the events that it has kept.
 pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec<Problem> {
     let keys = keys::problems(view, own);
-    let is_connected = own.standing == "connected";
+    let is_connected = own.is_connected();
     let about_self = standing(view, own).or_else(|| majority(view, own));
     let mut problems: Vec<Problem> = about_self.into_iter().collect();
     if !keys.is_empty() && (!is_connected || view.members.len() < 2) {
@@ -47,7 +42,7 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
     problems.extend(refusals(own));
     problems.extend(own.unsaved.as_ref().map(|why| {
         let what = format!("this host cannot save what it knows: {why}");
-        Problem::new("disk", what, "make room there, or make the disk writable again")
+        Problem::new(Kind::Disk, what, "make room there, or make the disk writable again")
     }));
     problems
 }
@@ -56,13 +51,15 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
 fn refusals(own: &SelfView) -> Vec<Problem> {
     let mut by_reason: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
     // What is wrong with keys is a problem of its own.
-    for refusal in own.refused_by.iter().filter(|refusal| refusal.reason != "unknown-key") {
+    for refusal in
+        own.refused_by.iter().filter(|refusal| refusal.reason != Refusal::UnknownKey.as_str())
+    {
         let words = (refusal.detail.as_str(), refusal.advice.as_str());
         by_reason.entry(words).or_default().push(address(refusal.addr));
     }
     let problem = |((what, advice), addrs): ((&str, &str), Vec<String>)| {
         let what = format!("the agent at {} refuses this one: {what}", few(&addrs));
-        Problem::new("refused", what, advice)
+        Problem::new(Kind::Refused, what, advice)
     };
     by_reason.into_iter().map(problem).collect()
 }
@@ -82,9 +79,9 @@ fn missed(
         why_gone(member, why, view) + &away_since(member, past).unwrap_or_default()
     };
     let (kind, what) = match member.state {
-        Liveness::Down => ("down", what),
-        Liveness::Away => ("missing", MISSING.to_owned()),
-        Liveness::Up | Liveness::Suspect | Liveness::Left => ("suspect", what),
+        Liveness::Down => (Kind::Down, what),
+        Liveness::Away => (Kind::Missing, MISSING.to_owned()),
+        Liveness::Up | Liveness::Suspect | Liveness::Left => (Kind::Suspect, what),
     };
     Some(Problem {
         kind,
@@ -106,7 +103,7 @@ fn missed(
 /// was late.
 fn away_since(member: &MemberView, past: &[EventView]) -> Option<String> {
     let is_away = |it: &&EventView| it.event == EventName::State(Liveness::Away);
-    let last = past.iter().filter(|it| it.id == member.id && it.event.as_str() != "reason-changed");
+    let last = past.iter().filter(|it| it.id == member.id && !it.is(EventKind::ReasonChanged));
     let [.., away, _down] = last.collect::<Vec<_>>()[..] else { return None };
     let away = Some(away).filter(is_away).filter(|it| it.why.is_none())?;
     let since = later(&away.time, -away.state_age_s.unwrap_or_default());
@@ -118,11 +115,6 @@ fn away_since(member: &MemberView, past: &[EventView]) -> Option<String> {
 pub(super) fn heir<'a>(member: &MemberView, view: &'a MembersView) -> Option<&'a MemberView> {
     let heir = bearer(&member.name, &view.members).or_else(|| tenant(member, view));
     heir.filter(|_| !member.state.is_present())
-}
-
-/// Returns the living member with this name.
-pub(super) fn bearer<'a>(name: &Name, members: &'a [MemberView]) -> Option<&'a MemberView> {
-    members.iter().find(|it| it.name == *name && it.state.is_present())
 }
 
 /// Returns the living member that has the address of one that is gone.
@@ -161,18 +153,22 @@ pub(super) fn replaced_by(member: &MemberView, heir: &MemberView) -> String {
 /// Returns the problem of the link between this host and a living member.
 pub(super) fn link(member: &MemberView) -> Option<Problem> {
     let (name, port) = (&member.name, member.addr.port());
-    let (what, advice) = match member.link_fault.as_deref()? {
-        "not-heard" => (
+    let (what, advice) = match member.link_fault()? {
+        LinkFault::NotHeard => (
             format!("this host does not hear {name}, but others do"),
             format!("let UDP port {port} pass from {name} to this host"),
         ),
-        _ => (
+        LinkFault::NotHearing => (
             format!("{name} does not hear this host, but hears others"),
             format!("let UDP port {port} pass from this host to {name}"),
         ),
+        LinkFault::Unknown(fault) => (
+            format!("the link to {name} has a fault: {fault}"),
+            format!("let UDP port {port} pass between this host and {name}"),
+        ),
     };
     let (name, addr) = (Some(name.clone()), Some(member.addr));
-    Some(Problem { name, addr, ..Problem::new("link", what, advice) })
+    Some(Problem { name, addr, ..Problem::new(Kind::Link, what, advice) })
 }
 
 /// Returns the problem of a name that several members have now, once for all of them.
@@ -200,7 +196,7 @@ fn same_name(member: &MemberView, view: &MembersView) -> Option<Problem> {
     let (name, shown) = (&member.name, shown.collect::<Vec<_>>().join(", "));
     let what = format!("{} members are called {name}: {shown}", bearers.len());
     let advice = "give each its own --name, or run `phi leave` on the host that is not needed";
-    Some(Problem { name: Some(name.clone()), ..Problem::new("name-taken", what, advice) })
+    Some(Problem { name: Some(name.clone()), ..Problem::new(Kind::NameTaken, what, advice) })
 }
 
 /// Returns whether the member has been silent for too long. A host that was cut off may only learn

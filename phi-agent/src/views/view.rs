@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::change::WhyView;
 use super::filter::Filter;
 use super::own::MajorityView;
+use super::terms::{LinkFault, Standing};
 use super::testimony::{PatienceView, TestimonyView};
 use super::value::{MonoNs, label_table, seconds, wall_after, wall_before};
 use crate::driver::{MemberObservation, Observation, Testimony, finite};
@@ -114,8 +115,16 @@ pub struct MemberView {
 pub(crate) const SAME_NAME_MAX: usize = 8;
 
 impl MembersView {
+    pub(crate) fn standing(&self) -> Standing<'_> {
+        Standing::parse(&self.standing)
+    }
+
+    pub(crate) fn is_connected(&self) -> bool {
+        self.standing() == Standing::Connected
+    }
+
     /// Returns the document of the agent that saw `seen`, with the members that `filter` admits.
-    pub(super) fn new(seen: &Observation, filter: &Filter) -> Self {
+    pub(crate) fn new(seen: &Observation, filter: &Filter) -> Self {
         let namesakes = namesakes(seen);
         let own = seen.node.as_member(seen.as_of);
         // All are sorted already, so this agent only needs its place.
@@ -131,7 +140,7 @@ impl MembersView {
         Self {
             as_of_ns: MonoNs(seen.as_of),
             seq: seen.last_event,
-            standing: seen.node.standing.as_str().to_owned(),
+            standing: Standing::from(seen.node.standing).as_str().to_owned(),
             standing_age_s: seconds(seen.as_of.saturating_since(seen.node.standing_since).into()),
             majority: seen.node.majority.into(),
             members,
@@ -154,8 +163,12 @@ fn namesakes(seen: &Observation) -> Namesakes<'_> {
 }
 
 impl MemberView {
+    pub(crate) fn link_fault(&self) -> Option<LinkFault<'_>> {
+        self.link_fault.as_deref().map(LinkFault::parse)
+    }
+
     /// Returns the document of `member`, which is one of the members in `seen` or the agent itself.
-    pub(super) fn new(member: &MemberObservation, seen: &Observation) -> Self {
+    pub(crate) fn new(member: &MemberObservation, seen: &Observation) -> Self {
         let is_self = member.id == seen.node.config.identity.id;
         Self { is_self, ..Self::of(member, seen.as_of, &namesakes(seen)) }
     }
@@ -189,7 +202,7 @@ impl MemberView {
             back_by: member.back_within.map(|left| wall_after(as_of, left)),
             same_name,
             same_name_count,
-            link_fault: member.fault.map(|fault| fault.as_str().to_owned()),
+            link_fault: member.fault.map(|fault| LinkFault::from(fault).as_str().to_owned()),
             labels: label_table(&member.labels),
             observed: member.observed,
             told_by: Vec::new(),
@@ -210,7 +223,7 @@ impl MemberView {
     }
 
     /// Adds what the observers of `member` know at `as_of`. The one that heard it last is right.
-    pub(super) fn with_testimonies(
+    pub(crate) fn with_testimonies(
         mut self,
         member: &MemberObservation,
         testimonies: &[Testimony],

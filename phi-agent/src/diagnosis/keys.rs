@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use super::problem::Problem;
-use crate::api::keys::UnknownKeyView;
-use crate::api::own::SelfView;
-use crate::api::view::{MemberView, MembersView};
-use crate::cli::words::{address, few, missing_key};
+use super::problem::{Kind, Problem};
+use super::words::{address, few, missing_key};
 use crate::proto::Liveness;
+use crate::views::change::WhyView;
+use crate::views::keys::UnknownKeyView;
+use crate::views::own::SelfView;
+use crate::views::terms::Reason;
+use crate::views::view::{MemberView, MembersView};
 
 /// An unknown key is a problem for this long (s). Members try their newest key each ten intervals.
 const RECENT_S: f64 = 15.0;
@@ -23,9 +25,9 @@ fn is_recent(key: &UnknownKeyView) -> bool {
 
 /// Returns what is wrong with the key of this member, which is not up, and what to do.
 pub(super) fn wrong_key(member: &MemberView, own: &SelfView) -> Option<(String, String)> {
-    let reason = member.why.as_ref().and_then(|why| why.reason.as_deref());
-    let is_late =
-        member.state == Liveness::Away || matches!(reason, Some("did-not-return" | "missing"));
+    let reason = member.why.as_ref().and_then(WhyView::reason);
+    let is_late = member.state == Liveness::Away
+        || matches!(reason, Some(Reason::DidNotReturn | Reason::Missing));
     // One that was away may have come back with this key at any time. For another one, the key
     // explains nothing if it was seen long before.
     let is_reason = |key: &UnknownKeyView| {
@@ -38,7 +40,7 @@ pub(super) fn wrong_key(member: &MemberView, own: &SelfView) -> Option<(String, 
 
 /// Returns who has the wrong key: the host that has no contact to the others.
 fn outsider<'a>(member: &'a MemberView, own: &SelfView) -> &'a str {
-    if own.standing == "connected" { member.name.as_str() } else { "this host" }
+    if own.is_connected() { member.name.as_str() } else { "this host" }
 }
 
 /// Returns whether the member has left, and used this key only before that, or to say good-bye.
@@ -60,8 +62,7 @@ pub(super) fn explains(seed: &str, own: &SelfView) -> bool {
 /// Returns the keys that others use now and this host lacks. They explain why it hears nothing.
 pub(super) fn problems(view: &MembersView, own: &SelfView) -> Vec<Problem> {
     // A host whose cable is out heard other keys only before that.
-    let is_reason =
-        |key: &UnknownKeyView| own.standing == "connected" || key.age_s < own.standing_age_s;
+    let is_reason = |key: &UnknownKeyView| own.is_connected() || key.age_s < own.standing_age_s;
     let mut by_id: BTreeMap<&str, Vec<&UnknownKeyView>> = BTreeMap::new();
     for key in own.unknown_keys.iter().filter(|key| is_recent(key) && is_reason(key)) {
         by_id.entry(&key.id).or_default().push(key);
@@ -71,7 +72,7 @@ pub(super) fn problems(view: &MembersView, own: &SelfView) -> Vec<Problem> {
 
 /// Returns the problem of one key that this host lacks.
 fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Option<Problem> {
-    let is_connected = own.standing == "connected";
+    let is_connected = own.is_connected();
     let member_at = |addr| view.members.iter().find(|member| member.addr == addr);
     // If a member is down, its own problem says so. One that has left needs no key any more.
     let is_explained = |key: &UnknownKeyView| {
@@ -88,7 +89,7 @@ fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Opti
     let up = users.filter(|member| member.state == Liveness::Up).count();
     let (what, copy_from_here) = missing_key(key, &who, &who);
     if key.id == "plaintext" {
-        return Some(Problem::new("key", what, copy_from_here));
+        return Some(Problem::new(Kind::Key, what, copy_from_here));
     }
     let advice = if !is_connected || is_alone || up * 2 >= view.members.len() {
         let from = name(key.from);
@@ -102,5 +103,5 @@ fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Opti
         "if it is one of your hosts, compare `phi key` there with a healthy host".to_owned()
     };
     let what = format!("this host lacks the key {} of {who}", key.id);
-    Some(Problem::new("key", what, advice))
+    Some(Problem::new(Kind::Key, what, advice))
 }

@@ -7,11 +7,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::own::MajorityView;
+use super::terms::{EventKind, Reason};
 use super::value::{MonoNs, label_table, seconds, wall};
 use crate::driver::finite;
 use crate::ident::{Incarnation, Name};
 use crate::proto::{Change, Event, Liveness};
-use crate::wire::{Cause, Reason};
+use crate::wire::{self, Cause};
 
 /// News that is older did not just spread from member to member.
 const LATE: Duration = Duration::from_secs(1);
@@ -90,17 +91,20 @@ pub struct WhyView {
 }
 
 impl WhyView {
+    pub(crate) fn reason(&self) -> Option<Reason<'_>> {
+        self.reason.as_deref().map(Reason::parse)
+    }
+
     /// Returns the reason, if a member in this state has one.
-    pub(super) fn of(state: Liveness, cause: Option<&Cause>, unconfirmed: bool) -> Option<Self> {
-        let name =
-            |cause: &Cause| if cause.is_missing() { "missing" } else { cause.reason.as_str() };
+    pub(crate) fn of(state: Liveness, cause: Option<&Cause>, unconfirmed: bool) -> Option<Self> {
         let silent = cause.filter(|cause| !cause.is_missing()).and_then(|cause| cause.silent);
         (state.is_accused() || cause.is_some()).then(|| Self {
-            reason: cause.map(|cause| name(cause).to_owned()),
+            reason: cause.map(|cause| Reason::from(cause).as_str().to_owned()),
             accused_by: cause.map_or_else(Vec::new, |cause| cause.accusers.as_slice().to_vec()),
             observers: cause.map_or(0, |cause| cause.observers),
             confirmed: state == Liveness::Down && !unconfirmed,
-            host_answers: cause.is_some_and(|it| it.host_answers || it.reason == Reason::Refused),
+            host_answers: cause
+                .is_some_and(|it| it.host_answers || it.reason == wire::Reason::Refused),
             silent_s: silent.map(|silent| seconds(silent.get())),
         })
     }
@@ -141,14 +145,20 @@ impl PartialEq<Liveness> for EventName {
     }
 }
 
+impl EventView {
+    pub(crate) fn is(&self, kind: EventKind<'_>) -> bool {
+        self.event.as_str() == kind.as_str()
+    }
+}
+
 impl From<&Event> for EventView {
     fn from(event: &Event) -> Self {
         let (mut taken_by, mut old_addr, mut majority, mut why) = (None, None, None, None);
         let mut stall = None;
-        let mut name = EventName::Other(event.change.as_str().to_owned());
-        if event.change == Change::State {
-            name = EventName::State(event.liveness);
-        }
+        let name = match EventKind::of(&event.change) {
+            Some(kind) => EventName::Other(kind.as_str().to_owned()),
+            None => EventName::State(event.liveness),
+        };
         match event.change {
             Change::State | Change::Reason => {
                 why = WhyView::of(event.liveness, event.cause.as_ref(), event.unconfirmed);

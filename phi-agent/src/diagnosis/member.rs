@@ -1,0 +1,168 @@
+//! The diagnosis of one member.
+
+use serde::Serialize;
+
+use super::keys::wrong_key;
+use super::problems::{link, what_if_replaced, why_gone};
+use super::words::{
+    self, accusers, address, advice, coarse, length, level, name, since, state_of, time,
+};
+use crate::proto::Liveness;
+use crate::views::change::EventView;
+use crate::views::own::SelfView;
+use crate::views::terms::{EventKind, StallKind, Standing};
+use crate::views::value::short_id;
+use crate::views::view::{MemberView, MembersView};
+
+/// What is known about one member, in words.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct MemberReport {
+    /// Its name, its state, and since when.
+    pub(crate) headline: String,
+    pub(crate) why: Vec<String>,
+    /// Who accuses it, or who watches it.
+    pub(crate) who: Option<String>,
+    /// When its agent started.
+    pub(crate) runs: Option<String>,
+    /// Its last heartbeat.
+    pub(crate) seen: Option<String>,
+    /// How long silence is tolerated, if that is longer than usual.
+    pub(crate) wait: Option<String>,
+    pub(crate) advice: Vec<String>,
+    pub(crate) namesakes: Vec<String>,
+}
+
+impl MemberReport {
+    pub(crate) fn new(member: &MemberView, all: &MembersView, own: &SelfView) -> Self {
+        let (why, advice) = match wrong_key(member, own).filter(|_| member.state != Liveness::Up) {
+            Some((what, advice)) => (vec![what], vec![advice]),
+            None => (why(member, all), to_do(member, all)),
+        };
+        Self {
+            headline: headline(member, all),
+            why,
+            who: who(member),
+            runs: runs(member),
+            seen: seen(member),
+            wait: wait(member),
+            advice,
+            namesakes: namesakes(member, all),
+        }
+    }
+}
+
+/// Returns whether `event` belongs to the history of `member`.
+pub(crate) fn is_about(event: &EventView, member: &MemberView) -> bool {
+    // If its host was installed again, the old member has another id.
+    event.id == member.id
+        || (event.is(EventKind::Replaced) && event.name == member.name && event.addr == member.addr)
+}
+
+/// Returns the state of the member, and since when it has it.
+fn headline(member: &MemberView, all: &MembersView) -> String {
+    let name = name(member);
+    // A host that is cut off does not know whether that still holds.
+    let is_old = all.standing() == Standing::CutOff && !member.is_self;
+    let since = since(member).map(|(since, age)| {
+        let age = if is_old { String::new() } else { format!(" ({age})") };
+        format!(" since {since}{age}")
+    });
+    format!("{name}  {}{}", state_of(member), since.unwrap_or_default())
+}
+
+/// Returns how long the agent of the member has been running. An outage of the network does not end
+/// that.
+fn runs(member: &MemberView) -> Option<String> {
+    let age = member.agent_age_s?;
+    Some(format!(
+        "its agent started at {} ({})",
+        time(member.agent_since.as_ref()?, age),
+        coarse(age)
+    ))
+}
+
+fn why(member: &MemberView, all: &MembersView) -> Vec<String> {
+    let words = |why| match member.state {
+        Liveness::Away => words::MISSING.to_owned(),
+        Liveness::Suspect => words::doubt(why),
+        Liveness::Up | Liveness::Down | Liveness::Left => why_gone(member, why, all),
+    };
+    let mut lines: Vec<String> = member.why.iter().map(words).collect();
+    lines.extend(words::due(member).map(|time| match &member.why {
+        Some(_) => format!("it will count as down at {time}"),
+        None => format!("it said that it would be back by {time}"),
+    }));
+    lines.extend(link(member).map(|problem| problem.what));
+    lines
+}
+
+/// Returns who says that the member is gone, or who watches it in place of this host.
+fn who(member: &MemberView) -> Option<String> {
+    if let Some(why) = &member.why {
+        // No member accuses one that is late: its own announcement has ended.
+        let verdict = if why.confirmed { ", which was enough" } else { "" };
+        return (!why.accused_by.is_empty()).then(|| accusers(why) + verdict);
+    }
+    let names: Vec<&str> = member.told_by.iter().map(|it| it.by.as_str()).collect();
+    // One that is away or has left has said so itself.
+    (!names.is_empty() && member.state.is_present())
+        .then(|| format!("told by its observers {}", names.join(", ")))
+}
+
+fn seen(member: &MemberView) -> Option<String> {
+    if member.is_self {
+        return Some("this is the host itself".to_owned());
+    }
+    let age = member.last_heartbeat_age_s?;
+    if !matches!(member.state, Liveness::Up | Liveness::Suspect) {
+        return None; // the last heartbeat is the first event then
+    }
+    let phi = member.phi.map(|phi| format!(", φ {}", level(phi)));
+    Some(format!("last heartbeat {} ago{}", length(age), phi.unwrap_or_default()))
+}
+
+/// Returns how long silence is tolerated, if that is longer than usual.
+fn wait(member: &MemberView) -> Option<String> {
+    let patience = member.patience.as_ref().filter(|_| member.state == Liveness::Up)?;
+    let (waits, stall) = (length(patience.length_s), length(patience.stall_s.unwrap_or(0.0)));
+    match patience.reason()? {
+        StallKind::MemberStalled => Some(format!(
+            "if its host died, that would be noticed only after {waits}, because the member did \
+             not run for {stall}"
+        )),
+        // The other observers are not more patient than usual.
+        StallKind::ObserverStalled => member.observed.then(|| {
+            format!("this host waits {waits} before it accuses, because it did not run for {stall}")
+        }),
+        StallKind::Unknown(name) => Some(format!("silence counts only after {waits}: {name}")),
+    }
+}
+
+/// Returns the other members with this name. They may be in another state.
+fn namesakes(member: &MemberView, all: &MembersView) -> Vec<String> {
+    let others = all.members.iter().filter(|other| member.same_name.contains(&other.id));
+    let line = |other: &MemberView| {
+        let (name, state, id) = (&other.name, state_of(other), short_id(&other.id));
+        format!("another {name} is {state}, at {}: phi status {id}", address(other.addr))
+    };
+    others.map(line).collect()
+}
+
+fn to_do(member: &MemberView, all: &MembersView) -> Vec<String> {
+    let replaced = what_if_replaced(member, all).filter(|_| member.state != Liveness::Left);
+    if let Some((advice, otherwise)) = replaced {
+        return [advice].into_iter().chain(otherwise).collect();
+    }
+    match member.state {
+        Liveness::Down | Liveness::Suspect => {
+            let name = words::argument(member).unwrap_or_else(|| short_id(&member.id));
+            let forget = format!("phi forget {name}, if it is gone for good");
+            let forget = (member.state == Liveness::Down).then_some(forget);
+            [advice(member)].into_iter().chain(forget).collect()
+        }
+        Liveness::Away if member.why.is_some() => vec![advice(member)],
+        Liveness::Up | Liveness::Away | Liveness::Left => {
+            link(member).map(|problem| problem.advice).into_iter().collect()
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Whether all is well: `phi status --json` and `GET /v1/status`.
+
+use serde::Serialize;
+
+use super::problem::Problem;
+use super::problems;
+use super::words::{address, due, is_missing, is_new, just_connected, since};
+use crate::driver::PORT_DEFAULT;
+use crate::ident::Name;
+use crate::proto::Liveness;
+use crate::views::change::EventView;
+use crate::views::own::{MajorityView, SelfView};
+use crate::views::view::{MemberView, MembersView};
+
+/// The diagnosis of the cluster, as one host sees it.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Status {
+    /// Whether there is no problem.
+    pub(crate) well: bool,
+    /// The name of this host.
+    pub(crate) name: Name,
+    standing: String,
+    majority: MajorityView,
+    /// The worst problem first.
+    pub(crate) problems: Vec<Problem>,
+    /// What is no problem, but good to know: who is away, or that this host has just connected.
+    pub(crate) notes: Vec<String>,
+    /// How many members there are in each state, and who says so.
+    #[serde(skip)]
+    pub(crate) summary: String,
+    /// How to connect other hosts, if this agent has none to look for.
+    #[serde(skip)]
+    pub(crate) setup: Option<String>,
+}
+
+impl Status {
+    /// Returns the diagnosis. `past` are the events that the agent has kept.
+    pub(crate) fn new(members: &MembersView, own: &SelfView, past: &[EventView]) -> Self {
+        let problems = problems::all(members, own, past);
+        let well = problems.is_empty();
+        let is_alone = well && members.members.len() == 1 && own.seeds.is_empty();
+        Self {
+            well,
+            name: own.name.clone(),
+            standing: own.standing.clone(),
+            majority: own.majority,
+            problems,
+            notes: notes(members, own),
+            summary: summary(well && !is_new(own), members, own),
+            setup: is_alone.then(|| alone(own)),
+        }
+    }
+
+    /// Returns whether past events matter: only for a member that is down, or a missing seed.
+    pub(crate) fn needs_history(members: &MembersView, own: &SelfView) -> bool {
+        members.members.iter().any(|member| member.state == Liveness::Down)
+            || own.seeds.iter().any(|seed| seed.problem.is_some())
+    }
+}
+
+/// Explains how to connect an agent that has no others to look for.
+fn alone(own: &SelfView) -> String {
+    let name = &own.name;
+    let has_key = own.keys.iter().any(|key| key.id != "plaintext");
+    let (why, key) = if has_key {
+        ("it has a key, but no seeds", "")
+    } else {
+        (
+            "it listens on this machine only, since it has no key",
+            "  phi key new              writes a key to /etc/phi/keys.d; copy it to all hosts\n",
+        )
+    };
+    format!(
+        "{name} runs, alone: {why}.\n\nTo connect your hosts:\n\n{key}  \
+         in /etc/phi/phi.toml     seeds = [\"{name}\"] on all hosts, or a host that has members\n  \
+         systemctl restart phi    and open UDP port {PORT_DEFAULT} between the hosts\n"
+    )
+}
+
+/// Returns how many members there are in each state, and who says so.
+fn summary(is_well: bool, members: &MembersView, own: &SelfView) -> String {
+    let word = |it: &MemberView| if is_missing(it) { "not back" } else { it.state.as_str() };
+    let counts = ["up", "suspect", "away", "not back", "down", "left"].map(|state| {
+        let count = members.members.iter().filter(|member| word(member) == state).count();
+        (count > 0).then(|| format!("{count} {state}"))
+    });
+    let counts = counts.into_iter().flatten().collect::<Vec<_>>().join(", ");
+    // An agent that has met no other may not know its address.
+    let here = (!own.addr.ip().is_unspecified()).then(|| format!(" ({})", address(own.addr)));
+    let (name, here) = (&own.name, here.unwrap_or_default());
+    let well = if is_well { "All is well: " } else { "" };
+    if own.is_connected() || members.members.len() < 2 {
+        format!("{well}{counts}, seen by {name}{here}")
+    } else {
+        format!("Before that, {name}{here} saw {counts}")
+    }
+}
+
+/// Returns what is no problem, but good to know.
+fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
+    let announced = members.members.iter().filter(|member| member.why.is_none());
+    let away = announced.filter_map(|member| {
+        let (back, (since, _age)) = (due(member)?, since(member)?);
+        let addr = (!member.same_name.is_empty()).then(|| format!(" ({})", address(member.addr)));
+        let name = format!("{}{}", member.name, addr.unwrap_or_default());
+        let heir = problems::heir(member, members);
+        let heir = heir.map(|heir| format!("; {}", problems::replaced_by(member, heir)));
+        let heir = heir.unwrap_or_default();
+        Some(format!("{name} has been away since {since}, and should be back by {back}{heir}"))
+    });
+    let new = just_connected(members).filter(|_| own.not_met.is_empty()).map(str::to_owned);
+    let insecure = "INSECURE: anyone on the network can forge messages";
+    let insecure = own.insecure_plaintext.then(|| insecure.to_owned());
+    away.chain(new).chain(insecure).collect()
+}

@@ -1,0 +1,11 @@
+//! What an agent knows, as the JSON documents of the local API. Their public paths are in `api`.
+
+pub mod change;
+pub(crate) mod filter;
+pub mod keys;
+pub mod own;
+pub mod past;
+pub(crate) mod terms;
+pub mod testimony;
+pub mod value;
+pub mod view;
