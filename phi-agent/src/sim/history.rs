@@ -108,8 +108,8 @@ pub(super) enum Observation<'a> {
     Table { observer: usize, rows: &'a [Entry], last_event: u64 },
     /// The incarnation that a member has.
     Incarnation { host: usize, incarnation: Incarnation },
-    /// A process ran: the most outputs for one input, and the longest datagram.
-    Turn { host: usize, outputs: usize, datagram_bytes: usize },
+    /// A process ran: the most outputs for one input, the longest datagram, and all that it sent.
+    Turn { host: usize, outputs: usize, datagram_bytes: usize, sent_bytes: u64 },
     /// Time passed.
     Tick,
 }

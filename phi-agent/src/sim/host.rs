@@ -44,6 +44,10 @@ pub(super) struct Host {
     pub(super) suspended: u32,
     /// The faults that make the process late. Only the last one counts.
     pub(super) lateness: Vec<(usize, Lateness)>,
+    /// The faults that make each datagram cost time. Only the last one counts.
+    pub(super) costs: Vec<(usize, Duration)>,
+    /// The process works on its last turn until then.
+    pub(super) busy_until: Timestamp,
     pub(super) wake: Wake,
     refusals: BTreeMap<HostId, Bucket>,
     pub(super) sent_bytes: u64,
@@ -102,6 +106,8 @@ impl Host {
             paused: 0,
             suspended: 0,
             lateness: Vec::new(),
+            costs: Vec::new(),
+            busy_until: Timestamp::ORIGIN,
             wake: Wake::default(),
             refusals: BTreeMap::new(),
             sent_bytes: 0,

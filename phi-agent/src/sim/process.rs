@@ -163,9 +163,9 @@ impl Process {
         self.handle(input, now, outputs);
     }
 
-    /// Fires the timers that are due. The socket must be empty.
-    pub(super) fn fire(&mut self, now: Timestamp, outputs: &mut Outputs) {
-        self.handle(Input::Timer { read_until: now }, now, outputs);
+    /// Fires the timers that are due. All that arrived before `read_until` was read.
+    pub(super) fn fire(&mut self, read_until: Timestamp, now: Timestamp, outputs: &mut Outputs) {
+        self.handle(Input::Timer { read_until }, now, outputs);
     }
 
     /// Reads the key folder again. Like the real agent, it keeps its keys if the new ones are

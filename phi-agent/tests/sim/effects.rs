@@ -65,6 +65,7 @@ const EFFECTS: &[(&str, &str, Shows)] = &[
     ("pause", "for = \"15s\"\nnodes = [1]", gone_and_back),
     ("slow", "nodes = [1]\nlate = \"300ms\"", only_the_trace),
     ("starve", "nodes = \"all\"", only_the_trace),
+    ("busy", "nodes = [1]\ncost = \"1s\"", |o, _| o.socket_drops > 0),
     ("suspend", "for = \"15s\"\nnodes = [1]", gone_and_back),
     ("crash", "nodes = [1]", |o, s| gone(o, s) && o.refusals > 20),
     ("crash-forgetting", "for = \"15s\"\nnodes = [1]", gone_and_back),

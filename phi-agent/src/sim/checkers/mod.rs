@@ -12,12 +12,13 @@ mod resurrection;
 #[cfg(test)]
 mod settled;
 mod sizes;
+mod traffic;
 
 use std::fmt::Debug;
 use std::time::Duration;
 
 use super::history::{Finding, Observation};
-use super::scenario::Bounds;
+use super::scenario::Scenario;
 use super::truth::Truth;
 
 /// The most findings of one run. The first ones matter.
@@ -45,7 +46,9 @@ pub(super) struct Checkers {
 }
 
 impl Checkers {
-    pub(super) fn new(bounds: Bounds, hosts: usize) -> Self {
+    pub(super) fn new(scenario: &Scenario, hosts: usize) -> Self {
+        let bounds = scenario.bounds;
+        let normal_within = scenario.has_good_network().then_some(bounds.agree_within);
         let all: Vec<Box<dyn Checker>> = vec![
             Box::new(completeness::Completeness::new(bounds.down_within)),
             Box::new(accuracy::Accuracy::new(bounds.calm_for)),
@@ -53,6 +56,7 @@ impl Checkers {
             Box::new(agreement::Agreement::new(bounds.agree_within)),
             Box::new(incarnation::Incarnations::new(hosts)),
             Box::new(sizes::Sizes::new(hosts)),
+            Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within)),
             Box::new(numbering::Events::new(hosts)),
         ];
         Self { all, findings: Vec::new() }

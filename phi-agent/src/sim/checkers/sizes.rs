@@ -68,7 +68,12 @@ mod tests {
     #[test]
     fn sizes_must_stay_within_their_limits() {
         let mut stage = Stage::new(2, Sizes::new(2));
-        let turn = |outputs, datagram_bytes| Observation::Turn { host: 0, outputs, datagram_bytes };
+        let turn = |outputs, datagram_bytes| Observation::Turn {
+            host: 0,
+            outputs,
+            datagram_bytes,
+            sent_bytes: 0,
+        };
         stage.show(&turn(outputs_max(2), DATAGRAM_BYTES_MAX));
         stage.table(0, &vec![(1, State::Alive, FIRST); TABLE_MAX]);
         assert!(stage.found.is_empty(), "{:?}", stage.found);

@@ -13,6 +13,7 @@ pub(in crate::sim) enum HostFault {
     Pause,
     Slow { late: Duration },
     Starve,
+    Busy { cost: Duration },
     Suspend,
     Crash,
     CrashForgetting,
@@ -65,6 +66,13 @@ pub(super) const HOST_FAULTS: &[FaultKind] = &[
         is_instant: false,
         read: |keys| Action::Host(keys.hosts(), HostFault::Starve),
         random: Some(|random| Action::Host(random.hosts(), HostFault::Starve)),
+    },
+    FaultKind {
+        name: "busy",
+        meaning: "the process needs the time `cost` for each datagram that it reads or sends",
+        is_instant: false,
+        read: |keys| Action::Host(keys.hosts(), HostFault::Busy { cost: keys.length("cost") }),
+        random: None,
     },
     FaultKind {
         name: "suspend",

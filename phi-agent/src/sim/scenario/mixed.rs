@@ -6,8 +6,8 @@ use crate::sim::dice::Dice;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault, Random, faults};
 use crate::sim::place::Hosts;
 
-/// The time at the start without faults, so that members can meet.
-const CALM_FIRST: Duration = Duration::from_secs(15);
+/// The time in which members meet. It has at most one fault.
+const START: Duration = Duration::from_secs(15);
 
 /// The time at the end without faults, so that tables can agree. In short runs it is a quarter of
 /// the run.
@@ -19,9 +19,12 @@ const GAP: [Duration; 2] = [Duration::from_secs(3), Duration::from_secs(15)];
 /// The fault of a member that starts late. It occurs at most once in a run.
 const JOIN: &str = "join";
 
+/// The fault of hosts that need time for each datagram. It occurs only during the start.
+const BUSY: &str = "busy";
+
 /// Returns the names of all faults that occur in random scenarios.
 pub fn random_faults() -> impl Iterator<Item = &'static str> {
-    drawn().map(|(kind, _)| kind.name).chain([JOIN])
+    drawn().map(|(kind, _)| kind.name).chain([JOIN, BUSY])
 }
 
 /// Returns the faults that can occur any number of times.
@@ -33,7 +36,7 @@ fn drawn() -> impl Iterator<Item = (&'static FaultKind, fn(&mut Random<'_>) -> A
 pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fault> {
     let quiet_from = duration.saturating_sub(CALM_LAST.min(duration / 4));
     let mut faults = Vec::new();
-    let mut at = CALM_FIRST.min(duration / 4);
+    let mut at = START.min(duration / 4);
     let [least, most] = GAP;
     if nodes > 2 && dice.chance(0.5) {
         let at = dice.between(at, quiet_from);
@@ -54,7 +57,24 @@ pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fau
         faults.push(Fault { kind, at, lasts, action });
         at += dice.between(least, most);
     }
+    faults.extend(during_start(nodes, START.min(duration / 4), dice));
     faults
+}
+
+/// Draws a fault that begins while the members meet, and ends by `end`. Half of the runs have one.
+fn during_start(nodes: usize, end: Duration, dice: &mut Dice) -> Option<Fault> {
+    if dice.chance(0.5) {
+        return None;
+    }
+    let (kind, action) = if dice.chance(0.25) {
+        let cost = dice.between(Duration::from_micros(100), Duration::from_millis(5));
+        (FaultKind::named(BUSY).ok()?, Action::Host(Hosts::all(nodes), HostFault::Busy { cost }))
+    } else {
+        let (kind, draw) = drawn().nth(dice.below(drawn().count()))?;
+        (kind, draw(&mut Random::new(nodes, dice)))
+    };
+    let at = dice.between(Duration::ZERO, end / 15);
+    Some(Fault { kind, at, lasts: Some(dice.between(end / 5, end.saturating_sub(at))), action })
 }
 
 #[cfg(test)]
@@ -70,7 +90,7 @@ mod tests {
             for fault in draw(5, duration, &mut Dice::new(seed, 1)) {
                 let end = fault.at + fault.lasts.unwrap_or_default();
                 assert!(end <= Duration::from_secs(540), "{fault:?}");
-                assert!(fault.at >= CALM_FIRST, "{fault:?}");
+                assert!(fault.at >= START || end <= START, "{fault:?}");
                 seen.push(fault.kind.name);
             }
         }

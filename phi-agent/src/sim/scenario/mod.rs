@@ -172,6 +172,13 @@ impl Scenario {
         Self { keys: BTreeSet::from([1]), ..self }
     }
 
+    /// Returns whether members rarely need a probe while there is no fault.
+    pub(super) fn has_good_network(&self) -> bool {
+        let is_quick =
+            matches!(self.delay, Delay::LogNormal { median, .. } if median * 10 < self.interval);
+        is_quick && self.loss <= 0.02
+    }
+
     /// Returns whether keys are added or removed.
     pub(super) fn changes_keys(&self) -> bool {
         matches!(&self.faults, Faults::Planned(faults) if faults.iter().any(|fault| {

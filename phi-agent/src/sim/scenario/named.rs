@@ -26,6 +26,7 @@ macro_rules! shipped {
 shipped!(
     "back-from-the-dead",
     "begin-sealing",
+    "busy-start",
     "copied-identity",
     "key-rotation",
     "lossy-switch",
@@ -37,6 +38,7 @@ shipped!(
     "quiet",
     "rack-power-loss",
     "restart-storm",
+    "slow-start",
     "vm-migration",
 );
 

@@ -77,6 +77,7 @@ impl World {
             (HostFault::Slow { late }, true) => self.delay(id, number, Lateness::Slow(late)),
             (HostFault::Starve, true) => self.delay(id, number, Lateness::Starved),
             (HostFault::Slow { .. } | HostFault::Starve, false) => self.end_delay(id, number),
+            (HostFault::Busy { cost }, _) => self.set_cost(id, number, begins.then_some(cost)),
             (HostFault::Crash, true) => self.crash(id, Phase::Crashed, number),
             (HostFault::CrashForgetting, true) => {
                 self.crash(id, Phase::Crashed, number);
@@ -194,6 +195,14 @@ impl World {
         host.lateness.retain(|(fault, _)| *fault != number);
         if ended {
             self.truth.disturb(id.index(), false);
+        }
+    }
+
+    /// Sets the time that each datagram costs because of this fault.
+    fn set_cost(&mut self, id: HostId, number: usize, cost: Option<Duration>) {
+        if let Some(host) = self.hosts.get_mut(id.index()) {
+            host.costs.retain(|(fault, _)| *fault != number);
+            host.costs.extend(cost.map(|cost| (number, cost)));
         }
     }
 

@@ -95,7 +95,7 @@ impl World {
             dice,
             outputs: Outputs::default(),
             truth: Truth::new(&ids, START),
-            checkers: Checkers::new(scenario.bounds, hosts.len()),
+            checkers: Checkers::new(scenario, hosts.len()),
             tally: Tally::default(),
             trace: Trace::new(),
             story: with_story.then(Vec::new),

@@ -1,5 +1,7 @@
 //! What happens to packets and processes.
 
+use std::time::Duration;
+
 use phi_core::Timestamp;
 
 use super::World;
@@ -88,7 +90,7 @@ impl World {
         host.wake.token += 1;
         let token = host.wake.token;
         if runnable_at < Timestamp::MAX {
-            let at = runnable_at.saturating_add(host.latency(&mut self.dice));
+            let at = runnable_at.max(host.busy_until).saturating_add(host.latency(&mut self.dice));
             self.agenda.schedule(at, Event::Run(id, token));
         }
     }
@@ -100,15 +102,20 @@ impl World {
         }
         let now = host.clock.shown(self.now);
         let outputs = &mut self.outputs;
+        let cost = host.costs.last().map_or(Duration::ZERO, |(_, cost)| *cost);
+        // While a busy process handles one datagram, the others wait in its socket.
+        let read = if cost.is_zero() { host.socket.len() } else { host.socket.len().min(1) };
         if let Some(process) = &mut host.process {
-            for Arrival { at, from, packet } in host.socket.drain(..) {
+            for Arrival { at, from, packet } in host.socket.drain(..read) {
                 process.read(from.addr(), &packet, (at, now), outputs);
             }
             if let Some(GoodBye { back_within }) = host.told_to_leave.take() {
                 process.leave(back_within, now, outputs);
             }
-            process.fire(now, outputs);
+            process.fire(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
         }
+        let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);
+        host.busy_until = self.now.saturating_add(cost.saturating_mul(handled));
         self.finish_turn(id);
     }
 
@@ -151,10 +158,12 @@ impl World {
             self.on_change(Change { at, observer: index, subject, number, state, incarnation });
         }
         let longest = outputs.datagrams.iter().map(|(_, bytes)| bytes.len()).max().unwrap_or(0);
+        let sent = outputs.datagrams.iter().map(|(_, bytes)| AROUND_BYTES + wire_len(bytes));
         self.check(Observation::Turn {
             host: index,
             outputs: outputs.most,
             datagram_bytes: longest,
+            sent_bytes: sent.sum::<usize>() as u64,
         });
         if let (Some((id, starts)), Some(host)) = (outputs.persisted, self.hosts.get_mut(index)) {
             host.starts = host.starts.max(starts);
