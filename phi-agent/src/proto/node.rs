@@ -13,7 +13,7 @@ use super::roster::{Member, Roster};
 use super::rules::sealing::{self, Opened};
 use super::rules::{
     duties, exchange, forget, greet, handshake, hearsay, heartbeat, host_check, judge, learn,
-    leave, majority, memory, probe, query, verdict,
+    leave, majority, memory, probe, query, repair, verdict,
 };
 use crate::ident::{Incarnation, NodeId};
 use crate::seal::Ring;
@@ -59,6 +59,7 @@ impl Node {
         }
         let (local, roster) = (&mut self.local, &mut self.roster);
         duties::review(roster, local);
+        repair::proceed(roster, local);
         majority::keep_up(roster, local);
         if !is_from_network {
             exchange::tell_neighbours(roster, local);
@@ -78,7 +79,7 @@ impl Node {
             Input::Unreachable { to, quoted } => probe::on_unreachable(to, quoted, roster, local),
             Input::HostAnswers(addr) => host_check::on_answer(addr, roster, local),
             Input::Listen(to) => local.outbox.listen(to),
-            Input::Keys(ring) => sealing::on_keys(ring, local),
+            Input::Keys(ring) => sealing::on_keys(ring, roster, local),
             Input::Timer { read_until } => self.on_timers(read_until),
             // A node that is leaving looks for no members, and leaves only once.
             _ if !local.me.is_running() => {}
@@ -268,12 +269,12 @@ impl Node {
                 Timer::Answer(id) => hearsay::on_answer_due(id, roster, local),
                 Timer::Gone(id) if roster.is_away(id) => leave::on_return_due(id, roster, local),
                 Timer::Gone(id) => forget::on_due(id, roster, local),
-                Timer::Collect => local.gossip.release(),
+                Timer::Collect => exchange::announce(roster, local),
                 Timer::Takeover => duties::take_over(roster, local),
                 Timer::Dead => hearsay::ask_a_dead(roster, local),
-                Timer::Contact(addr) => greet::say_hello(addr, roster, local),
+                Timer::Contact(addr) => greet::on_due(addr, roster, local),
                 Timer::Leave => leave::repeat(roster, local),
-                Timer::Tell => {} // the news is told at the end of this input
+                Timer::Tell | Timer::Repair => {} // both happen at the end of this input
             }
         }
     }

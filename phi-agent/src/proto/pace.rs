@@ -205,8 +205,17 @@ pub(crate) const PAGES_SPACING: Permille = Permille(100);
 /// answers to its challenges.
 pub(crate) const HELLO_SPACING: Permille = Permille(100);
 
-/// Between the first hellos to processes that others report.
-pub(crate) const MEET_SPACING: Permille = Permille(5);
+/// The pause after a pull, for each entry of the answer that was no news, …
+pub(crate) const PULL_PAUSE: Permille = Permille(10);
+
+/// … and the longest pause.
+pub(crate) const PULL_PAUSE_MAX: Permille = Permille(8_000);
+
+/// Between two announcements of newcomers. While many join, each datagram then names many.
+pub(crate) const ANNOUNCE_SPACING: Permille = Permille(250);
+
+/// How much of a neighbour's declared stall counts as a part of its round trip.
+pub(crate) const SLOW_ANSWER_MAX: Permille = Permille(300);
 
 /// Between two answers to questions of one member.
 pub(crate) const REPORT_SPACING: Permille = Permille(5);

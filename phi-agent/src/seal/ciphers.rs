@@ -16,7 +16,7 @@ pub(super) type Owner = (KeyId, SessionId);
 /// The ciphers that were used last.
 #[derive(Default)]
 pub(super) struct Ciphers {
-    recent: Vec<(Owner, Aes256GcmSiv)>,
+    recent: Vec<(Owner, Box<Aes256GcmSiv>)>,
     /// The place that makes room for the next one.
     oldest: usize,
 }
@@ -35,12 +35,12 @@ impl Ciphers {
         }
         let made = make();
         let done = work(&made)?;
-        self.keep(owner, made);
+        self.keep(owner, Box::new(made));
         Ok(done)
     }
 
     /// Keeps the cipher of `owner`. The oldest one makes room.
-    fn keep(&mut self, owner: Owner, cipher: Aes256GcmSiv) {
+    fn keep(&mut self, owner: Owner, cipher: Box<Aes256GcmSiv>) {
         if self.recent.len() < CIPHERS_MAX {
             return self.recent.push((owner, cipher));
         }

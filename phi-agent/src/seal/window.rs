@@ -37,12 +37,12 @@ impl Window {
                 self.seen = [0; WORDS];
             } else {
                 // The places of the sequences in between were used by much older ones.
-                (self.highest + 1..sequence).for_each(|skipped| self.set(skipped, false));
+                self.set(self.highest + 1, sequence - self.highest - 1, false);
             }
             self.highest = sequence;
         }
         if self.highest - sequence < WIDTH {
-            self.set(sequence, true);
+            self.set(sequence, 1, true);
         }
     }
 
@@ -50,13 +50,18 @@ impl Window {
     pub fn close(&mut self, sequence: u64) {
         self.mark(sequence);
         let oldest = self.highest.saturating_sub(WIDTH - 1);
-        (oldest..sequence).for_each(|old| self.set(old, true));
+        self.set(oldest, sequence.saturating_sub(oldest), true);
     }
 
-    fn set(&mut self, sequence: u64, is_seen: bool) {
-        let (word, bit) = place(sequence);
-        if let Some(seen) = self.seen.get_mut(word) {
-            *seen = if is_seen { *seen | bit } else { *seen & !bit };
+    /// Sets `count` sequences from `first` on, a word at a time.
+    fn set(&mut self, mut first: u64, mut count: u64, is_seen: bool) {
+        while count > 0 {
+            let here = count.min(64 - first % 64);
+            let bits = u64::MAX >> (64 - here) << (first % 64);
+            if let Some(seen) = self.seen.get_mut(place(first).0) {
+                *seen = if is_seen { *seen | bits } else { *seen & !bits };
+            }
+            (first, count) = (first.wrapping_add(here), count - here);
         }
     }
 }

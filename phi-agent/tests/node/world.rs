@@ -7,7 +7,7 @@ use std::time::Duration;
 use phi_agent::ident::{Incarnation, NodeId, SessionId};
 use phi_agent::proto::{Config, Event, Heard, Input, Liveness, Memory, Node, Output, SeedState};
 use phi_agent::seal::Ring;
-use phi_agent::wire::{Envelope, Pass, Refusal, Report};
+use phi_agent::wire::{Datagram, Envelope, Join, Message, Welcome, Pass, Refusal, Report};
 use phi_core::Timestamp;
 
 /// The time from sender to receiver.
@@ -46,7 +46,7 @@ pub(crate) struct World {
     pub(crate) on_arrival: Option<OnArrival>,
     /// Everything that one node was given, to make a copy of it.
     pub(crate) journal: Option<(SocketAddr, Vec<(Timestamp, Entry)>)>,
-    /// What each sender last showed each receiver.
+    /// What each sender shows each receiver.
     pub(crate) passes: BTreeMap<(SocketAddr, SocketAddr), Pass>,
 }
 
@@ -359,9 +359,9 @@ impl World {
         }
         let Envelope { header, pass, .. } = Envelope::parse(&bytes).expect("a node sent it");
         self.sessions.insert(from, header.session);
-        if !header.kind.is_handshake() {
-            self.passes.insert((from, to), pass);
-        }
+// Members that are no neighbours may never send each other more than the handshake.
+if !header.kind.is_handshake() { self.passes.insert((from, to), pass); }
+else if let Ok(Message::Join(Join { pass, .. }) | Message::Welcome(Welcome { pass, .. })) = Datagram::decode(&bytes).map(|it| it.message) { self.passes.insert((to, from), pass); }
         self.transmissions.push((from, to, bytes));
     }
 }

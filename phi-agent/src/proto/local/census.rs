@@ -112,6 +112,11 @@ impl Census {
         self.held.is_some() && before.is_some_and(|before| before != seen)
     }
 
+    /// Returns whether this node saw a majority when it counted last.
+    pub(crate) fn is_held(&self) -> bool {
+        self.held.is_some_and(|(held, _)| held)
+    }
+
     /// Records whether this node sees a majority. Returns whether that has changed. After the time
     /// `settled` with a majority, the table is complete.
     pub(crate) fn record(&mut self, held: bool, settled: Duration, now: Timestamp) -> bool {

@@ -14,16 +14,23 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::answers::Answers;
+use super::rng::Rng;
 use crate::proto::io::SeedState;
 
 /// The most addresses at a time. Seeds always find room.
 const CONTACTS_MAX: usize = 2_048;
 
 /// The wait after the first hello. It is longer than a round trip on nearly all networks.
-const BACKOFF_FIRST: Duration = Duration::from_millis(200);
+pub(super) const BACKOFF_FIRST: Duration = Duration::from_millis(200);
 
 /// The longest wait. A partition that heals is noticed within this time.
-const BACKOFF_MAX: Duration = Duration::from_secs(5);
+pub(super) const BACKOFF_MAX: Duration = Duration::from_secs(5);
+
+/// Hellos in a row that may stay without an answer, except at a seed. They take half a minute.
+const HELLOS_MAX: u32 = 10;
+
+/// Hellos without an answer after which an address seems to have no process.
+const HELLOS_SEVERAL: u32 = 3;
 
 /// How long a silent address is remembered, so that it gets no more hellos.
 const SILENT_FOR: Duration = Duration::from_secs(3_600);
@@ -39,23 +46,12 @@ pub(crate) enum Reason {
     Seed,
 }
 
-impl Reason {
-    /// Returns how many hellos in a row may stay without an answer.
-    const fn hellos_max(self) -> u32 {
-        match self {
-            Self::Introduced => 3,
-            Self::Remembered => 10, // half a minute
-            Self::Seed => u32::MAX,
-        }
-    }
-}
-
 /// The addresses that are tried, and those that were silent.
 #[derive(Debug, Default)]
 pub(crate) struct Contacts {
     by_addr: BTreeMap<SocketAddr, Contact>,
-    /// When the next introduced address gets its first hello.
-    next_turn: Timestamp,
+    /// Addresses that wait for the budget: for their first hello, and for another one.
+    waiting: [Vec<SocketAddr>; 2],
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -69,11 +65,12 @@ struct Contact {
     answers: Answers,
     /// Whether any hello was answered.
     has_answered: bool,
+    is_waiting: bool,
 }
 
 impl Contact {
     const fn is_silent(&self) -> bool {
-        self.hellos >= self.reason.hellos_max()
+        self.hellos >= HELLOS_MAX && !matches!(self.reason, Reason::Seed)
     }
 
     /// Returns how long to wait for an answer to the last hello.
@@ -91,6 +88,10 @@ impl Contacts {
         if let Some(known) = self.by_addr.get_mut(&addr) {
             let was_silent = known.is_silent();
             known.reason = known.reason.max(reason);
+            // An address that has answered is slow, not silent. Each answer earns one more hello.
+            if was_silent && std::mem::take(&mut known.has_answered) {
+                known.hellos = HELLOS_MAX - 1;
+            }
             return was_silent && !known.is_silent();
         }
         if self.by_addr.len() >= CONTACTS_MAX && reason != Reason::Seed {
@@ -106,16 +107,42 @@ impl Contacts {
         }
         let answers = Answers::default();
         let (hellos, is_open, has_answered) = (0, false, false);
-        let contact = Contact { reason, hellos, last: now, is_open, has_answered, answers };
+        let contact = Contact {
+            reason,
+            hellos,
+            last: now,
+            is_open,
+            has_answered,
+            answers,
+            is_waiting: false,
+        };
         self.by_addr.insert(addr, contact);
         true
     }
 
-    /// Returns when an introduced address gets its first hello. They take turns, so that a long
-    /// list does not cause a flood.
-    pub(crate) fn take_turn(&mut self, spacing: Duration, now: Timestamp) -> Timestamp {
-        self.next_turn = self.next_turn.max(now).saturating_add(spacing);
-        self.next_turn
+    /// Lets `addr` wait for its next hello, unless it has been silent for too long.
+    pub(crate) fn enqueue(&mut self, addr: SocketAddr) {
+        let contact = self.by_addr.get_mut(&addr).filter(|it| !it.is_silent() && !it.is_waiting);
+        let Some(contact) = contact else { return };
+        contact.is_waiting = true;
+        let [first, again] = &mut self.waiting;
+        if contact.hellos == 0 {
+            first.push(addr);
+        } else {
+            again.push(addr);
+        }
+    }
+
+    pub(crate) fn has_waiting(&self) -> bool {
+        self.waiting.iter().any(|waiting| !waiting.is_empty())
+    }
+
+    /// Removes one waiting address, and returns it if it still needs a hello. The order is random, so
+    /// that nodes with the same list do not all greet the same member.
+    pub(crate) fn dequeue(&mut self, rng: &mut Rng) -> Option<SocketAddr> {
+        let waiting = self.waiting.iter_mut().find(|waiting| !waiting.is_empty())?;
+        let addr = waiting.swap_remove(rng.below(waiting.len()));
+        std::mem::take(&mut self.by_addr.get_mut(&addr)?.is_waiting).then_some(addr)
     }
 
     /// Returns why this address is tried, unless it has been silent for too long.
@@ -139,8 +166,7 @@ impl Contacts {
 
     /// Returns whether this address has left several hellos without an answer.
     pub(crate) fn is_silent(&self, addr: SocketAddr) -> bool {
-        let enough = Reason::Introduced.hellos_max();
-        self.by_addr.get(&addr).is_some_and(|contact| contact.hellos >= enough)
+        self.by_addr.get(&addr).is_some_and(|contact| contact.hellos >= HELLOS_SEVERAL)
     }
 
     /// Treats former seeds that are not in `seeds` as remembered addresses.
@@ -254,13 +280,15 @@ mod tests {
     fn silent_addresses_are_given_up() {
         let mut contacts = Contacts::default();
         for (reason, expected) in
-            [(Reason::Introduced, 3), (Reason::Introduced, 0), (Reason::Remembered, 7)]
+            [(Reason::Introduced, 10), (Reason::Introduced, 0), (Reason::Remembered, 0)]
         {
             contacts.add(addr(1), reason, NOW);
             assert_eq!(greet(&mut contacts, addr(1)).len(), expected, "{reason:?}");
         }
         assert!(contacts.is_silent(addr(1)));
         assert!(contacts.take_answer(addr(1)) && !contacts.take_answer(addr(1)));
+        assert!(contacts.add(addr(1), Reason::Introduced, NOW), "it was only slow");
+        assert_eq!(greet(&mut contacts, addr(1)).len(), 1);
     }
 
     /// Goal: a flood of addresses is bounded, leaves room for seeds, and is forgotten after an

@@ -2,7 +2,7 @@
 //!
 //! Only the newest rumor of each topic is kept, so the size is bounded by that of the table.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use phi_core::Timestamp;
 
@@ -14,6 +14,9 @@ const RIDES: u8 = 8;
 
 /// The room for rumors on a message that has something else to say (bytes).
 const RIDING_BYTES: usize = 900;
+
+/// The most members that are remembered to know a newcomer. Only neighbours matter.
+const SOURCES_MAX: usize = 8;
 
 /// What a rumor is about. A newer rumor replaces an older one with the same topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,25 +32,29 @@ enum Topic {
 #[derive(Clone, Debug)]
 struct Riding {
     rumor: Rumor,
-    rides_left: u8,
+    rides: u8,
     until: Timestamp,
 }
 
-/// A rumor for the neighbours, and the member that it came from.
+/// A rumor for the neighbours, and the members that it came from.
 #[derive(Clone, Debug)]
 pub(crate) struct News {
     pub(crate) rumor: Rumor,
-    pub(crate) source: Option<NodeId>,
+    pub(crate) sources: Vec<NodeId>,
 }
 
 /// All rumors on their way.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Gossip {
     riding: BTreeMap<Topic, Riding>,
+    /// The topics in `riding`, by their rides so far.
+    order: BTreeSet<(u8, Topic)>,
     /// Told at the end of this input.
     now: Vec<News>,
-    /// Told a little later, together: newcomers come in groups.
-    later: Vec<News>,
+    /// Newcomers that are announced together, each with the members that know it already.
+    newcomers: BTreeMap<NodeId, Vec<NodeId>>,
+    /// The next announcement waits until then.
+    announce_from: Timestamp,
 }
 
 impl News {
@@ -64,7 +71,7 @@ impl News {
             | Rumor::Forget { .. }
             | Rumor::Cause(_) => None,
         };
-        self.source != Some(id) && about != Some(id)
+        !self.sources.contains(&id) && about != Some(id)
     }
 }
 
@@ -75,16 +82,38 @@ impl Gossip {
         self.now.push(news);
     }
 
-    /// Tells `news` a little later, together with others. Returns whether it is the first of them.
-    pub(crate) fn tell_later(&mut self, news: News, until: Timestamp) -> bool {
-        self.keep_riding(&news.rumor, until);
-        self.later.push(news);
-        self.later.len() == 1
+    /// Adds `id` to the next announcement. Returns its earliest time, if `id` is the first one in it.
+    pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) -> Option<Timestamp> {
+        let is_first = self.newcomers.is_empty();
+        self.newcomers.insert(id, source.into_iter().collect());
+        is_first.then_some(self.announce_from)
     }
 
-    /// Moves what was to be told later to the end of this input.
-    pub(crate) fn release(&mut self) {
-        self.now.append(&mut self.later);
+    /// Takes `id` out of the next announcement.
+    pub(crate) fn withdraw(&mut self, id: NodeId) {
+        self.newcomers.remove(&id);
+    }
+
+    /// Records that `source` needs no announcement of `id`.
+    pub(crate) fn on_known(&mut self, id: NodeId, source: NodeId) {
+        if let Some(sources) = self.newcomers.get_mut(&id).filter(|it| it.len() < SOURCES_MAX) {
+            sources.push(source);
+        }
+    }
+
+    /// Stops to repeat what was said about an earlier process of `id`.
+    pub(crate) fn on_restart(&mut self, id: NodeId) {
+        for topic in [Topic::Cause(id), Topic::State(id), Topic::Claim(id), Topic::Notice(id)] {
+            self.remove(topic);
+        }
+    }
+
+    /// Returns the newcomers to announce. The next ones wait until `next`.
+    pub(crate) fn take_newcomers(&mut self, next: Timestamp) -> BTreeMap<NodeId, Vec<NodeId>> {
+        if !self.newcomers.is_empty() {
+            self.announce_from = next;
+        }
+        std::mem::take(&mut self.newcomers)
     }
 
     /// Whether there is anything to tell now.
@@ -99,28 +128,39 @@ impl Gossip {
 
     fn keep_riding(&mut self, rumor: &Rumor, until: Timestamp) {
         if let Some(topic) = topic(rumor) {
-            let riding = Riding { rumor: rumor.clone(), rides_left: RIDES, until };
-            self.riding.insert(topic, riding);
+            self.remove(topic);
+            self.insert(topic, Riding { rumor: rumor.clone(), rides: 0, until });
         }
+    }
+
+    fn insert(&mut self, topic: Topic, riding: Riding) {
+        self.order.insert((riding.rides, topic));
+        self.riding.insert(topic, riding);
+    }
+
+    fn remove(&mut self, topic: Topic) -> Option<Riding> {
+        let riding = self.riding.remove(&topic)?;
+        self.order.remove(&(riding.rides, topic));
+        Some(riding)
     }
 
     /// Returns the rumors for one message. Those that rode least come first.
     pub(crate) fn ride(&mut self, now: Timestamp) -> Rumors {
         // Rumors that rode often enough, or are too old, have reached all members by other ways.
-        self.riding.retain(|_, riding| riding.rides_left > 0 && riding.until > now);
-        if self.riding.is_empty() {
-            return Rumors::default();
+        let (mut fresh, mut old) = (Vec::new(), Vec::new());
+        let wanted = self.order.iter().filter_map(|(_, topic)| {
+            let riding = self.riding.get(topic).filter(|riding| riding.until > now);
+            if riding.is_some() { &mut fresh } else { &mut old }.push(*topic);
+            riding.map(|riding| &riding.rumor)
+        });
+        let rumors = fit_rumors(wanted, RIDING_BYTES);
+        for topic in old {
+            self.remove(topic);
         }
-        let mut order: Vec<(Topic, u8)> =
-            self.riding.iter().map(|(topic, riding)| (*topic, riding.rides_left)).collect();
-        // The topic breaks ties, so that the order is the same in each run.
-        order.sort_by_key(|(topic, rides_left)| (u8::MAX - rides_left, *topic));
-        let wanted = order.iter().filter_map(|(topic, _)| self.riding.get(topic));
-        let rumors = fit_rumors(wanted.map(|riding| &riding.rumor), RIDING_BYTES);
         // Only those that fitted into the message have used up a ride.
-        for (topic, _) in order.into_iter().take(rumors.as_slice().len()) {
-            if let Some(riding) = self.riding.get_mut(&topic) {
-                riding.rides_left -= 1;
+        for topic in fresh.into_iter().take(rumors.as_slice().len()) {
+            if let Some(riding) = self.remove(topic).filter(|riding| riding.rides + 1 < RIDES) {
+                self.insert(topic, Riding { rides: riding.rides + 1, ..riding });
             }
         }
         rumors
@@ -131,7 +171,8 @@ impl Gossip {
 /// concerns.
 fn topic(rumor: &Rumor) -> Option<Topic> {
     match rumor {
-        Rumor::Presence(presence) => Some(Topic::Presence(presence.id)),
+        // A newcomer greets all members by itself. One that has moved does not.
+        Rumor::Presence(it) => (it.placed.refutation > 0).then_some(Topic::Presence(it.id)),
         Rumor::Found { id, .. } | Rumor::Forget { id, .. } => Some(Topic::State(*id)),
         Rumor::Accusation(accusation) => Some(Topic::Claim(accusation.subject)),
         Rumor::Retraction { subject, .. } => Some(Topic::Claim(*subject)),
@@ -149,7 +190,10 @@ mod tests {
 
     fn found(id: u32, start: u64) -> News {
         let (id, incarnation) = (NodeId::from_bits(id.into()), Incarnation::of_start(start));
-        News { rumor: Rumor::Found { id, incarnation, finding: Finding::Down }, source: None }
+        News {
+            rumor: Rumor::Found { id, incarnation, finding: Finding::Down },
+            sources: Vec::new(),
+        }
     }
 
     fn at(nanos: u64) -> Timestamp {

@@ -3,7 +3,9 @@
 //! A rule gets it as `local`, next to the [`Roster`](super::roster::Roster) of the other members.
 //! Each part in here keeps its own state.
 
+pub(crate) mod addresses;
 mod answers;
+mod budget;
 mod census;
 pub(crate) mod contacts;
 mod denials;
@@ -15,8 +17,8 @@ mod myself;
 mod outbox;
 mod patience;
 mod proof;
+mod pulls;
 mod questions;
-mod readings;
 mod refusals;
 pub(crate) mod rng;
 mod stats;
@@ -35,6 +37,9 @@ use crate::proto::state::Liveness;
 use crate::seal::Receiver;
 use crate::wire::{Farewell, Hello, Message, Pass, Presence, Refusal, Rumor, Rumors, SentAt, Span};
 
+use addresses::Addresses;
+use budget::Budget;
+pub(crate) use budget::Request;
 use census::Census;
 use contacts::Contacts;
 use denials::Denials;
@@ -47,8 +52,8 @@ pub(crate) use myself::{Answer, Myself};
 pub(crate) use outbox::Outbox;
 pub use patience::Patience;
 pub(crate) use proof::{ProofSecret, is_own_word};
+use pulls::Pulls;
 pub(crate) use questions::Questions;
-use readings::Readings;
 use refusals::Refusals;
 pub(crate) use rng::Rng;
 pub use stats::{DropReason, Stats};
@@ -79,7 +84,11 @@ pub(crate) struct Local {
     /// This node begins no new session before that.
     pub(crate) renew_from: Timestamp,
     pub(crate) questions: Questions,
-    pub(crate) readings: Readings,
+    pub(crate) pulls: Pulls,
+    pub(crate) budget: Budget,
+    pub(crate) addresses: Addresses,
+    /// How long the median neighbour takes to answer.
+    pub(crate) round_trip: Duration,
     farewell: Farewell,
     started: Timestamp,
     /// The challenges since this time.
@@ -110,7 +119,10 @@ impl Local {
             unknown_keys: UnknownKeys::default(),
             renew_from: now,
             questions: Questions::default(),
-            readings: Readings::default(),
+            pulls: Pulls::default(),
+            budget: Budget::default(),
+            addresses: Addresses::default(),
+            round_trip: Duration::ZERO,
             farewell,
             started: now,
             challenges: (now, 0),
@@ -158,8 +170,21 @@ impl Local {
         if self.has(Safeguard::Riding) { self.gossip.ride(self.now) } else { Rumors::default() }
     }
 
+    /// Returns how long an answer may take because the network or the hosts are slow.
+    pub(crate) fn slack(&self) -> Duration {
+        self.round_trip.saturating_mul(3).min(contacts::BACKOFF_MAX)
+    }
+
+    /// Returns when a request that is sent now counts as lost.
+    pub(crate) fn timeout(&self) -> Timestamp {
+        self.now.saturating_add(self.slack().max(contacts::BACKOFF_FIRST))
+    }
+
     /// Says hello at an address. Returns how long to wait for an answer.
     pub(crate) fn greet(&mut self, addr: SocketAddr) -> Duration {
+        if !self.addresses.take_hello(addr.ip(), self.now) {
+            return contacts::BACKOFF_FIRST;
+        }
         // The padding makes the hello as long as any answer, so an attacker gains nothing.
         let cluster = self.me.config().cluster.clone();
         // The other side may lack the newest key, so the keys take turns.
@@ -168,16 +193,16 @@ impl Local {
         let receiver = Receiver { session, key: Some(key), pass: Pass::default() };
         let hello = Hello { cluster, padding: [0; 16] };
         self.outbox.send(addr, &receiver, Message::Hello(hello));
-        self.contacts.on_hello(addr, self.now)
+        self.contacts.on_hello(addr, self.now).max(self.slack())
     }
 
     /// Returns whether a stranger may get one more challenge now, and counts it.
-    pub(crate) fn take_challenge(&mut self) -> bool {
+    pub(crate) fn take_challenge(&mut self, addr: SocketAddr) -> bool {
         if self.since(self.challenges.0) >= Duration::from_secs(1) {
             self.challenges = (self.now, 0);
         }
         self.challenges.1 += 1;
-        self.challenges.1 <= CHALLENGES_MAX
+        self.challenges.1 <= CHALLENGES_MAX && self.addresses.take_challenge(addr.ip(), self.now)
     }
 
     /// Spreads a rumor: to all neighbours at the end of this input, but not back to `source`, and
@@ -185,7 +210,21 @@ impl Local {
     pub(crate) fn spread(&mut self, rumor: Rumor, source: Option<NodeId>) {
         // After that, the tables are compared anyway.
         let until = self.after(pace::RUMOR_AGE);
-        self.gossip.tell(News { rumor, source }, until);
+        self.gossip.tell(News { rumor, sources: source.into_iter().collect() }, until);
+    }
+
+    /// Spreads what is known about `id`, soon and together with other newcomers.
+    pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) {
+        if let Some(earliest) = self.gossip.announce(id, source) {
+            // Neighbours that meet a newcomer at the same time need not both tell each other.
+            let wait = self.rng.part_of(pace::COLLECT.of(self.me.interval()) * 2);
+            self.timers.set(Timer::Collect, earliest.max(self.now).saturating_add(wait));
+        }
+    }
+
+    /// Returns whether a process that has run for this long is still filling its table.
+    pub(crate) fn is_new(&self, runs_for: Duration) -> bool {
+        runs_for < pace::RETURNED.of(self.me.interval())
     }
 
     /// Returns how long this process has been running.
@@ -211,7 +250,7 @@ impl Local {
         let was_cut_off = self.health.standing().0 == Standing::CutOff;
         if self.health.stand(standing, self.now, self.after(pace::HOLD)) {
             if was_cut_off {
-                self.readings = Readings::default(); // members may be gone that seem to be there
+                self.pulls = Pulls::default(); // members may be gone that seem to be there
             }
             self.tell_of_self(Change::Standing(standing));
         }

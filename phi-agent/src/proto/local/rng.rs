@@ -27,11 +27,16 @@ impl Rng {
         length.mul_f64(0.85 + 0.30 * f64::from(step) / 1_048_576.0)
     }
 
+    /// Returns a number from 0 to below `end`, or 0 if there is none.
+    pub(crate) fn below(&mut self, end: usize) -> usize {
+        usize::try_from(self.next() % end.max(1) as u64).unwrap_or(0)
+    }
+
     /// Draws up to `count` of `choices`.
     pub(crate) fn draw<T: Copy>(&mut self, choices: &mut Vec<T>, count: usize) -> Vec<T> {
         let mut drawn = Vec::new();
         while drawn.len() < count && !choices.is_empty() {
-            let place = usize::try_from(self.next() % choices.len() as u64).unwrap_or(0);
+            let place = self.below(choices.len());
             drawn.push(choices.swap_remove(place));
         }
         drawn

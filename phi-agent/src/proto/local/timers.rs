@@ -32,6 +32,8 @@ pub(crate) enum Timer {
     Dead,
     /// Say hello at this address again.
     Contact(SocketAddr),
+    /// The budget allows the next pull or handshake.
+    Repair,
     /// Repeat the good-bye, or stop waiting for its confirmation.
     Leave,
 }
@@ -66,6 +68,13 @@ impl Timers {
     /// Moves the deadline of `timer`, if it has one.
     pub(crate) fn reset(&mut self, timer: Timer, deadline: Timestamp) {
         if self.contains(timer) {
+            self.set(timer, deadline);
+        }
+    }
+
+    /// Moves the deadline of `timer`, if it has an earlier one.
+    pub(crate) fn extend(&mut self, timer: Timer, deadline: Timestamp) {
+        if self.deadlines.get(&timer).is_some_and(|known| known.at < deadline) {
             self.set(timer, deadline);
         }
     }

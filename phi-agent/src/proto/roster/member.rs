@@ -14,7 +14,6 @@ use super::telling::Account;
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
 use crate::proto::io::{Change, Fault};
 use crate::proto::local::{Local, Timer};
-use crate::proto::pace;
 use crate::proto::state::{Liveness, State};
 use crate::proto::watch::Watch;
 use crate::wire::{Cause, Interval, Labels, Presence};
@@ -60,8 +59,10 @@ pub struct Member {
     pub(crate) placed: Incarnation,
     /// The address that its datagrams come from, and where this node sends its own.
     pub(crate) source: SocketAddr,
-    /// Until then it gets news directly and has no vote, because it was away.
-    pub(crate) returned_until: Timestamp,
+    /// Whether two members have said the same about its process.
+    pub(crate) is_confirmed: bool,
+    /// When this node learned of its process at this address, or met it there.
+    pub(crate) introduced: Timestamp,
     /// The accusations against it.
     pub(crate) jury: Jury,
     /// What others say about it, while it can still answer.
@@ -100,7 +101,8 @@ impl Member {
             passes: None,
             placed: presence.placed,
             source,
-            returned_until: Timestamp::ORIGIN,
+            is_confirmed: false,
+            introduced: now,
             jury: Jury::default(),
             hearsay: None,
             told_since: None,
@@ -159,6 +161,11 @@ impl Member {
         self.passes.is_some()
     }
 
+    /// Returns whether others are told about it. What one liar says must not come back as a second word.
+    pub(crate) const fn is_reported(&self) -> bool {
+        self.is_met() || self.is_confirmed || !self.is_present()
+    }
+
     pub(crate) const fn is_present(&self) -> bool {
         self.state.liveness.is_present()
     }
@@ -200,7 +207,6 @@ impl Member {
         if has_returned {
             self.forget_fault(local);
             local.unknown_keys.on_met(self.source); // it uses a common key again
-            self.returned_until = local.after(pace::RETURNED);
         }
         self.state = new;
         let has_restarted = new.incarnation.start > old.incarnation.start;

@@ -17,13 +17,15 @@ mod seals;
 mod telling;
 mod witnesses;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
+
+use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId, SessionId};
 use crate::proto::config::{Config, Safeguard};
 use crate::proto::io::Change;
-use crate::proto::local::{DropReason, Local, Myself, News, Timer};
+use crate::proto::local::{DropReason, Local, Myself, Rng, Timer};
 use crate::proto::pace::{self, Permille};
 use crate::proto::state::{Liveness, State};
 use crate::proto::watch::Watch;
@@ -41,6 +43,7 @@ use rings::Rings;
 pub(crate) use seals::Passes;
 pub use seals::Seals;
 use telling::Account;
+pub(crate) use witnesses::Support;
 use witnesses::Witnesses;
 
 use members::{Table, TableFull};
@@ -50,8 +53,14 @@ use members::{Table, TableFull};
 pub(crate) struct Roster {
     table: Table,
     rings: Rings,
-    /// The digest of all members in here that are present, until one of them changes.
-    digest: Option<Digest>,
+    /// The digest of all members in here that are present.
+    digest: Digest,
+    /// The members that this node watches.
+    watches: BTreeSet<NodeId>,
+    /// Until when each member counts as one that was away.
+    returned: BTreeMap<NodeId, Timestamp>,
+    /// Whether a member may use another key than the newest one.
+    pub(crate) keys_may_differ: bool,
     /// Whether a change may have given this node other members to watch.
     is_review_due: bool,
     /// Whether the driver must save the table again.
@@ -69,7 +78,10 @@ impl Roster {
         Self {
             table: Table::new(config.members_max.get()),
             rings,
-            digest: None,
+            digest: Digest::default(),
+            watches: BTreeSet::new(),
+            returned: BTreeMap::new(),
+            keys_may_differ: false,
             is_review_due: false,
             has_news: false,
             forgotten: Forgotten::default(),
@@ -141,7 +153,68 @@ impl Roster {
 
     /// Returns the members that this node watches.
     pub(crate) fn watched(&self) -> Vec<NodeId> {
-        self.iter().filter(|member| member.is_observed()).map(|member| member.id).collect()
+        self.watches.iter().copied().filter(|id| self.watch(*id).is_some()).collect()
+    }
+
+    /// Returns the members that this node watches, and that are present.
+    pub(crate) fn neighbours(&self) -> impl Iterator<Item = &Member> {
+        let members = self.watches.iter().filter_map(|id| self.get(*id));
+        members.filter(|member| member.is_observed() && member.is_present())
+    }
+
+    /// Updates the index of watches, after the one over `id` may have begun or ended.
+    pub(crate) fn index_watch(&mut self, id: NodeId) {
+        if self.watch(id).is_some() {
+            self.watches.insert(id);
+        } else {
+            self.watches.remove(&id);
+        }
+    }
+
+    /// Returns the members with a `wanted` id.
+    pub(crate) fn select(&self, wanted: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Member> {
+        self.table.select(wanted)
+    }
+
+    /// Draws up to `count` members that are present and `wanted`.
+    pub(crate) fn draw(
+        &self,
+        count: usize,
+        rng: &mut Rng,
+        wanted: impl Fn(&Member) -> bool,
+    ) -> Vec<NodeId> {
+        let mut drawn = Vec::new();
+        for _ in 0..count {
+            let mut round = self.rings.round(rng.below(self.rings.len()));
+            drawn
+                .extend(round.find(|id| !drawn.contains(id) && self.get(*id).is_some_and(&wanted)));
+        }
+        drawn
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.table.len()
+    }
+
+    /// Returns the number of members in this state.
+    pub(crate) fn count(&self, liveness: Liveness) -> usize {
+        self.table.count(liveness)
+    }
+
+    /// Records that `id` was away. Until `until`, it gets news directly and has no vote.
+    pub(crate) fn on_return(&mut self, id: NodeId, until: Timestamp) {
+        self.returned.insert(id, until);
+    }
+
+    /// Returns whether `id` was away until just now.
+    pub(crate) fn is_back(&self, id: NodeId, now: Timestamp) -> bool {
+        self.returned.get(&id).is_some_and(|until| *until > now)
+    }
+
+    /// Returns all members that were away until just now.
+    pub(crate) fn returned(&mut self, now: Timestamp) -> Vec<NodeId> {
+        self.returned.retain(|_, until| *until > now);
+        self.returned.keys().copied().collect()
     }
 
     /// Returns the member with this session, if it has proved itself at this address. Many know its
@@ -158,10 +231,14 @@ impl Roster {
 
     /// Records that the process of `id` and this node have proved themselves to each other. Returns
     /// whether they had not done so before.
-    pub(crate) fn meet(&mut self, id: NodeId, passes: Passes) -> bool {
+    pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
         self.witnesses.forget(id);
-        let member = self.get_mut(id);
-        member.is_some_and(|member| member.passes.replace(passes).is_none())
+        let Some(member) = self.get_mut(id) else { return false };
+        let is_new = member.passes.replace(passes).is_none();
+        if is_new {
+            member.introduced = now;
+        }
+        is_new
     }
 
     /// Puts this node itself on the rings as `new`. It must meet all members again.
@@ -192,12 +269,14 @@ impl Roster {
 
     /// Returns all members that are at `addr`, or were there last.
     pub(crate) fn all_at(&self, addr: SocketAddr) -> impl Iterator<Item = &Member> {
-        self.iter().filter(move |member| member.source == addr)
+        let there = self.table.by_source(addr).take_while(move |(source, _)| *source == addr);
+        there.filter_map(|(_, id)| self.get(id))
     }
 
     /// Returns whether a member that is present has proved that it is at `addr`.
     pub(crate) fn is_met_at(&self, addr: SocketAddr) -> bool {
-        self.met().any(|member| member.addr == addr || member.source == addr)
+        self.all_at(addr).any(|member| member.is_present() && member.is_met())
+            || self.met().any(|member| member.addr == addr)
     }
 
     /// Returns whether this may be done to `id` now. If so, it may be done again after `wait`.
@@ -215,7 +294,7 @@ impl Roster {
             return local.outbox.send(member.source, &receiver, message);
         }
         // Another member that is gone may never have been there.
-        let spacing = pace::HELLO_SPACING.of(local.me.interval());
+        let spacing = pace::HELLO_SPACING.of(local.me.interval()).max(local.slack());
         let is_expected = member.is_present() || member.is_missing();
         if is_expected && local.contacts.may_greet(member.source, spacing, local.now) {
             local.greet(member.source);
@@ -295,14 +374,8 @@ impl Roster {
     }
 
     /// Returns the digest of this node's table, itself included.
-    pub(crate) fn digest(&mut self, me: &Myself) -> Digest {
-        let mut digest = *self.digest.get_or_insert_with(|| {
-            let mut digest = Digest::default();
-            for member in self.table.iter().filter(|member| member.is_present()) {
-                digest::add(&mut digest, member.id, member.state.incarnation);
-            }
-            digest
-        });
+    pub(crate) fn digest(&self, me: &Myself) -> Digest {
+        let mut digest = self.digest;
         digest::add(&mut digest, me.id(), me.incarnation());
         digest
     }
@@ -317,7 +390,7 @@ impl Roster {
         local: &mut Local,
     ) -> bool {
         // With no other member present, none can confirm that this one is down.
-        let is_alone = self.present().all(|member| member.id == id);
+        let is_alone = self.present_count() == usize::from(self.is_present(id));
         let Some(member) = self.table.get_mut(id) else { return false };
         let old = member.state;
         if !old.yields_to(claim) {
@@ -343,10 +416,21 @@ impl Roster {
         // Also one that was away can be asked whether it is back.
         self.is_review_due |= was_present != is_present || claim.liveness == Liveness::Down;
         // Members that are gone are not part of a digest: each side forgets them in its own time.
-        if was_present != is_present || claim.incarnation != old.incarnation {
-            self.digest = None;
+        for state in [old, claim].into_iter().filter(|state| state.liveness.is_present()) {
+            digest::add(&mut self.digest, id, state.incarnation);
+        }
+        let has_restarted = is_present && claim.incarnation.start > old.incarnation.start;
+        if is_present && !was_present {
+            self.returned.insert(id, local.after(pace::RETURNED));
+        }
+        if has_restarted {
+            // Others cannot use a new start without its session, so they get the whole entry.
+            self.has_news = true;
+            local.gossip.on_restart(id);
+            local.announce(id, source);
         }
         let finding = match claim.liveness {
+            Liveness::Up if has_restarted => None,
             Liveness::Up if claim.incarnation > old.incarnation => Some(Finding::Alive),
             Liveness::Away | Liveness::Down | Liveness::Left => Some(claim.finding(local.now)),
             // A suspicion travels as accusations, and its end as retractions.
@@ -359,6 +443,8 @@ impl Roster {
             self.has_news = true;
             local.spread(Rumor::Found { id, incarnation: claim.incarnation, finding }, source);
         }
+        self.table.recount(Some(old.liveness), Some(claim.liveness));
+        self.index_watch(id);
         if let Some(heir) = self.heir(id) {
             self.replace_namesakes(heir, local);
         }
@@ -408,7 +494,7 @@ impl Roster {
             }
             if is_present {
                 self.rings.insert(id);
-                self.digest = None;
+                digest::add(&mut self.digest, id, presence.incarnation);
             }
             self.forgotten.remove(id);
             local.census.on_admitted(presence, local.now);
@@ -435,9 +521,12 @@ impl Roster {
     /// Removes a member in any state. If it is there after all, it comes back as it was.
     pub(crate) fn release(&mut self, id: NodeId, change: Change, local: &mut Local) {
         self.tell(id, change, local);
+        if let Some(member) = self.table.get(id).filter(|member| member.is_present()) {
+            digest::add(&mut self.digest, id, member.state.incarnation);
+        }
         self.table.remove(id);
         self.forget(id, local);
-        (self.has_news, self.is_review_due, self.digest) = (true, true, None);
+        (self.has_news, self.is_review_due) = (true, true);
     }
 
     /// Removes the members that were at the address of `id` before, with the same name. Their host
@@ -453,7 +542,11 @@ impl Roster {
 
     /// Returns whether there are as many members behind this address as there may be.
     fn is_crowded(&self, ip: IpAddr, local: &Local) -> bool {
-        let there = self.present().filter(|member| member.source.ip() == ip);
+        let there = self
+            .table
+            .by_source(SocketAddr::new(ip, 0))
+            .take_while(|(source, _)| source.ip() == ip);
+        let there = there.filter(|(_, id)| self.is_present(*id));
         !ip.is_loopback() && there.count() >= local.me.config().members_per_address
     }
 
@@ -466,10 +559,9 @@ impl Roster {
             member.forget_fault(local);
         }
         if is_new_process || member.source != source {
-            member.passes = None;
+            (member.passes, member.is_confirmed, member.introduced) = (None, false, local.now);
         }
         let before = std::mem::replace(&mut member.addr, presence.addr);
-        member.source = source;
         (member.labels, member.interval) = (presence.labels.clone(), presence.interval);
         member.placed = presence.placed;
         self.has_news = true;
@@ -479,6 +571,8 @@ impl Roster {
             self.table.set_session(id, presence.session);
             self.is_review_due = true;
         }
+        self.table.set_source(id, source);
+        self.index_watch(id);
         if self.get(id).is_some_and(|member| member.name != presence.name) {
             self.tell(id, Change::Renamed, local);
             self.table.rename(id, &presence.name);
@@ -495,6 +589,8 @@ impl Roster {
             local.timers.cancel(timer);
         }
         self.table.iter_mut().for_each(|member| member.jury.forget(id));
+        self.watches.remove(&id);
+        self.returned.remove(&id);
         self.relays.take(id);
         self.rings.remove(id);
     }
@@ -503,16 +599,6 @@ impl Roster {
     pub(crate) fn tell(&self, id: NodeId, change: Change, local: &mut Local) {
         if let Some(member) = self.get(id) {
             member.tell(change, local);
-        }
-    }
-
-    /// Spreads what is known about a newcomer, soon and together with other newcomers.
-    pub(crate) fn announce(&self, id: NodeId, teller: Option<NodeId>, local: &mut Local) {
-        let Some(member) = self.get(id) else { return };
-        let news =
-            News { rumor: Rumor::Presence(Box::new(member.presence(local.now))), source: teller };
-        if local.gossip.tell_later(news, local.after(pace::RUMOR_AGE)) {
-            local.timers.set(Timer::Collect, local.after(pace::COLLECT));
         }
     }
 

@@ -21,8 +21,8 @@ use crate::proto::local::Rng;
 /// The members on the rings.
 #[derive(Clone, Debug)]
 pub(crate) struct Rings {
-    rings: Vec<BTreeSet<Place>>,
-    members: BTreeSet<NodeId>,
+    /// Each one is sorted.
+    rings: Vec<Vec<Place>>,
 }
 
 /// The place of a member on a ring.
@@ -38,26 +38,36 @@ enum Direction {
 impl Rings {
     /// Returns empty rings on which each member picks `observers` others.
     pub(crate) fn new(observers: Observers) -> Self {
-        Self { rings: vec![BTreeSet::new(); observers.get() / 2], members: BTreeSet::new() }
+        Self { rings: vec![Vec::new(); observers.get() / 2] }
     }
 
     /// Returns the number of members on the rings.
     pub(crate) fn len(&self) -> usize {
-        self.members.len()
+        self.rings.first().map_or(0, Vec::len)
     }
 
     pub(crate) fn insert(&mut self, id: NodeId) {
-        self.members.insert(id);
         for (number, ring) in (0..).zip(&mut self.rings) {
-            ring.insert((hash(number, id), id));
+            let place = (hash(number, id), id);
+            if let Err(index) = ring.binary_search(&place) {
+                ring.insert(index, place);
+            }
         }
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) {
-        self.members.remove(&id);
         for (number, ring) in (0..).zip(&mut self.rings) {
-            ring.remove(&(hash(number, id), id));
+            if let Ok(index) = ring.binary_search(&(hash(number, id), id)) {
+                ring.remove(index);
+            }
         }
+    }
+
+    /// Returns all members, from the place `first` of one ring on.
+    pub(crate) fn round(&self, first: usize) -> impl Iterator<Item = NodeId> + Clone {
+        let halves = self.rings.first().and_then(|ring| ring.split_at_checked(first));
+        let (before, after) = halves.unwrap_or_default();
+        after.iter().chain(before).map(|(_, id)| *id)
     }
 
     /// Returns the observers of `subject`: the members that it picks, and those that pick it.
@@ -69,18 +79,18 @@ impl Rings {
     ) -> BTreeSet<NodeId> {
         let picked_max = 2 * self.rings.len();
         let out = |id: NodeId| id != subject && left_out(id);
-        let others = self.members.iter().filter(|&&id| id != subject && !out(id));
+        let others = self.round(0).filter(|&id| id != subject && !out(id));
         if others.clone().nth(picked_max).is_none() {
-            return others.copied().collect(); // in a small cluster, each member watches all others
+            return others.collect(); // in a small cluster, each member watches all others
         }
         // Picking is not mutual by itself, so members that pick the subject are added.
         let mut observers = self.pick(subject, &out);
-        for candidate in self.near(subject, picked_max + 1, &out) {
+        for candidate in self.near(subject, &out) {
             if !observers.contains(&candidate) && self.pick(candidate, &out).contains(&subject) {
-                observers.insert(candidate);
+                observers.push(candidate);
             }
         }
-        observers
+        observers.into_iter().collect()
     }
 
     /// Returns the members that `observer` might watch if those left out were skipped: all between
@@ -102,8 +112,8 @@ impl Rings {
     }
 
     /// Picks on each ring the nearest member above and the nearest one below, each member once.
-    fn pick(&self, id: NodeId, out: &impl Fn(NodeId) -> bool) -> BTreeSet<NodeId> {
-        let mut picked = BTreeSet::new();
+    fn pick(&self, id: NodeId, out: &impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+        let mut picked = Vec::with_capacity(2 * self.rings.len());
         for (number, direction) in self.walks() {
             let nearest = self
                 .walk(number, direction, id)
@@ -113,12 +123,13 @@ impl Rings {
         picked
     }
 
-    /// Returns the members up to `reach` places away on any ring. Those that are out do not count.
-    fn near(&self, id: NodeId, reach: usize, out: &impl Fn(NodeId) -> bool) -> BTreeSet<NodeId> {
-        let walks = self.walks().flat_map(|(number, direction)| {
-            self.walk(number, direction, id).filter(|candidate| !out(*candidate)).take(reach)
-        });
-        walks.collect()
+    /// Returns the members that could pick `id`. On each walk, a member skips at most those that it
+    /// has picked on the walks before.
+    fn near(&self, id: NodeId, out: &impl Fn(NodeId) -> bool) -> impl Iterator<Item = NodeId> {
+        self.walks().zip(1..).flat_map(move |((number, direction), reach)| {
+            let back = if direction == Direction::Up { Direction::Down } else { Direction::Up };
+            self.walk(number, back, id).filter(move |candidate| !out(*candidate)).take(reach)
+        })
     }
 
     fn walks(&self) -> impl Iterator<Item = (u64, Direction)> {
@@ -135,16 +146,13 @@ impl Rings {
     ) -> impl Iterator<Item = NodeId> + '_ {
         let place = (hash(number, start), start);
         let ring = usize::try_from(number).ok().and_then(|number| self.rings.get(number));
+        let ring = ring.map(Vec::as_slice).unwrap_or_default();
+        let (before, after) = ring.split_at(ring.partition_point(|other| *other < place));
         // The ring is closed: after its end, the walk goes on at its beginning.
-        let up = ring
-            .filter(|_| direction == Direction::Up)
-            .into_iter()
-            .flat_map(move |ring| ring.range(place..).chain(ring.range(..place)));
-        let down = ring
-            .filter(|_| direction == Direction::Down)
-            .into_iter()
-            .flat_map(move |ring| ring.range(..place).rev().chain(ring.range(place..).rev()));
-        up.chain(down).map(|(_, id)| *id).filter(move |id| *id != start)
+        let mut round = after.iter().chain(before);
+        let step =
+            move || if direction == Direction::Up { round.next() } else { round.next_back() };
+        std::iter::from_fn(step).map(|(_, id)| *id).filter(move |id| *id != start)
     }
 }
 

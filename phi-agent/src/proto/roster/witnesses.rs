@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 
 use phi_core::Timestamp;
 
-use crate::ident::{NodeId, SessionId};
-use crate::wire::Presence;
+use crate::ident::NodeId;
+use crate::wire::{Presence, Span};
 
 /// The most processes at a time.
 const TOLD_MAX: usize = 2_048;
@@ -21,38 +21,57 @@ pub(crate) struct Witnesses {
 }
 
 /// What one member says about a process.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Word {
-    session: SessionId,
-    addr: SocketAddr,
+    presence: Box<Presence>,
     teller: NodeId,
     since: Timestamp,
 }
 
+/// What a report adds to those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Support {
+    /// No member has reported this process before.
+    First,
+    /// The same member has.
+    Repeated,
+    /// The member `first` has. Only if all details are the same, no liar has chosen any of them.
+    Second { first: NodeId, is_same: bool },
+}
+
 impl Witnesses {
-    /// Records what `teller` says. Returns whether another member has said the same.
-    pub(crate) fn confirm(&mut self, presence: &Presence, teller: NodeId, now: Timestamp) -> bool {
+    /// Records what `teller` says.
+    pub(crate) fn confirm(
+        &mut self,
+        presence: &Presence,
+        teller: NodeId,
+        now: Timestamp,
+    ) -> Support {
         let Presence { id, session, addr, .. } = *presence;
-        let told = self.by_subject.get(&id).copied();
-        let same = told.filter(|told| (told.session, told.addr) == (session, addr));
-        if same.is_some_and(|told| told.teller != teller) {
-            self.by_subject.remove(&id);
-            return true;
-        }
+        let presence =
+            Box::new(Presence { lasted: Span::default(), cause: None, ..presence.clone() });
+        let told = self.by_subject.remove(&id);
+        let same = told.filter(|it| (it.presence.session, it.presence.addr) == (session, addr));
+        let (support, since) = match same {
+            Some(told) if told.teller != teller => {
+                return Support::Second { first: told.teller, is_same: told.presence == presence };
+            }
+            Some(told) => (Support::Repeated, told.since),
+            None => (Support::First, now),
+        };
         // What is true will be told again.
-        if told.is_none() && self.by_subject.len() >= TOLD_MAX {
+        if self.by_subject.len() >= TOLD_MAX {
             self.by_subject.clear();
         }
-        let since = same.map_or(now, |told| told.since);
-        self.by_subject.insert(id, Word { session, addr, teller, since });
-        false
+        self.by_subject.insert(id, Word { presence, teller, since });
+        support
     }
 
     /// Returns where the process of `id` is that `teller` alone has reported since `then`, or for
     /// longer.
     pub(crate) fn place(&self, id: NodeId, teller: NodeId, then: Timestamp) -> Option<SocketAddr> {
         let told = self.by_subject.get(&id).filter(|told| told.teller == teller);
-        told.filter(|told| told.since <= then).map(|told| told.addr)
+        told.filter(|told| told.since <= then).map(|told| told.presence.addr)
     }
 
     /// Forgets who reported `id`, because this node has met it.

@@ -243,7 +243,8 @@ pub(crate) fn on_vouch(
     }
     let known = roster.get(subject).ok_or(DropReason::Unknown)?.state.incarnation;
     // No member can vouch for itself: its own messages show that it lives.
-    if incarnation != known || subject == from.id {
+    // A member that has moved has a later incarnation, which only others may know yet.
+    if incarnation < known || incarnation.start != known.start || subject == from.id {
         return Err(DropReason::Stale);
     }
     let then = |age: Span| from.arrived.saturating_sub(age.get());

@@ -3,7 +3,7 @@
 
 use phi_core::Timestamp;
 
-use super::{heartbeat, memory};
+use super::heartbeat;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::local::{Local, Timer};
@@ -37,7 +37,7 @@ pub(crate) fn review(roster: &mut Roster, local: &mut Local) {
             local.timers.set(Timer::Judge(id), local.now);
         }
     }
-    let is_any_down = roster.iter().any(|member| member.state.liveness == Liveness::Down);
+    let is_any_down = roster.count(Liveness::Down) > 0;
     if is_any_down && !local.timers.contains(Timer::Dead) {
         local.timers.set(Timer::Dead, local.now.saturating_add(local.me.interval()));
     }
@@ -45,16 +45,20 @@ pub(crate) fn review(roster: &mut Roster, local: &mut Local) {
 
 /// Watches `id` from now on, if this node does not do so already.
 fn begin(id: NodeId, roster: &mut Roster, local: &mut Local) {
+    if roster.watch(id).is_some() {
+        return;
+    }
     // Its turn is the middle of the longest gap between the others.
     let turn = turn(roster, local);
-    let Some(member) = roster.get_mut(id).filter(|member| !member.is_observed()) else { return };
+    let Some(member) = roster.get_mut(id) else { return };
     let (interval, detection) = (member.interval, &local.me.config().detection);
     let watch = member.watch.get_or_insert_with(|| Box::new(Watch::new(interval, detection)));
     watch.resume(local.now);
     watch.duty.turn = turn;
+    roster.index_watch(id);
     if local.me.is_running() {
         heartbeat::send(id, roster, local);
-        memory::tell_forgotten(id, roster, local); // it may have been cut off at that time
+        
     }
     local.timers.set(Timer::Judge(id), local.after(pace::FIRST_SIGN));
 }
@@ -64,7 +68,7 @@ fn turn(roster: &Roster, local: &Local) -> std::time::Duration {
     if !local.has(Safeguard::Turns) {
         return std::time::Duration::ZERO;
     }
-    let taken = roster.iter().filter_map(|member| Some(member.active_watch()?.duty.turn));
+    let taken = roster.neighbours().filter_map(|member| Some(member.active_watch()?.duty.turn));
     free_turn(taken.collect(), local.me.interval())
 }
 
@@ -75,6 +79,7 @@ fn end(id: NodeId, roster: &mut Roster, local: &mut Local) {
         member.forget_fault(local);
         member.active_watch_mut().into_iter().for_each(Watch::end);
     }
+    roster.index_watch(id);
 }
 
 /// Looks soon for members whose observers are suspected.

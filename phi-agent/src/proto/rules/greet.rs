@@ -4,8 +4,7 @@ use std::net::SocketAddr;
 
 use crate::proto::io::{Output, SEEDS_MAX, SeedState};
 use crate::proto::local::contacts::Reason;
-use crate::proto::local::{Local, Timer};
-use crate::proto::pace;
+use crate::proto::local::{Local, Request, Timer};
 use crate::proto::roster::Roster;
 use crate::proto::state::Liveness;
 
@@ -31,23 +30,54 @@ pub(crate) fn contact(addr: SocketAddr, reason: Reason, roster: &Roster, local: 
 /// Says hello at all known addresses again, because this node has a new identity.
 pub(crate) fn begin_again(local: &mut Local) {
     for addr in local.contacts.begin_again() {
-        let spacing = pace::MEET_SPACING.of(local.me.interval());
-        let turn = local.contacts.take_turn(spacing, local.now);
-        local.timers.set(Timer::Contact(addr), turn);
+        local.contacts.enqueue(addr);
     }
 }
 
-/// Says hello soon where another member says that there is one.
+/// Says hello where another member says that there is one, as soon as the budget allows.
 pub(crate) fn visit(addr: SocketAddr, local: &mut Local) {
-    if local.contacts.add(addr, Reason::Introduced, local.now) {
-        let spacing = pace::MEET_SPACING.of(local.me.interval());
-        let turn = local.contacts.take_turn(spacing, local.now);
-        local.timers.set(Timer::Contact(addr), turn);
+    local.contacts.add(addr, Reason::Introduced, local.now);
+    if !local.timers.contains(Timer::Contact(addr)) {
+        local.contacts.enqueue(addr);
     }
+}
+
+/// Says hello at one of the addresses that wait for the budget.
+pub(crate) fn visit_next(roster: &Roster, local: &mut Local) {
+    let Some(addr) = local.contacts.dequeue(&mut local.rng) else { return };
+    local.budget.begin(Request::Handshake(addr), local.timeout());
+    say_hello(addr, roster, local);
+}
+
+/// Tries `addr` again. Seeds and remembered addresses are few, so they do not wait for the budget.
+pub(crate) fn on_due(addr: SocketAddr, roster: &Roster, local: &mut Local) {
+    if local.contacts.is_named_by_user(addr) {
+        say_hello(addr, roster, local);
+    } else {
+        local.contacts.enqueue(addr);
+    }
+}
+
+/// Gives the handshake with `addr` the time for its second round trip.
+pub(crate) fn on_progress(addr: SocketAddr, local: &mut Local) {
+    let (request, timeout) = (Request::Handshake(addr), local.timeout());
+    if local.budget.end(request) {
+        local.budget.begin(request, timeout);
+    }
+    local.timers.extend(Timer::Contact(addr), timeout);
+}
+
+/// Records that a member has proved that it is at `addr`.
+pub(crate) fn on_established(addr: SocketAddr, roster: &Roster, local: &mut Local) {
+    local.budget.end(Request::Handshake(addr));
+    if local.contacts.on_settled(addr).is_none() {
+        local.timers.cancel(Timer::Contact(addr));
+    }
+    report(addr, roster, local);
 }
 
 /// Says hello at `addr` if this node has met no member there, and sets when to look again.
-pub(crate) fn say_hello(addr: SocketAddr, roster: &Roster, local: &mut Local) {
+fn say_hello(addr: SocketAddr, roster: &Roster, local: &mut Local) {
     let Some(reason) = local.contacts.reason(addr) else { return };
     // Where others report a new process, the old one may still seem to be there.
     let wait = if reason != Reason::Introduced && roster.is_met_at(addr) {

@@ -23,7 +23,7 @@ use std::net::SocketAddr;
 use super::{greet, hearsay, heartbeat, identity, memory, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::local::{DropReason, Local};
+use crate::proto::local::{DropReason, Local, addresses};
 use crate::proto::pace;
 use crate::proto::roster::{Limit, Member, Passes, Roster};
 use crate::proto::state::{STARTS_MAX, State};
@@ -66,7 +66,7 @@ pub(crate) fn challenge(from: Stranger, local: &mut Local) -> Result<(), DropRea
         return Ok(());
     }
     // Under a flood of strangers, the members come first.
-    if !local.take_challenge() {
+    if !local.take_challenge(from.addr) {
         return Err(DropReason::Busy);
     }
     let proof = local.secret.challenge(from.addr, from.header.session, local.now);
@@ -81,7 +81,9 @@ pub(crate) fn on_challenge(
     local: &mut Local,
 ) -> Result<(), DropReason> {
     // A stranger could make this node send its identity to any address otherwise.
-    if !local.contacts.take_answer(from.addr) && !may_have_restarted(from.addr, roster, local) {
+    if local.contacts.take_answer(from.addr) {
+        greet::on_progress(from.addr, local);
+    } else if !may_have_restarted(from.addr, roster, local) {
         return Err(DropReason::Unsolicited);
     }
     greet::report(from.addr, roster, local);
@@ -136,6 +138,10 @@ pub(crate) fn on_join(
     };
     from.answer(Message::Welcome(welcome), local);
     if accepted == Ok(true) {
+        // A new process greets all members by itself. Gossip is faster only in a large cluster.
+        if local.is_new(join.runs_for.get()) && roster.len() < addresses::REPAIR_MAX {
+            local.gossip.withdraw(id);
+        }
         memory::tell_forgotten(id, roster, local);
     }
     Ok(())
@@ -176,6 +182,7 @@ pub(crate) fn on_welcome(
     if local.me.see_at(welcome.seen_at, local.now) {
         local.announce_self();
     }
+    let is_seed = local.contacts.is_named_by_user(from.addr);
     establish(from, &welcome.identity, welcome.runs_for, roster, local)?;
     if meet(from, id, welcome.pass, roster, local) {
         memory::tell_forgotten(id, roster, local);
@@ -188,9 +195,10 @@ pub(crate) fn on_welcome(
         hearsay::notify(id, pace::NOTICE_SPACING, roster, local);
     }
     // The newcomer learns the whole table now, not one heartbeat later.
-    let is_news = welcome.table != roster.digest(&local.me) || local.readings.wants(id);
+    // A seed may know another part of the cluster. With all others, heartbeats show differences.
+    let is_news = local.pulls.is_unread(id) || is_seed && welcome.table != roster.digest(&local.me);
     if is_news && local.has(Safeguard::HelloPull) {
-        super::exchange::pull(id, roster, local);
+        super::exchange::pull(id, local);
     }
     Ok(())
 }
@@ -251,6 +259,7 @@ fn establish(
         }
         // It has only proved again where it is: nothing else changes.
         if member.source == from.addr && is_same_start {
+            member.placed = member.placed.max(identity.placed);
             member.learn_details(&presence, Some(id), local.now);
             roster.apply(id, State::up(identity.incarnation), None, local);
             return Ok(());
@@ -270,17 +279,19 @@ fn establish(
 /// they talk. Returns whether they had not met before.
 fn meet(from: Stranger, id: NodeId, shown: Pass, roster: &mut Roster, local: &mut Local) -> bool {
     let expected = local.secret.pass(from.addr, from.header.session);
-    let _next_look = local.contacts.on_settled(from.addr);
-    greet::report(from.addr, roster, local);
+    greet::on_established(from.addr, roster, local);
     local.denials.remove(from.addr);
     local.refusals.remove(from.addr);
     local.unknown_keys.on_met(from.addr);
-    let is_new = roster.meet(id, Passes { shown, expected });
+    let was_announced = roster.get(id).is_some_and(|member| member.is_confirmed);
+    let is_new = roster.meet(id, Passes { shown, expected }, local.now);
     if let Some(member) = roster.get_mut(id) {
         member.seals.meet(from.header, local.outbox.sealer(), local.now);
     }
     if is_new {
-        roster.announce(id, Some(id), local);
+        if !was_announced {
+            local.announce(id, None);
+        }
         heartbeat::send(id, roster, local); // if it is a neighbour
     }
     is_new

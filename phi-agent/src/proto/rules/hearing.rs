@@ -34,12 +34,11 @@ pub(crate) fn hear(
         return Err(DropReason::Stale);
     }
     if is_fresh
-        && let Some(member) = roster.get_mut(id)
-        && let Some(watch) = member.active_watch_mut()
+        && let Some(watch) = roster.watch_mut(id)
         && watch.record_life(from.arrived)
     {
         // It was away for long, so what it says about others may be old.
-        member.returned_until = local.after(pace::RETURNED);
+        roster.on_return(id, local.after(pace::RETURNED));
     }
     if incarnation > known {
         roster.apply(id, State::up(incarnation), Some(id), local);
@@ -49,7 +48,17 @@ pub(crate) fn hear(
 }
 
 /// Records that a member showed just now that it hears this node.
-pub(crate) fn is_heard(local: &mut Local) {
+pub(crate) fn is_heard(roster: &Roster, local: &mut Local) {
+    let stall_max = pace::SLOW_ANSWER_MAX.of(local.me.interval());
+    let watches = roster.neighbours().filter_map(|member| member.active_watch());
+    let mut times: Vec<_> =
+        watches.filter_map(|it| Some(it.rtt? + it.stall.min(stall_max))).collect();
+    times.sort_unstable();
+    // The lower median, so that one neighbour cannot slow this node down.
+    if let Some(median) = times.get(times.len().saturating_sub(1) / 2) {
+        local.round_trip = *median;
+    }
+
     local.health.record_confirmed(local.now);
     local.stand(Standing::Connected);
 }
@@ -85,6 +94,5 @@ pub(crate) fn misses(id: NodeId, roster: &Roster, local: &Local) -> bool {
 
 /// Returns whether `id` was gone or silent until just now. What it says may be about the past.
 pub(crate) fn is_back(id: NodeId, roster: &Roster, local: &Local) -> bool {
-    local.has(Safeguard::ReturnedAbstain)
-        && roster.get(id).is_some_and(|member| member.returned_until > local.now)
+    local.has(Safeguard::ReturnedAbstain) && roster.is_back(id, local.now)
 }

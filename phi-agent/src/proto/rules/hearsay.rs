@@ -46,12 +46,12 @@ pub(crate) fn on_found(
         if roster.has_forgotten(id, claim.incarnation) {
             return Err(DropReason::Stale); // it was forgotten
         }
-        exchange::pull_about(id, source, roster, local);
+        exchange::pull_about(id, source, local);
         return Err(DropReason::Unknown);
     };
     if claim.incarnation.start > known.incarnation.start {
         // The address of the new process is not known yet.
-        exchange::pull_about(id, source, roster, local);
+        exchange::pull_about(id, source, local);
         return Err(DropReason::Unknown);
     }
     if !known.yields_to(claim) {
@@ -222,12 +222,11 @@ pub(crate) fn notify(id: NodeId, spacing: Permille, roster: &mut Roster, local: 
     if !roster.may(Limit::Notice, id, spacing, local) {
         return;
     }
-    let Some(member) = roster.get_mut(id) else { return };
-    member.returned_until = local.after(pace::RETURNED);
-    let incarnation = member.state.incarnation;
+    let Some(incarnation) = roster.last_incarnation(id) else { return };
+    roster.on_return(id, local.after(pace::RETURNED));
     send_notice(id, incarnation, roster, local);
     if spacing == pace::NOTICE_SPACING {
-        exchange::pull(id, roster, local); // it may know members that are new here
+        exchange::pull(id, local); // it may know members that are new here
     }
 }
 
@@ -251,7 +250,7 @@ pub(crate) fn ask_a_dead(roster: &mut Roster, local: &mut Local) {
         probe::send_probe(id, roster, local);
     }
     // The more members ask, the less often each of them needs to.
-    let members = u32::try_from(roster.present().count() + 1).unwrap_or(u32::MAX);
+    let members = u32::try_from(roster.present_count() + 1).unwrap_or(u32::MAX);
     let interval = local.me.interval();
     let wait = local.rng.jittered((interval * members / DEAD_ASKED_BY).max(interval));
     local.timers.set(Timer::Dead, local.now.saturating_add(wait));

@@ -11,7 +11,7 @@ use crate::proto::config::Safeguard;
 use crate::proto::local::{DropReason, Local, Timer};
 use crate::proto::pace;
 use crate::proto::roster::{Roster, digest};
-use crate::wire::{Heartbeat, Message, Span};
+use crate::wire::{Heartbeat, Message, Rumors, Span};
 
 /// Begins the beat that was due at `due`. Each neighbour gets its heartbeat when its turn comes.
 pub(crate) fn begin_beat(due: Timestamp, roster: &mut Roster, local: &mut Local) {
@@ -20,7 +20,7 @@ pub(crate) fn begin_beat(due: Timestamp, roster: &mut Roster, local: &mut Local)
     // Beats that were missed are not made up for: a burst of heartbeats would tell nothing new.
     let begun = if due.saturating_add(interval) > local.now { due } else { local.now };
     local.timers.set(Timer::Beat, begun.saturating_add(interval));
-    for member in roster.iter() {
+    for member in roster.neighbours() {
         if let Some(watch) = member.active_watch() {
             local.timers.set(Timer::Heartbeat(member.id), begun.saturating_add(watch.duty.turn));
         }
@@ -31,14 +31,13 @@ pub(crate) fn begin_beat(due: Timestamp, roster: &mut Roster, local: &mut Local)
     sealing::try_newest(roster, local);
     memory::miss(roster, local);
     majority::review(roster, local);
-    memory::save(roster, local);
+    memory::on_beat(roster, local);
 }
 
 /// Sends the heartbeat of this beat to a neighbour.
 pub(crate) fn send(id: NodeId, roster: &mut Roster, local: &mut Local) {
     // One number is enough to notice a difference. A pull then carries all parts.
     let table = digest::whole(&roster.digest(&local.me));
-    let rumors = local.riding();
     let Some(member) = roster.get_mut(id) else { return };
     let accused = member.accused();
     let is_met = member.is_met();
@@ -53,9 +52,12 @@ pub(crate) fn send(id: NodeId, roster: &mut Roster, local: &mut Local) {
         stall: Span::of(local.longest_stall()),
         hello: is_met && watch.take_hello(),
         table,
-        rumors,
+        rumors: if is_met { local.riding() } else { Rumors::default() },
     };
-    roster.send(id, Message::Heartbeat(heartbeat), local);
+    let is_first = heartbeat.hello;
+roster.send(id, Message::Heartbeat(heartbeat), local);
+if is_first { memory::tell_forgotten(id, roster, local); // it may have been cut off at that time
+}
 }
 
 pub(crate) fn on_heartbeat(
@@ -82,7 +84,7 @@ pub(crate) fn on_heartbeat(
         {
             let is_news = watch.record_answer(local.time_of(echo.sent), echo.held.get(), arrived);
             if is_news {
-                hearing::is_heard(local);
+                hearing::is_heard(roster, local);
             }
         }
         // Recordings keep late heartbeats as well, but each only once.

@@ -66,10 +66,8 @@ pub(crate) fn on_denied(by: SocketAddr, is_first: bool, roster: &mut Roster, loc
         return;
     }
     local.denials.add(by, is_first, local.now);
-    let accepts = |member: &&Member| {
-        member.is_observed() && member.is_met() && !local.denials.contains(member.source)
-    };
-    let accepting = roster.present().filter(accepts).count();
+    let accepts = |member: &&Member| member.is_met() && !local.denials.contains(member.source);
+    let accepting = roster.neighbours().filter(accepts).count();
     if local.denials.decide(accepting, local.now) {
         become_new(roster, local);
     } else if accepting > 0 && local.denials.lasts(by, local.now) {

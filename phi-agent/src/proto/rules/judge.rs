@@ -10,7 +10,7 @@ use super::{accuse, host_check, probe};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::io::{Change, Standing};
-use crate::proto::local::{Local, Neighbours, Timer};
+use crate::proto::local::{Local, Neighbours, Timer, addresses};
 use crate::proto::pace;
 use crate::proto::roster::Roster;
 use crate::proto::watch::{Case, Probing, Schedule, Watch};
@@ -95,12 +95,20 @@ fn case(id: NodeId, roster: &Roster, local: &Local) -> Option<Case> {
     // This node's own accusation must not confirm itself.
     let others = charges.filter(|(accuser, _)| *accuser != local.me.id());
     let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();
+    let patience = local.patience(watch.interval, watch.stall).length;
+    // A member that many others greet may have no address left for this node.
+    let reachable_from = if member.is_met() {
+        member.introduced
+    } else {
+        watch.signs.since().saturating_add(addresses::WINDOW)
+    };
     Some(Case {
-        patience: local.patience(watch.interval, watch.stall).length,
+        patience,
+        reachable_from,
+        slack: local.slack(),
         threshold: local.me.config().detection.threshold(watch.interval),
         is_suspected: !others.is_empty(),
         is_refused_to_others: others.contains(&Grounds::Refused),
-        node_started: local.started(),
     })
 }
 
@@ -127,7 +135,7 @@ fn grounds(
 /// Returns whether more than half of the neighbours seem not to hear this node.
 fn is_mute(roster: &Roster, local: &Local) -> bool {
     let watches: Vec<&Watch> =
-        roster.present().filter_map(|member| member.active_watch()).collect();
+        roster.neighbours().filter_map(|member| member.active_watch()).collect();
     let is_deaf = |watch: &&&Watch| {
         local.since(watch.signs.last_heard_us()) > pace::HEARD_MAX.of(watch.interval.get())
     };
@@ -138,7 +146,7 @@ fn is_mute(roster: &Roster, local: &Local) -> bool {
 /// random.
 fn check_isolation(roster: &Roster, local: &mut Local) {
     let mut neighbours = Neighbours::default();
-    for watch in roster.present().filter_map(|member| member.active_watch()) {
+    for watch in roster.neighbours().filter_map(|member| member.active_watch()) {
         let silence = local.since(watch.signs.last());
         // One lost heartbeat is normal, so only longer silence counts.
         let is_silent = silence > pace::ISOLATED_SILENCE.of(watch.interval.get());
@@ -148,13 +156,12 @@ fn check_isolation(roster: &Roster, local: &mut Local) {
         neighbours.unanswering += usize::from(is_silent && probes >= ISOLATED_PROBES);
     }
     // With one other member, neither of the two can tell which side is cut off.
-    let is_pair = roster.present().nth(1).is_none();
+    let is_pair = roster.present_count() < 2;
     if is_pair || 2 * neighbours.silent < neighbours.all {
         return;
     }
     if local.health.should_ping(local.now, local.me.interval()) {
-        let mut others: Vec<NodeId> = roster.present().map(|member| member.id).collect();
-        for id in local.rng.draw(&mut others, PINGS) {
+        for id in roster.draw(PINGS, &mut local.rng, |_| true) {
             probe::send_probe(id, roster, local);
         }
     }

@@ -6,12 +6,13 @@
 
 use std::net::SocketAddr;
 
-use super::{Sender, accuse, forget, greet, hearing, hearsay, refute};
+use super::{Sender, accuse, exchange, forget, greet, hearing, hearsay, refute};
 use crate::proto::config::Safeguard;
 use crate::proto::io::Change;
-use crate::proto::local::{DropReason, Local};
+use crate::proto::local::contacts::Reason;
+use crate::proto::local::{DropReason, Local, Request};
 use crate::proto::pace;
-use crate::proto::roster::{Limit, Member, Roster};
+use crate::proto::roster::{Limit, Member, Roster, Support};
 use crate::proto::state::{STARTS_MAX, State};
 use crate::wire::{Cause, Finding, Gossip, Page, Presence, Rumor, Rumors};
 
@@ -110,11 +111,18 @@ pub(crate) fn on_page(
     local: &mut Local,
 ) -> Result<(), DropReason> {
     hearing::hear(from, page.incarnation, true, roster, local)?;
-    local.readings.on_page(from.id);
-    let mut result = Ok(());
+    let (mut result, mut news, mut known) = (Ok(()), 0, 0);
     for presence in page.members.as_slice() {
-        result = learn(from, presence, roster, local).and(result);
+        let learnt = learn(from, presence, roster, local);
+        if learnt.is_ok() {
+            news += 1;
+        } else {
+            known += 1;
+        }
+        result = learnt.and(result);
     }
+    local.budget.end(Request::Pull(from.id));
+    local.pulls.on_page(from.id, (news, known), exchange::ends_gone(page), local.now);
     result
 }
 
@@ -151,6 +159,9 @@ fn learn(
     }
     if let Some(member) = roster.get_mut(id) {
         member.learn_details(presence, Some(from.id), local.now);
+        if presence.placed >= member.placed {
+            local.gossip.on_known(id, from.id);
+        }
     }
     match finding {
         // The table may be one from the other side of a partition, so the member shall answer.
@@ -189,14 +200,22 @@ fn on_new_process(
         let new_until = local.started().saturating_add(pace::RETURNED.of(local.me.interval()));
         is_only_source || local.now < new_until
     };
-    let is_confirmed = roster.witnesses.confirm(presence, from.id, local.now) || is_believed;
-    if is_confirmed && incarnation.start - known_start <= STARTS_MAX {
+    let support = roster.witnesses.confirm(presence, from.id, local.now);
+    let is_confirmed = matches!(support, Support::Second { .. });
+    if (is_confirmed || is_believed) && incarnation.start - known_start <= STARTS_MAX {
         roster.admit(presence, addr, Some(from.id), local)?;
+        if let Support::Second { first, is_same: true } = support
+            && is_alive
+        {
+            roster.get_mut(id).into_iter().for_each(|member| member.is_confirmed = true);
+            local.announce(id, Some(first));
+            local.gossip.on_known(id, from.id);
+        }
     }
     if is_alive {
         visit(addr, roster, local);
     }
-    Ok(())
+    if support == Support::Repeated && !is_believed { Err(DropReason::Stale) } else { Ok(()) }
 }
 
 /// Says hello soon where a process is said to be.
@@ -221,8 +240,11 @@ fn on_move(from: Sender, presence: &Presence, roster: &mut Roster, local: &mut L
         if from != presence.addr {
             member.tell(Change::Moved { from }, local);
         }
-        roster.announce(id, Some(id), local);
-    } else if !hearing::hears(id, roster, local) {
+        local.announce(id, None);
+    } else if !member.is_observed() {
         visit(presence.addr, roster, local); // if it is there, it will prove it
+    } else if roster.may(Limit::Hello, id, pace::NOTICE_SPACING, local) {
+        // If this node has moved as well, the neighbour cannot tell it. So it must not wait for silence.
+        greet::contact(presence.addr, Reason::Introduced, roster, local);
     }
 }

@@ -21,7 +21,7 @@ use crate::wire::{Cause, Finding, Leave, LeaveAck, Message, Span};
 const TOLD_AT_RANDOM: usize = 3;
 
 /// Begins to leave, for good or for a restart.
-pub(crate) fn start(back_within: Option<Duration>, roster: &Roster, local: &mut Local) {
+pub(crate) fn start(back_within: Option<Duration>, roster: &mut Roster, local: &mut Local) {
     let mut told: BTreeSet<NodeId> = roster.watched().into_iter().collect();
     let others = roster.present().map(|member| member.id);
     // The neighbours may be leaving, too.
@@ -32,6 +32,8 @@ pub(crate) fn start(back_within: Option<Duration>, roster: &Roster, local: &mut 
     local.timers.clear();
     if back_within.is_none() {
         memory::part(roster, local);
+    } else {
+        memory::save(roster, local);
     }
     repeat(roster, local);
 }

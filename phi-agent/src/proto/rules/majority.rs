@@ -25,33 +25,38 @@ pub(crate) fn keep_up(roster: &Roster, local: &mut Local) {
     // When this node is connected again, it hears the others one after the other.
     let is_settling =
         since != local.started() && local.since(since) <= pace::HOLD.of(local.me.interval());
-    if local.census.is_news(seen) || is_settling {
+    if local.census.is_news(seen) || is_settling && !local.census.is_held() {
         review(roster, local);
     }
 }
 
 /// Returns how many members this node sees, and how many there are.
 pub(crate) fn count(roster: &Roster, local: &Local) -> Majority {
-    let there = roster.iter().filter(|member| member.state.liveness != Liveness::Left);
     // A node that starts while it is cut off has met few members, but it knows that there were
     // more.
-    let known = 1 + there.count() + local.census.unseen();
+    let known = 1 + roster.len() - roster.count(Liveness::Left) + local.census.unseen();
     // A node that is not connected accuses no member, so its table still shows them as up.
     let (standing, since) = local.health.standing();
-    let is_back = |member: &&Member| has_been_heard(member, since, local);
-    let up = roster.iter().filter(|member| member.state.liveness == Liveness::Up);
-    let present = if standing == Standing::Connected { 1 + up.filter(is_back).count() } else { 1 };
-    Majority { present, known }
+    let others =
+        if standing == Standing::Connected { heard_since(since, roster, local) } else { 0 };
+    Majority { present: 1 + others, known }
 }
 
-/// Returns whether `member` has been heard since this node was connected. Until then, it only seems
-/// to be there.
-fn has_been_heard(member: &Member, since: Timestamp, local: &Local) -> bool {
-    if since == local.started() || member.since > since {
-        return true; // this node has met it, or has seen it return
-    }
-    match member.active_watch() {
-        Some(watch) => watch.signs.to_tell().0 >= Some(since),
-        None => local.now >= since.saturating_add(pace::HOLD.of(local.me.interval())),
-    }
+/// Counts the members that are up and have been heard since this node was connected. Until then, a
+/// member only seems to be there.
+fn heard_since(since: Timestamp, roster: &Roster, local: &Local) -> usize {
+    // This node has met the others, or has seen them return.
+    let is_unheard = |member: &&Member| {
+        member.state.liveness == Liveness::Up
+            && member.since <= since
+            && member.active_watch().is_none_or(|watch| watch.signs.to_tell().0 < Some(since))
+    };
+    let unheard = if since == local.started() {
+        0
+    } else if local.since(since) < pace::HOLD.of(local.me.interval()) {
+        roster.iter().filter(is_unheard).count()
+    } else {
+        roster.neighbours().filter(is_unheard).count()
+    };
+    roster.count(Liveness::Up) - unheard
 }

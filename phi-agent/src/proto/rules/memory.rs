@@ -16,6 +16,9 @@ use crate::wire::{Cause, Farewell, Finding, List, Presence, Rumor, Span};
 /// How much later than this one another host may start after a power cut.
 const START_MAX: Duration = Duration::from_secs(300);
 
+/// The members that are saved in one beat, on average. So a large table is saved less often.
+const SAVED_PER_BEAT: u64 = 100;
+
 /// The most forgotten members that a node remembers after its next start.
 const FORGOTTEN_MAX: usize = 32;
 
@@ -45,6 +48,13 @@ pub(crate) fn on_remembered(memory: &Memory, roster: &mut Roster, local: &mut Lo
 fn has_left(member: &Presence) -> bool {
     let has_farewell = matches!(member.finding, Finding::Left { .. });
     has_farewell && is_own_word(member.finding, member.session)
+}
+
+/// Saves the table if that is due.
+pub(crate) fn on_beat(roster: &mut Roster, local: &mut Local) {
+    if local.me.beat().is_multiple_of(1 + roster.len() as u64 / SAVED_PER_BEAT) {
+        save(roster, local);
+    }
 }
 
 /// Gives the driver what the next process should know, if that has changed.

@@ -24,6 +24,7 @@ pub(crate) mod memory;
 pub(crate) mod probe;
 pub(crate) mod query;
 pub(crate) mod refute;
+pub(crate) mod repair;
 pub(crate) mod sealing;
 pub(crate) mod verdict;
 

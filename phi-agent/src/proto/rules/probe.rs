@@ -67,9 +67,8 @@ fn ask_others(subject: NodeId, roster: &Roster, local: &mut Local) {
     let mut observers: Vec<NodeId> = observers.into_iter().filter(is_usable).collect();
     let helpers = if local.has(Safeguard::RandomHelpers) {
         let mut helpers = local.rng.draw(&mut observers, 1);
-        let others = roster.present().map(|member| member.id).filter(is_usable);
-        let mut others: Vec<NodeId> = others.filter(|id| !helpers.contains(id)).collect();
-        helpers.extend(local.rng.draw(&mut others, HELPERS_AT_RANDOM));
+        let can_help = |it: &Member| it.is_met() && it.id != subject && !helpers.contains(&it.id);
+        helpers.extend(roster.draw(HELPERS_AT_RANDOM, &mut local.rng, can_help));
         helpers
     } else {
         observers.truncate(1 + HELPERS_AT_RANDOM); // the same ones each time
@@ -136,7 +135,7 @@ pub(crate) fn on_ack(
         watch.stall = ack.stall.get();
         watch.record_answer(sent, Duration::ZERO, arrived);
     }
-    hearing::is_heard(local);
+    hearing::is_heard(roster, local);
     // Its answer shows both: it is alive, and it heard the probe.
     let ages = [arrived, sent].map(|mark| Span::of(local.since(mark)));
     for asker in roster.relays.take(id) {

@@ -65,6 +65,7 @@ pub(crate) fn open(
     if is_handshake && !local.me.is_running() {
         return Err(DropReason::Leaving);
     }
+    roster.keys_may_differ |= header.key != local.outbox.sealer().ring().sealing();
     let member = sender(addr, &envelope, roster);
     if let Some(member) = member.and_then(|id| roster.get_mut(id)) {
         member.seals.record(header, local.outbox.sealer(), local.now);
@@ -101,7 +102,8 @@ fn check_copy(header: Header, roster: &mut Roster) -> Result<(), DropReason> {
 }
 
 /// Uses these keys from now on.
-pub(crate) fn on_keys(ring: &Ring, local: &mut Local) {
+pub(crate) fn on_keys(ring: &Ring, roster: &mut Roster, local: &mut Local) {
+    roster.keys_may_differ = true;
     local.outbox.set_ring(ring);
     local.unknown_keys.retain(|id| !ring.holds(id));
 }
@@ -109,9 +111,14 @@ pub(crate) fn on_keys(ring: &Ring, local: &mut Local) {
 /// Asks some members that used another key whether they have the newest one. Without this, two
 /// members that met under an old key would both wait for the other one.
 pub(crate) fn try_newest(roster: &mut Roster, local: &mut Local) {
+    if !roster.keys_may_differ {
+        return;
+    }
     let newest = local.outbox.sealer().ring().sealing();
     let due = roster.met().filter(|member| member.seals.lacks(newest)).map(|member| member.id);
     let mut due: Vec<NodeId> = due.collect();
+    let differ = roster.iter().any(|member| member.seals.lacks(newest));
+    roster.keys_may_differ = differ;
     for id in local.rng.draw(&mut due, TRIED_AT_ONCE) {
         if !roster.may(Limit::NewestKey, id, pace::NEWEST_KEY, local) {
             continue;

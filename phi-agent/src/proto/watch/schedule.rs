@@ -34,8 +34,10 @@ pub(crate) struct Case {
     pub(crate) is_suspected: bool,
     /// Whether another observer accuses it because its host answered "port unreachable".
     pub(crate) is_refused_to_others: bool,
-    /// When this node started.
-    pub(crate) node_started: Timestamp,
+    /// No sign can be expected before this time, because the two had not met.
+    pub(crate) reachable_from: Timestamp,
+    /// How long an answer may take because the network or the hosts are slow.
+    pub(crate) slack: Duration,
 }
 
 /// The times of the next steps, if nothing more arrives from the member.
@@ -59,9 +61,7 @@ impl Schedule {
         let silent_at = if signs.has_no_sign() {
             let never =
                 if case.is_suspected { pace::NEVER_HEARD_SUSPECT } else { pace::NEVER_HEARD };
-            let since = signs.since().saturating_add(never.of(interval));
-            // If this node has only just started, perhaps the member has not heard it yet.
-            since.max(case.node_started.saturating_add(patience))
+            signs.since().saturating_add(never.of(interval)).saturating_add(case.slack)
         } else {
             // φ may hold an accusation back, but not without end.
             let phi_at = watch.detector.deadline(case.threshold);
@@ -74,10 +74,10 @@ impl Schedule {
         let answer = watch.answer_wait();
         let deaf_for = patience.saturating_add(pace::DEAF_EXTRA.of(interval));
         Self {
-            doubt_at: if is_doubted { now } else { doubt_at(watch) },
+            doubt_at: if is_doubted { now } else { doubt_at(watch, case.slack) },
             refused_at: refused_at.map_or(Timestamp::MAX, |at| at.saturating_add(answer)),
-            silent_at,
-            deaf_at: signs.last_heard_us().saturating_add(deaf_for),
+            silent_at: silent_at.max(case.reachable_from.saturating_add(patience)),
+            deaf_at: signs.last_heard_us().max(case.reachable_from).saturating_add(deaf_for),
         }
     }
 
@@ -98,7 +98,7 @@ impl Schedule {
 }
 
 /// Returns when doubt arises about a member that no observer accuses, if nothing more arrives.
-fn doubt_at(watch: &Watch) -> Timestamp {
+fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
     let interval = watch.interval.get();
     let after = |mark: Timestamp, part: Permille| mark.saturating_add(part.of(interval));
     let beat = watch.detector.last();
@@ -108,7 +108,7 @@ fn doubt_at(watch: &Watch) -> Timestamp {
         .max(after(watch.signs.last(), pace::DOUBT_AFTER_SIGN));
     let unheard = after(watch.signs.last_heard_us(), pace::HEARD_MAX);
     // A new neighbour gets a heartbeat at once, and should answer it with a sign soon.
-    let first = after(watch.signs.since(), pace::FIRST_SIGN);
+    let first = after(watch.signs.since(), pace::FIRST_SIGN).saturating_add(slack / 2);
     let never = if watch.signs.has_no_sign() { first } else { Timestamp::MAX };
     late.min(unheard).min(never)
 }
@@ -138,7 +138,8 @@ mod tests {
             threshold: Threshold::new(2.0).expect("legal"),
             is_suspected: false,
             is_refused_to_others: false,
-            node_started: Timestamp::ORIGIN,
+            reachable_from: Timestamp::ORIGIN,
+            slack: Duration::ZERO,
         }
     }
 

@@ -36,7 +36,7 @@ impl Checker for Accuracy {
         else {
             return;
         };
-        let both = [*observer, *subject];
+        let both = [*subject, *observer];
         let accountable = |host: usize| truth.fact(host).is_some_and(|fact| !fact.unaccountable);
         // A verdict about an earlier start says nothing about the present process. One that has
         // lost its memory, and has not joined yet, has the number of an earlier start.

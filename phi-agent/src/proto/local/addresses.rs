@@ -1,0 +1,87 @@
+//! At most 512 new IP addresses get a hello or a challenge in any 5 s.
+//!
+//! Linux's neighbour table has 1,024 entries by default, and frees an entry only 5 s after its last
+//! use. If the table is full, no program on the host can reach a new address.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+/// How long an address counts.
+pub(crate) const WINDOW: Duration = Duration::from_secs(5);
+
+/// The most addresses for hellos, and the most for challenges. Each has its own half, so that
+/// unauthenticated peers cannot keep a node from its seeds.
+const HALF: usize = 256;
+
+/// The most addresses for the hellos of repair. The rest is left for seeds and neighbours.
+pub(crate) const REPAIR_MAX: usize = 224;
+
+/// The addresses that were contacted lately.
+#[derive(Debug, Default)]
+pub(crate) struct Addresses {
+    recent: BTreeSet<IpAddr>,
+    greeted: VecDeque<(Timestamp, IpAddr)>,
+    challenged: VecDeque<(Timestamp, IpAddr)>,
+}
+
+impl Addresses {
+    /// Returns whether `ip` may get a hello now, and counts it.
+    pub(crate) fn take_hello(&mut self, ip: IpAddr, now: Timestamp) -> bool {
+        self.expire(now);
+        take(&mut self.greeted, &mut self.recent, ip, now)
+    }
+
+    /// Returns whether `ip` may get a challenge now, and counts it.
+    pub(crate) fn take_challenge(&mut self, ip: IpAddr, now: Timestamp) -> bool {
+        self.expire(now);
+        take(&mut self.challenged, &mut self.recent, ip, now)
+    }
+
+    /// Returns when repair may say hello at one more address.
+    pub(crate) fn free_at(&self, now: Timestamp) -> Timestamp {
+        let blocking = self.greeted.iter().rev().nth(REPAIR_MAX - 1);
+        blocking.map_or(now, |(until, _)| now.max(*until))
+    }
+
+    fn expire(&mut self, now: Timestamp) {
+        for half in [&mut self.greeted, &mut self.challenged] {
+            while let Some((_, ip)) = half.front().filter(|(until, _)| *until <= now) {
+                self.recent.remove(ip);
+                half.pop_front();
+            }
+        }
+    }
+}
+
+fn take(
+    half: &mut VecDeque<(Timestamp, IpAddr)>,
+    recent: &mut BTreeSet<IpAddr>,
+    ip: IpAddr,
+    now: Timestamp,
+) -> bool {
+    if half.len() < HALF && recent.insert(ip) {
+        half.push_back((now.saturating_add(WINDOW), ip));
+    }
+    recent.contains(&ip)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn at_most_512_addresses_are_new_in_five_seconds() {
+        let (mut addresses, now) = (Addresses::default(), Timestamp::ORIGIN);
+        let ip = |number: u32| IpAddr::from(number.to_be_bytes());
+        assert_eq!((0..999).filter(|n| addresses.take_challenge(ip(*n), now)).count(), 256);
+        assert_eq!(addresses.free_at(now), now, "a flood leaves room for hellos");
+        assert_eq!((999..1_999).filter(|n| addresses.take_hello(ip(*n), now)).count(), 256);
+        assert!(addresses.take_hello(ip(0), now), "it is not new");
+        let later = now.saturating_add(WINDOW);
+        assert_eq!(addresses.free_at(now), later);
+        assert!(addresses.take_hello(ip(5_000), later));
+    }
+}

@@ -1,0 +1,101 @@
+//! One budget for all repair of a node: handshakes and table sync.
+//!
+//! Few requests are in flight, and only an answer or a timeout makes room for the next one. So
+//! repair slows down by itself when the hosts or the network do. Heartbeats, probes and refutations
+//! never ask for the budget.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+
+/// The most requests in flight.
+const IN_FLIGHT_MAX: usize = 8;
+
+/// The time in which the budget regains one full datagram: 32 a second.
+const REFILL: Duration = Duration::from_micros(31_250);
+
+/// The full datagrams that can be sent at once. They are the tables for 64 members that join
+/// together.
+const BURST: u32 = 256;
+
+/// More of them, only for the first datagram of each answer. So a crowd still learns of some other
+/// members, and can ask those.
+const RESERVE: u32 = 128;
+
+/// A request that waits for its answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Request {
+    Handshake(SocketAddr),
+    Pull(NodeId),
+}
+
+/// The requests in flight, and what the answers to others have cost.
+#[derive(Debug, Default)]
+pub(crate) struct Budget {
+    in_flight: Vec<(Request, Timestamp)>,
+    /// When the budget for answers is full again.
+    full_at: Timestamp,
+}
+
+impl Budget {
+    /// Returns when the next request may begin, if no answer comes before.
+    pub(crate) fn free_at(&mut self, now: Timestamp) -> Timestamp {
+        self.in_flight.retain(|(_, until)| *until > now);
+        let first = self.in_flight.iter().map(|(_, until)| *until).min();
+        first.filter(|_| self.in_flight.len() >= IN_FLIGHT_MAX).unwrap_or(now)
+    }
+
+    /// Counts `request` until it is answered, or until `until`.
+    pub(crate) fn begin(&mut self, request: Request, until: Timestamp) {
+        self.in_flight.push((request, until));
+    }
+
+    /// Records that `request` was answered. Returns whether it was in flight.
+    pub(crate) fn end(&mut self, request: Request) -> bool {
+        let before = self.in_flight.len();
+        self.in_flight.retain(|(other, _)| *other != request);
+        self.in_flight.len() < before
+    }
+
+    /// Returns whether one more datagram of an answer may be sent, and counts it.
+    pub(crate) fn take_datagram(&mut self, is_first: bool, now: Timestamp) -> bool {
+        let most = if is_first { BURST + RESERVE } else { BURST };
+        let may = self.full_at < now.saturating_add(REFILL * most);
+        if may {
+            self.full_at = self.full_at.max(now).saturating_add(REFILL);
+        }
+        may
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::from_nanos(7);
+    const LATER: Timestamp = Timestamp::from_nanos(1_000_000_007);
+
+    #[test]
+    fn only_an_answer_or_a_timeout_makes_room() {
+        let mut budget = Budget::default();
+        let request = |id| Request::Pull(NodeId::from_bits(id));
+        for id in 0..8 {
+            assert_eq!(budget.free_at(NOW), NOW);
+            budget.begin(request(id), LATER);
+        }
+        assert!(!budget.end(request(8)));
+        assert_eq!(budget.free_at(NOW), LATER);
+        assert!(budget.end(request(3)));
+        assert_eq!(budget.free_at(NOW), NOW);
+    }
+
+    #[test]
+    fn answers_are_bounded_for_all_askers_together() {
+        let mut budget = Budget::default();
+        let mut take = |first, now| (0..999).filter(|_| budget.take_datagram(first, now)).count();
+        assert_eq!([take(false, NOW), take(true, NOW), take(true, LATER)], [256, 128, 32]);
+    }
+}

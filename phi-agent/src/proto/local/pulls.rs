@@ -1,0 +1,160 @@
+//! Which member is asked for its table next, and when. One pull is in flight at a time.
+//!
+//! ```text
+//! pause after a pull = 0.01 η · (1 + entries that were known) · 2^(pulls without news) ≤ 8 η
+//! ```
+//!
+//! So useless entries cost about the same traffic in a cluster of any size.
+//!
+//! Digests cover only the members that are present. Equal digests do not show a newcomer that a
+//! member is missing, so its initial sync asks a few members for everything that they know.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::pace;
+
+/// The members that the initial sync reads. One of them may have started just before.
+const TABLES: usize = 3;
+
+/// The most members that wait to be asked. A difference that lasts shows again in heartbeats.
+const WAITING_MAX: usize = 8;
+
+/// How often the pause doubles.
+const DOUBLINGS_MAX: u32 = 5;
+
+/// Parts of a digest, one bit for each, that are wanted even if their hashes are equal.
+pub(crate) type Parts = u16;
+
+/// The pulls of one node.
+#[derive(Debug, Default)]
+pub(crate) struct Pulls {
+    waiting: VecDeque<(NodeId, Parts)>,
+    last: Option<Pull>,
+    /// Pulls in a row that brought no news.
+    fruitless: u32,
+    /// The members that have answered the initial sync.
+    read: BTreeSet<NodeId>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Pull {
+    from: NodeId,
+    is_initial: bool,
+    /// When its first page came, or else its timeout.
+    end: Timestamp,
+    /// The entries of the answer that were no news.
+    known: u32,
+}
+
+impl Pulls {
+    /// Lets `id` be asked when its turn comes. The member that has waited longest makes room.
+    pub(crate) fn request(&mut self, id: NodeId, parts: Parts) {
+        if let Some((_, wanted)) = self.waiting.iter_mut().find(|(other, _)| *other == id) {
+            *wanted |= parts;
+            return;
+        }
+        if self.waiting.len() >= WAITING_MAX {
+            self.waiting.pop_front();
+        }
+        self.waiting.push_back((id, parts));
+    }
+
+    /// Returns when the next pull is due, if one is wanted.
+    pub(crate) fn due_at(&self, interval: Duration) -> Option<Timestamp> {
+        self.waiting.front()?;
+        Some(self.last.map_or(Timestamp::ORIGIN, |last| {
+            let times = last.known.saturating_add(1).saturating_mul(1 << self.fruitless);
+            let pause = pace::PULL_PAUSE.of(interval).saturating_mul(times);
+            last.end.saturating_add(pause.min(pace::PULL_PAUSE_MAX.of(interval)))
+        }))
+    }
+
+    /// Removes and returns the next member to ask.
+    pub(crate) fn pop(&mut self) -> Option<(NodeId, Parts)> {
+        let (id, parts) = self.waiting.pop_front()?;
+        Some((id, if self.is_unread(id) { Parts::MAX } else { parts }))
+    }
+
+    /// Records a pull from `id` that is given up at `timeout`.
+    pub(crate) fn begin(&mut self, id: NodeId, timeout: Timestamp) {
+        self.fruitless = (self.fruitless + 1).min(DOUBLINGS_MAX);
+        self.last = Some(Pull { from: id, is_initial: self.is_unread(id), end: timeout, known: 0 });
+    }
+
+    /// Records a page of `id` with so many entries that were news, and that were known. `ends_gone`
+    /// says that no more members follow that are gone.
+    pub(crate) fn on_page(
+        &mut self,
+        id: NodeId,
+        (news, known): (u32, u32),
+        ends_gone: bool,
+        now: Timestamp,
+    ) {
+        let Some(last) = self.last.as_mut().filter(|last| last.from == id) else { return };
+        (last.end, last.known) = (last.end.min(now), last.known.saturating_add(known));
+        if last.is_initial && ends_gone {
+            self.read.insert(id);
+        }
+        if news > 0 {
+            self.fruitless = 0;
+        }
+    }
+
+    /// Records that a neighbour has the same table, so the next difference is a new one.
+    pub(crate) fn on_agreement(&mut self) {
+        if self.waiting.is_empty() {
+            self.fruitless = self.fruitless.saturating_sub(1);
+        }
+    }
+
+    /// Returns whether the initial sync needs more tables.
+    pub(crate) fn is_syncing(&self) -> bool {
+        self.read.len() < TABLES
+    }
+
+    /// Returns whether the initial sync can use the table of `id`.
+    pub(crate) fn is_unread(&self, id: NodeId) -> bool {
+        self.is_syncing() && !self.read.contains(&id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::ORIGIN;
+
+    /// Pulls from `id`, which answers at once. Returns the parts, and the pause after it (ms).
+    fn pull(pulls: &mut Pulls, id: u128, entries: (u32, u32)) -> (Parts, u64) {
+        let id = NodeId::from_bits(id);
+        pulls.request(id, 0);
+        let (_, parts) = pulls.pop().expect("requested");
+        pulls.begin(id, Timestamp::MAX);
+        pulls.request(id, 0);
+        let due = |pulls: &Pulls| pulls.due_at(Duration::from_secs(1)).expect("requested");
+        assert_eq!(due(pulls), Timestamp::MAX, "one is in flight");
+        pulls.on_page(id, entries, true, NOW);
+        let pause = due(pulls).as_nanos() / 1_000_000;
+        pulls.pop();
+        (parts, pause)
+    }
+
+    #[test]
+    fn pulls_back_off_until_they_bring_news() {
+        let mut pulls = Pulls::default();
+        let entries = [(50, 0), (1, 99), (0, 99), (0, 99), (0, 99), (0, 99), (1, 0)];
+        let pauses = entries.map(|entries| pull(&mut pulls, 1, entries).1);
+        assert_eq!(pauses, [10, 1_000, 2_000, 4_000, 8_000, 8_000, 10]);
+    }
+
+    #[test]
+    fn three_members_are_asked_for_everything() {
+        let mut pulls = Pulls::default();
+        let whole = [1, 1, 2, 3, 4].map(|id| pull(&mut pulls, id, (1, 0)).0 == Parts::MAX);
+        assert_eq!(whole, [true, false, true, true, false]);
+    }
+}
