@@ -12,7 +12,7 @@ use phi_core::Timestamp;
 use super::dice::Dice;
 use super::host_clock::Clock;
 use super::place::{HostId, Place};
-use super::process::{Packet, Process};
+use super::process::{Memory, Packet, Process};
 use crate::ident::NodeId;
 
 /// The most datagrams in a socket. Linux allows 212,992 bytes by default, and counts some 850 for a
@@ -40,6 +40,8 @@ pub(super) struct Host {
     pub(super) keys: BTreeSet<u8>,
     /// The start counter on the disk.
     pub(super) starts: u64,
+    /// The members on the disk.
+    pub(super) memory: Memory,
     pub(super) paused: u32,
     pub(super) suspended: u32,
     /// The faults that make the process late. Only the last one counts.
@@ -103,6 +105,7 @@ impl Host {
             told_to_leave: None,
             keys: BTreeSet::new(),
             starts: 0,
+            memory: Memory::default(),
             paused: 0,
             suspended: 0,
             lateness: Vec::new(),

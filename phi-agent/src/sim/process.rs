@@ -12,10 +12,10 @@ use zeroize::Zeroizing;
 
 use super::history::{NodeEvent, State, TableRow};
 use crate::ident::{Incarnation, NodeId};
-pub(super) use crate::proto::Safeguards;
 use crate::proto::{
     Change, Config, Detection, Input, Liveness, MembersMax, Node, Output, Profile, Safeguard,
 };
+pub(super) use crate::proto::{Memory, Safeguards};
 use crate::seal::{Key, Ring};
 use crate::wire::{HEADER_LEN, Header};
 
@@ -112,6 +112,8 @@ pub(super) struct Outputs {
     pub(super) stopped: bool,
     /// A new id and start counter for the disk.
     pub(super) persisted: Option<(NodeId, u64)>,
+    /// A new list of members for the disk.
+    pub(super) remembered: Option<Memory>,
     /// The most outputs for one input.
     pub(super) most: usize,
 }
@@ -121,6 +123,7 @@ impl Outputs {
         self.datagrams.clear();
         self.checks.clear();
         self.events.clear();
+        self.remembered = None;
         (self.stopped, self.persisted, self.most) = (false, None, 0);
     }
 }
@@ -180,6 +183,20 @@ impl Process {
         self.handle(Input::Seeds(seeds), now, outputs);
     }
 
+    /// Hands in what the last process has saved.
+    pub(super) fn restore(&mut self, memory: &Memory, now: Timestamp, outputs: &mut Outputs) {
+        self.handle(Input::Remembered(memory), now, outputs);
+    }
+
+    /// Returns whether the command `forget` would work here, without force.
+    pub(super) fn may_forget(&self, id: NodeId) -> bool {
+        self.node.may_forget(id, false).is_ok()
+    }
+
+    pub(super) fn forget(&mut self, id: NodeId, now: Timestamp, outputs: &mut Outputs) {
+        self.handle(Input::Forget(id), now, outputs);
+    }
+
     pub(super) fn leave(
         &mut self,
         back_within: Option<Duration>,
@@ -234,8 +251,8 @@ impl Process {
                     state: event.liveness.into(),
                     incarnation: event.incarnation,
                 }),
-                Output::Remember(_)
-                | Output::Heard(_)
+                Output::Remember(memory) => outputs.remembered = Some(memory),
+                Output::Heard(_)
                 | Output::Refused { .. }
                 | Output::Report { .. }
                 | Output::Seed { .. } => {}

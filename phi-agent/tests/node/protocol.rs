@@ -280,14 +280,19 @@ fn members_pass_on_the_advertised_address() {
     assert_all_up(&world, &[1, 3]);
     let member = world.host(1).node.members().find(|m| m.id == id(3)).expect("known");
     assert_eq!(member.addr, elsewhere);
-world.start(4, config(4, 1), &[addr(1)]);
-world.run(SECOND);
-let sent = world.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(4)]);
-let pages = sent.flat_map(|(_, _, bytes)| Datagram::decode(bytes)).filter_map(|datagram| {
-if let Message::Page(page) = datagram.message { Some(page.members.as_slice().to_vec()) } else { None }
-});
-let mut presences = pages.flatten().map(|presence| (presence.id, presence.addr));
-assert!(presences.any(|presence| presence == (id(3), elsewhere)));
+    world.start(4, config(4, 1), &[addr(1)]);
+    world.run(SECOND);
+    let sent =
+        world.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(4)]);
+    let pages = sent.flat_map(|(_, _, bytes)| Datagram::decode(bytes)).filter_map(|datagram| {
+        if let Message::Page(page) = datagram.message {
+            Some(page.members.as_slice().to_vec())
+        } else {
+            None
+        }
+    });
+    let mut presences = pages.flatten().map(|presence| (presence.id, presence.addr));
+    assert!(presences.any(|presence| presence == (id(3), elsewhere)));
 }
 
 /// Method: one of five members leaves. It stops as soon as two others have confirmed. All know it

@@ -7,7 +7,7 @@ use std::time::Duration;
 use phi_agent::ident::{Incarnation, NodeId, SessionId};
 use phi_agent::proto::{Config, Event, Heard, Input, Liveness, Memory, Node, Output, SeedState};
 use phi_agent::seal::Ring;
-use phi_agent::wire::{Datagram, Envelope, Join, Message, Welcome, Pass, Refusal, Report};
+use phi_agent::wire::{Datagram, Envelope, Join, Message, Pass, Refusal, Report, Welcome};
 use phi_core::Timestamp;
 
 /// The time from sender to receiver.
@@ -359,9 +359,15 @@ impl World {
         }
         let Envelope { header, pass, .. } = Envelope::parse(&bytes).expect("a node sent it");
         self.sessions.insert(from, header.session);
-// Members that are no neighbours may never send each other more than the handshake.
-if !header.kind.is_handshake() { self.passes.insert((from, to), pass); }
-else if let Ok(Message::Join(Join { pass, .. }) | Message::Welcome(Welcome { pass, .. })) = Datagram::decode(&bytes).map(|it| it.message) { self.passes.insert((to, from), pass); }
+        // Members that are no neighbours may never send each other more than the handshake.
+        if !header.kind.is_handshake() {
+            self.passes.insert((from, to), pass);
+        } else if let Ok(
+            Message::Join(Join { pass, .. }) | Message::Welcome(Welcome { pass, .. }),
+        ) = Datagram::decode(&bytes).map(|it| it.message)
+        {
+            self.passes.insert((to, from), pass);
+        }
         self.transmissions.push((from, to, bytes));
     }
 }

@@ -124,7 +124,7 @@ fn every_fault_has_an_effect() {
     }
     let tested = |name: &str| EFFECTS.iter().any(|(tested, ..)| *tested == name);
     let untested: Vec<_> = faults().map(|kind| kind.name).filter(|name| !tested(name)).collect();
-    assert_eq!(untested, ["clock-step"]);
+    assert_eq!(untested, ["forget", "clock-step"], "they have tests of their own");
 }
 
 /// Method: the wall clocks of all hosts jump, and the trace stays the same.
@@ -134,4 +134,23 @@ fn a_step_of_the_wall_clock_changes_nothing() {
     let stepped = with("fault = \"clock-step\"\nnodes = \"all\"").0;
     assert_eq!(stepped.trace, calm.trace);
     assert_eq!(stepped.occurred.get("clock-step"), Some(&1));
+}
+
+/// Method: after a power cut, the five hosts that are back must report the missing one down. The one
+/// that was forgotten is never down, and is known again when it returns.
+#[test]
+fn saved_members_are_missed_until_they_are_forgotten() {
+    let scenario = Scenario::named("power-cut").expect("shipped");
+    for seed in 0..5 {
+        let (outcome, story) = run_with_story(&scenario, seed);
+        assert_eq!(outcome.findings, [], "seed {seed}");
+        let reports = |subject, state| {
+            story.iter().filter(|moment| matches!(moment, Moment::Change(it) if (it.subject, it.state) == (subject, state) && it.observer < 5)).count()
+        };
+        assert_eq!(
+            [reports(5, State::Down), reports(6, State::Down), reports(6, State::Alive)],
+            [5, 0, 10],
+            "seed {seed}"
+        );
+    }
 }

@@ -42,7 +42,15 @@ fn random_scenarios_cover_most_faults() {
     let missing: Vec<_> = faults().map(|kind| kind.name).filter(|n| !seen.contains(n)).collect();
     assert_eq!(
         missing,
-        ["death-of-a-ring", "copy-identity", "lie", "add-key", "remove-key", "late-copies"]
+        [
+            "death-of-a-ring",
+            "forget",
+            "copy-identity",
+            "lie",
+            "add-key",
+            "remove-key",
+            "late-copies"
+        ]
     );
 }
 
@@ -112,5 +120,28 @@ fn sealed_members_keep_all_promises() {
     for seed in 0..20 {
         let outcome = run(&scenario, seed);
         assert_eq!(outcome.findings, [], "seed {seed}");
+    }
+}
+
+/// Method: in these seeds, neighbours get new addresses at the same time.
+#[test]
+fn neighbours_that_move_together_find_each_other() {
+    for seed in [3, 56] {
+        assert_eq!(
+            run(&Scenario::mixed(100, Duration::from_secs(90)), seed).findings,
+            [],
+            "seed {seed}"
+        );
+    }
+}
+
+/// Method: 64 members start while the network, or each host, is slow.
+#[test]
+fn a_slow_start_stays_calm() {
+    for name in ["slow-start", "busy-start"] {
+        let outcome = run(&Scenario::named(name).expect("shipped").sealed(), 0);
+        assert_eq!((&outcome.findings, outcome.false_downs), (&Vec::new(), 0), "{name}");
+        let bytes = outcome.bytes_per_node_s * outcome.simulated_s;
+        assert!(bytes < 250e3, "{name}: {bytes} bytes per member");
     }
 }

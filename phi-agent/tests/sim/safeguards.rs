@@ -50,10 +50,6 @@ fn is_met(row: &Row, seeds: u64) -> bool {
     })
 }
 
-fn has_findings(scenario: &Scenario, seeds: u64) -> bool {
-    (0..seeds).any(|seed| !run(scenario, seed).findings.is_empty())
-}
-
 #[test]
 fn goals_are_missed_without_a_safeguard() {
     let rows = rows().expect("legal");
@@ -80,13 +76,15 @@ fn rows_take_longer_without_a_safeguard() {
     }
 }
 
-/// Longer campaigns show that random scenarios have no findings with all safeguards.
+/// Method: find the first seed with a finding. With all safeguards, that seed must have none.
 #[test]
 fn random_scenarios_have_findings_without_a_safeguard() {
     for (safeguard, nodes, minutes, seeds) in BY_RANDOM_FAULTS {
         let length = std::time::Duration::from_secs(60 * minutes);
-        let without = Scenario::mixed(*nodes, length).without(safeguard).expect("a safeguard");
-        assert!(has_findings(&without, *seeds), "random faults without {safeguard}");
+        let with = Scenario::mixed(*nodes, length);
+        let without = with.clone().without(safeguard).expect("a safeguard");
+        let seed = (0..*seeds).find(|seed| !run(&without, *seed).findings.is_empty());
+        assert_eq!(run(&with, seed.expect(safeguard)).findings, [], "with {safeguard}");
     }
 }
 

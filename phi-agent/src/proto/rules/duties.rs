@@ -58,7 +58,6 @@ fn begin(id: NodeId, roster: &mut Roster, local: &mut Local) {
     roster.index_watch(id);
     if local.me.is_running() {
         heartbeat::send(id, roster, local);
-        
     }
     local.timers.set(Timer::Judge(id), local.after(pace::FIRST_SIGN));
 }

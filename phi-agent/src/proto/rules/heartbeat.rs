@@ -55,9 +55,10 @@ pub(crate) fn send(id: NodeId, roster: &mut Roster, local: &mut Local) {
         rumors: if is_met { local.riding() } else { Rumors::default() },
     };
     let is_first = heartbeat.hello;
-roster.send(id, Message::Heartbeat(heartbeat), local);
-if is_first { memory::tell_forgotten(id, roster, local); // it may have been cut off at that time
-}
+    roster.send(id, Message::Heartbeat(heartbeat), local);
+    if is_first {
+        memory::tell_forgotten(id, roster, local); // it may have been cut off at that time
+    }
 }
 
 pub(crate) fn on_heartbeat(

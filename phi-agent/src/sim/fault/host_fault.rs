@@ -24,6 +24,7 @@ pub(in crate::sim) enum HostFault {
     Move,
     Join,
     Leave { back_within: Option<Duration> },
+    Forget,
     CopyIdentity,
     ClockStep,
     Drift { ppm: i32 },
@@ -161,6 +162,14 @@ pub(super) const HOST_FAULTS: &[FaultKind] = &[
             let back_within = Some(random.ms(5_000, 60_000));
             Action::Host(random.hosts(), HostFault::Leave { back_within })
         }),
+    },
+    FaultKind {
+        name: "forget",
+        meaning: "an operator forgets the member, on a host that sees a majority and knows that it \
+                  is gone",
+        is_instant: true,
+        read: |keys| Action::Host(keys.hosts(), HostFault::Forget),
+        random: None,
     },
     FaultKind {
         name: "copy-identity",

@@ -51,8 +51,10 @@ pub(super) const FIGURES: &[Figure] = &[
     figure("suspected", Summary::Sum, |run| Some(whole(run.outcome.false_suspects))),
     figure("suspected while it runs", Summary::Sum, |run| Some(whole(run.outcome.false_suspects))),
     figure("bytes a second", Summary::Mean, |run| Some(run.outcome.bytes_per_node_s)),
-// For rows that measure from the start.
-figure("kB per member", Summary::Mean, |run| Some(run.outcome.bytes_per_node_s * run.outcome.simulated_s / 1e3)),
+    // For rows that measure from the start.
+    figure("kB per member", Summary::Mean, |run| {
+        Some(run.outcome.bytes_per_node_s * run.outcome.simulated_s / 1e3)
+    }),
 ];
 
 const fn figure(name: &'static str, summary: Summary, read: fn(&Run<'_>) -> Option<f64>) -> Figure {

@@ -35,6 +35,7 @@ shipped!(
     "one-way-link",
     "overloaded-host",
     "partition-30s",
+    "power-cut",
     "quiet",
     "rack-power-loss",
     "restart-storm",

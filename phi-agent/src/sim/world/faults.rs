@@ -93,6 +93,7 @@ impl World {
                     self.crash(host, Phase::Dead, number);
                 }
             }
+            (HostFault::Forget, true) => self.forget(id),
             (HostFault::Restart, true) => self.restart(id),
             (HostFault::Move, true) => self.change_address(id),
             (HostFault::Join, true) | (HostFault::Leave { .. }, false) => self.start(id),
@@ -114,6 +115,7 @@ impl World {
             | (
                 HostFault::Restart
                 | HostFault::Move
+                | HostFault::Forget
                 | HostFault::CopyIdentity
                 | HostFault::Lie { .. }
                 | HostFault::ChangeKey { .. }

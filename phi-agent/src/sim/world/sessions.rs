@@ -38,9 +38,10 @@ impl World {
         host.process = Process::start(&config, now);
         self.truth.started(index, Incarnation::of_start(config.start));
         self.tally.ended(index);
-        let keys = host.keys.clone();
+        let (keys, memory) = (host.keys.clone(), host.memory.clone());
         self.with_process(id, |process, now, outputs| {
             process.keys(&keys, now, outputs);
+            process.restore(&memory, now, outputs);
             process.seeds(&seeds, now, outputs);
         });
     }
@@ -99,6 +100,19 @@ impl World {
         let [least, most] = RESTART;
         let wait = self.dice.between(least, most);
         self.agenda.schedule(self.now.saturating_add(wait), Event::Start(id));
+    }
+
+    /// Lets the first member that can do so forget the member on `id`.
+    pub(super) fn forget(&mut self, id: HostId) {
+        let Some(subject) = self.hosts.get(id.index()).map(|host| host.id) else { return };
+        let operator = self.hosts.iter().position(|host| {
+            host.can_run() && host.process.as_ref().is_some_and(|it| it.may_forget(subject))
+        });
+        if let Some(operator) = operator.map(HostId::new) {
+            self.with_process(operator, |process, now, outputs| {
+                process.forget(subject, now, outputs)
+            });
+        }
     }
 
     /// Starts one more host with the identity of `id`.

@@ -139,6 +139,9 @@ impl World {
         let mut outputs = std::mem::take(&mut self.outputs);
         let Some(host) = self.hosts.get_mut(index) else { return };
         let from = host.place;
+        if let Some(memory) = outputs.remembered.take() {
+            host.memory = memory;
+        }
         if let Some(incarnation) = host.process.as_ref().map(Process::incarnation) {
             self.truth.in_incarnation(index, incarnation);
             self.check(Observation::Incarnation { host: index, incarnation });
