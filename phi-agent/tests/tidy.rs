@@ -307,8 +307,7 @@ fn cyclic_imports(files: &[(PathBuf, String)]) -> Vec<String> {
 /// Method: build the graph of imports in each folder of each crate.
 #[test]
 fn imports_form_no_cycle() {
-    let mut files = sources(&root());
-    files.retain(|(path, _)| !path.starts_with("phi-agent/src/proto"));
+    let files = sources(&root());
     let wrong = cyclic_imports(&files);
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }

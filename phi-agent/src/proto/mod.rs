@@ -3,45 +3,54 @@
 //! [The crate page](crate) shows how to drive a [`Node`]. This page shows what is inside:
 //!
 //! ```text
-//!                 Input ──▶ node ──▶ Output
-//!                            │ passes each input to the rule for it
-//!                            ▼
-//!                          rules      one function for each message and each timer
-//!                        ┌───┴────┐
-//!                        ▼        ▼
-//!                     roster    local
-//!   the other members, │          this node itself: identity, health, timers,
-//!   their states and   ▼          rumors on their way, the outbox
-//!   accusations      watch
-//!                    one neighbour: its detector, its signs of life, the probes to it
+//! node         Input ──▶ the layer that it concerns ──▶ Output
+//! session      opens datagrams; handshake, identity, keys
+//! detect       heartbeats, probes, accusations, verdicts
+//! diagnose     why a member is down
+//! membership   which claims are believed; turns changes into timers, gossip and events
+//! send         messages, gossip, repair
+//! context      time, own identity and health, timers, outputs
+//! table        members, rings, tombstones, and a watch over each neighbour
 //! ```
 //!
-//! The parts own the state and decide what concerns them alone. The rules connect the parts.
-//! `docs/architecture.md` follows a datagram through them, and says why it is built like this.
+//! Each layer calls only those below it. A function's parameters show what it may touch.
+//! `docs/architecture.md` follows a datagram through the layers.
 
 mod change;
 mod config;
+mod context;
+mod deadlines;
+mod detect;
+mod diagnose;
+mod farewell;
+#[cfg(test)]
+mod fixture;
 mod io;
-mod local;
+mod membership;
 mod node;
 mod pace;
-mod roster;
-mod rules;
+mod rng;
+mod send;
+mod session;
 mod state;
+mod stats;
+mod table;
 mod watch;
 
 pub use config::{
     Arrivals, CLUSTER_DEFAULT, Config, Detection, FORGET_AFTER, MEMBERS_PER_ADDRESS, MembersMax,
     ModelKind, NodeConfigError, Observers, Places, Profile, Safeguard, Safeguards,
 };
+pub use context::Patience;
 pub use io::{
     Change, Event, Fault, ForgetError, Heard, Input, LISTENED_MAX, Majority, Memory, NotDrained,
     Output, REMEMBERED_MAX, SEEDS_MAX, SeedState, Standing,
 };
-#[cfg(feature = "sim")]
-pub(crate) use local::Rng;
-pub use local::{DropReason, Patience, Stats, UnknownKey};
 pub use node::Node;
-pub use roster::{Member, Seals};
+#[cfg(feature = "sim")]
+pub(crate) use rng::Rng;
+pub use send::UnknownKey;
 pub use state::{AWAY_MAX, Liveness, State};
+pub use stats::{DropReason, Stats};
+pub use table::{Member, Seals};
 pub use watch::{Counts, Watch};

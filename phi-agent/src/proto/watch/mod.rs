@@ -16,8 +16,8 @@ use phi_core::{Detector, Heartbeat as Arrival, Timestamp};
 
 use crate::proto::config::{Arrivals, Detection};
 use crate::proto::io::Fault;
-use crate::proto::local::DropReason;
 use crate::proto::pace;
+use crate::proto::stats::DropReason;
 use crate::wire::{Echo, Heartbeat, Interval, SentAt, Span};
 
 pub(crate) use accusing::Accusing;

@@ -1,0 +1,234 @@
+//! "Is it me?": this node's own stalls, and whether it hears any other member at all.
+//!
+//! ```text
+//! isolated = every neighbour silent > 1.5 η, ≥ 3 probes unanswered, no member heard for 0.6 P
+//! ```
+//!
+//! Source: local health, \[Lifeguard\].
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::proto::io::Standing;
+use crate::proto::pace;
+
+/// The part of the patience (in tenths) for which no member may be heard before isolation.
+const ISOLATED_TENTHS: u32 = 6;
+
+/// What a node knows about its own condition.
+#[derive(Clone, Debug)]
+pub(crate) struct Health {
+    /// Stalls that are longer than all later ones, the longest first.
+    stalls: VecDeque<(Timestamp, Duration)>,
+    /// When any member was last heard.
+    heard: Timestamp,
+    /// When somebody last asked this node who it is.
+    asked: Timestamp,
+    /// When a member last showed that it hears this node.
+    confirmed: Timestamp,
+    standing: Standing,
+    /// When this standing began.
+    since: Timestamp,
+    next_ping: Timestamp,
+    /// Until then this node makes no accusations.
+    hold_until: Timestamp,
+}
+
+/// How silent the neighbours are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Neighbours {
+    pub(crate) all: usize,
+    pub(crate) silent: usize,
+    /// Those that are silent and did not answer probes either.
+    pub(crate) unanswering: usize,
+}
+
+impl Health {
+    pub(super) const fn new(now: Timestamp) -> Self {
+        let stalls = VecDeque::new();
+        let hold_until = Timestamp::ORIGIN;
+        let standing = Standing::Connected;
+        let (heard, confirmed, since, next_ping) = (now, now, now, now);
+        Self { stalls, heard, asked: now, confirmed, standing, since, next_ping, hold_until }
+    }
+
+    /// Records that this node dealt with something `late`, if that was a stall. Stalls before
+    /// `memory_from` are forgotten.
+    pub(crate) fn record_stall(&mut self, late: Duration, now: Timestamp, memory_from: Timestamp) {
+        while self.stalls.front().is_some_and(|(at, _)| *at < memory_from) {
+            self.stalls.pop_front();
+        }
+        // A longer stall hides all shorter ones before it, for as long as it is remembered.
+        while self.stalls.back().is_some_and(|(_, shorter)| *shorter <= late) {
+            self.stalls.pop_back();
+        }
+        self.stalls.push_back((now, late));
+    }
+
+    /// Returns the longest stall since `from`.
+    pub(crate) fn longest_stall(&self, from: Timestamp) -> Duration {
+        // The longest stall comes first, so the first one in time is the answer.
+        let longest = self.stalls.iter().find(|(at, _)| *at >= from);
+        longest.map_or(Duration::ZERO, |(_, stall)| *stall)
+    }
+
+    /// Records that a member was heard at `arrived`.
+    pub(crate) fn record_heard(&mut self, arrived: Timestamp) {
+        self.heard = self.heard.max(arrived);
+    }
+
+    /// Records that somebody asked this node who it is. Members do so if they do not hear it.
+    pub(crate) const fn record_asked(&mut self, now: Timestamp) {
+        self.asked = now;
+    }
+
+    /// Credits a stall of this node: what was not heard meanwhile is not the others' fault.
+    pub(crate) fn credit(&mut self, stall: Duration, now: Timestamp) {
+        self.heard = self.heard.saturating_add(stall).min(now);
+        self.confirmed = self.confirmed.saturating_add(stall).min(now);
+    }
+
+    /// Whether this node should ask members at random if they hear it. Half of its neighbours are
+    /// silent, so the fault may be its own.
+    pub(crate) fn should_ping(&mut self, now: Timestamp, interval: Duration) -> bool {
+        pace::may_again(&mut self.next_ping, pace::PING_SPACING.of(interval), now)
+    }
+
+    /// Whether all signs say that this node itself is cut off.
+    pub(crate) fn seems_isolated(
+        &self,
+        neighbours: Neighbours,
+        patience: Duration,
+        now: Timestamp,
+    ) -> bool {
+        let unheard = Duration::from(now.saturating_since(self.heard));
+        neighbours.unanswering == neighbours.all && unheard > patience / 10 * ISOLATED_TENTHS
+    }
+
+    /// Records that a member hears this node.
+    pub(crate) const fn record_confirmed(&mut self, now: Timestamp) {
+        self.confirmed = now;
+    }
+
+    /// Whether no member has shown for longer than `patience` that it hears this node.
+    pub(crate) fn seems_unheard(&self, patience: Duration, now: Timestamp) -> bool {
+        now >= self.confirmed.saturating_add(patience)
+    }
+
+    /// Whether members were still heard `for_long` after one last showed that it hears this node.
+    /// If not, the link is broken in both directions.
+    pub(crate) fn hears_others(&self, for_long: Duration) -> bool {
+        self.heard >= self.confirmed.saturating_add(for_long)
+    }
+
+    /// Returns whether this node can reach the others, and since when that is so.
+    pub(crate) const fn standing(&self) -> (Standing, Timestamp) {
+        (self.standing, self.since)
+    }
+
+    /// Returns whether this node has been connected since `then`, or for longer.
+    pub(crate) fn is_connected_since(&self, then: Timestamp) -> bool {
+        self.standing == Standing::Connected && self.since <= then
+    }
+
+    /// Records a new standing. Returns whether it has changed. A node that was cut off makes no
+    /// accusations before `hold_until`.
+    pub(crate) fn stand(
+        &mut self,
+        standing: Standing,
+        now: Timestamp,
+        hold_until: Timestamp,
+    ) -> bool {
+        if self.standing == standing {
+            return false;
+        }
+        if (self.standing, standing) == (Standing::NotHeard, Standing::CutOff) {
+            // This node knows as little about the others as any that is cut off.
+            self.hold_until = self.hold_until.max(hold_until);
+            // They talk less to a node that they do not hear. Only a longer silence is a new fault.
+            let last = self.heard.max(self.asked);
+            if now.saturating_since(last) >= hold_until.saturating_since(now) {
+                self.standing = standing;
+                return true;
+            }
+            return false;
+        }
+        if self.standing == Standing::CutOff {
+            self.confirmed = now; // no member could confirm anything before
+        }
+        if self.standing != Standing::Connected || standing == Standing::CutOff {
+            self.hold_until = self.hold_until.max(hold_until);
+        }
+        (self.standing, self.since) = (standing, now);
+        true
+    }
+
+    /// Makes no accusations for the time `hold`, because others believed that this node is gone.
+    /// It may have been cut off, so its own view is old.
+    pub(crate) fn hold(&mut self, hold: Duration, now: Timestamp) {
+        // One `hold` must pass in between. Otherwise a liar could silence this node all the time.
+        let before = self.hold_until;
+        if before == Timestamp::ORIGIN || now >= before.saturating_add(hold) {
+            self.hold_until = now.saturating_add(hold);
+        }
+    }
+
+    /// Whether this node may accuse other members now. One that is not heard may do so: if the only
+    /// other member is deaf, it seems the same.
+    pub(crate) fn may_accuse(&self, now: Timestamp) -> bool {
+        self.standing != Standing::CutOff && now >= self.hold_until
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(seconds: u64) -> Timestamp {
+        Timestamp::from_nanos(seconds * 1_000_000_000)
+    }
+
+    /// Goal: the longest stall of the last minute is known, also after shorter ones.
+    #[test]
+    fn the_longest_recent_stall_is_remembered() {
+        let ms = Duration::from_millis;
+        let mut health = Health::new(at(0));
+        for (second, stall) in [(1, 300), (2, 900), (3, 100), (4, 500)] {
+            health.record_stall(ms(stall), at(second), at(0));
+        }
+        assert_eq!(health.longest_stall(at(0)), ms(900));
+        assert_eq!(health.longest_stall(at(3)), ms(500));
+        assert_eq!(health.longest_stall(at(5)), Duration::ZERO);
+        health.record_stall(ms(1), at(9), at(3));
+        assert_eq!(health.longest_stall(at(0)), ms(500), "older ones are forgotten");
+    }
+
+    /// Goal: a node is isolated only when no neighbour answers and no other member is heard.
+    #[test]
+    fn one_answer_is_enough_to_be_connected() {
+        let health = Health::new(at(0));
+        let patience = Duration::from_secs(3);
+        let seems = |unanswering, now| {
+            let neighbours = Neighbours { all: 4, silent: 4, unanswering };
+            health.seems_isolated(neighbours, patience, at(now))
+        };
+        assert!(seems(4, 2));
+        assert!(!seems(3, 2), "one neighbour answers");
+        assert!(!seems(4, 1), "another member was heard just now");
+    }
+
+    /// Goal: no liar keeps a node from accusing for more than half of the time.
+    #[test]
+    fn a_node_is_silenced_for_half_of_the_time_at_most() {
+        let mut health = Health::new(at(0));
+        let hold = Duration::from_secs(3);
+        let mut silenced = 0;
+        for second in 1..=60 {
+            health.hold(hold, at(second));
+            silenced += u32::from(!health.may_accuse(at(second)));
+        }
+        assert!((1..=30).contains(&silenced), "{silenced}");
+    }
+}

@@ -1,0 +1,185 @@
+//! What all layers above the table share: the time, this node's identity and health, the timers,
+//! the random numbers and the queue of outputs.
+
+mod health;
+mod leaving;
+mod myself;
+mod outbox;
+mod patience;
+mod timers;
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::proto::config::{Config, Safeguard};
+use crate::proto::farewell::{first_half, hashed, keyed, session_of};
+use crate::proto::io::{Change, Event, Output, Standing};
+use crate::proto::pace::{self, Permille};
+use crate::proto::rng::Rng;
+use crate::proto::state::Liveness;
+use crate::proto::table::Member;
+use crate::proto::watch::Watch;
+use crate::wire::{Farewell, Presence, SentAt, Span};
+
+pub(crate) use health::{Health, Neighbours};
+pub(crate) use leaving::Leaving;
+pub(crate) use myself::{Answer, Myself};
+pub(crate) use outbox::Outbox;
+pub use patience::Patience;
+pub(crate) use timers::{Timer, Timers};
+
+/// Everything that a node knows about itself, and its ways to act.
+#[derive(Debug)]
+pub(crate) struct Context {
+    /// The time of the input that is being handled. It never goes back.
+    pub(crate) now: Timestamp,
+    /// How long the datagram has waited that is being handled, if it is one.
+    pub(crate) waited: Duration,
+    pub(crate) me: Myself,
+    pub(crate) health: Health,
+    pub(crate) timers: Timers,
+    pub(crate) rng: Rng,
+    pub(crate) outbox: Outbox,
+    farewell: Farewell,
+    started: Timestamp,
+}
+
+impl Context {
+    /// Creates the side of a node that starts at `now`. All secrets and random numbers come from
+    /// `seed`.
+    pub(crate) fn new(config: Config, seed: &[u8; 32], now: Timestamp) -> Self {
+        // One seed gives several secrets that reveal nothing about each other.
+        let farewell = Farewell(first_half(&keyed(seed, &[b"farewell"])));
+        let jitter = keyed(seed, &[b"jitter"]).first_chunk().copied().unwrap_or_default();
+        Self {
+            now,
+            waited: Duration::ZERO,
+            me: Myself::new(config, now),
+            health: Health::new(now),
+            timers: Timers::default(),
+            rng: Rng::new(u64::from_be_bytes(jitter)),
+            outbox: Outbox::new(session_of(farewell)),
+            farewell,
+            started: now,
+        }
+    }
+
+    /// Returns the time that lies `length` ahead, in parts of this node's own interval.
+    pub(crate) fn after(&self, length: Permille) -> Timestamp {
+        self.now.saturating_add(length.of(self.me.interval()))
+    }
+
+    /// Returns how long ago `mark` was.
+    pub(crate) fn since(&self, mark: Timestamp) -> Duration {
+        self.now.saturating_since(mark).into()
+    }
+
+    /// Returns whether a rule of the protocol is on. Only the simulator switches rules off.
+    pub(crate) const fn has(&self, safeguard: Safeguard) -> bool {
+        self.me.config().safeguards.has(safeguard)
+    }
+
+    /// Returns when this node started.
+    pub(crate) const fn started(&self) -> Timestamp {
+        self.started
+    }
+
+    /// Returns this node's longest stall of the last minute or so.
+    pub(crate) fn longest_stall(&self) -> Duration {
+        let memory = pace::STALL_MEMORY.of(self.me.interval());
+        self.health.longest_stall(self.now.saturating_sub(memory))
+    }
+
+    /// Returns the time on this node's own clock, for messages that come back.
+    pub(crate) fn sent_at(&self) -> SentAt {
+        SentAt(Span::of(self.since(self.started)))
+    }
+
+    /// Returns when this node sent what now comes back. A made-up time may be far in the future.
+    pub(crate) fn time_of(&self, SentAt(since_start): SentAt) -> Timestamp {
+        self.started.saturating_add(since_start.get())
+    }
+
+    /// Returns whether a process that has run for this long is still filling its table.
+    pub(crate) fn is_new(&self, runs_for: Duration) -> bool {
+        runs_for < pace::RETURNED.of(self.me.interval())
+    }
+
+    /// Returns how long this process has been running.
+    pub(crate) fn runs_for(&self) -> Span {
+        Span::of(self.since(self.started))
+    }
+
+    /// Returns what others are told about this node, once it knows its address.
+    pub(crate) fn presence(&self) -> Option<Presence> {
+        Some(Presence { lasted: self.runs_for(), ..self.me.presence(self.outbox.session())? })
+    }
+
+    /// Records that this node has met no other member since its start, although it looks for some.
+    pub(crate) fn stand_alone(&mut self) {
+        if self.health.stand(Standing::CutOff, self.started, self.after(pace::HOLD)) {
+            let event = self.event(Change::Standing(Standing::CutOff));
+            self.outbox.tell(Event { before: self.since(self.started), ..event });
+        }
+    }
+
+    /// Sends everything as another session from now on, which ends with `farewell`.
+    pub(crate) fn begin_session(&mut self, farewell: Farewell) {
+        self.farewell = farewell;
+        self.outbox.begin_session(session_of(farewell));
+    }
+
+    /// Returns the patience with the member that `watch` is for.
+    pub(crate) fn patience(&self, watch: &Watch) -> Patience {
+        Patience::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
+    }
+
+    /// Reports a change of a member to the users of the agent.
+    pub(crate) fn emit(&mut self, member: &Member, change: Change) {
+        self.outbox.tell(member.event(change, self.now));
+    }
+
+    /// Reports a change of this node itself.
+    pub(crate) fn emit_own(&mut self, change: Change) {
+        let event = self.event(change);
+        self.outbox.tell(event);
+    }
+
+    /// Returns the event that this node itself has changed.
+    fn event(&self, change: Change) -> Event {
+        let identity = &self.me.config().identity;
+        // An event needs an address, also before any other member has said where it sees this node.
+        let addr = self.me.addr().unwrap_or_else(|| SocketAddr::from(([0, 0, 0, 0], 0)));
+        Event {
+            number: 0,
+            at: self.now,
+            change,
+            liveness: Liveness::Up,
+            id: identity.id,
+            name: identity.name.clone(),
+            addr,
+            incarnation: identity.incarnation,
+            phi: None,
+            labels: identity.labels.clone(),
+            before: Duration::ZERO,
+            runs_for: Some(self.since(self.started)),
+            cause: None,
+            back_within: None,
+            unconfirmed: false,
+        }
+    }
+
+    /// Returns what this node reveals when it says good-bye.
+    pub(crate) fn farewell(&self, will_return: bool) -> Farewell {
+        if will_return { hashed(self.farewell) } else { self.farewell }
+    }
+
+    /// Ends this node: no timer fires any more.
+    pub(crate) fn stop(&mut self) {
+        self.me.stop();
+        self.timers.clear();
+        self.outbox.push(Output::Stopped);
+    }
+}

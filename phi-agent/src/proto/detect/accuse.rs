@@ -1,0 +1,257 @@
+//! Accusations: made, repeated, withdrawn; and the answers to those of others.
+//!
+//! ```text
+//!  accuser ── accusation(round) ──▶ subject    ──▶ refutes with a higher incarnation
+//!                               ├─▶ observers  ──▶ vouch(age of their own last sign), or ask too
+//!                               └─▶ neighbours, after 0.3 η or with a second accuser
+//! ```
+//!
+//! The sender of an accusation is always the accuser. No member passes accusations on. The claims
+//! of one accuser are numbered, so that an accusation never overtakes its own retraction.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::verdict;
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::membership::{Membership, claims, evidence, forget, refute};
+use crate::proto::pace;
+use crate::proto::send::{Limit, Transport, messages};
+use crate::proto::state::State;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Sender, Table};
+use crate::proto::watch::{Accusing, Probing};
+use crate::wire::{Accusation, Finding, Grounds, Rumor, Span};
+
+/// How long a process that one member reports can answer hellos. Seeds get one each 5 s.
+const UNMET: Duration = Duration::from_secs(10);
+
+/// Accuses `id`, or repeats the accusation. Returns when to look again.
+pub(crate) fn accuse(
+    id: NodeId,
+    grounds: Grounds,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Timestamp {
+    let (own, now) = (net.cx.me.id(), net.cx.now);
+    let Some(member) = members.get_mut(id) else { return Timestamp::MAX };
+    let incarnation = member.state.incarnation;
+    let Some(watch) = member.active_watch_mut() else { return Timestamp::MAX };
+    // An accusation that stands keeps its number, so that repetitions do not look like new ones.
+    let begun = || Accusing::new(grounds, net.cx.me.next_round(), now);
+    let is_frozen = watch.probing().is_some_and(Probing::host_answers);
+    let accusing = watch.accusing.get_or_insert_with(begun);
+    let (grounds, round) = (accusing.grounds(), accusing.round());
+    let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
+    let flood_at = accusing.since().saturating_add(pace::ACCUSE_FLOOD.of(net.cx.me.interval()));
+    let accusation = Accusation { subject: id, incarnation, round, grounds };
+    if accusing.take_due_send(net.cx.after(pace::ACCUSE_AGAIN), now) {
+        member.jury.accuse(own, &accusation, net.cx.after(pace::CLAIM), now);
+        for concerned in concerned(id, members, &net.cx) {
+            messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
+        }
+    }
+    // This node's own accusation is among them.
+    let accusers = members.get(id).map_or(0, |m| m.jury.against(incarnation, now).count());
+    let Some(accusing) = members.watch_mut(id).and_then(|watch| watch.accusing.as_mut()) else {
+        return Timestamp::MAX;
+    };
+    let must_flood = accusing.take_due_flood(flood_at, accusers, now);
+    let next = accusing.next(flood_at, now);
+    if must_flood && net.cx.has(Safeguard::Flood) {
+        net.spread(Rumor::Accusation(accusation), None);
+    }
+    verdict::count(id, members, net);
+    next
+}
+
+/// Returns the members that an accusation of `id` concerns: itself, its observers, and those that
+/// decide in their place.
+fn concerned(id: NodeId, table: &Table, cx: &Context) -> BTreeSet<NodeId> {
+    let mut concerned = table.observers(id);
+    concerned.extend(table.electorate(id, cx.now));
+    concerned.insert(id);
+    concerned.remove(&cx.me.id());
+    concerned
+}
+
+/// Withdraws this node's own accusation of `id`, if there was a sign since.
+pub(crate) fn retract_if_answered(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(watch) = members.watch_mut(id) else { return };
+    let Some(accusing) = watch.accusing else { return };
+    // Each reason needs its own answer: a deaf member may send, but it must also hear.
+    let answered = match accusing.grounds() {
+        Grounds::Silent | Grounds::Frozen | Grounds::Refused => watch.signs.last(),
+        Grounds::Deaf => watch.signs.last_heard_us(),
+    };
+    if answered <= accusing.since() {
+        return;
+    }
+    watch.accusing = None;
+    // The higher number withdraws all accusations that are still on their way.
+    let round = net.cx.me.next_round();
+    let retraction = Rumor::Retraction { subject: id, round };
+    if let Some(member) = members.get_mut(id) {
+        member.jury.retract(net.cx.me.id(), round);
+    }
+    for concerned in concerned(id, members, &net.cx) {
+        messages::send_rumor(concerned, retraction.clone(), members, net);
+    }
+    // Everyone who heard the accusation must hear that it is over.
+    if accusing.was_flooded() {
+        net.spread(retraction, None);
+    }
+    verdict::count(id, members, net);
+}
+
+pub(crate) fn on_accusation(
+    from: Sender,
+    accusation: &Accusation,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let accuser = from.id;
+    let Accusation { subject, incarnation, .. } = *accusation;
+    if subject == net.cx.me.id() {
+        refute::refute(incarnation, Some(accuser), members, net);
+        return Ok(());
+    }
+    // The accuser may have been cut off itself, so its view does not count.
+    if !members.is_present(accuser) || evidence::is_back(accuser, members, &net.cx) {
+        return Err(DropReason::Gone);
+    }
+    if is_unmet_and_silent(from, accusation, members, net) {
+        // No other member may have met this process, so the accuser would wait for them forever.
+        if net.may(Limit::Contradiction, accuser, pace::REFUTE_SPACING) {
+            let gone = Rumor::Found { id: subject, incarnation, finding: Finding::Down };
+            messages::send_rumor(accuser, gone, members, net);
+        }
+        return Ok(());
+    }
+    forget::remind(accuser, (subject, incarnation), members, net);
+    let known = members.get(subject).ok_or(DropReason::Unknown)?;
+    if !known.is_present() && incarnation.start == known.state.incarnation.start {
+        // Both say that it is gone. The accuser only knows a later incarnation.
+        let gone = State { incarnation, ..known.state };
+        members.apply(subject, gone, Some(accuser), net);
+    }
+    let known = members.get(subject).ok_or(DropReason::Unknown)?;
+    if incarnation < known.state.incarnation || !known.is_present() {
+        correct(subject, accuser, members, net);
+        return Err(DropReason::Stale);
+    }
+    if incarnation > known.state.incarnation {
+        // The accuser also says that this incarnation exists.
+        let _counted = claims::on_found(from, subject, State::up(incarnation), members, net);
+    }
+    // The accuser repeats it at its own pace, so a slow accuser's claim must last longer.
+    let promised = members.get(accuser).map(|member| member.interval.get());
+    let interval = net.cx.me.interval().max(promised.unwrap_or_default());
+    let until = from.arrived.saturating_add(pace::CLAIM.of(interval));
+    let member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
+    if member.jury.accuse(accuser, accusation, until, net.cx.now) {
+        vouch_if_heard(accuser, accusation, members, net);
+        net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
+    }
+    verdict::count(subject, members, net);
+    Ok(())
+}
+
+/// Returns whether the accused process is one that this node could not reach since the accuser
+/// reported it.
+fn is_unmet_and_silent(
+    from: Sender,
+    accusation: &Accusation,
+    members: &Membership,
+    net: &Transport,
+) -> bool {
+    let Accusation { subject, incarnation, .. } = *accusation;
+    let is_later = members.last_incarnation(subject).is_none_or(|it| it.start < incarnation.start);
+    let then = net.cx.now.saturating_sub(UNMET);
+    let place = members.witnesses().place(subject, from.id, then);
+    let is_silent = place.is_some_and(|addr| net.contacts().is_silent(addr));
+    !members.is_present(subject) && is_later && is_silent
+}
+
+/// Answers an accusation with the age of this node's own last sign, if it had one recently.
+fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: &mut Transport) {
+    let Accusation { subject, grounds, .. } = *accusation;
+    let Some(watch) = table.watch(subject) else { return };
+    let (life, heard) = watch.signs.to_tell();
+    // The answer must fit the accusation: was it heard, or does it hear?
+    let sign = if grounds == Grounds::Deaf { heard } else { life };
+    let patience = net.cx.patience(watch).length;
+    if sign.is_none_or(|sign| net.cx.since(sign) >= patience)
+        || !net.may(Limit::Vouch, subject, pace::ANSWER_SPACING)
+    {
+        return;
+    }
+    // All that decide need to know it, not only the accuser.
+    let mut askers = table.electorate(subject, net.cx.now);
+    askers.insert(accuser);
+    askers.remove(&net.cx.me.id());
+    let age = |mark| Span::of(net.cx.since(mark));
+    let Some(ages) = life.map(|life| (age(life), heard.map(age))) else { return };
+    for asker in askers {
+        messages::send_vouch(subject, asker, ages, table, net);
+    }
+}
+
+/// Tells `accuser` the state of `subject`, which its accusation did not take into account.
+fn correct(subject: NodeId, accuser: NodeId, table: &Table, net: &mut Transport) {
+    if !net.may(Limit::Vouch, subject, pace::ANSWER_SPACING) {
+        return;
+    }
+    let Some(member) = table.get(subject) else { return };
+    let (incarnation, finding) = (member.state.incarnation, member.state.finding(net.cx.now));
+    messages::send_rumor(accuser, Rumor::Found { id: subject, incarnation, finding }, table, net);
+}
+
+pub(crate) fn on_retraction(
+    from: Sender,
+    (subject, round): (NodeId, u64),
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if !members.is_present(from.id) {
+        return Err(DropReason::Gone);
+    }
+    let member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
+    if !member.jury.retract(from.id, round) {
+        return Err(DropReason::Overtaken);
+    }
+    verdict::count(subject, members, net);
+    Ok(())
+}
+
+/// Handles the report of another observer that it heard `subject`.
+pub(crate) fn on_vouch(
+    from: Sender,
+    (subject, incarnation): (NodeId, Incarnation),
+    (age, heard): (Span, Option<Span>),
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if !members.is_present(from.id) {
+        return Err(DropReason::Gone);
+    }
+    let known = members.get(subject).ok_or(DropReason::Unknown)?.state.incarnation;
+    // No member can vouch for itself: its own messages show that it lives.
+    // A member that has moved has a later incarnation, which only others may know yet.
+    if incarnation < known || incarnation.start != known.start || subject == from.id {
+        return Err(DropReason::Stale);
+    }
+    let then = |age: Span| from.arrived.saturating_sub(age.get());
+    if net.cx.has(Safeguard::Vouches)
+        && let Some(watch) = members.watch_mut(subject)
+    {
+        watch.record_vouch(then(age), heard.map(then));
+        retract_if_answered(subject, members, net);
+        net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
+    }
+    Ok(())
+}

@@ -1,0 +1,109 @@
+//! Which members this node watches: its neighbours on the rings, and for a while those whose
+//! observers are suspected.
+
+use phi_core::Timestamp;
+
+use super::heartbeat;
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::io::Change;
+use crate::proto::membership::Membership;
+use crate::proto::pace;
+use crate::proto::send::Transport;
+use crate::proto::state::Liveness;
+use crate::proto::table::Table;
+use crate::proto::watch::{Watch, free_turn};
+
+/// Starts and ends watches, if the rings have changed. A new neighbour gets a heartbeat at once.
+pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
+    if !members.take_review() || net.cx.me.has_stopped() {
+        return;
+    }
+    let neighbours = members.observers(net.cx.me.id());
+    for id in members.watched() {
+        let must_continue = members
+            .watch(id)
+            .is_some_and(|watch| watch.duty.must_continue(watch.accusing.is_some(), net.cx.now));
+        let is_due = must_continue || neighbours.contains(&id);
+        if !is_due || !members.is_present(id) {
+            end(id, members, &mut net.cx);
+        }
+    }
+    for id in neighbours {
+        begin(id, members, net);
+        // This node may have watched it in place of others before.
+        if let Some(watch) = members.watch_mut(id) {
+            watch.duty.keep();
+        }
+        if !net.cx.timers.contains(Timer::Judge(id)) {
+            net.cx.timers.set(Timer::Judge(id), net.cx.now);
+        }
+    }
+    let is_any_down = members.count(Liveness::Down) > 0;
+    if is_any_down && !net.cx.timers.contains(Timer::Dead) {
+        net.cx.timers.set(Timer::Dead, net.cx.now.saturating_add(net.cx.me.interval()));
+    }
+}
+
+/// Watches `id` from now on, if this node does not do so already.
+fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    if members.watch(id).is_some() {
+        return;
+    }
+    // Its turn is the middle of the longest gap between the others.
+    let turn = turn(members, &net.cx);
+    let Some(member) = members.get_mut(id) else { return };
+    let (interval, detection) = (member.interval, &net.cx.me.config().detection);
+    let watch = member.watch.get_or_insert_with(|| Box::new(Watch::new(interval, detection)));
+    watch.resume(net.cx.now);
+    watch.duty.turn = turn;
+    members.index_watch(id);
+    if net.cx.me.is_running() {
+        heartbeat::send(id, members, net);
+    }
+    net.cx.timers.set(Timer::Judge(id), net.cx.after(pace::FIRST_SIGN));
+}
+
+/// Returns when in each beat a new neighbour gets its heartbeat.
+fn turn(table: &Table, cx: &Context) -> std::time::Duration {
+    if !cx.has(Safeguard::Turns) {
+        return std::time::Duration::ZERO;
+    }
+    let taken = table.neighbours().filter_map(|member| Some(member.active_watch()?.duty.turn));
+    free_turn(taken.collect(), cx.me.interval())
+}
+
+fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
+    cx.timers.cancel(Timer::Judge(id));
+    cx.timers.cancel(Timer::Heartbeat(id));
+    if let Some(member) = members.get_mut(id) {
+        if member.forget_fault() {
+            cx.emit(member, Change::Link(None));
+        }
+        member.active_watch_mut().into_iter().for_each(Watch::end);
+    }
+    members.index_watch(id);
+}
+
+/// Looks soon for members whose observers are suspected.
+pub(crate) fn plan_takeover(cx: &mut Context) {
+    // One look covers all suspicions that arise together.
+    if !cx.timers.contains(Timer::Takeover) {
+        cx.timers.set(Timer::Takeover, cx.after(pace::TAKEOVER_LOOK));
+    }
+}
+
+/// Watches for a while the members that have too few unsuspected observers.
+pub(crate) fn take_over(members: &mut Membership, net: &mut Transport) {
+    let until: Timestamp = net.cx.after(pace::TAKEOVER);
+    // If half of a cluster is suspected, no member can watch all that need it.
+    let most = 2 * net.cx.me.config().observers.get();
+    for id in members.orphans(net.cx.now).into_iter().take(most) {
+        begin(id, members, net);
+        if let Some(watch) = members.watch_mut(id) {
+            watch.duty.take_over(until);
+        }
+        net.cx.timers.set(Timer::Judge(id), net.cx.now);
+    }
+}

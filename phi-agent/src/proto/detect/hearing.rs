@@ -1,0 +1,208 @@
+//! What heartbeats, probes and other messages show: that a member is alive, and hears this node.
+
+use std::time::Duration;
+
+use super::relays::Relays;
+use super::{accuse, judge};
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::config::Safeguard;
+use crate::proto::context::Timer;
+use crate::proto::io::Standing;
+use crate::proto::membership::{Membership, claims, refute};
+use crate::proto::pace;
+use crate::proto::send::{Transport, messages, sync};
+use crate::proto::state::State;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Sender, Table, digest};
+use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, Span};
+
+/// The times in messages are whole numbers of this, rounded down.
+const TICK: Duration = Duration::from_micros(1);
+
+/// Records that a member itself has sent something. `is_fresh` says that it is a sign of life.
+///
+/// # Errors
+///
+/// [`DropReason::Stale`] if the message comes from an older incarnation. The sender is notified.
+pub(crate) fn hear(
+    from: Sender,
+    incarnation: Incarnation,
+    is_fresh: bool,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let id = from.id;
+    net.cx.health.record_heard(from.arrived);
+    if net.cx.health.standing().0 == Standing::CutOff {
+        net.stand(Standing::Connected);
+    }
+    let known = members.get(id).ok_or(DropReason::Unknown)?.state.incarnation;
+    if incarnation < known {
+        claims::notify(id, pace::NOTICE_SPACING, members, net);
+        return Err(DropReason::Stale);
+    }
+    if is_fresh
+        && let Some(watch) = members.watch_mut(id)
+        && watch.record_life(from.arrived)
+    {
+        // It was away for long, so what it says about others may be old.
+        members.on_return(id, &net.cx);
+    }
+    if incarnation > known {
+        members.apply(id, State::up(incarnation), Some(id), net);
+    }
+    accuse::retract_if_answered(id, members, net);
+    Ok(())
+}
+
+/// Records that a member showed just now that it hears this node.
+pub(crate) fn is_heard(table: &Table, net: &mut Transport) {
+    net.measure_round_trip(table);
+    net.cx.health.record_confirmed(net.cx.now);
+    net.stand(Standing::Connected);
+}
+
+/// Asks a neighbour for its table if it differs from this node's, and not only for a moment.
+pub(crate) fn compare(
+    id: NodeId,
+    heartbeat: &Heartbeat,
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    let differs = heartbeat.table != digest::whole(&members.digest(net.cx.me.incarnation()));
+    let Some(watch) = members.watch_mut(id) else { return };
+    // One difference may be news that is still on its way. Members that have just met do not wait.
+    let differs_again = watch.note_table(differs);
+    let has_just_met = heartbeat.hello
+        && !net.cx.is_new(heartbeat.sent.0.get())
+        && net.cx.has(Safeguard::HelloPull);
+    if differs_again || differs && has_just_met {
+        sync::pull(id, net);
+    } else if !differs {
+        sync::on_agreement(net);
+    }
+}
+
+pub(crate) fn on_heartbeat(
+    from: Sender,
+    heartbeat: &Heartbeat,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let Sender { id, arrived } = from;
+    let sequence = net.cx.has(Safeguard::Sequence);
+    // A copy that the network held back does not show that the member lives now.
+    let is_newer = members.watch(id).is_none_or(|watch| watch.is_newer(heartbeat.number));
+    let is_fresh = is_newer || !sequence;
+    hear(from, heartbeat.incarnation, is_fresh, members, net)?;
+    if !members.is_present(id) {
+        // It does not know that it was given up, or its refutation was lost.
+        claims::notify(id, pace::NOTICE_SPACING_BEATS, members, net);
+        return Ok(());
+    }
+    if let Some(watch) = members.watch_mut(id) {
+        let recorded = watch.record(heartbeat, arrived, sequence);
+        if recorded.is_ok()
+            && let Some(echo) = heartbeat.echo
+        {
+            let is_news = watch.record_answer(net.cx.time_of(echo.sent), echo.held.get(), arrived);
+            if is_news {
+                is_heard(members, net);
+            }
+        }
+        // Recordings keep late heartbeats as well, but each only once.
+        if recorded != Err(DropReason::Duplicate) {
+            net.cx.outbox.report_heard(id, heartbeat, arrived);
+        }
+        recorded?;
+    }
+    if let Some(claim) = heartbeat.accused {
+        refute::refute(claim, Some(id), members, net);
+    }
+    compare(id, heartbeat, members, net);
+    judge::judge(id, members, net);
+    Ok(())
+}
+
+pub(crate) fn on_probe(
+    from: Sender,
+    probe: &Probe,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if probe.subject != net.cx.me.id() {
+        return Err(DropReason::Unknown); // another member had this address before
+    }
+    let heard = hear(from, probe.incarnation, true, members, net);
+    if !net.cx.me.is_running() {
+        messages::send_leave(from.id, members, net); // it has not heard the good-bye yet
+        return heard;
+    }
+    // The answer goes out first, also to a stale incarnation: this node is there.
+    let ack = Ack {
+        incarnation: net.cx.me.incarnation(),
+        echo: probe.sent,
+        stall: Span::of(net.cx.longest_stall()),
+        accused: members.get(from.id).and_then(Member::accused),
+        rumors: net.riding(),
+    };
+    messages::send(from.id, Message::Ack(ack), members, net);
+    heard?;
+    if let Some(claim) = probe.accused {
+        refute::refute(claim, Some(from.id), members, net);
+    }
+    Ok(())
+}
+
+pub(crate) fn on_ack(
+    from: Sender,
+    ack: &Ack,
+    relays: &mut Relays,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let Sender { id, arrived } = from;
+    hear(from, ack.incarnation, true, members, net)?;
+    let sent = net.cx.time_of(ack.echo);
+    if let Some(member) = members.get_mut(id) {
+        let asked = sent.saturating_add(TICK);
+        member.on_answer(asked, net.cx.now);
+        if member.hearsay.is_some_and(|hearsay| asked >= hearsay.since) {
+            claims::drop_claim(member, &mut net.cx); // it was asked whether it is gone, and it is not
+        }
+    }
+    if let Some(watch) = members.watch_mut(id) {
+        watch.stall = ack.stall.get();
+        watch.record_answer(sent, Duration::ZERO, arrived);
+    }
+    is_heard(members, net);
+    // Its answer shows both: it is alive, and it heard the probe.
+    let ages = [arrived, sent].map(|mark| Span::of(net.cx.since(mark)));
+    for asker in relays.take(id) {
+        messages::send_vouch(id, asker, (ages[0], Some(ages[1])), members, net);
+    }
+    if let Some(claim) = ack.accused {
+        refute::refute(claim, Some(id), members, net);
+    }
+    accuse::retract_if_answered(id, members, net);
+    net.cx.timers.reset(Timer::Judge(id), net.cx.now);
+    Ok(())
+}
+
+pub(crate) fn on_relay(
+    from: Sender,
+    relay: Relay,
+    relays: &mut Relays,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    hear(from, relay.incarnation, true, members, net)?;
+    let (subject, asker) = (relay.subject, from.id);
+    if !members.is_present(subject) || !members.is_present(asker) {
+        return Err(DropReason::Unknown);
+    }
+    let until = net.cx.now.saturating_add(net.cx.me.interval());
+    relays.add(subject, asker, until, net.cx.now)?;
+    messages::send_probe(subject, members, net);
+    Ok(())
+}

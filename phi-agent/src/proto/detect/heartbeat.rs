@@ -1,0 +1,54 @@
+//! Heartbeats: sent to every neighbour in its turn to feed its detector.
+//!
+//! Only heartbeats that the subject itself sent count, each number once and in order. Everything
+//! that must be said between two beats goes by other messages, which feed no detector.
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::context::{Context, Timer};
+use crate::proto::membership::Membership;
+use crate::proto::send::{Transport, messages};
+use crate::proto::table::{Table, digest};
+use crate::wire::{Heartbeat, Message, Rumors, Span};
+
+/// Begins the beat that was due at `due`. Each neighbour gets its heartbeat when its turn comes.
+pub(crate) fn begin_beat(due: Timestamp, table: &Table, cx: &mut Context) {
+    cx.me.next_beat();
+    let interval = cx.me.interval();
+    // Beats that were missed are not made up for: a burst of heartbeats would tell nothing new.
+    let begun = if due.saturating_add(interval) > cx.now { due } else { cx.now };
+    cx.timers.set(Timer::Beat, begun.saturating_add(interval));
+    for member in table.neighbours() {
+        if let Some(watch) = member.active_watch() {
+            cx.timers.set(Timer::Heartbeat(member.id), begun.saturating_add(watch.duty.turn));
+        }
+    }
+}
+
+/// Sends the heartbeat of this beat to a neighbour.
+pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    // One number is enough to notice a difference. A pull then carries all parts.
+    let table = digest::whole(&members.digest(net.cx.me.incarnation()));
+    let Some(member) = members.get_mut(id) else { return };
+    let accused = member.accused();
+    let is_met = member.is_met();
+    let Some(watch) = member.active_watch_mut() else { return };
+    let heartbeat = Heartbeat {
+        incarnation: net.cx.me.incarnation(),
+        number: net.cx.me.beat(),
+        sent: net.cx.sent_at(),
+        interval: net.cx.me.config().identity.interval,
+        echo: watch.echo(net.cx.now),
+        accused,
+        stall: Span::of(net.cx.longest_stall()),
+        hello: is_met && watch.take_hello(),
+        table,
+        rumors: if is_met { net.riding() } else { Rumors::default() },
+    };
+    let is_first = heartbeat.hello;
+    messages::send(id, Message::Heartbeat(heartbeat), members, net);
+    if is_first {
+        messages::tell_forgotten(id, members, net); // it may have been cut off at that time
+    }
+}

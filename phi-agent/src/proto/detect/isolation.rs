@@ -1,0 +1,84 @@
+//! Is it this node itself that hears no other member, or that none hears?
+
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Neighbours};
+use crate::proto::io::Standing;
+use crate::proto::membership::Membership;
+use crate::proto::pace;
+use crate::proto::send::{Transport, messages};
+use crate::proto::table::Table;
+use crate::proto::watch::{Probing, Watch};
+
+/// Members that are asked at random in one round.
+const PINGS: usize = 3;
+
+/// Unanswered probes of a neighbour that counts towards isolation.
+const ISOLATED_PROBES: u32 = 3;
+
+/// Returns whether more than half of the neighbours seem not to hear this node.
+pub(crate) fn is_mute(table: &Table, cx: &Context) -> bool {
+    let watches: Vec<&Watch> =
+        table.neighbours().filter_map(|member| member.active_watch()).collect();
+    let is_deaf = |watch: &&&Watch| {
+        cx.since(watch.signs.last_heard_us()) > pace::HEARD_MAX.of(watch.interval.get())
+    };
+    2 * watches.iter().filter(is_deaf).count() > watches.len()
+}
+
+/// Looks whether it is this node that hears no other member. If that may be so, asks members at
+/// random.
+pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
+    let mut neighbours = Neighbours::default();
+    for watch in table.neighbours().filter_map(|member| member.active_watch()) {
+        let silence = net.cx.since(watch.signs.last());
+        // One lost heartbeat is normal, so only longer silence counts.
+        let is_silent = silence > pace::ISOLATED_SILENCE.of(watch.interval.get());
+        let probes = watch.probing().map_or(0, Probing::since_sign);
+        neighbours.all += 1;
+        neighbours.silent += usize::from(is_silent);
+        neighbours.unanswering += usize::from(is_silent && probes >= ISOLATED_PROBES);
+    }
+    // With one other member, neither of the two can tell which side is cut off.
+    let is_pair = table.present_count() < 2;
+    if is_pair || 2 * neighbours.silent < neighbours.all {
+        return;
+    }
+    if net.cx.health.should_ping(net.cx.now, net.cx.me.interval()) {
+        for id in table.draw(PINGS, &mut net.cx.rng, |_| true) {
+            messages::send_probe(id, table, net);
+        }
+    }
+    let config = net.cx.me.config();
+    let patience = config.detection.patience(config.identity.interval);
+    if net.cx.has(Safeguard::Isolation)
+        && net.cx.health.seems_isolated(neighbours, patience, net.cx.now)
+    {
+        net.stand(Standing::CutOff);
+    }
+}
+
+/// Looks whether no member hears this node, although it hears others. One that looks for others,
+/// and has met none since its start, is cut off.
+pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
+    if members.census().is_alone()
+        && net.cx.since(net.cx.started()) >= pace::HOLD.of(net.cx.me.interval())
+    {
+        return net.cx.stand_alone();
+    }
+    let config = net.cx.me.config();
+    let patience = config.detection.patience(config.identity.interval);
+    let patience = patience.saturating_add(pace::DEAF_EXTRA.of(net.cx.me.interval()));
+    if net.cx.health.is_connected_since(net.cx.now)
+        && members.met().next().is_some()
+        && net.cx.has(Safeguard::Isolation)
+    {
+        let one_sided = pace::ONE_SIDED.of(net.cx.me.interval());
+        if net.cx.health.seems_unheard(patience, net.cx.now)
+            && net.cx.health.hears_others(one_sided)
+        {
+            net.stand(Standing::NotHeard);
+        }
+    } else if members.met().next().is_none() {
+        net.cx.health.record_confirmed(net.cx.now); // there is no member that could
+    }
+}

@@ -1,0 +1,135 @@
+//! Judging a neighbour: ask it, accuse it, withdraw an accusation.
+
+use phi_core::Timestamp;
+
+use super::{accuse, isolation, probe};
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::diagnose::host_check;
+use crate::proto::io::Change;
+use crate::proto::membership::{Membership, claims};
+use crate::proto::pace;
+use crate::proto::send::{Transport, addresses};
+use crate::proto::table::Table;
+use crate::proto::watch::{Case, Schedule};
+use crate::wire::Grounds;
+
+/// Does what is due for `id`, and sets when to look at it again.
+pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    if members
+        .watch(id)
+        .is_some_and(|watch| watch.duty.may_end(watch.accusing.is_some(), net.cx.now))
+    {
+        members.request_review(); // which ends the watch
+        return net.cx.timers.cancel(Timer::Judge(id));
+    }
+    // First the good news: a sign may have come since the accusation.
+    accuse::retract_if_answered(id, members, net);
+    let Some(case) = case(id, members, net) else {
+        return net.cx.timers.cancel(Timer::Judge(id));
+    };
+    check_link(id, &case, members, &mut net.cx);
+    let Some(watch) = members.watch(id) else { return };
+    let schedule = Schedule::of(watch, &case, net.cx.now);
+    if schedule.refused_at <= net.cx.now && take_word_of_others(id, members, net) {
+        return;
+    }
+    let Some(watch) = members.watch_mut(id) else { return };
+    let mut next = schedule.doubt_at;
+    if schedule.doubt_at <= net.cx.now {
+        // Before any accusation, ask it, and look whether this node is the one that is cut off.
+        next = probe::ask(id, members, net);
+        // The answer should be there before the verdict.
+        if schedule.silent_at <= net.cx.after(pace::HOST_CHECK) {
+            host_check::ask(id, members, &mut net.cx);
+        }
+        isolation::check_isolation(members, net);
+    } else {
+        watch.trust();
+    }
+    if net.cx.health.may_accuse(net.cx.now)
+        && let Some(grounds) = grounds(id, &schedule, &case, members, &net.cx)
+    {
+        next = next.min(accuse::accuse(id, grounds, members, net));
+    }
+    let Schedule { refused_at, silent_at, deaf_at, .. } = schedule;
+    let times = [refused_at, silent_at, deaf_at];
+    let next = times.into_iter().filter(|at| *at > net.cx.now).fold(next, Timestamp::min);
+    net.cx.timers.set(Timer::Judge(id), next);
+}
+
+/// Looks whether the link to `id` is broken in one direction.
+fn check_link(id: NodeId, case: &Case, members: &mut Membership, cx: &mut Context) {
+    let Some(watch) = members.watch(id) else { return };
+    let mut found = watch.find_fault(case.patience, cx.now);
+    // The fault may be that of one of the two hosts. Then all of its links seem to be broken, and
+    // for a moment after it has healed.
+    let settled = cx.now.saturating_sub(case.patience);
+    let is_of_host = || {
+        case.is_suspected
+            || !cx.health.is_connected_since(settled)
+            || isolation::is_mute(members, cx)
+    };
+    if found.is_some() && found != watch.fault && is_of_host() {
+        found = watch.fault;
+    }
+    if let Some(member) = members.get_mut(id)
+        && member.active_watch_mut().is_some_and(|watch| watch.note_fault(found, cx.now))
+    {
+        cx.emit(member, Change::Link(found));
+    }
+}
+
+/// Applies what others say about `id`, if they say that it is gone. A refusal answers for it.
+fn take_word_of_others(id: NodeId, members: &mut Membership, net: &mut Transport) -> bool {
+    let Some(member) = members.get_mut(id) else { return false };
+    let Some(hearsay) = member.hearsay else { return false };
+    claims::drop_claim(member, &mut net.cx);
+    members.apply(id, hearsay.state, None, net)
+}
+
+/// Returns what the watch over `id` cannot know by itself.
+fn case(id: NodeId, table: &Table, net: &Transport) -> Option<Case> {
+    let member = table.get(id)?;
+    let watch = member.active_watch()?;
+    let charges = member.jury.against(member.state.incarnation, net.cx.now);
+    // This node's own accusation must not confirm itself.
+    let others = charges.filter(|(accuser, _)| *accuser != net.cx.me.id());
+    let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();
+    let patience = net.cx.patience(watch).length;
+    // A member that many others greet may have no address left for this node.
+    let reachable_from = if member.is_met() {
+        member.introduced
+    } else {
+        watch.signs.since().saturating_add(addresses::WINDOW)
+    };
+    Some(Case {
+        patience,
+        reachable_from,
+        slack: net.slack(),
+        threshold: net.cx.me.config().detection.threshold(watch.interval),
+        is_suspected: !others.is_empty(),
+        is_refused_to_others: others.contains(&Grounds::Refused),
+    })
+}
+
+/// Returns why `id` may be accused now: as before, or for a new reason.
+fn grounds(
+    id: NodeId,
+    schedule: &Schedule,
+    case: &Case,
+    table: &Table,
+    cx: &Context,
+) -> Option<Grounds> {
+    let watch = table.watch(id)?;
+    // An accusation stands until it is answered, even if its reason has become weaker.
+    if let Some(accusing) = watch.accusing {
+        return Some(accusing.grounds());
+    }
+    let grounds = schedule.grounds(watch, case, cx.now)?;
+    // If most neighbours do not hear this node, the fault is its own.
+    let is_own_fault =
+        grounds == Grounds::Deaf && cx.has(Safeguard::Isolation) && isolation::is_mute(table, cx);
+    (!is_own_fault).then_some(grounds)
+}

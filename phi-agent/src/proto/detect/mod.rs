@@ -1,0 +1,37 @@
+//! Failure detection: heartbeats, probes, accusations and the verdict.
+
+pub(crate) mod accuse;
+pub(crate) mod duties;
+pub(crate) mod hearing;
+pub(crate) mod heartbeat;
+pub(crate) mod isolation;
+pub(crate) mod judge;
+pub(crate) mod probe;
+mod relays;
+pub(crate) mod stalls;
+pub(crate) mod verdict;
+
+pub(crate) use relays::Relays;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+    use crate::proto::state::Liveness::{Down, Suspect};
+    use crate::wire::{Accusation, Grounds};
+
+    #[test]
+    fn three_of_four_observers_decide() {
+        let (mut members, mut net) = layers(4);
+        let accusation =
+            Accusation { subject: id(4), incarnation: FIRST, round: 1, grounds: Grounds::Silent };
+        let states = [1, 1, 2, 3].map(|by| {
+            assert_eq!(
+                accuse::on_accusation(from(by), &accusation, &mut members, &mut net),
+                Ok(())
+            );
+            members.get(id(4)).expect("known").state.liveness
+        });
+        assert_eq!(states, [Suspect, Suspect, Suspect, Down]);
+    }
+}

@@ -1,0 +1,144 @@
+//! Questions whether a member is there: asked directly, and through others.
+
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::diagnose::cause;
+use crate::proto::membership::Membership;
+use crate::proto::pace;
+use crate::proto::send::{Limit, Transport, greet, messages};
+use crate::proto::state::Liveness;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Table};
+use crate::wire::{Header, Message, Relay};
+
+/// Members drawn at random that ask in this node's place, next to one other observer. Helpers that
+/// are always the same would fail together.
+const HELPERS_AT_RANDOM: usize = 2;
+
+/// All members together ask one member that is down each 1/8 interval.
+const DEAD_ASKED_BY: u32 = 8;
+
+/// Asks `id` whether it is there, if a probe is due. Returns when the next one is.
+pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> Timestamp {
+    let Some(watch) = members.watch_mut(id) else { return Timestamp::MAX };
+    let has_no_sign = watch.signs.has_no_sign();
+    let probing = watch.doubt(net.cx.now);
+    if net.cx.now < probing.next_at() {
+        return probing.next_at();
+    }
+    let spacing = probing.count_probe(has_no_sign);
+    // Without jitter, all observers would ask at the same time.
+    let wait = net.cx.rng.jittered(spacing.of(net.cx.me.interval()));
+    probing.wait(wait, net.cx.now);
+    let (next, needs_help) = (probing.next_at(), probing.needs_help());
+    messages::send_probe(id, members, net);
+    if needs_help && net.cx.has(Safeguard::IndirectProbes) {
+        ask_others(id, members, net);
+    }
+    next
+}
+
+/// Asks one other observer and two members at random to probe `subject`.
+fn ask_others(subject: NodeId, table: &Table, net: &mut Transport) {
+    let own = net.cx.me.id();
+    let is_usable = |id: &NodeId| *id != own && *id != subject;
+    let observers = table.unsuspected_observers(subject, net.cx.now);
+    let mut observers: Vec<NodeId> = observers.into_iter().filter(is_usable).collect();
+    let helpers = if net.cx.has(Safeguard::RandomHelpers) {
+        let mut helpers = net.cx.rng.draw(&mut observers, 1);
+        let can_help = |it: &Member| it.is_met() && it.id != subject && !helpers.contains(&it.id);
+        helpers.extend(table.draw(HELPERS_AT_RANDOM, &mut net.cx.rng, can_help));
+        helpers
+    } else {
+        observers.truncate(1 + HELPERS_AT_RANDOM); // the same ones each time
+        observers
+    };
+    for helper in helpers {
+        ask_through(helper, subject, table, net);
+    }
+}
+
+/// Asks `helper` to probe `subject`.
+fn ask_through(helper: NodeId, subject: NodeId, table: &Table, net: &mut Transport) {
+    let relay = Relay { incarnation: net.cx.me.incarnation(), subject };
+    messages::send(helper, Message::Relay(relay), table, net);
+}
+
+/// Returns whether a refusal quotes what this node sent since it last heard `id`. Others are old or
+/// made up, because a session can be read off the wire.
+fn is_caused(quoted: &[u8], id: NodeId, table: &Table, cx: &Context) -> bool {
+    let Ok(header) = Header::parse(quoted) else { return false };
+    header.session == cx.outbox.session()
+        && header.sequence <= cx.outbox.sealer().sequence()
+        && table.get(id).is_some_and(|member| member.seals.is_unanswered(header.sequence))
+}
+
+/// Handles a message "port unreachable": the host at `to` answers, but no process listens there.
+pub(crate) fn on_unreachable(
+    to: SocketAddr,
+    quoted: &[u8],
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    // Only a datagram of this session can have caused it.
+    let own = net.cx.outbox.session();
+    if Header::parse(quoted).is_ok_and(|header| header.session == own) {
+        greet::on_refusal(to, members, net);
+    }
+    let there = members.all_at(to).map(|member| member.id);
+    let there: Vec<NodeId> = there.filter(|id| is_caused(quoted, *id, members, &net.cx)).collect();
+    if there.is_empty() {
+        return net.cx.outbox.count_drop(DropReason::Unsolicited);
+    }
+    net.cx.outbox.stats_mut().refusals += 1;
+    if !net.cx.has(Safeguard::Refusals) {
+        return;
+    }
+    // Several members may have used the address, one after the other. Their host lives.
+    for id in &there {
+        cause::on_refusal(*id, members, net);
+    }
+    let Some(id) = there.into_iter().find(|id| members.is_present(*id)) else { return };
+    let Some(watch) = members.watch_mut(id) else { return };
+    let is_first = watch.doubt(net.cx.now).count_refusal(net.cx.now);
+    net.cx.timers.set(Timer::Judge(id), net.cx.now);
+    // All observers ask now, so that their waits for a contradiction run at the same time.
+    if is_first && net.may(Limit::Refusal, id, pace::REFUTE_SPACING) {
+        for observer in members.unsuspected_observers(id, net.cx.now) {
+            if observer != net.cx.me.id() {
+                ask_through(observer, id, members, net);
+            }
+        }
+    }
+}
+
+/// Asks one of the members that are down whether it is back, so that partitions heal by themselves.
+pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
+    let is_down = |liveness| liveness == Liveness::Down;
+    let down = members.iter().filter(|member| is_down(member.state.liveness));
+    let mut down: Vec<NodeId> = down.map(|member| member.id).collect();
+    if down.is_empty() {
+        return;
+    }
+    for id in net.cx.rng.draw(&mut down, 1) {
+        // One that this node has not met since its start gets no question. If another member has
+        // its address now, silence says nothing about its host.
+        let source = members.get(id).filter(|it| it.is_met()).map(|it| it.source);
+        if source.is_some_and(|source| members.at(source) == Some(id))
+            && let Some(member) = members.get_mut(id)
+        {
+            cause::note_asked(member, &mut net.cx);
+        }
+        messages::send_probe(id, members, net);
+    }
+    // The more members ask, the less often each of them needs to.
+    let count = u32::try_from(members.present_count() + 1).unwrap_or(u32::MAX);
+    let interval = net.cx.me.interval();
+    let wait = net.cx.rng.jittered((interval * count / DEAD_ASKED_BY).max(interval));
+    net.cx.timers.set(Timer::Dead, net.cx.now.saturating_add(wait));
+}

@@ -1,0 +1,76 @@
+//! Which members asked this node to probe which others. All of it is bounded.
+
+use std::collections::BTreeMap;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::stats::DropReason;
+
+/// The most subjects at a time.
+const SUBJECTS_MAX: usize = 64;
+
+/// The most members that wait for the answer of one subject.
+const ASKERS_MAX: usize = 16;
+
+/// Members that wait for an answer, by subject.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Relays {
+    by_subject: BTreeMap<NodeId, Vec<(NodeId, Timestamp)>>,
+}
+
+impl Relays {
+    /// Records that `asker` waits until `until` for an answer of `subject`.
+    ///
+    /// # Errors
+    ///
+    /// [`DropReason::Busy`] when there are too many requests already.
+    pub(crate) fn add(
+        &mut self,
+        subject: NodeId,
+        asker: NodeId,
+        until: Timestamp,
+        now: Timestamp,
+    ) -> Result<(), DropReason> {
+        self.by_subject.retain(|_, askers| {
+            askers.retain(|(_, until)| *until > now);
+            !askers.is_empty()
+        });
+        if self.by_subject.len() >= SUBJECTS_MAX && !self.by_subject.contains_key(&subject) {
+            return Err(DropReason::Busy);
+        }
+        let askers = self.by_subject.entry(subject).or_default();
+        askers.retain(|(known, _)| *known != asker);
+        if askers.len() >= ASKERS_MAX {
+            return Err(DropReason::Busy);
+        }
+        askers.push((asker, until));
+        Ok(())
+    }
+
+    /// Removes and returns the members that wait for `subject`, which has answered or is forgotten.
+    pub(crate) fn take(&mut self, subject: NodeId) -> Vec<NodeId> {
+        let askers = self.by_subject.remove(&subject).unwrap_or_default();
+        askers.into_iter().map(|(asker, _)| asker).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: askers are told once, and a flood of requests is bounded.
+    #[test]
+    fn requests_are_bounded() {
+        let (id, at) = (|number| NodeId::from_bits(number), Timestamp::from_nanos);
+        let mut relays = Relays::default();
+        let mut ask =
+            |subject, asker, now| relays.add(id(subject), id(asker), at(now + 9), at(now));
+        let taken = (0..100).filter(|asker| ask(1, *asker, 0).is_ok()).count();
+        assert_eq!(taken, ASKERS_MAX);
+        let subjects = (2..200).filter(|subject| ask(*subject, 1, 0).is_ok()).count();
+        assert_eq!(subjects, SUBJECTS_MAX - 1);
+        assert_eq!(ask(300, 1, 9), Ok(()), "the old ones have expired");
+        assert_eq!((relays.take(id(300)), relays.take(id(300))), (vec![id(1)], vec![]));
+    }
+}

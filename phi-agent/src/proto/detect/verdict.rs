@@ -1,0 +1,79 @@
+//! From accusations to a state.
+//!
+//! ```text
+//!            one observer accuses        more than half of the electorate accuse
+//!   ┌────┐ ────────────────▶ ┌─────────┐ ────────────────▶ ┌──────┐
+//!   │ up │                   │ suspect │                   │ down │
+//!   └────┘ ◀──────────────── └─────────┘                   └──────┘
+//!      ▲      withdrawn, or refuted                            │
+//!      └───────────────── higher incarnation ──────────────────┘
+//! ```
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::duties;
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::diagnose::cause;
+use crate::proto::membership::Membership;
+use crate::proto::pace;
+use crate::proto::send::Transport;
+use crate::proto::state::{Liveness, State};
+use crate::proto::table::{Member, Procedure, Table, Verdict};
+
+/// Counts the accusations of `id`, and applies what follows from them.
+pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(member) = members.get(id) else { return };
+    let incarnation = member.state.incarnation;
+    if !member.is_present() {
+        return net.cx.timers.cancel(Timer::Count(id));
+    }
+    // All accusations were withdrawn, or have expired.
+    if !members.is_suspected(id, net.cx.now) {
+        net.cx.timers.cancel(Timer::Count(id));
+        members.apply(id, State::up(incarnation), None, net);
+        return;
+    }
+    // A new suspicion has its own reason, also if the news of an earlier one came late.
+    if member.cause.is_none() || member.state.liveness != Liveness::Suspect {
+        cause::record(id, members, &net.cx);
+    }
+    if members.apply(id, State::of(Liveness::Suspect, incarnation), None, net) {
+        net.cx.timers.reset(Timer::Judge(id), net.cx.now); // doubt is justified now
+        duties::plan_takeover(&mut net.cx);
+    }
+    match verdict(id, members, &net.cx) {
+        Verdict::Down => {
+            cause::record(id, members, &net.cx);
+            members.apply(id, State::down(incarnation), None, net);
+        }
+        Verdict::Open(then) => {
+            let end = members.get(id).and_then(|member| member.jury.next_end(net.cx.now));
+            let next = end.unwrap_or(Timestamp::MAX).min(then.unwrap_or(Timestamp::MAX));
+            net.cx.timers.set(Timer::Count(id), next);
+        }
+    }
+}
+
+fn verdict(id: NodeId, table: &Table, cx: &Context) -> Verdict {
+    let Some(member) = table.get(id) else { return Verdict::Open(None) };
+    let procedure = Procedure {
+        needs_majority: cx.has(Safeguard::Majority),
+        sole_elector_wait: sole_elector_wait(member, cx),
+    };
+    let electorate = table.electorate(id, cx.now);
+    member.jury.verdict(member.state.incarnation, &electorate, procedure, cx.now)
+}
+
+/// Returns how long silence must be accused if only one member decides. It was silent for the
+/// patience before.
+fn sole_elector_wait(member: &Member, cx: &Context) -> Duration {
+    if !cx.has(Safeguard::SoleElectorWaits) {
+        return Duration::ZERO;
+    }
+    let wait = pace::SOLE_ELECTOR.of(member.interval.get());
+    wait.saturating_sub(cx.me.config().detection.patience(member.interval))
+}

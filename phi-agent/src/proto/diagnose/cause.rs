@@ -1,0 +1,162 @@
+//! Why a member is down. It is for people: no verdict depends on it.
+
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::io::Change;
+use crate::proto::membership::Membership;
+use crate::proto::pace;
+use crate::proto::send::Transport;
+use crate::proto::state::Liveness;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Sender, Table};
+use crate::proto::watch::{Probing, Watch};
+use crate::wire::{Cause, Grounds, List, Reason, Rumor, Span};
+
+/// Questions to a dead member that may be lost.
+const UNREFUSED_MAX: u8 = 4;
+
+/// Records one more question whether the member, which is down, is back. If its host does not
+/// refuse any of them, it does not live any more.
+pub(crate) fn note_asked(member: &mut Member, cx: &mut Context) {
+    member.unrefused = member.unrefused.saturating_add(1);
+    if member.unrefused <= UNREFUSED_MAX {
+        return;
+    }
+    let is_news = member.cause.as_mut().is_some_and(|cause| match cause.reason {
+        Reason::Refused => {
+            (cause.reason, cause.host_answers) = (Reason::Silent, false);
+            true
+        }
+        Reason::DidNotReturn => std::mem::take(&mut cause.host_answers),
+        Reason::Silent | Reason::Deaf => false,
+    });
+    if is_news {
+        tell_reason(member, cx);
+    }
+}
+
+/// Reports that more is known about the host of the member, which is down. Right after the
+/// verdict, that is no news of its own.
+fn tell_reason(member: &Member, cx: &mut Context) {
+    let is_late = member.lasted(cx.now) >= pace::SAME_NEWS.of(cx.me.interval());
+    // That a member is not back in time says nothing about its host.
+    let is_return = member.cause.as_ref().is_some_and(|it| it.reason == Reason::DidNotReturn);
+    if (is_late || is_return) && member.state.liveness == Liveness::Down {
+        cx.emit(member, Change::Reason);
+    }
+}
+
+/// Adds what was found out about its host after the verdict. Returns whether that is news.
+pub(crate) fn improve_cause(
+    member: &mut Member,
+    host_answers: bool,
+    reason: Reason,
+    cx: &mut Context,
+) -> bool {
+    let Some(known) = member.cause.as_mut() else { return false };
+    let before = (known.host_answers, known.reason);
+    known.host_answers |= host_answers;
+    // The host is back without its agent. Other reasons stay as they were at the verdict.
+    if reason == Reason::Refused {
+        match known.reason {
+            Reason::DidNotReturn => known.host_answers = true,
+            Reason::Refused | Reason::Silent | Reason::Deaf => known.reason = reason,
+        }
+    }
+    let is_news = before != (known.host_answers, known.reason);
+    if is_news {
+        member.unrefused = 0; // older questions say nothing about a host that is back
+        tell_reason(member, cx);
+    }
+    is_news
+}
+
+/// Records that the host of `id` has refused a datagram. If the member is gone, its host lives.
+pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let is_gone = |it: &&mut Member| it.state.liveness == Liveness::Down || it.is_missing();
+    if let Some(dead) = members.get_mut(id).filter(is_gone) {
+        dead.unrefused = 0;
+        improve(id, false, Reason::Refused, members, net);
+    }
+}
+
+/// Records why the observers accuse `id` now.
+pub(crate) fn record(id: NodeId, members: &mut Membership, cx: &Context) {
+    let found = cause(id, members, cx);
+    if let Some(member) = members.get_mut(id) {
+        member.cause = found;
+    }
+}
+
+/// Tells all members what was found out after the verdict about `id`.
+pub(crate) fn improve(
+    id: NodeId,
+    host_answers: bool,
+    reason: Reason,
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    let Some(member) = members.get_mut(id) else { return };
+    if improve_cause(member, host_answers, reason, &mut net.cx)
+        && let Some(cause) = member.cause.clone()
+    {
+        net.spread(Rumor::Cause(Box::new(cause)), None);
+    }
+}
+
+/// Handles the news why a member is down.
+pub(crate) fn on_cause(
+    from: Sender,
+    cause: &Cause,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let member = members.get_mut(cause.subject).ok_or(DropReason::Unknown)?;
+    // The member has returned since. This is why it was gone before.
+    let known = member.state.incarnation;
+    let has_refuted = member.is_present() && cause.incarnation < known;
+    if has_refuted || cause.incarnation.start < known.start {
+        return Err(DropReason::Stale);
+    }
+    // If it is down already, the first reason is nearest to the truth.
+    if member.is_present() || member.cause.is_none() {
+        let before = member.cause.replace(cause.clone());
+        let before = before.filter(|before| before.incarnation == cause.incarnation);
+        // One observer is enough to know that the host lives.
+        improve_cause(member, before.is_some_and(|it| it.host_answers), cause.reason, &mut net.cx);
+        return Ok(());
+    }
+    let is_same = member.cause.as_ref().is_some_and(|it| it.incarnation == cause.incarnation);
+    if is_same && improve_cause(member, cause.host_answers, cause.reason, &mut net.cx) {
+        net.spread(Rumor::Cause(Box::new(cause.clone())), Some(from.id));
+    }
+    Ok(())
+}
+
+/// Returns why `id` is down, for people.
+fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
+    let member = table.get(id)?;
+    let incarnation = member.state.incarnation;
+    let charges: Vec<_> = member.jury.against(incarnation, cx.now).collect();
+    let reasons = || charges.iter().map(|(_, charge)| Reason::from(charge.grounds));
+    let reason = reasons().max_by_key(|reason| reasons().filter(|it| it == reason).count())?;
+    // Both directions may break together. Then it is only by chance which one is missed first.
+    let is_deaf_only = table.watch(id).is_none_or(|watch| {
+        cx.since(watch.signs.last()) < pace::ISOLATED_SILENCE.of(cx.me.interval())
+    });
+    let reason = if reason == Reason::Deaf && !is_deaf_only { Reason::Silent } else { reason };
+    // One observer is enough to know that the host lives.
+    let is_frozen = charges.iter().any(|(_, charge)| charge.grounds == Grounds::Frozen);
+    let answers = || table.watch(id).and_then(Watch::probing).is_some_and(Probing::host_answers);
+    let own = cx.me.config().identity.name.clone();
+    let name = |id: &NodeId| table.get(*id).map_or_else(|| own.clone(), |m| m.name.clone());
+    Some(Cause {
+        subject: id,
+        incarnation,
+        reason,
+        accusers: List::first_of(charges.iter().map(|(accuser, _)| name(accuser))),
+        observers: u8::try_from(table.electorate(id, cx.now).len()).unwrap_or(u8::MAX),
+        host_answers: is_frozen || answers(),
+        silent: table.watch(id).map(|watch| Span::of(cx.since(watch.signs.last()))),
+    })
+}

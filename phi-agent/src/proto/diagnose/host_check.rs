@@ -1,0 +1,40 @@
+//! Frozen or gone? Before this node accuses a silent member, the driver asks whether its host
+//! lives.
+//!
+//! The answer is a hint for people. It is never part of a verdict.
+
+use std::net::SocketAddr;
+
+use super::cause;
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::io::Output;
+use crate::proto::membership::Membership;
+use crate::proto::send::Transport;
+use crate::proto::state::Liveness;
+use crate::wire::Reason;
+
+/// Asks whether the host of `id` answers, once in each doubt.
+pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
+    let now = cx.now;
+    // Behind a mapped port, another host would answer.
+    let Some(member) = members.get_mut(id).filter(|m| m.is_met() && !m.advertises) else { return };
+    let addr = member.source;
+    let watch = member.active_watch_mut();
+    if watch.is_some_and(|watch| watch.doubt(now).take_host_check()) {
+        cx.outbox.push(Output::CheckHost(addr));
+    }
+}
+
+/// Records that the host at `addr` answers, although its member is silent.
+pub(crate) fn on_answer(addr: SocketAddr, members: &mut Membership, net: &mut Transport) {
+    let Some(id) = members.at(addr) else { return };
+    let Some(member) = members.get_mut(id) else { return };
+    if member.state.liveness == Liveness::Down {
+        cause::improve(id, true, Reason::Silent, members, net); // the verdict was faster
+    } else if let Some(watch) = member.active_watch_mut()
+        && watch.probing().is_some()
+    {
+        watch.doubt(net.cx.now).note_host_answer();
+    }
+}

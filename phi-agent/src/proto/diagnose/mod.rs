@@ -1,0 +1,33 @@
+//! Diagnosis: why a member is down, and what its observers see. No verdict depends on this layer.
+
+pub(crate) mod cause;
+pub(crate) mod host_check;
+pub(crate) mod query;
+mod questions;
+
+pub(crate) use questions::Questions;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+    use crate::proto::io::Change;
+    use crate::proto::state::State;
+    use crate::wire::Cause;
+
+    #[test]
+    fn a_host_that_is_back_without_its_agent_is_news_once() {
+        let (mut members, mut net) = layers(2);
+        members.apply(id(1), State::down(FIRST), None, &mut net);
+        let late = Cause::did_not_return(id(1), FIRST);
+        assert_eq!(cause::on_cause(from(2), &late, &mut members, &mut net), Ok(()));
+        for _ in 0..2 {
+            cause::on_refusal(id(1), &mut members, &mut net);
+        }
+        assert_eq!(drain(&mut net).1, [Change::State, Change::Reason]);
+        assert_eq!(
+            members.get(id(1)).expect("known").cause,
+            Some(Cause { host_answers: true, ..late })
+        );
+    }
+}

@@ -1,0 +1,70 @@
+//! Questions of people about a member that this node does not watch: its observers answer them.
+
+use super::questions::Questions;
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::io::Output;
+use crate::proto::pace;
+use crate::proto::send::{Limit, Transport, messages};
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Sender, Table};
+use crate::wire::{Level, Message, Query, Report, Sight, Span};
+
+/// Asks the observers of `subject` what they know.
+pub(crate) fn ask(subject: NodeId, questions: &mut Questions, table: &Table, net: &mut Transport) {
+    let own = net.cx.me.id();
+    let observers = table.observers(subject).into_iter().filter(|id| *id != own);
+    let met: Vec<NodeId> =
+        observers.filter(|id| table.get(*id).is_some_and(Member::is_met)).collect();
+    for observer in met {
+        if !questions.ask(subject, observer, net.cx.now) {
+            return net.cx.outbox.count_drop(DropReason::Busy);
+        }
+        let incarnation = net.cx.me.incarnation();
+        let query = Query { incarnation, subject, padding: [0; Query::PADDING] };
+        messages::send(observer, Message::Query(query), table, net);
+    }
+}
+
+pub(crate) fn on_query(
+    from: Sender,
+    query: &Query,
+    table: &Table,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if !net.may(Limit::Report, from.id, pace::REPORT_SPACING) {
+        return Err(DropReason::Busy);
+    }
+    let subject = query.subject;
+    let sight = table.get(subject).and_then(|member| sight(member, &net.cx));
+    let report = Report { incarnation: net.cx.me.incarnation(), subject, sight };
+    messages::send(from.id, Message::Report(report), table, net);
+    Ok(())
+}
+
+/// Returns what this node knows about `member`, if it watches it or has done so.
+fn sight(member: &Member, cx: &Context) -> Option<Sight> {
+    let watch = member.watch.as_deref()?;
+    let patience = cx.patience(watch);
+    let ago = |mark| Span::of(cx.since(mark));
+    Some(Sight {
+        last_heartbeat: watch.last_heartbeat().map(ago),
+        phi: member.active_watch().map(|watch| Level::of(watch.detector.phi(cx.now))),
+        patience: Span::of(patience.length),
+        stall: patience.stall,
+    })
+}
+
+/// Passes an answer on, if this node has asked for it.
+pub(crate) fn on_report(
+    from: Sender,
+    report: &Report,
+    questions: &mut Questions,
+    cx: &mut Context,
+) -> Result<(), DropReason> {
+    if !questions.take(report.subject, from.id, cx.now) {
+        return Err(DropReason::Unsolicited);
+    }
+    cx.outbox.push(Output::Report { by: from.id, report: *report });
+    Ok(())
+}

@@ -1,0 +1,71 @@
+//! The hash chain that ties a good-bye to its session, and the keyed hash for all secrets.
+
+use hmac::{Hmac, KeyInit, Mac};
+use sha2::{Digest as _, Sha256};
+
+use crate::ident::SessionId;
+use crate::wire::{Farewell, Finding};
+
+/// Returns the session that ends with `farewell`.
+///
+/// ```text
+/// left: farewell        away: hash(farewell)        session: hash(hash(farewell))
+/// ```
+///
+/// So a member that is away can still leave, and no other one can say that it has left.
+pub(crate) fn session_of(farewell: Farewell) -> SessionId {
+    let Farewell(bytes) = hashed(hashed(farewell));
+    SessionId::from_bits(u128::from_be_bytes(bytes))
+}
+
+/// Returns what a member reveals if it will be back.
+pub(crate) fn hashed(Farewell(bytes): Farewell) -> Farewell {
+    Farewell(first_half(&Sha256::digest(bytes).into()))
+}
+
+/// Returns whether only the process with this session can have said `finding` about itself. What
+/// others may find out is not checked.
+pub(crate) fn is_own_word(finding: Finding, session: SessionId) -> bool {
+    match finding {
+        Finding::Alive | Finding::Down => true,
+        Finding::Left { farewell } => session_of(farewell) == session,
+        Finding::Away { farewell, .. } => {
+            let Farewell(bytes) = hashed(farewell);
+            SessionId::from_bits(u128::from_be_bytes(bytes)) == session
+        }
+    }
+}
+
+/// Returns the HMAC-SHA256 of `parts`, one after the other.
+pub(crate) fn keyed(key: &[u8; 32], parts: &[&[u8]]) -> [u8; 32] {
+    let mut block = [0; 64]; // HMAC fills up shorter keys with zeros itself
+    for (place, byte) in block.iter_mut().zip(key) {
+        *place = *byte;
+    }
+    let mut mac = Hmac::<Sha256>::new(&block.into());
+    for part in parts {
+        mac.update(part);
+    }
+    mac.finalize().into_bytes().into()
+}
+
+/// Returns the first 128 of 256 bits.
+pub(crate) fn first_half(bytes: &[u8; 32]) -> [u8; 16] {
+    bytes.first_chunk().copied().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+
+    /// Goal: who knows that a member is away cannot say that it has left.
+    #[test]
+    fn each_good_bye_has_its_own_farewell() {
+        let (farewell, left) = (Farewell([7; 16]), Span::default());
+        let session = session_of(farewell);
+        let away = hashed(farewell);
+        assert!(is_own_word(Finding::Left { farewell }, session));
+        assert!(is_own_word(Finding::Away { left, farewell: away }, session));
+        assert!(!is_own_word(Finding::Left { farewell: away }, session));
+        assert!(!is_own_word(Finding::Left { farewell }, SessionId::from_bits(7)));
+    }
+}

@@ -1,0 +1,134 @@
+//! Members that are removed from the list: after a long time, on request, or because another member
+//! has taken their place.
+//!
+//! Only a member that is away, down or left can be forgotten. It returns only in a new incarnation.
+
+use std::time::Duration;
+
+use super::commit::Membership;
+use super::{claims, majority};
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::context::{Context, Timer};
+use crate::proto::io::{Change, ForgetError, Standing};
+use crate::proto::pace;
+use crate::proto::send::{Limit, Transport, greet, messages};
+use crate::proto::state::Liveness;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Sender, Table};
+use crate::wire::Rumor;
+
+/// Between two looks at a member that cannot be forgotten, because this node sees no majority.
+const LOOK_AGAIN: Duration = Duration::from_secs(5);
+
+/// Looks at `id`, which has been down or left for long, or was forgotten just now.
+pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(member) = members.get(id) else {
+        // The order may have been lost on its way to some members.
+        let incarnation = members.last_incarnation(id);
+        let order = incarnation.map(|incarnation| Rumor::Forget { id, incarnation });
+        return order.into_iter().for_each(|order| net.spread(order, None));
+    };
+    let is_down = member.state.liveness == Liveness::Down;
+    // Without a majority, it may be this node that was cut off all the time.
+    if is_down && !majority::count(members, &net.cx).is_held() {
+        return net.cx.timers.set(Timer::Gone(id), net.cx.now.saturating_add(LOOK_AGAIN));
+    }
+    // A member that started later would keep it for longer, and tell the next newcomers.
+    order(id, members, net);
+}
+
+/// Returns whether the operator may forget `id` now.
+pub(crate) fn check(
+    id: NodeId,
+    without_majority: bool,
+    members: &Membership,
+    cx: &Context,
+) -> Result<(), ForgetError> {
+    if members.is_present(id) && !is_cut_off(cx) {
+        Err(ForgetError::Present)
+    } else if members.get(id).is_none() {
+        Err(ForgetError::Unknown)
+    } else if !without_majority && !majority::count(members, cx).is_held() {
+        Err(ForgetError::NoMajority)
+    } else {
+        Ok(())
+    }
+}
+
+/// Forgets `id` here and on all other members.
+pub(crate) fn order(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(incarnation) = members.get(id).map(|member| member.state.incarnation) else { return };
+    if remove(id, incarnation, None, members, net) {
+        net.cx.timers.set(Timer::Gone(id), net.cx.after(pace::ORDER_AGAIN));
+    } else if is_cut_off(&net.cx) {
+        // All others may be gone. This node cannot know that, but its operator can.
+        members.release(id, Change::Forgotten, &mut net.cx);
+    }
+    // A node that is alone on purpose is not cut off.
+    if members.iter().next().is_none() {
+        net.stand(Standing::Connected);
+    }
+}
+
+/// Removes `id`, if it is gone, and tells the others. The order came from `teller`.
+fn remove(
+    id: NodeId,
+    incarnation: Incarnation,
+    teller: Option<NodeId>,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> bool {
+    let addr = members.get(id).map(|member| member.source);
+    let is_gone = members.dismiss(id, Change::Forgotten, &mut net.cx);
+    if is_gone {
+        net.spread(Rumor::Forget { id, incarnation }, teller);
+    }
+    // Now it may only be a seed that does not answer.
+    if let Some(addr) = addr.filter(|_| is_gone) {
+        greet::report(addr, members, net);
+    }
+    is_gone
+}
+
+/// Returns whether the members may only seem to be there, because this node hears none.
+fn is_cut_off(cx: &Context) -> bool {
+    cx.health.standing().0 == Standing::CutOff
+}
+
+/// Handles the order of another member to forget `id`.
+pub(crate) fn on_order(
+    from: Sender,
+    (id, incarnation): (NodeId, Incarnation),
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if members.census.on_forgotten(id, incarnation) {
+        members.recall(id, incarnation, net.cx.now);
+        members.request_saving();
+        return Ok(());
+    }
+    let known = members.get(id).ok_or(DropReason::Unknown)?.state.incarnation;
+    if known > incarnation {
+        return Err(DropReason::Stale); // it has returned since
+    }
+    if remove(id, incarnation, Some(from.id), members, net) {
+        return Ok(());
+    }
+    // It seems to be there. But if this node was cut off, it has missed that the member is gone.
+    members.recall(id, incarnation, net.cx.now);
+    claims::on_notice(from, id, known, members, net)
+}
+
+/// Tells `teller`, which speaks of `subject`, that this one was forgotten. It was cut off then.
+pub(crate) fn remind(
+    teller: NodeId,
+    (subject, incarnation): (NodeId, Incarnation),
+    table: &Table,
+    net: &mut Transport,
+) {
+    if table.has_forgotten(subject, incarnation)
+        && net.may(Limit::Contradiction, teller, pace::REFUTE_SPACING)
+    {
+        messages::tell_forgotten(teller, table, net);
+    }
+}

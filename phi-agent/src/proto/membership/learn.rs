@@ -1,0 +1,163 @@
+//! What others tell about who exists.
+//!
+//! What others say about a member that this node watches and hears neither revives nor removes it,
+//! and does not change its incarnation. A process that this node has not met must show itself, or
+//! two members must report it.
+
+use std::net::SocketAddr;
+
+use super::commit::Membership;
+use super::witnesses::Support;
+use super::{claims, evidence, forget, refute};
+use crate::proto::config::Safeguard;
+use crate::proto::io::Change;
+use crate::proto::pace;
+use crate::proto::send::{Limit, Purpose, Transport, greet, sync};
+use crate::proto::state::{STARTS_MAX, State};
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Sender, Table};
+use crate::wire::{Finding, Page, Presence};
+
+/// Handles a part of another member's table.
+pub(crate) fn on_page(
+    from: Sender,
+    page: &Page,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let (mut result, mut news, mut known) = (Ok(()), 0, 0);
+    for presence in page.members.as_slice() {
+        let learnt = learn(from, presence, members, net);
+        if learnt.is_ok() {
+            news += 1;
+        } else {
+            known += 1;
+        }
+        result = learnt.and(result);
+    }
+    sync::on_page(from.id, page, (news, known), net);
+    result
+}
+
+/// Handles what `from` tells about a member.
+pub(crate) fn learn(
+    from: Sender,
+    presence: &Presence,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let Presence { id, incarnation, finding, .. } = *presence;
+    let claim = State::told(finding, incarnation, net.cx.now);
+    let own = net.cx.me.id();
+    if id == own || presence.session == net.cx.outbox.session() {
+        return claims::on_found(from, own, claim, members, net);
+    }
+    // One process belongs to one member only.
+    if members.owner(presence.session).is_some_and(|owner| owner != id) {
+        return Err(DropReason::ForeignSession);
+    }
+    forget::remind(from.id, (id, incarnation), members, net);
+    let known = members.get(id).map(|member| (member.state, member.session));
+    let known_start = members.last_incarnation(id).map_or(0, |last| last.start);
+    if incarnation.start > known_start {
+        return on_new_process(from, presence, known_start, members, net);
+    }
+    let (state, session) = known.ok_or(DropReason::Unknown)?;
+    if session != presence.session {
+        // It is about a process of the past, or about one that does not know its earlier starts.
+        if incarnation.start == known_start && !state.liveness.is_present() {
+            visit(presence.addr, members, net);
+        }
+        return Err(DropReason::Stale);
+    }
+    if let Some(member) = members.get_mut(id) {
+        member.learn_details(presence, Some(from.id), net.cx.now);
+        if presence.placed >= member.placed {
+            net.on_known(id, from.id);
+        }
+    }
+    match finding {
+        // The table may be one from the other side of a partition, so the member shall answer.
+        Finding::Down if net.cx.has(Safeguard::Notices) => {
+            claims::on_notice(from, id, incarnation, members, net)
+        }
+        Finding::Alive | Finding::Down | Finding::Left { .. } | Finding::Away { .. } => {
+            on_move(from, presence, members, net);
+            claims::on_found(from, id, claim, members, net)
+        }
+    }
+}
+
+/// Handles the news that there is a member, or a later process of one. One member alone is not
+/// believed: it could invent hundreds, and all would seem to watch the real ones.
+fn on_new_process(
+    from: Sender,
+    presence: &Presence,
+    known_start: u64,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let Presence { id, incarnation, addr, .. } = *presence;
+    if evidence::hears(id, members, &net.cx) {
+        refute::tell_of_later(id, incarnation, members, net); // it will say so itself
+        return Err(DropReason::Stale);
+    }
+    let is_alive = presence.finding == Finding::Alive;
+    // Without a third member, no second one can report a process that does not answer.
+    let is_only_source = members.met().all(|member| [from.id, id].contains(&member.id));
+    let is_believed = if is_alive {
+        let is_silent = net.contacts().is_silent(addr) || evidence::misses(id, members, &net.cx);
+        is_only_source && is_silent
+    } else {
+        // Those that are gone do no harm, and a newcomer hears of them only once.
+        let new_until = net.cx.started().saturating_add(pace::RETURNED.of(net.cx.me.interval()));
+        is_only_source || net.cx.now < new_until
+    };
+    let support = members.witnesses.confirm(presence, from.id, net.cx.now);
+    let is_confirmed = matches!(support, Support::Second { .. });
+    if (is_confirmed || is_believed) && incarnation.start - known_start <= STARTS_MAX {
+        members.admit(presence, addr, Some(from.id), net)?;
+        if let Support::Second { first, is_same: true } = support
+            && is_alive
+        {
+            members.get_mut(id).into_iter().for_each(|member| member.is_confirmed = true);
+            net.announce(id, Some(first));
+            net.on_known(id, from.id);
+        }
+    }
+    if is_alive {
+        visit(addr, members, net);
+    }
+    if support == Support::Repeated && !is_believed { Err(DropReason::Stale) } else { Ok(()) }
+}
+
+/// Says hello soon where a process is said to be.
+fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    // A lie must not make this node greet a member again and again.
+    let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_met));
+    if there.is_none_or(|id| net.may(Limit::Hello, id, pace::AWAY)) {
+        greet::visit(addr, net);
+    }
+}
+
+/// Handles a later address of a member whose process is the known one.
+fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mut Transport) {
+    let id = presence.id;
+    let Some(member) = members.get_mut(id) else { return };
+    if presence.placed <= member.placed {
+        return;
+    }
+    if from.id == id {
+        member.placed = presence.placed;
+        let from = std::mem::replace(&mut member.addr, presence.addr);
+        if from != presence.addr {
+            net.cx.emit(member, Change::Moved { from });
+        }
+        net.announce(id, None);
+    } else if !member.is_observed() {
+        visit(presence.addr, members, net); // if it is there, it will prove it
+    } else if net.may(Limit::Hello, id, pace::NOTICE_SPACING) {
+        // If this node has moved as well, the neighbour cannot tell it. So it must not wait for silence.
+        greet::contact(presence.addr, Purpose::Introduced, members, net);
+    }
+}

@@ -1,0 +1,116 @@
+//! Good-bye: said to the neighbours and some others, confirmed by them, never mistaken for a death.
+//!
+//! A node that leaves passes on what it hears until two members that stay have confirmed. So many
+//! members can leave at once.
+//!
+//! A good-bye with a time means that the member will be back: it is *away*. Each member waits for
+//! it on its own, and declares it down if it is not back in time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::commit::Membership;
+use super::memory;
+use crate::ident::NodeId;
+use crate::proto::context::{Context, Leaving, Timer};
+use crate::proto::farewell::is_own_word;
+use crate::proto::pace;
+use crate::proto::send::{Transport, messages};
+use crate::proto::state::State;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Sender, Table};
+use crate::wire::{Cause, Finding, Leave, LeaveAck, Message};
+
+/// Members next to the neighbours that are told.
+const TOLD_AT_RANDOM: usize = 3;
+
+/// Begins to leave, for good or for a restart.
+pub(crate) fn start(back_within: Option<Duration>, members: &mut Membership, net: &mut Transport) {
+    let mut told: BTreeSet<NodeId> = members.watched().into_iter().collect();
+    let others = members.present().map(|member| member.id);
+    // The neighbours may be leaving, too.
+    let mut others: Vec<NodeId> = others.filter(|id| !told.contains(id)).collect();
+    told.extend(net.cx.rng.draw(&mut others, TOLD_AT_RANDOM));
+    net.cx.me.start_leaving(Leaving::new(told, back_within, net.cx.after(pace::LEAVE_RELAY)));
+    // From now on this node judges no member and sends no heartbeats.
+    net.cx.timers.clear();
+    if back_within.is_none() {
+        memory::part(members, &mut net.cx);
+    } else {
+        memory::save(members, &mut net.cx);
+    }
+    repeat(members, net);
+}
+
+/// Says good-bye to all that have not confirmed it, or ends.
+pub(crate) fn repeat(table: &Table, net: &mut Transport) {
+    let Some(leaving) = net.cx.me.leaving() else { return };
+    let (until, rest) = (leaving.until(), leaving.unconfirmed());
+    if rest.is_empty() || net.cx.now >= until {
+        return net.cx.stop();
+    }
+    for id in rest {
+        messages::send_leave(id, table, net);
+    }
+    net.cx.timers.set(Timer::Leave, until.min(net.cx.after(pace::LEAVE_AGAIN)));
+}
+
+pub(crate) fn on_leave(
+    from: Sender,
+    leave: Leave,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let (id, incarnation) = (from.id, leave.incarnation);
+    let member = members.get(id).ok_or(DropReason::Unknown)?;
+    let known = member.state.incarnation;
+    if incarnation < known || incarnation.start != known.start {
+        return Err(DropReason::Stale);
+    }
+    let farewell = leave.farewell;
+    let finding = match leave.back_within {
+        Some(left) => Finding::Away { left, farewell },
+        None => Finding::Left { farewell },
+    };
+    if !is_own_word(finding, member.session) {
+        return Err(DropReason::Proof); // the others would not believe it
+    }
+    // A repeated good-bye changes nothing, but it must be confirmed all the same.
+    members.apply(id, State::told(finding, incarnation, net.cx.now), Some(id), net);
+    // A node that leaves itself cannot pass it on for long, so its word is worth nothing.
+    if net.cx.me.is_running() {
+        messages::send(id, Message::LeaveAck(LeaveAck { incarnation }), members, net);
+    }
+    Ok(())
+}
+
+pub(crate) fn on_leave_ack(id: NodeId, ack: LeaveAck, cx: &mut Context) -> Result<(), DropReason> {
+    let own = cx.me.incarnation();
+    let leaving = cx.me.leaving().ok_or(DropReason::Unsolicited)?;
+    if ack.incarnation != own {
+        return Err(DropReason::Stale);
+    }
+    if leaving.confirm(id) {
+        cx.stop();
+    }
+    Ok(())
+}
+
+/// Declares `id` down, which is not back in time.
+pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    // A node that is cut off may have missed the return.
+    if !net.cx.health.may_accuse(net.cx.now) {
+        let later = net.cx.now.saturating_add(net.cx.me.interval());
+        return net.cx.timers.set(Timer::Gone(id), later);
+    }
+    let Some(member) = members.get_mut(id) else { return };
+    let incarnation = member.state.incarnation;
+    // One that is away without a word has a cause already.
+    let known = member.known_cause().cloned();
+    member.cause = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
+    let (source, is_met) = (member.source, member.is_met());
+    members.apply(id, State::down(incarnation), None, net);
+    if !is_met {
+        net.greet(source); // if its host lives, it refuses this
+    }
+}

@@ -1,0 +1,39 @@
+//! Membership: which claims are believed, and who joins, leaves or is forgotten.
+//!
+//! This layer owns the table. Higher layers change a state only through [`Membership::apply`].
+
+mod census;
+pub(crate) mod claims;
+mod commit;
+pub(crate) mod evidence;
+pub(crate) mod forget;
+pub(crate) mod learn;
+pub(crate) mod leave;
+pub(crate) mod majority;
+pub(crate) mod memory;
+pub(crate) mod refute;
+mod witnesses;
+
+pub(crate) use commit::Membership;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+    use crate::wire::{List, Page, Presence};
+
+    /// Goal: one source adds no member, and no detail that only one source gave is passed on.
+    #[test]
+    fn only_what_two_members_agree_on_is_passed_on() {
+        let (mut members, mut net) = layers(3);
+        let mut report = |by, member: Presence| {
+            let (id, page) =
+                (member.id, Page { incarnation: FIRST, members: List::first_of([member]) });
+            let _counted = learn::on_page(from(by), &page, &mut members, &mut net);
+            Some(members.get(id)?.is_reported())
+        };
+        assert_eq!([1, 1, 2].map(|by| report(by, presence(7))), [None, None, Some(true)]);
+        assert_eq!(report(1, presence(8)), None);
+        assert_eq!(report(2, Presence { name: presence(9).name, ..presence(8) }), Some(false));
+    }
+}

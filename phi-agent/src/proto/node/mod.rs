@@ -1,0 +1,221 @@
+//! One member of the cluster: takes inputs, gives outputs, and passes each to its layer.
+
+mod inbound;
+mod rumors;
+mod tick;
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
+
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::config::Config;
+use crate::proto::context::{Context, Patience, Timer};
+use crate::proto::detect::{Relays, duties, probe};
+use crate::proto::diagnose::{Questions, host_check, query};
+use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
+use crate::proto::membership::{Membership, forget, leave, majority, memory};
+use crate::proto::send::{Transport, UnknownKey, broadcast, greet, repair};
+use crate::proto::session::{Sessions, sealing};
+use crate::proto::stats::Stats;
+use crate::proto::table::Member;
+use crate::seal::Ring;
+use crate::wire::{Presence, Refusal};
+
+/// The protocol's state of one process of one member.
+#[derive(Debug)]
+pub struct Node {
+    sessions: Sessions,
+    relays: Relays,
+    questions: Questions,
+    members: Membership,
+    net: Transport,
+}
+
+impl Node {
+    /// Creates a node that knows no other member. On a real network `seed` must be unguessable: the
+    /// session and its proofs come from it.
+    #[must_use]
+    pub fn new(config: Config, seed: &[u8; 32], now: Timestamp) -> Self {
+        let members = Membership::new(&config);
+        let mut cx = Context::new(config, seed, now);
+        // Nodes that start together do not send their heartbeats together.
+        let first = cx.rng.part_of(cx.me.interval());
+        cx.timers.set(Timer::Beat, now.saturating_add(first));
+        Self {
+            sessions: Sessions::new(seed, now),
+            relays: Relays::default(),
+            questions: Questions::default(),
+            members,
+            net: Transport::new(cx),
+        }
+    }
+
+    /// Handles one input. A `now` before an earlier one is replaced by that.
+    ///
+    /// # Errors
+    ///
+    /// [`NotDrained`] when outputs of the last input are left. This input is ignored then.
+    pub fn handle(&mut self, input: Input<'_>, now: Timestamp) -> Result<(), NotDrained> {
+        self.net.cx.outbox.begin()?;
+        // Parts subtract times without checks, so time must not go back.
+        self.net.cx.now = self.net.cx.now.max(now);
+        let is_from_network = matches!(input, Input::Datagram { .. } | Input::Unreachable { .. });
+        if !self.net.cx.me.has_stopped() {
+            self.route(input);
+        }
+        let Self { members, net, .. } = self;
+        duties::review(members, net);
+        repair::proceed(members, net);
+        majority::keep_up(members, &mut net.cx);
+        if is_from_network {
+            broadcast::defer(net);
+        } else {
+            broadcast::tell_neighbours(members, net);
+        }
+        Ok(())
+    }
+
+    fn route(&mut self, input: Input<'_>) {
+        let Self { sessions, questions, members, net, .. } = self;
+        match input {
+            Input::Datagram { from, arrived, bytes } => {
+                self.on_datagram(from, arrived.min(self.net.cx.now), bytes);
+            }
+            Input::Unreachable { to, quoted } => probe::on_unreachable(to, quoted, members, net),
+            Input::HostAnswers(addr) => host_check::on_answer(addr, members, net),
+            Input::Listen(to) => net.cx.outbox.listen(to),
+            Input::Keys(ring) => sealing::on_keys(ring, sessions, net),
+            Input::Timer { read_until } => self.on_timers(read_until),
+            // A node that is leaving looks for no members, and leaves only once.
+            _ if !net.cx.me.is_running() => {}
+            Input::Seeds(seeds) => {
+                // A seed on another host is a member that this node does not know yet.
+                if !seeds.is_empty() {
+                    members.expect_any();
+                }
+                greet::on_seeds(seeds, members, net);
+            }
+            Input::Remembered(known) => memory::on_remembered(known, members, net),
+            Input::ForgetMissing(name) => memory::forget(name, members, net),
+            Input::Ask(id) => query::ask(id, questions, members, net),
+            Input::Forget(id) => forget::order(id, members, net),
+            Input::Leave { back_within } => leave::start(back_within, members, net),
+        }
+    }
+
+    /// Returns the next thing to do. [`Output::Timeout`] means that nothing more is due before
+    /// then.
+    pub fn poll_output(&mut self) -> Output {
+        let next = || Output::Timeout(self.net.cx.timers.next().unwrap_or(Timestamp::MAX));
+        self.net.cx.outbox.poll().unwrap_or_else(next)
+    }
+
+    /// Returns who this node is and how it works. The identity is the current one.
+    #[must_use]
+    pub const fn config(&self) -> &Config {
+        self.net.cx.me.config()
+    }
+
+    /// Returns the current incarnation of this node.
+    #[must_use]
+    pub const fn incarnation(&self) -> Incarnation {
+        self.net.cx.me.incarnation()
+    }
+
+    /// Returns all other members, in order of their ids.
+    pub fn members(&self) -> impl Iterator<Item = &Member> {
+        self.members.iter()
+    }
+
+    /// Returns the member `id`, if it is known and not this node itself.
+    #[must_use]
+    pub fn member(&self, id: NodeId) -> Option<&Member> {
+        self.members.get(id)
+    }
+
+    /// Returns the observers of `subject`, as this node sees it. The subject watches them, too.
+    #[must_use]
+    pub fn observers(&self, subject: NodeId) -> BTreeSet<NodeId> {
+        self.members.observers(subject)
+    }
+
+    /// Returns whether this node can reach the others, and since when that is so. If it is cut off,
+    /// it accuses no member.
+    #[must_use]
+    pub fn standing(&self) -> (Standing, Timestamp) {
+        if self.members.census().is_alone() {
+            return (Standing::CutOff, self.started()); // it has met none since its start
+        }
+        self.net.cx.health.standing()
+    }
+
+    /// Returns how long `member` may be silent now before that counts, if this node watches it.
+    #[must_use]
+    pub fn patience(&self, member: &Member) -> Option<Patience> {
+        member.active_watch().map(|watch| self.net.cx.patience(watch))
+    }
+
+    /// Returns the address where others reach this node, once one of them has said so.
+    #[must_use]
+    pub fn addr(&self) -> Option<SocketAddr> {
+        self.net.cx.me.addr()
+    }
+
+    /// Returns when this process started.
+    #[must_use]
+    pub const fn started(&self) -> Timestamp {
+        self.net.cx.started()
+    }
+
+    /// Returns how many members this node sees, and how many there are.
+    #[must_use]
+    pub fn majority(&self) -> Majority {
+        majority::count(&self.members, &self.net.cx)
+    }
+
+    /// Returns the members from before its start that this node has not met since.
+    pub fn not_met(&self) -> impl Iterator<Item = &Presence> {
+        self.members.census().missing()
+    }
+
+    /// Returns whether [`Input::Forget`] may remove the member `id` now.
+    ///
+    /// # Errors
+    ///
+    /// [`ForgetError`] when the member is there, is unknown, or when this node sees no majority.
+    pub fn may_forget(&self, id: NodeId, without_majority: bool) -> Result<(), ForgetError> {
+        forget::check(id, without_majority, &self.members, &self.net.cx)
+    }
+
+    /// Returns the number of the last [`Event`](super::Event), or 0 before the first one.
+    #[must_use]
+    pub const fn last_event(&self) -> u64 {
+        self.net.cx.outbox.last_event()
+    }
+
+    /// Returns the keys of this node. The last one seals.
+    #[must_use]
+    pub const fn keys(&self) -> &Ring {
+        self.net.cx.outbox.sealer().ring()
+    }
+
+    /// Returns the keys that others used lately and this node lacks.
+    pub fn unknown_keys(&self) -> impl Iterator<Item = &UnknownKey> {
+        self.net.unknown_keys.iter()
+    }
+
+    /// Returns the agents that refuse this node, each with its reason.
+    pub fn refusals(&self) -> impl Iterator<Item = (SocketAddr, Refusal)> {
+        let is_there = |addr| self.members.at(addr).is_some_and(|id| self.members.is_present(id));
+        let named = |addr| self.net.contacts().is_named_by_user(addr);
+        self.net.refusals.iter().filter(move |(addr, _)| is_there(*addr) || named(*addr))
+    }
+
+    /// Returns the counters.
+    #[must_use]
+    pub const fn stats(&self) -> &Stats {
+        self.net.cx.outbox.stats()
+    }
+}

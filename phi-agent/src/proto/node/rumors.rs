@@ -1,0 +1,57 @@
+//! Passes each rumor to the layer that it concerns.
+
+use crate::proto::detect::accuse;
+use crate::proto::diagnose::cause;
+use crate::proto::membership::{Membership, claims, forget, learn};
+use crate::proto::send::Transport;
+use crate::proto::state::State;
+use crate::proto::stats::DropReason;
+use crate::proto::table::Sender;
+use crate::wire::{Rumor, Rumors};
+
+/// Handles all rumors of a message. One that is dropped does not stop the others.
+///
+/// # Errors
+///
+/// The reason why the first of them was dropped, if any was.
+pub(crate) fn on_rumors(
+    from: Sender,
+    rumors: &Rumors,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let mut result = Ok(());
+    for rumor in rumors.as_slice() {
+        result = on_rumor(from, rumor, members, net).and(result);
+    }
+    result
+}
+
+fn on_rumor(
+    from: Sender,
+    rumor: &Rumor,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    match rumor {
+        Rumor::Presence(presence) => learn::learn(from, presence, members, net),
+        Rumor::Found { id, incarnation, finding } => {
+            let claim = State::told(*finding, *incarnation, net.cx.now);
+            claims::on_found(from, *id, claim, members, net)
+        }
+        Rumor::Accusation(accusation) => accuse::on_accusation(from, accusation, members, net),
+        Rumor::Retraction { subject, round } => {
+            accuse::on_retraction(from, (*subject, *round), members, net)
+        }
+        Rumor::Vouch { subject, incarnation, age, heard } => {
+            accuse::on_vouch(from, (*subject, *incarnation), (*age, *heard), members, net)
+        }
+        Rumor::Notice { id, incarnation } => {
+            claims::on_notice(from, *id, *incarnation, members, net)
+        }
+        Rumor::Forget { id, incarnation } => {
+            forget::on_order(from, (*id, *incarnation), members, net)
+        }
+        Rumor::Cause(cause) => cause::on_cause(from, cause, members, net),
+    }
+}

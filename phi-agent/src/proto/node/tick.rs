@@ -1,0 +1,66 @@
+//! Passes each timer that is due to the layer that has set it.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::Node;
+use crate::proto::context::Timer;
+use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
+use crate::proto::membership::{claims, forget, leave, majority, memory};
+use crate::proto::send::{broadcast, greet, sync};
+use crate::proto::session::sealing;
+
+/// The wait with a verdict while datagrams that arrived before it are not read.
+const JUDGE_AGAIN: Duration = Duration::from_millis(10);
+
+impl Node {
+    pub(super) fn on_timers(&mut self, read_until: Timestamp) {
+        let cx = &mut self.net.cx;
+        let now = cx.now;
+        stalls::note_lateness(cx.timers.next().unwrap_or(now), cx);
+        stalls::credit_stall(&mut self.members, cx);
+        while let Some((timer, due)) = self.net.cx.timers.pop_due(now) {
+            let is_judgement =
+                matches!(timer, Timer::Judge(_) | Timer::Count(_) | Timer::Answer(_));
+            if is_judgement && due > read_until {
+                // A sign of life may be among the datagrams that are not read yet.
+                self.net.cx.timers.postpone(timer, due, now.saturating_add(JUDGE_AGAIN));
+            } else {
+                self.on_timer(timer, due);
+            }
+        }
+    }
+
+    fn on_timer(&mut self, timer: Timer, due: Timestamp) {
+        let Self { members, net, .. } = self;
+        match timer {
+            Timer::Beat => self.on_beat(due),
+            Timer::Heartbeat(id) => heartbeat::send(id, members, net),
+            Timer::Judge(id) => judge::judge(id, members, net),
+            Timer::Count(id) => verdict::count(id, members, net),
+            Timer::Answer(id) => claims::on_answer_due(id, members, net),
+            Timer::Gone(id) if members.is_away(id) => leave::on_return_due(id, members, net),
+            Timer::Gone(id) => forget::on_due(id, members, net),
+            Timer::Collect => broadcast::announce(members, net),
+            Timer::Takeover => duties::take_over(members, net),
+            Timer::Dead => probe::ask_a_dead(members, net),
+            Timer::Contact(addr) => greet::on_due(addr, members, net),
+            Timer::Leave => leave::repeat(members, net),
+            Timer::Tell | Timer::Repair => {} // both happen at the end of this input
+        }
+    }
+
+    /// Does all that is due once in each interval.
+    fn on_beat(&mut self, due: Timestamp) {
+        let Self { sessions, members, net, .. } = self;
+        heartbeat::begin_beat(due, members, &mut net.cx);
+        isolation::check_unheard(members, net);
+        sync::read_another(members, net);
+        sealing::renew_if_put_back(sessions, net);
+        sealing::try_newest(sessions, members, net);
+        memory::miss(members, net);
+        majority::review(members, &mut net.cx);
+        memory::on_beat(members, &mut net.cx);
+    }
+}

@@ -1,0 +1,66 @@
+//! Sends the news of this node to its neighbours.
+
+use super::addresses;
+use super::gossip::News;
+use super::messages::{self, LIST_BYTES};
+use super::transport::Transport;
+use crate::ident::NodeId;
+use crate::proto::context::Timer;
+use crate::proto::pace;
+use crate::proto::table::Table;
+use crate::wire::{Rumor, Span, fit_rumors};
+
+/// Sends all news of this input to the neighbours, and to some of the members that are just back.
+/// No member gets its own news back.
+pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
+    let news = net.gossip.take();
+    if news.is_empty() {
+        return;
+    }
+    let mut listeners: Vec<NodeId> = table.neighbours().map(|member| member.id).collect();
+    let mut back = table.returned(net.cx.now);
+    back.retain(|id| !listeners.contains(id));
+    // The others hear it from these. If the halves of a large cluster told each other everything at
+    // once when they meet again, they would drown in it.
+    let most = 2 * net.cx.me.config().observers.get();
+    listeners
+        .extend(net.cx.rng.draw(&mut back, most).into_iter().filter(|id| table.is_present(*id)));
+    for id in listeners {
+        // A member that sent the news does not need it back.
+        let fresh = news.iter().filter(|news| news.concerns(id));
+        let mut rest: Vec<&Rumor> = fresh.map(|news| &news.rumor).collect();
+        while !rest.is_empty() {
+            let rumors = fit_rumors(rest.iter().copied(), LIST_BYTES);
+            rest.drain(..rumors.as_slice().len().max(1));
+            messages::send_rumors(id, rumors, table, net);
+        }
+    }
+}
+
+/// Tells the neighbours about the newcomers that were collected.
+pub(crate) fn announce(table: &Table, net: &mut Transport) {
+    for (id, sources) in net.gossip.take_newcomers(net.cx.after(pace::ANNOUNCE_SPACING)) {
+        let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
+        let is_old = member.runs_for(net.cx.now).is_some_and(|it| !net.cx.is_new(it));
+        if is_old && net.cx.is_new(net.cx.runs_for().get()) {
+            continue; // it is news only to this node
+        }
+        let rumor = Rumor::Presence(Box::new(member.presence(net.cx.now)));
+        net.gossip.tell(News { rumor, sources }, net.cx.after(pace::RUMOR_AGE));
+    }
+}
+
+/// Records that `id` has begun the handshake. A new process greets all members by itself, so an
+/// announcement is faster only in a large cluster.
+pub(crate) fn on_greeted(id: NodeId, runs_for: Span, table: &Table, net: &mut Transport) {
+    if net.cx.is_new(runs_for.get()) && table.len() < addresses::REPAIR_MAX {
+        net.gossip.withdraw(id);
+    }
+}
+
+/// Sends the news once all waiting datagrams are read, so that theirs goes with it.
+pub(crate) fn defer(net: &mut Transport) {
+    if net.gossip.has_news() && !net.cx.me.has_stopped() {
+        net.cx.timers.set(Timer::Tell, net.cx.now);
+    }
+}

@@ -1,0 +1,228 @@
+//! Rumors on their way: first told to the neighbours, then riding on messages that are sent anyway.
+//!
+//! Only the newest rumor of each topic is kept, so the size is bounded by that of the table.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::wire::{Rumor, Rumors, fit_rumors};
+
+/// On how many messages a rumor rides.
+const RIDES: u8 = 8;
+
+/// The room for rumors on a message that has something else to say (bytes).
+const RIDING_BYTES: usize = 900;
+
+/// The most members that are remembered to know a newcomer. Only neighbours matter.
+const SOURCES_MAX: usize = 8;
+
+/// What a rumor is about. A newer rumor replaces an older one with the same topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Topic {
+    Presence(NodeId),
+    // A receiver must know why before it hears that a member is down.
+    Cause(NodeId),
+    State(NodeId),
+    Claim(NodeId),
+    Notice(NodeId),
+}
+
+#[derive(Clone, Debug)]
+struct Riding {
+    rumor: Rumor,
+    rides: u8,
+    until: Timestamp,
+}
+
+/// A rumor for the neighbours, and the members that it came from.
+#[derive(Clone, Debug)]
+pub(crate) struct News {
+    pub(crate) rumor: Rumor,
+    pub(crate) sources: Vec<NodeId>,
+}
+
+/// All rumors on their way.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Broadcasts {
+    riding: BTreeMap<Topic, Riding>,
+    /// The topics in `riding`, by their rides so far.
+    order: BTreeSet<(u8, Topic)>,
+    /// Told at the end of this input.
+    now: Vec<News>,
+    /// Newcomers that are announced together, each with the members that know it already.
+    newcomers: BTreeMap<NodeId, Vec<NodeId>>,
+    /// The next announcement waits until then.
+    announce_from: Timestamp,
+}
+
+impl News {
+    /// Whether `id` may not know it yet: it did not send it, and it is not what it is about.
+    pub(crate) fn concerns(&self, id: NodeId) -> bool {
+        let about = match &self.rumor {
+            Rumor::Presence(presence) => Some(presence.id),
+            // A member must hear what others say about its state, to be able to answer.
+            Rumor::Found { .. }
+            | Rumor::Accusation(_)
+            | Rumor::Retraction { .. }
+            | Rumor::Vouch { .. }
+            | Rumor::Notice { .. }
+            | Rumor::Forget { .. }
+            | Rumor::Cause(_) => None,
+        };
+        !self.sources.contains(&id) && about != Some(id)
+    }
+}
+
+impl Broadcasts {
+    /// Tells `news` at the end of this input, and lets it ride until `until`.
+    pub(crate) fn tell(&mut self, news: News, until: Timestamp) {
+        self.keep_riding(&news.rumor, until);
+        self.now.push(news);
+    }
+
+    /// Adds `id` to the next announcement. Returns its earliest time, if `id` is the first one in it.
+    pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) -> Option<Timestamp> {
+        let is_first = self.newcomers.is_empty();
+        self.newcomers.insert(id, source.into_iter().collect());
+        is_first.then_some(self.announce_from)
+    }
+
+    /// Takes `id` out of the next announcement.
+    pub(crate) fn withdraw(&mut self, id: NodeId) {
+        self.newcomers.remove(&id);
+    }
+
+    /// Records that `source` needs no announcement of `id`.
+    pub(crate) fn on_known(&mut self, id: NodeId, source: NodeId) {
+        if let Some(sources) = self.newcomers.get_mut(&id).filter(|it| it.len() < SOURCES_MAX) {
+            sources.push(source);
+        }
+    }
+
+    /// Stops to repeat what was said about an earlier process of `id`.
+    pub(crate) fn on_restart(&mut self, id: NodeId) {
+        for topic in [Topic::Cause(id), Topic::State(id), Topic::Claim(id), Topic::Notice(id)] {
+            self.remove(topic);
+        }
+    }
+
+    /// Returns the newcomers to announce. The next ones wait until `next`.
+    pub(crate) fn take_newcomers(&mut self, next: Timestamp) -> BTreeMap<NodeId, Vec<NodeId>> {
+        if !self.newcomers.is_empty() {
+            self.announce_from = next;
+        }
+        std::mem::take(&mut self.newcomers)
+    }
+
+    /// Whether there is anything to tell now.
+    pub(crate) const fn has_news(&self) -> bool {
+        !self.now.is_empty()
+    }
+
+    /// Returns what is to be told now.
+    pub(crate) fn take(&mut self) -> Vec<News> {
+        std::mem::take(&mut self.now)
+    }
+
+    fn keep_riding(&mut self, rumor: &Rumor, until: Timestamp) {
+        if let Some(topic) = topic(rumor) {
+            self.remove(topic);
+            self.insert(topic, Riding { rumor: rumor.clone(), rides: 0, until });
+        }
+    }
+
+    fn insert(&mut self, topic: Topic, riding: Riding) {
+        self.order.insert((riding.rides, topic));
+        self.riding.insert(topic, riding);
+    }
+
+    fn remove(&mut self, topic: Topic) -> Option<Riding> {
+        let riding = self.riding.remove(&topic)?;
+        self.order.remove(&(riding.rides, topic));
+        Some(riding)
+    }
+
+    /// Returns the rumors for one message. Those that rode least come first.
+    pub(crate) fn ride(&mut self, now: Timestamp) -> Rumors {
+        // Rumors that rode often enough, or are too old, have reached all members by other ways.
+        let (mut fresh, mut old) = (Vec::new(), Vec::new());
+        let wanted = self.order.iter().filter_map(|(_, topic)| {
+            let riding = self.riding.get(topic).filter(|riding| riding.until > now);
+            if riding.is_some() { &mut fresh } else { &mut old }.push(*topic);
+            riding.map(|riding| &riding.rumor)
+        });
+        let rumors = fit_rumors(wanted, RIDING_BYTES);
+        for topic in old {
+            self.remove(topic);
+        }
+        // Only those that fitted into the message have used up a ride.
+        for topic in fresh.into_iter().take(rumors.as_slice().len()) {
+            if let Some(riding) = self.remove(topic).filter(|riding| riding.rides + 1 < RIDES) {
+                self.insert(topic, Riding { rides: riding.rides + 1, ..riding });
+            }
+        }
+        rumors
+    }
+}
+
+/// Returns what a rumor is about. `None` means that it is sent once, only to members that it
+/// concerns.
+fn topic(rumor: &Rumor) -> Option<Topic> {
+    match rumor {
+        // A newcomer greets all members by itself. One that has moved does not.
+        Rumor::Presence(it) => (it.placed.refutation > 0).then_some(Topic::Presence(it.id)),
+        Rumor::Found { id, .. } | Rumor::Forget { id, .. } => Some(Topic::State(*id)),
+        Rumor::Accusation(accusation) => Some(Topic::Claim(accusation.subject)),
+        Rumor::Retraction { subject, .. } => Some(Topic::Claim(*subject)),
+        Rumor::Notice { id, .. } => Some(Topic::Notice(*id)),
+        Rumor::Cause(cause) => Some(Topic::Cause(cause.subject)),
+        Rumor::Vouch { .. } => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ident::Incarnation;
+    use crate::wire::Finding;
+
+    fn found(id: u32, start: u64) -> News {
+        let (id, incarnation) = (NodeId::from_bits(id.into()), Incarnation::of_start(start));
+        News {
+            rumor: Rumor::Found { id, incarnation, finding: Finding::Down },
+            sources: Vec::new(),
+        }
+    }
+
+    fn at(nanos: u64) -> Timestamp {
+        Timestamp::from_nanos(nanos)
+    }
+
+    /// Goal: the newest rumor of a topic rides eight times, and not after its time.
+    #[test]
+    fn the_newest_rides_eight_times() {
+        let mut gossip = Broadcasts::default();
+        gossip.tell(found(1, 1), at(100));
+        gossip.tell(found(1, 2), at(100));
+        assert_eq!(gossip.take().len(), 2);
+        assert_eq!(gossip.ride(at(1)).as_slice(), [found(1, 2).rumor]);
+        let rides = (0..20).filter(|_| !gossip.ride(at(2)).as_slice().is_empty()).count();
+        assert_eq!(rides, 7);
+        gossip.tell(found(1, 3), at(100));
+        assert!(gossip.ride(at(100)).as_slice().is_empty(), "too old");
+    }
+
+    /// Goal: rumors that do not fit into one message take turns.
+    #[test]
+    fn rumors_take_turns() {
+        let mut gossip = Broadcasts::default();
+        (0..200).for_each(|id| gossip.tell(found(id, 1), at(100)));
+        let mut told = std::collections::BTreeSet::new();
+        for _ in 0..6 {
+            told.extend(gossip.ride(at(1)).as_slice().iter().map(|rumor| format!("{rumor:?}")));
+        }
+        assert_eq!(told.len(), 200);
+    }
+}

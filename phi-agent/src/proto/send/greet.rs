@@ -1,0 +1,115 @@
+//! Saying hello: at seeds always, and for a while where members are said to be.
+
+use std::net::SocketAddr;
+
+use super::budget::Request;
+use super::contacts::Purpose;
+use super::transport::Transport;
+use crate::proto::context::Timer;
+use crate::proto::io::{Output, SEEDS_MAX, SeedState};
+use crate::proto::state::Liveness;
+use crate::proto::table::Table;
+
+pub(crate) fn on_seeds(seeds: &[SocketAddr], table: &Table, net: &mut Transport) {
+    let seeds = seeds.get(..SEEDS_MAX).unwrap_or(seeds);
+    net.contacts.keep_seeds(seeds);
+    for seed in seeds {
+        contact(*seed, Purpose::Seed, table, net);
+    }
+}
+
+/// Says hello at `addr` from now on, if this node does not do so already.
+pub(crate) fn contact(addr: SocketAddr, reason: Purpose, table: &Table, net: &mut Transport) {
+    if net.contacts.add(addr, reason, net.cx.now) {
+        say_hello(addr, table, net);
+    }
+}
+
+/// Says hello at all known addresses again, because this node has a new identity.
+pub(crate) fn begin_again(net: &mut Transport) {
+    for addr in net.contacts.begin_again() {
+        net.contacts.enqueue(addr);
+    }
+}
+
+/// Says hello where another member says that there is one, as soon as the budget allows.
+pub(crate) fn visit(addr: SocketAddr, net: &mut Transport) {
+    net.contacts.add(addr, Purpose::Introduced, net.cx.now);
+    if !net.cx.timers.contains(Timer::Contact(addr)) {
+        net.contacts.enqueue(addr);
+    }
+}
+
+/// Says hello at one of the addresses that wait for the budget.
+pub(crate) fn visit_next(table: &Table, net: &mut Transport) {
+    let Some(addr) = net.contacts.dequeue(&mut net.cx.rng) else { return };
+    net.budget.begin(Request::Handshake(addr), net.timeout());
+    say_hello(addr, table, net);
+}
+
+/// Tries `addr` again. Seeds and remembered addresses are few, so they do not wait for the budget.
+pub(crate) fn on_due(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    if net.contacts.is_named_by_user(addr) {
+        say_hello(addr, table, net);
+    } else {
+        net.contacts.enqueue(addr);
+    }
+}
+
+/// Returns whether a challenge from `addr` answers a hello. If so, the handshake gets the time for
+/// its second round trip.
+pub(crate) fn on_challenge(addr: SocketAddr, net: &mut Transport) -> bool {
+    if !net.contacts.take_answer(addr) {
+        return false;
+    }
+    let (request, timeout) = (Request::Handshake(addr), net.timeout());
+    if net.budget.end(request) {
+        net.budget.begin(request, timeout);
+    }
+    net.cx.timers.extend(Timer::Contact(addr), timeout);
+    true
+}
+
+/// Records that no process listens at `addr`.
+pub(crate) fn on_refusal(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    net.contacts.on_refusal(addr);
+    report(addr, table, net);
+}
+
+/// Records that a member has proved that it is at `addr`.
+pub(crate) fn on_established(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    net.budget.end(Request::Handshake(addr));
+    if net.contacts.on_settled(addr).is_none() {
+        net.cx.timers.cancel(Timer::Contact(addr));
+    }
+    report(addr, table, net);
+}
+
+/// Says hello at `addr` if this node has met no member there, and sets when to look again.
+fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    let Some(reason) = net.contacts.reason(addr) else { return };
+    // Where others report a new process, the old one may still seem to be there.
+    let wait = if reason != Purpose::Introduced && table.is_met_at(addr) {
+        net.contacts.on_settled(addr)
+    } else {
+        Some(net.greet(addr))
+    };
+    match wait.map(|wait| net.cx.rng.jittered(wait)) {
+        Some(wait) => net.cx.timers.set(Timer::Contact(addr), net.cx.now.saturating_add(wait)),
+        None => net.cx.timers.cancel(Timer::Contact(addr)),
+    }
+    report(addr, table, net);
+}
+
+/// Tells the driver whether the seed at `addr` answers, if that has changed.
+pub(crate) fn report(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    // The state of a member tells more than its silence: it may only be away.
+    let member = table.at(addr).and_then(|id| table.get(id));
+    let is_member = member.is_some_and(|member| member.state.liveness != Liveness::Left);
+    if let Some(state) = net.contacts.take_change(addr, is_member) {
+        if state != SeedState::Answers {
+            net.refusals.remove(addr);
+        }
+        net.cx.outbox.push(Output::Seed { addr, state });
+    }
+}

@@ -1,0 +1,113 @@
+//! Builds messages for one member, and sends them at once.
+
+use super::transport::Transport;
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::pace;
+use crate::proto::table::{Member, Table};
+use crate::seal::Receiver;
+use crate::wire::{Finding, Gossip, Leave, List, Message, Probe, Rumor, Rumors, Span};
+
+/// The room on a page, or for rumors that are sent at once (bytes): a datagram without its header,
+/// its seal, and the fields before the list.
+pub(crate) const LIST_BYTES: usize = 1_120;
+
+/// The most forgotten members that a node remembers after its next start.
+pub(crate) const FORGOTTEN_MAX: usize = 32;
+
+/// Sends a message to a member. If the two have not met, it gets a hello instead.
+pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transport) {
+    let Some(member) = table.get(id) else { return };
+    if let Some(passes) = member.passes {
+        let key = member.seals.wanted();
+        let receiver = Receiver { session: member.session, key, pass: passes.shown };
+        return net.cx.outbox.send(member.source, &receiver, message);
+    }
+    // Another member that is gone may never have been there.
+    let spacing = pace::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
+    let is_expected = member.is_present() || member.is_missing();
+    if is_expected && net.contacts.may_greet(member.source, spacing, net.cx.now) {
+        net.greet(member.source);
+    }
+}
+
+/// Sends one rumor to a member at once.
+pub(crate) fn send_rumor(id: NodeId, rumor: Rumor, table: &Table, net: &mut Transport) {
+    send_rumors(id, List::first_of([rumor]), table, net);
+}
+
+pub(crate) fn send_rumors(id: NodeId, rumors: Rumors, table: &Table, net: &mut Transport) {
+    let incarnation = net.cx.me.incarnation();
+    send(id, Message::Gossip(Gossip { incarnation, rumors }), table, net);
+}
+
+/// Tells a member in which of its incarnations others believe that it is gone.
+pub(crate) fn send_notice(
+    id: NodeId,
+    incarnation: Incarnation,
+    table: &Table,
+    net: &mut Transport,
+) {
+    send_rumor(id, Rumor::Notice { id, incarnation }, table, net);
+}
+
+/// Says good-bye to `id`, if this node is leaving.
+pub(crate) fn send_leave(id: NodeId, table: &Table, net: &mut Transport) {
+    let Some(leaving) = net.cx.me.leaving() else { return };
+    let back_within = leaving.back_within().map(Span::of);
+    let farewell = net.cx.farewell(back_within.is_some());
+    let leave = Leave { incarnation: net.cx.me.incarnation(), back_within, farewell };
+    send(id, Message::Leave(leave), table, net);
+}
+
+/// Tells a newcomer which members were forgotten. It may have been off at that time, and would miss
+/// them.
+pub(crate) fn tell_forgotten(id: NodeId, table: &Table, net: &mut Transport) {
+    let orders = table.forgotten().into_iter().take(FORGOTTEN_MAX);
+    let orders = orders.map(|(id, incarnation)| Rumor::Forget { id, incarnation });
+    let orders = List::first_of(orders);
+    if !orders.as_slice().is_empty() {
+        send_rumors(id, orders, table, net);
+    }
+}
+
+pub(crate) fn send_probe(id: NodeId, table: &Table, net: &mut Transport) {
+    let probe = Probe {
+        subject: id,
+        incarnation: net.cx.me.incarnation(),
+        sent: net.cx.sent_at(),
+        accused: table.get(id).and_then(Member::accused),
+        rumors: net.riding(),
+    };
+    send(id, Message::Probe(probe), table, net);
+    // If it has started again, it cannot open what was sealed for its last process.
+    let gone = table.get(id).filter(|member| !member.is_present() && member.is_met());
+    if let Some(addr) = gone.map(|member| member.source)
+        && net.cx.outbox.sealer().ring().sealing().is_key()
+    {
+        net.greet(addr);
+    }
+}
+
+/// Tells `asker` how long ago `subject` was heard, and how long ago it heard an observer.
+pub(crate) fn send_vouch(
+    subject: NodeId,
+    asker: NodeId,
+    (age, heard): (Span, Option<Span>),
+    table: &Table,
+    net: &mut Transport,
+) {
+    let Some(member) = table.get(subject) else { return };
+    let incarnation = member.state.incarnation;
+    send_rumor(asker, Rumor::Vouch { subject, incarnation, age, heard }, table, net);
+}
+
+pub(crate) fn tell_alive(
+    to: NodeId,
+    id: NodeId,
+    incarnation: Incarnation,
+    table: &Table,
+    net: &mut Transport,
+) {
+    let finding = Finding::Alive;
+    send_rumor(to, Rumor::Found { id, incarnation, finding }, table, net);
+}

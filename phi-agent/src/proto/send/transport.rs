@@ -1,0 +1,184 @@
+//! The state of the sending layer, and the ways in which higher layers can use it.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::addresses::Addresses;
+use super::budget::Budget;
+use super::contacts::{self, Contacts};
+use super::gossip::{Broadcasts, News};
+use super::keys::UnknownKeys;
+use super::limit::Limit;
+use super::pulls::Pulls;
+use super::refusals::Refusals;
+use crate::ident::{NodeId, SessionId};
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::deadlines::Deadlines;
+use crate::proto::io::{Change, Output, Standing};
+use crate::proto::pace::{self, Permille};
+use crate::proto::table::{Member, Table};
+use crate::seal::Receiver;
+use crate::wire::{Hello, Message, Pass, Refusal, Rumor, Rumors};
+
+/// Rumors on their way, addresses that get hellos, and the limits on all that a node sends.
+#[derive(Debug)]
+pub(crate) struct Transport {
+    pub(crate) cx: Context,
+    /// For people: which agents refuse this node, …
+    pub(crate) refusals: Refusals,
+    /// … and which keys it lacks.
+    pub(crate) unknown_keys: UnknownKeys,
+    pub(super) gossip: Broadcasts,
+    pub(super) contacts: Contacts,
+    pub(super) pulls: Pulls,
+    pub(super) budget: Budget,
+    pub(super) addresses: Addresses,
+    limits: Deadlines<(NodeId, Limit)>,
+    /// How long the median neighbour takes to answer.
+    round_trip: Duration,
+}
+
+impl Transport {
+    pub(crate) fn new(cx: Context) -> Self {
+        Self {
+            cx,
+            refusals: Refusals::default(),
+            unknown_keys: UnknownKeys::default(),
+            gossip: Broadcasts::default(),
+            contacts: Contacts::default(),
+            pulls: Pulls::default(),
+            budget: Budget::default(),
+            addresses: Addresses::default(),
+            limits: Deadlines::default(),
+            round_trip: Duration::ZERO,
+        }
+    }
+
+    pub(crate) const fn contacts(&self) -> &Contacts {
+        &self.contacts
+    }
+
+    /// Returns whether this may be done to `id` now. If so, it may be done again after `wait`.
+    pub(crate) fn may(&mut self, limit: Limit, id: NodeId, wait: Permille) -> bool {
+        let may = !self.limits.holds(&(id, limit), self.cx.now);
+        if may {
+            self.limits.set((id, limit), self.cx.after(wait), self.cx.now);
+        }
+        may
+    }
+
+    /// Returns whether `addr` may get a challenge now, and counts it.
+    pub(crate) fn may_challenge(&mut self, addr: SocketAddr) -> bool {
+        self.addresses.take_challenge(addr.ip(), self.cx.now)
+    }
+
+    /// Measures again how long the neighbours take to answer.
+    pub(crate) fn measure_round_trip(&mut self, table: &Table) {
+        let stall_max = pace::SLOW_ANSWER_MAX.of(self.cx.me.interval());
+        let watches = table.neighbours().filter_map(Member::active_watch);
+        let mut times: Vec<_> =
+            watches.filter_map(|it| Some(it.rtt? + it.stall.min(stall_max))).collect();
+        times.sort_unstable();
+        // The lower median, so that one neighbour cannot slow this node down.
+        if let Some(median) = times.get(times.len().saturating_sub(1) / 2) {
+            self.round_trip = *median;
+        }
+    }
+
+    /// Returns how long an answer may take because the network or the hosts are slow.
+    pub(crate) fn slack(&self) -> Duration {
+        self.round_trip.saturating_mul(3).min(contacts::BACKOFF_MAX)
+    }
+
+    /// Returns when a request that is sent now counts as lost.
+    pub(crate) fn timeout(&self) -> Timestamp {
+        self.cx.now.saturating_add(self.slack().max(contacts::BACKOFF_FIRST))
+    }
+
+    /// Returns the rumors that ride on the next message.
+    pub(crate) fn riding(&mut self) -> Rumors {
+        if self.cx.has(Safeguard::Riding) {
+            self.gossip.ride(self.cx.now)
+        } else {
+            Rumors::default()
+        }
+    }
+
+    /// Says hello at an address. Returns how long to wait for an answer.
+    pub(crate) fn greet(&mut self, addr: SocketAddr) -> Duration {
+        if !self.addresses.take_hello(addr.ip(), self.cx.now) {
+            return contacts::BACKOFF_FIRST;
+        }
+        // The padding makes the hello as long as any answer, so an attacker gains nothing.
+        let cluster = self.cx.me.config().cluster.clone();
+        // The other side may lack the newest key, so the keys take turns.
+        let key = self.cx.outbox.sealer().ring().turn(self.contacts.hellos(addr));
+        let session = SessionId::from_bits(0); // not known yet
+        let receiver = Receiver { session, key: Some(key), pass: Pass::default() };
+        let hello = Hello { cluster, padding: [0; 16] };
+        self.cx.outbox.send(addr, &receiver, Message::Hello(hello));
+        self.contacts.on_hello(addr, self.cx.now).max(self.slack())
+    }
+
+    /// Spreads a rumor: to all neighbours at the end of this input, but not back to `source`, and
+    /// then on other messages for a while.
+    pub(crate) fn spread(&mut self, rumor: Rumor, source: Option<NodeId>) {
+        // After that, the tables are compared anyway.
+        let until = self.cx.after(pace::RUMOR_AGE);
+        self.gossip.tell(News { rumor, sources: source.into_iter().collect() }, until);
+    }
+
+    /// Spreads what is known about `id`, soon and together with other newcomers.
+    pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) {
+        if let Some(earliest) = self.gossip.announce(id, source) {
+            // Neighbours that meet a newcomer at the same time need not both tell each other.
+            let wait = self.cx.rng.part_of(pace::COLLECT.of(self.cx.me.interval()) * 2);
+            self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now).saturating_add(wait));
+        }
+    }
+
+    /// Spreads what is true of this node itself.
+    pub(crate) fn announce_self(&mut self) {
+        if let Some(presence) = self.cx.presence() {
+            self.spread(Rumor::Presence(Box::new(presence)), None);
+        }
+    }
+
+    /// Records whether this node can reach the others. A node that is connected again gives them
+    /// time to be heard before it accuses any.
+    pub(crate) fn stand(&mut self, standing: Standing) {
+        let was_cut_off = self.cx.health.standing().0 == Standing::CutOff;
+        if self.cx.health.stand(standing, self.cx.now, self.cx.after(pace::HOLD)) {
+            if was_cut_off {
+                self.pulls = Pulls::default(); // members may be gone that seem to be there
+            }
+            self.cx.emit_own(Change::Standing(standing));
+        }
+    }
+
+    /// Records that the agent at `by` refuses this node.
+    pub(crate) fn on_refused(&mut self, by: SocketAddr, reason: Refusal) {
+        if self.refusals.add(by, reason) {
+            self.cx.outbox.push(Output::Refused { by, reason });
+        }
+    }
+
+    /// Announces a new process of `id`, in place of all rumors about the last one.
+    pub(crate) fn announce_restart(&mut self, id: NodeId, source: Option<NodeId>) {
+        self.gossip.on_restart(id);
+        self.announce(id, source);
+    }
+
+    /// Records that `source` needs no announcement of `id`.
+    pub(crate) fn on_known(&mut self, id: NodeId, source: NodeId) {
+        self.gossip.on_known(id, source);
+    }
+
+    /// Forgets what this node said about its old id, and the answers.
+    pub(crate) fn on_new_identity(&mut self) {
+        (self.gossip, self.refusals) = (Broadcasts::default(), Refusals::default());
+    }
+}

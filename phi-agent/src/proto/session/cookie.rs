@@ -1,0 +1,115 @@
+//! Challenges that cost no memory until they are answered.
+//!
+//! ```text
+//! proof = first 128 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)
+//! ```
+//!
+//! A sender that returns the proof receives datagrams at that address, and did so within the last
+//! two slots. The idea comes from TCP's SYN cookies.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::{NodeId, SessionId};
+use crate::proto::farewell::{first_half, keyed};
+use crate::wire::{Farewell, Pass, Proof};
+
+/// The length of a time slot. A proof is valid for one to two of them.
+const SLOT: Duration = Duration::from_secs(60);
+
+/// A secret that only this process knows.
+#[derive(Clone)]
+pub(crate) struct ProofSecret([u8; 32]);
+
+impl std::fmt::Debug for ProofSecret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("ProofSecret(***)")
+    }
+}
+
+impl ProofSecret {
+    pub(crate) const fn new(secret: [u8; 32]) -> Self {
+        Self(secret)
+    }
+
+    /// Returns the challenge for `session` at `addr`.
+    pub(crate) fn challenge(&self, addr: SocketAddr, session: SessionId, now: Timestamp) -> Proof {
+        self.of_slot(addr, session, slot(now))
+    }
+
+    /// Returns whether this node gave `proof` to `session` at `addr` recently.
+    pub(crate) fn accepts(
+        &self,
+        proof: Proof,
+        addr: SocketAddr,
+        session: SessionId,
+        now: Timestamp,
+    ) -> bool {
+        let slot = slot(now);
+        proof == self.of_slot(addr, session, slot)
+            || proof == self.of_slot(addr, session, slot.wrapping_sub(1))
+    }
+
+    /// Returns the farewell of a session that follows the one of this process at `now`.
+    pub(crate) fn next_session(&self, now: Timestamp) -> Farewell {
+        let hash = keyed(&self.0, &[b"next session", &now.as_nanos().to_be_bytes()]);
+        Farewell(first_half(&hash))
+    }
+
+    /// Returns what `session` at `addr` shows this node, once both have proved themselves.
+    pub(crate) fn pass(&self, addr: SocketAddr, session: SessionId) -> Pass {
+        // No time slot has this number, so a pass tells nothing about any proof.
+        let Proof(bytes) = self.of_slot(addr, session, u64::MAX);
+        Pass(bytes.first_chunk().copied().unwrap_or_default())
+    }
+
+    /// Returns a new id, and the farewell of a new session, for a node that had the id `old`.
+    pub(crate) fn identity_after(&self, old: NodeId) -> (NodeId, Farewell) {
+        let old = old.to_bits().to_be_bytes();
+        let bits = |label: &[u8]| first_half(&keyed(&self.0, &[label, &old]));
+        (NodeId::from_bits(u128::from_be_bytes(bits(b"id"))), Farewell(bits(b"farewell")))
+    }
+
+    fn of_slot(&self, addr: SocketAddr, session: SessionId, slot: u64) -> Proof {
+        // One socket may see an IPv4 address in both forms.
+        let ip = match addr {
+            SocketAddr::V4(addr) => addr.ip().to_ipv6_mapped(),
+            SocketAddr::V6(addr) => *addr.ip(),
+        };
+        let parts = [
+            &ip.octets()[..],
+            &addr.port().to_be_bytes(),
+            &session.to_bits().to_be_bytes(),
+            &slot.to_be_bytes(),
+        ];
+        Proof(first_half(&keyed(&self.0, &parts)))
+    }
+}
+
+const fn slot(now: Timestamp) -> u64 {
+    now.as_nanos() / (SLOT.as_secs() * 1_000_000_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: a proof holds for its address, session and time, and for no other.
+    #[test]
+    fn proofs_hold_for_what_they_were_given_for() {
+        let secret = ProofSecret::new([3; 32]);
+        let (addr, session) = (SocketAddr::from(([10, 0, 0, 1], 7)), SessionId::from_bits(9));
+        let now = Timestamp::from_nanos(90_000_000_000);
+        let proof = secret.challenge(addr, session, now);
+        let later = |s| now.saturating_add(Duration::from_secs(s));
+        assert!(secret.accepts(proof, addr, session, now));
+        assert!(secret.accepts(proof, addr, session, later(60)));
+        assert!(!secret.accepts(proof, addr, session, later(120)), "too old");
+        assert!(!secret.accepts(proof, SocketAddr::from(([10, 0, 0, 1], 8)), session, now));
+        assert!(!secret.accepts(proof, addr, SessionId::from_bits(8), now));
+        assert!(!ProofSecret::new([4; 32]).accepts(proof, addr, session, now));
+        assert!(!format!("{secret:?}").contains('3'));
+    }
+}

@@ -1,0 +1,294 @@
+//! How strangers become members: both sides prove that they are alive now, at their address.
+//!
+//! ```text
+//!  newcomer                      member
+//!     │ Hello(cluster)             │
+//!     ├───────────────────────────▶│  nothing is stored
+//!     │        Challenge(proof)    │
+//!     │◀───────────────────────────┤  not longer than the Hello
+//!     │ Join(proof, challenge, me) │
+//!     ├───────────────────────────▶│  the proof is valid: the newcomer is a member here
+//!     │   Welcome(challenge, me)   │
+//!     │◀───────────────────────────┤  the challenge came back: the member is one there
+//! ```
+//!
+//! A message of an unproven session gets a challenge as well. So a member that restarts is known
+//! again after one round trip.
+//!
+//! Join and Welcome also bring a *pass*: the receiver shows it on all later datagrams. So no host
+//! can speak for a member from a false address, even if it knows the sessions of all members.
+
+use std::net::SocketAddr;
+
+use super::identity;
+use super::peer::Stranger;
+use super::sessions::Sessions;
+use crate::ident::NodeId;
+use crate::proto::detect::heartbeat;
+use crate::proto::membership::{Membership, claims, refute};
+use crate::proto::pace;
+use crate::proto::send::{Limit, Transport, broadcast, greet, messages, sync};
+use crate::proto::state::{STARTS_MAX, State};
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Passes, Table};
+use crate::wire::{
+    Challenge, Identity, Join, Message, Pass, Presence, Refusal, Refused, SEAL_BYTES, Span, Welcome,
+};
+
+/// The length of a challenge in plaintext (bytes): header and proof.
+const CHALLENGE_BYTES: usize = 46;
+
+/// Asks a stranger to prove its address. Only a datagram that is at least as long as the challenge
+/// gets one, so that an attacker gains nothing from a forged address.
+///
+/// A stranger from another cluster learns that with its Join: only then can it check the refusal.
+pub(crate) fn challenge(
+    from: Stranger,
+    sessions: &mut Sessions,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    net.cx.health.record_asked(net.cx.now);
+    let seal = if from.header.key.is_key() { SEAL_BYTES } else { 0 };
+    if from.bytes < CHALLENGE_BYTES + seal {
+        return Ok(());
+    }
+    // Under a flood of strangers, the members come first.
+    if !sessions.take_challenge(net.cx.now) || !net.may_challenge(from.addr) {
+        return Err(DropReason::Busy);
+    }
+    let proof = sessions.secret.challenge(from.addr, from.header.session, net.cx.now);
+    from.answer(Message::Challenge(Challenge { proof }), &mut net.cx);
+    Ok(())
+}
+
+pub(crate) fn on_challenge(
+    from: Stranger,
+    challenge: Challenge,
+    sessions: &mut Sessions,
+    table: &Table,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    // A stranger could make this node send its identity to any address otherwise.
+    if !greet::on_challenge(from.addr, net) && !may_have_restarted(from.addr, table, net) {
+        return Err(DropReason::Unsolicited);
+    }
+    greet::report(from.addr, table, net);
+    let config = net.cx.me.config();
+    let join = Join {
+        proof: challenge.proof,
+        challenge: sessions.secret.challenge(from.addr, from.header.session, net.cx.now),
+        pass: sessions.secret.pass(from.addr, from.header.session),
+        cluster: config.cluster.clone(),
+        identity: config.identity.clone(),
+        runs_for: net.cx.runs_for(),
+    };
+    from.answer(Message::Join(join), &mut net.cx);
+    Ok(())
+}
+
+pub(crate) fn on_join(
+    from: Stranger,
+    join: &Join,
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if !sessions.secret.accepts(join.proof, from.addr, from.header.session, net.cx.now) {
+        return Err(DropReason::Proof);
+    }
+    let id = join.identity.id;
+    let before = members.get(id).and_then(Member::accused);
+    let accepted = accept(from, join, sessions, members, net);
+    if let Err(reason) = accepted {
+        let refusal = if reason == DropReason::SameIdentity {
+            Some(identity::refusal(from, id, members, &net.cx))
+        } else {
+            reason.refusal()
+        };
+        if let Some(refusal) = refusal {
+            // The newcomer needs the known incarnation to step over it.
+            let known = members.last_incarnation(id);
+            let known = known.filter(|_| refusal == Refusal::OldIncarnation);
+            let refused = Refused { proof: join.challenge, reason: refusal, known };
+            from.answer(Message::Refused(refused), &mut net.cx);
+        }
+        return Err(reason);
+    }
+    let welcome = Welcome {
+        proof: join.challenge,
+        pass: sessions.secret.pass(from.addr, from.header.session),
+        identity: net.cx.me.config().identity.clone(),
+        runs_for: net.cx.runs_for(),
+        accused: members.get(id).and_then(Member::accused).or(before),
+        seen_at: from.addr,
+        table: members.digest(net.cx.me.incarnation()),
+    };
+    from.answer(Message::Welcome(welcome), &mut net.cx);
+    if accepted == Ok(true) {
+        broadcast::on_greeted(id, join.runs_for, members, net);
+        messages::tell_forgotten(id, members, net);
+    }
+    Ok(())
+}
+
+/// Makes a newcomer a member, unless there is a reason against it. Returns whether it is new here.
+fn accept(
+    from: Stranger,
+    join: &Join,
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<bool, DropReason> {
+    let config = net.cx.me.config();
+    if join.cluster != config.cluster {
+        return Err(DropReason::ForeignCluster);
+    }
+    // A copied state directory: two processes claim one identity.
+    if join.identity.id == config.identity.id {
+        return Err(DropReason::SameIdentity);
+    }
+    establish(from, &join.identity, join.runs_for, members, net)?;
+    Ok(meet(from, join.identity.id, join.pass, sessions, members, net))
+}
+
+pub(crate) fn on_welcome(
+    from: Stranger,
+    welcome: &Welcome,
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if !sessions.secret.accepts(welcome.proof, from.addr, from.header.session, net.cx.now) {
+        return Err(DropReason::Proof);
+    }
+    let id = welcome.identity.id;
+    if id == net.cx.me.id() {
+        return Err(DropReason::SameIdentity);
+    }
+    if net.cx.me.see_at(welcome.seen_at, net.cx.now) {
+        net.announce_self();
+    }
+    let is_seed = net.contacts().is_named_by_user(from.addr);
+    establish(from, &welcome.identity, welcome.runs_for, members, net)?;
+    if meet(from, id, welcome.pass, sessions, members, net) {
+        messages::tell_forgotten(id, members, net);
+    }
+    if let Some(claim) = welcome.accused {
+        members.on_witness();
+        refute::refute(claim, Some(id), members, net);
+    }
+    if members.get(id).and_then(Member::accused).is_some() {
+        claims::notify(id, pace::NOTICE_SPACING, members, net);
+    }
+    sync::on_welcome(welcome, is_seed, members, net);
+    Ok(())
+}
+
+/// Handles a refusal. If the cluster knows a later start of this member, the state directory is an
+/// old copy or lost its last write. This node then continues after that start and asks again.
+pub(crate) fn on_refused(
+    from: Stranger,
+    refused: Refused,
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    if !sessions.secret.accepts(refused.proof, from.addr, from.header.session, net.cx.now) {
+        return Err(DropReason::Proof);
+    }
+    if matches!(refused.reason, Refusal::SameIdentity | Refusal::SameIdentityFirst) {
+        let is_first = refused.reason == Refusal::SameIdentityFirst;
+        identity::on_denied(from.addr, is_first, sessions, members, net);
+        return Ok(());
+    }
+    let known = refused.known.filter(|_| refused.reason == Refusal::OldIncarnation);
+    if let Some(start) = known.and_then(|known| net.cx.me.step_over(known, net.cx.now)) {
+        refute::announce_start(start, net);
+        return Ok(()); // the next Join will be accepted
+    }
+    if known.is_some_and(|known| net.cx.me.is_near(known)) {
+        return Ok(()); // this node has just stepped over, because another one refused it, too
+    }
+    net.on_refused(from.addr, refused.reason);
+    Ok(())
+}
+
+/// Gives the proven session to the member `identity`.
+fn establish(
+    from: Stranger,
+    identity: &Identity,
+    runs_for: Span,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let id = identity.id;
+    // Sessions are random, so two members with one session are an attack.
+    if members.owner(from.header.session).is_some_and(|owner| owner != id) {
+        return Err(DropReason::ForeignSession);
+    }
+    identity::contest(from, identity, members, net)?;
+    let presence = identity.presence(from.addr, from.header.session);
+    let presence = Presence { lasted: runs_for, ..presence };
+    if let Some(member) = members.get_mut(id) {
+        let known = member.state.incarnation;
+        let is_same_start = known.start == identity.incarnation.start;
+        let is_same_process = member.session == from.header.session;
+        let is_far = identity.incarnation.start.saturating_sub(known.start) > STARTS_MAX;
+        let is_repeated = is_same_start && !is_same_process;
+        if identity.incarnation < known || is_far || is_repeated {
+            // A message of the known process was only late. Another process must step over.
+            return Err(if is_same_process { DropReason::Overtaken } else { DropReason::Stale });
+        }
+        // It has only proved again where it is: nothing else changes.
+        if member.source == from.addr && is_same_start {
+            member.placed = member.placed.max(identity.placed);
+            member.learn_details(&presence, Some(id), net.cx.now);
+            members.apply(id, State::up(identity.incarnation), None, net);
+            return Ok(());
+        }
+    }
+    if members.has_forgotten(id, identity.incarnation) {
+        return Err(DropReason::Stale); // it was forgotten, so others would not believe in it
+    }
+    members.admit(&presence, from.addr, Some(id), net)?;
+    if let Some(member) = members.get_mut(id) {
+        member.advertises = identity.advertise.is_some();
+    }
+    Ok(())
+}
+
+/// Records that this node and the process of `id` have proved themselves to each other. From now on
+/// they talk. Returns whether they had not met before.
+fn meet(
+    from: Stranger,
+    id: NodeId,
+    shown: Pass,
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> bool {
+    let expected = sessions.secret.pass(from.addr, from.header.session);
+    greet::on_established(from.addr, members, net);
+    sessions.denials.remove(from.addr);
+    net.refusals.remove(from.addr);
+    net.unknown_keys.on_met(from.addr);
+    let was_announced = members.get(id).is_some_and(|member| member.is_confirmed);
+    let is_new = members.meet(id, Passes { shown, expected }, net.cx.now);
+    if let Some(member) = members.get_mut(id) {
+        member.seals.meet(from.header, net.cx.outbox.sealer(), net.cx.now);
+    }
+    if is_new {
+        if !was_announced {
+            net.announce(id, None);
+        }
+        heartbeat::send(id, members, net); // if it is a neighbour
+    }
+    is_new
+}
+
+/// Returns whether there is a member at `addr` that may have started again, so that it does not
+/// know this node any more.
+fn may_have_restarted(addr: SocketAddr, table: &Table, net: &mut Transport) -> bool {
+    let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_met));
+    there.is_some_and(|id| net.may(Limit::Join, id, pace::HELLO_SPACING))
+}

@@ -1,0 +1,43 @@
+//! Sessions: opening datagrams, the handshake, and two processes with one identity.
+
+mod cookie;
+mod denials;
+pub(crate) mod handshake;
+pub(crate) mod identity;
+mod peer;
+pub(crate) mod sealing;
+mod sessions;
+
+pub(crate) use sessions::Sessions;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+    use crate::proto::send::{greet, repair};
+    use crate::wire::{Challenge, Datagram, Message, Pass, Proof};
+
+    #[test]
+    fn a_slow_challenge_still_draws_one_join() {
+        let (mut members, mut net) = layers(0);
+        let (mut sessions, peer) = (Sessions::new(&[0; 32], NOW), presence(1));
+        greet::visit(peer.addr, &mut net);
+        repair::proceed(&members, &mut net);
+        net.cx.now = NOW.saturating_add(std::time::Duration::from_secs(40));
+        let challenge = Challenge { proof: Proof([7; 16]) };
+        let datagram = Datagram {
+            session: peer.session,
+            sequence: 1,
+            pass: Pass::default(),
+            message: Message::Challenge(challenge),
+        };
+        let bytes = datagram.encode().expect("short");
+        let from = sealing::open(peer.addr, NOW, &bytes, &mut sessions, &mut members, &mut net)
+            .expect("opens")
+            .from;
+        let mut answer =
+            || handshake::on_challenge(from, challenge, &mut sessions, &members, &mut net).is_ok();
+        assert_eq!([answer(), answer()], [true, false]);
+        assert!(matches!(drain(&mut net).0[..], [Message::Hello(_), Message::Join(_)]));
+    }
+}

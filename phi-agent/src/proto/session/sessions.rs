@@ -1,0 +1,46 @@
+//! The state of the session layer.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::cookie::ProofSecret;
+use super::denials::Denials;
+use crate::proto::farewell::keyed;
+
+/// The most challenges in a second. A large cluster that starts at once needs about as many.
+const CHALLENGES_MAX: u32 = 1_000;
+
+/// The secret behind all cookies, and what this node knows about its own identity and keys.
+#[derive(Debug)]
+pub(crate) struct Sessions {
+    pub(super) secret: ProofSecret,
+    pub(super) denials: Denials,
+    /// This node begins no new session before that.
+    pub(super) renew_from: Timestamp,
+    /// Whether a member may use another key than the newest one.
+    pub(super) keys_may_differ: bool,
+    /// The challenges since this time.
+    challenges: (Timestamp, u32),
+}
+
+impl Sessions {
+    pub(crate) fn new(seed: &[u8; 32], now: Timestamp) -> Self {
+        Self {
+            secret: ProofSecret::new(keyed(seed, &[b"proofs"])),
+            denials: Denials::default(),
+            renew_from: now,
+            keys_may_differ: false,
+            challenges: (now, 0),
+        }
+    }
+
+    /// Returns whether an unauthenticated peer may get one more challenge now, and counts it.
+    pub(super) fn take_challenge(&mut self, now: Timestamp) -> bool {
+        if now >= self.challenges.0.saturating_add(Duration::from_secs(1)) {
+            self.challenges = (now, 0);
+        }
+        self.challenges.1 += 1;
+        self.challenges.1 <= CHALLENGES_MAX
+    }
+}

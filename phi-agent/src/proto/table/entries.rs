@@ -1,0 +1,161 @@
+//! The table of members: bounded, in order of their ids, with indexes by session, name and address.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+
+use super::member::Member;
+use crate::ident::{Name, NodeId, SessionId};
+use crate::proto::state::Liveness;
+
+/// All members except this node itself.
+#[derive(Debug)]
+pub(super) struct Entries {
+    by_id: BTreeMap<NodeId, Box<Member>>,
+    by_session: BTreeMap<SessionId, NodeId>,
+    by_name: BTreeSet<(Name, NodeId)>,
+    by_source: BTreeSet<(SocketAddr, NodeId)>,
+    /// The number of members in each state.
+    counts: BTreeMap<Liveness, usize>,
+    len_max: usize,
+}
+
+/// There is no room: all members in the table are present.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct TableFull;
+
+impl Entries {
+    pub(super) fn new(len_max: usize) -> Self {
+        let (by_id, by_session, by_name) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        Self {
+            by_id,
+            by_session,
+            by_name,
+            by_source: BTreeSet::new(),
+            counts: BTreeMap::new(),
+            len_max,
+        }
+    }
+
+    pub(super) fn get(&self, id: NodeId) -> Option<&Member> {
+        self.by_id.get(&id).map(Box::as_ref)
+    }
+
+    pub(super) fn get_mut(&mut self, id: NodeId) -> Option<&mut Member> {
+        self.by_id.get_mut(&id).map(Box::as_mut)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Member> {
+        self.by_id.values().map(Box::as_ref)
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Member> {
+        self.by_id.values_mut().map(Box::as_mut)
+    }
+
+    /// Returns the member with this session, at any address.
+    pub(super) fn owner(&self, session: SessionId) -> Option<NodeId> {
+        self.by_session.get(&session).copied()
+    }
+
+    /// Adds a new member. If the table is full, the member that has been gone for longest makes
+    /// room and is returned.
+    pub(super) fn insert(&mut self, member: Member) -> Result<Option<NodeId>, TableFull> {
+        let mut gone = None;
+        if self.by_id.len() >= self.len_max {
+            // Members that are present are never pushed out, so that no flood can replace them.
+            let id = self.longest_gone().ok_or(TableFull)?;
+            self.remove(id);
+            gone = Some(id);
+        }
+        self.by_session.insert(member.session, member.id);
+        self.by_name.insert((member.name.clone(), member.id));
+        self.by_source.insert((member.source, member.id));
+        self.recount(None, Some(member.state.liveness));
+        self.by_id.insert(member.id, Box::new(member));
+        Ok(gone)
+    }
+
+    /// Removes a member.
+    pub(super) fn remove(&mut self, id: NodeId) {
+        if let Some(old) = self.by_id.remove(&id) {
+            self.by_session.remove(&old.session);
+            self.by_source.remove(&(old.source, id));
+            self.recount(Some(old.state.liveness), None);
+            self.by_name.remove(&(old.name, old.id));
+        }
+    }
+
+    /// Gives `id` another session, which must not belong to another member.
+    pub(super) fn set_session(&mut self, id: NodeId, session: SessionId) {
+        let Some(member) = self.by_id.get_mut(&id) else { return };
+        self.by_session.remove(&member.session);
+        member.session = session;
+        member.seals.restart();
+        self.by_session.insert(session, id);
+    }
+
+    /// Records that the datagrams of `id` come from `source`.
+    pub(super) fn set_source(&mut self, id: NodeId, source: SocketAddr) {
+        let Some(member) = self.by_id.get_mut(&id) else { return };
+        self.by_source.remove(&(std::mem::replace(&mut member.source, source), id));
+        self.by_source.insert((source, id));
+    }
+
+    /// Returns the members in order of their source addresses, from `first` on.
+    pub(super) fn by_source(
+        &self,
+        first: SocketAddr,
+    ) -> impl Iterator<Item = (SocketAddr, NodeId)> {
+        self.by_source.range((first, NodeId::from_bits(0))..).copied()
+    }
+
+    /// Returns the members with a `wanted` id, without a look at the others.
+    pub(super) fn select(&self, wanted: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Member> {
+        self.by_id.iter().filter(move |(id, _)| wanted(**id)).map(|(_, member)| member.as_ref())
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    /// Returns the number of members in this state.
+    pub(super) fn count(&self, liveness: Liveness) -> usize {
+        self.counts.get(&liveness).copied().unwrap_or(0)
+    }
+
+    /// Records that a member has left the state `old`, and entered the state `new`.
+    pub(super) fn recount(&mut self, old: Option<Liveness>, new: Option<Liveness>) {
+        if let Some(count) = old.and_then(|old| self.counts.get_mut(&old)) {
+            *count = count.saturating_sub(1);
+        }
+        if let Some(new) = new {
+            *self.counts.entry(new).or_default() += 1;
+        }
+    }
+
+    /// Gives `id` another name.
+    pub(super) fn rename(&mut self, id: NodeId, name: &Name) {
+        let Some(member) = self.by_id.get_mut(&id).filter(|member| member.name != *name) else {
+            return;
+        };
+        let old = std::mem::replace(&mut member.name, name.clone());
+        self.by_name.remove(&(old, id));
+        self.by_name.insert((name.clone(), id));
+    }
+
+    /// Returns all members with this name.
+    pub(super) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Member> {
+        let from = (name.clone(), NodeId::from_bits(0));
+        let named = self.by_name.range(from..).take_while(move |(other, _)| other == name);
+        named.filter_map(|(_, id)| self.get(*id))
+    }
+
+    /// Returns the member that left longest ago. If none has left, it is the one that has been down
+    /// for longest, or else one that is away.
+    fn longest_gone(&self) -> Option<NodeId> {
+        let gone = self.iter().filter(|member| !member.is_present());
+        gone.min_by_key(|member| (Reverse(member.state.liveness), member.since))
+            .map(|member| member.id)
+    }
+}

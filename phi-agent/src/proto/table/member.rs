@@ -1,0 +1,262 @@
+//! One other member: who it is, its state, and everything that this node keeps about it.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::{Phi, Timestamp};
+
+use super::claim::Hearsay;
+use super::contest::{Contest, Holder};
+use super::jury::Jury;
+use super::seals::{Passes, Seals};
+use super::transition::{Origin, Transition};
+use crate::ident::{Incarnation, Name, NodeId, SessionId};
+use crate::proto::state::{Liveness, State};
+use crate::proto::watch::Watch;
+use crate::wire::{Cause, Interval, Labels, Presence};
+
+/// Another member of the cluster, as this node sees it.
+#[derive(Clone, Debug)]
+pub struct Member {
+    /// Its id, which never changes.
+    pub id: NodeId,
+    /// Its name.
+    pub name: Name,
+    /// The address where others reach it.
+    pub addr: SocketAddr,
+    /// The labels that its operator gave it.
+    pub labels: Labels,
+    /// The interval that it promises.
+    pub interval: Interval,
+    /// Its state.
+    pub state: State,
+    /// When it entered this state, or when this node learned of it.
+    pub since: Timestamp,
+    /// How long it had been gone before that, as others say. It is for people.
+    pub before: Duration,
+    /// In which start its process began to run, and when. It is for people.
+    pub(super) launch: Option<(u64, Timestamp)>,
+    /// Who said so.
+    pub(super) account: Account,
+    /// Whether it is down but no other member could confirm that.
+    pub unconfirmed: bool,
+    /// Why it is down or suspect, as far as this node knows.
+    pub cause: Option<Cause>,
+    /// The watch over it, if this node is one of its observers, or was one before.
+    pub watch: Option<Box<Watch>>,
+    /// Whether its operator names its address, as with mapped ports.
+    pub(crate) advertises: bool,
+    /// The session of its process.
+    pub session: SessionId,
+    /// The keys that it and this node use.
+    pub seals: Seals,
+    /// What this process and this node show each other. `None` until both have proved themselves.
+    pub(crate) passes: Option<Passes>,
+    /// The incarnation in which it came to its address. Of two addresses, the later one counts.
+    pub(crate) placed: Incarnation,
+    /// The address that its datagrams come from, and where this node sends its own.
+    pub(crate) source: SocketAddr,
+    /// Whether two members have said the same about its process.
+    pub(crate) is_confirmed: bool,
+    /// When this node learned of its process at this address, or met it there.
+    pub(crate) introduced: Timestamp,
+    /// The accusations against it.
+    pub(crate) jury: Jury,
+    /// What others say about it, while it can still answer.
+    pub(crate) hearsay: Option<Hearsay>,
+    /// Since when it is in this other state, according to others.
+    pub(super) told_since: Option<(Incarnation, Liveness, Timestamp)>,
+    /// Questions that its host has not refused, since the member is down.
+    pub(crate) unrefused: u8,
+    /// Another process wants to take its place.
+    pub(super) contest: Option<Contest>,
+    /// What the last other member said about it.
+    word: Option<(State, NodeId)>,
+}
+
+impl Member {
+    /// Creates the member that others describe, or that it describes itself.
+    pub(crate) fn new(presence: &Presence, source: SocketAddr, now: Timestamp) -> Self {
+        Self {
+            id: presence.id,
+            name: presence.name.clone(),
+            addr: presence.addr,
+            labels: presence.labels.clone(),
+            interval: presence.interval,
+            state: State::told(presence.finding, presence.incarnation, now),
+            since: now,
+            before: Duration::ZERO,
+            launch: None,
+            account: Account::Unknown,
+            unconfirmed: false,
+            cause: None,
+            watch: None,
+            seals: Seals::default(),
+            advertises: false,
+            session: presence.session,
+            passes: None,
+            placed: presence.placed,
+            source,
+            is_confirmed: false,
+            introduced: now,
+            jury: Jury::default(),
+            hearsay: None,
+            told_since: None,
+            unrefused: 0,
+            contest: None,
+            word: None,
+        }
+    }
+
+    /// Returns φ at `now`, if this node watches the member. φ is 0 for a member that is away or has
+    /// left, because no heartbeat is expected from it.
+    #[must_use]
+    pub fn phi(&self, now: Timestamp) -> Option<Phi> {
+        match self.state.liveness {
+            Liveness::Away | Liveness::Left => Some(Phi::ZERO),
+            Liveness::Up | Liveness::Suspect | Liveness::Down => {
+                self.watch.as_ref().map(|watch| watch.detector.phi(now))
+            }
+        }
+    }
+
+    /// Returns how much longer the member may be away, if it is.
+    #[must_use]
+    pub fn back_within(&self, now: Timestamp) -> Option<Duration> {
+        self.state.back_by.map(|back_by| back_by.saturating_since(now).into())
+    }
+
+    /// Returns how long the member has been in its state.
+    #[must_use]
+    pub fn lasted(&self, now: Timestamp) -> Duration {
+        Duration::from(now.saturating_since(self.since)).saturating_add(self.before)
+    }
+
+    /// Returns how long its process has been running, if it is there and this node knows.
+    #[must_use]
+    pub fn runs_for(&self, now: Timestamp) -> Option<Duration> {
+        let (start, since) = self.launch?;
+        let is_this = start == self.state.incarnation.start && self.is_present();
+        is_this.then(|| now.saturating_since(since).into())
+    }
+
+    /// Returns whether the member did not come back after a power cut, as others did.
+    pub(crate) fn is_missing(&self) -> bool {
+        self.known_cause().is_some_and(Cause::is_missing)
+    }
+
+    /// Returns whether this node is one of its observers now.
+    #[must_use]
+    pub fn is_observed(&self) -> bool {
+        self.active_watch().is_some()
+    }
+
+    /// Returns whether its process has proved itself to this node, at its present address.
+    pub(crate) const fn is_met(&self) -> bool {
+        self.passes.is_some()
+    }
+
+    /// Returns whether others are told about it. What one liar says must not come back as a second word.
+    pub(crate) const fn is_reported(&self) -> bool {
+        self.is_met() || self.is_confirmed || !self.is_present()
+    }
+
+    pub(crate) const fn is_present(&self) -> bool {
+        self.state.liveness.is_present()
+    }
+
+    /// Returns the watch over it, while this node is one of its observers.
+    pub(crate) fn active_watch(&self) -> Option<&Watch> {
+        self.watch.as_deref().filter(|watch| watch.duty.is_active())
+    }
+
+    pub(crate) fn active_watch_mut(&mut self) -> Option<&mut Watch> {
+        self.watch.as_deref_mut().filter(|watch| watch.duty.is_active())
+    }
+
+    /// Ends the fault of the link, because the watch ends or starts again. Returns whether that is news:
+    /// the link to a member that is gone has not healed.
+    pub(crate) fn forget_fault(&mut self) -> bool {
+        let fault = self.watch.as_mut().and_then(|watch| watch.fault.take());
+        fault.is_some() && self.is_present()
+    }
+
+    /// Enters a new state, with everything that follows for this member alone. `is_alone` says that no
+    /// other member is present that could confirm it.
+    pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
+        let (Transition { old, new }, now) = (change, origin.now);
+        self.state = new;
+        // A refutation in the same state does not change since when it is there.
+        if old.liveness != new.liveness || change.has_restarted() {
+            let before = self.told_since(new).map(|since| now.saturating_since(since).into());
+            self.told_since = None;
+            self.account = if before.is_some() { Account::Others } else { Account::Own };
+            // After a pause of this process, the news is as old as the datagram that brought it.
+            (self.since, self.before) = (now, before.unwrap_or(origin.waited));
+            self.unconfirmed = new.liveness == Liveness::Down && is_alone;
+        }
+        if origin.is_reported {
+            self.account = self.account.min(Account::Others);
+        }
+        if let Some(watch) = &mut self.watch {
+            if change.has_returned() {
+                watch.fault = None;
+                watch.resume(now);
+            } else if change.is_renewed() {
+                // Some member heard it, or it could not have a higher incarnation.
+                watch.record_vouch(now, None);
+                watch.accusing = None;
+            }
+        }
+        if new.liveness == Liveness::Up || change.is_renewed() && new.liveness != Liveness::Down {
+            self.cause = None;
+        }
+        if change.ends_accusations() {
+            self.jury.clear();
+        }
+        if change.ends_claims() {
+            self.hearsay = None;
+        }
+    }
+
+    /// Returns what is known about its process, because another one wants to take its place.
+    pub(crate) fn contest(&mut self, now: Timestamp) -> Holder {
+        Contest::proceed(&mut self.contest, now)
+    }
+
+    /// Records that its process has answered a question of this node.
+    pub(crate) fn on_answer(&mut self, asked: Timestamp, now: Timestamp) {
+        self.contest.iter_mut().for_each(|contest| contest.on_answer(asked, now));
+    }
+
+    /// Records what `teller` says about the member. Returns what two others agree on.
+    pub(crate) fn hear_say(&mut self, claim: State, teller: NodeId) -> Option<State> {
+        let (before, other) = self.word.replace((claim, teller))?;
+        let incarnation = before.incarnation.min(claim.incarnation);
+        (other != teller && before.liveness == claim.liveness)
+            .then_some(State { incarnation, ..claim })
+    }
+
+    /// Keeps what others have said about the member since `arrived`, while it can answer.
+    pub(crate) fn hold_claim(&mut self, hearsay: Hearsay, arrived: Timestamp) {
+        let State { incarnation, liveness, .. } = hearsay.state;
+        let since = self.told_since(hearsay.state).unwrap_or(arrived);
+        self.told_since = Some((incarnation, liveness, since));
+        self.hearsay = Some(hearsay);
+    }
+
+    /// Returns since when the member is in `state`, if others have said so.
+    pub(super) fn told_since(&self, state: State) -> Option<Timestamp> {
+        let (incarnation, liveness, since) = self.told_since?;
+        ((incarnation, liveness) == (state.incarnation, state.liveness)).then_some(since)
+    }
+}
+
+/// Who knows since when a member is in its state, in rising order of trust.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Account {
+    Unknown,
+    Others,
+    /// This node has seen the change.
+    Own,
+}

@@ -1,0 +1,453 @@
+//! The other members: who there is, in which state, and who watches whom.
+//!
+//! The table keeps its rings, its digest and its indexes right, and causes nothing else.
+//! [`Table::apply`] returns what has changed.
+
+mod claim;
+mod contest;
+pub(crate) mod digest;
+mod entries;
+mod forgotten;
+mod jury;
+mod member;
+mod rings;
+mod seals;
+mod telling;
+mod transition;
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+
+use phi_core::Timestamp;
+
+use crate::ident::{Incarnation, Name, NodeId, SessionId};
+use crate::proto::config::{Config, Safeguard};
+use crate::proto::deadlines::Deadlines;
+use crate::proto::rng::Rng;
+use crate::proto::state::{Liveness, State};
+use crate::proto::stats::DropReason;
+use crate::proto::watch::Watch;
+use crate::wire::{Digest, Presence};
+use entries::{Entries, TableFull};
+use forgotten::Forgotten;
+use rings::Rings;
+
+pub(crate) use claim::{Hearsay, HearsayKind, Sender};
+pub(crate) use contest::Holder;
+pub(crate) use jury::{Procedure, Verdict};
+pub use member::Member;
+pub(crate) use seals::Passes;
+pub use seals::Seals;
+pub(crate) use transition::{Origin, Transition};
+
+/// All other members.
+#[derive(Debug)]
+pub(crate) struct Table {
+    /// This node itself. It is on the rings, but has no entry.
+    own: NodeId,
+    members_per_address: usize,
+    suspects_abstain: bool,
+    entries: Entries,
+    rings: Rings,
+    /// The digest of all members in here that are present.
+    digest: Digest,
+    /// The members that this node watches.
+    watches: BTreeSet<NodeId>,
+    /// Until when each member counts as one that was away.
+    returned: Deadlines<NodeId>,
+    forgotten: Forgotten,
+}
+
+impl Table {
+    pub(crate) fn new(config: &Config) -> Self {
+        // This node is on the rings as well: it has neighbours like all others.
+        let mut rings = Rings::new(config.observers);
+        rings.insert(config.identity.id);
+        Self {
+            own: config.identity.id,
+            members_per_address: config.members_per_address,
+            suspects_abstain: config.safeguards.has(Safeguard::SuspectsAbstain),
+            entries: Entries::new(config.members_max.get()),
+            rings,
+            digest: Digest::default(),
+            watches: BTreeSet::new(),
+            returned: Deadlines::default(),
+            forgotten: Forgotten::default(),
+        }
+    }
+
+    pub(crate) fn get(&self, id: NodeId) -> Option<&Member> {
+        self.entries.get(id)
+    }
+
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut Member> {
+        self.entries.get_mut(id)
+    }
+
+    /// Returns all members, in order of their ids.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Member> {
+        self.entries.iter()
+    }
+
+    /// Returns all members that are up or suspect.
+    pub(crate) fn present(&self) -> impl Iterator<Item = &Member> {
+        self.iter().filter(|member| member.is_present())
+    }
+
+    /// Returns the number of members that are up or suspect.
+    pub(crate) fn present_count(&self) -> usize {
+        self.rings.len() - 1 // this node is on the rings, too
+    }
+
+    pub(crate) fn is_present(&self, id: NodeId) -> bool {
+        self.get(id).is_some_and(Member::is_present)
+    }
+
+    pub(crate) fn is_away(&self, id: NodeId) -> bool {
+        self.get(id).is_some_and(|member| member.state.liveness == Liveness::Away)
+    }
+
+    /// Returns the last known incarnation of `id`, also if the member was forgotten.
+    pub(crate) fn last_incarnation(&self, id: NodeId) -> Option<Incarnation> {
+        let known = self.get(id).map(|member| member.state.incarnation);
+        known.or_else(|| self.forgotten.incarnation(id))
+    }
+
+    /// Returns whether `id` was forgotten in this incarnation or a later one, and has not returned.
+    pub(crate) fn has_forgotten(&self, id: NodeId, incarnation: Incarnation) -> bool {
+        self.get(id).is_none() && self.forgotten.incarnation(id) >= Some(incarnation)
+    }
+
+    /// Returns the members that were forgotten, the newest first.
+    pub(crate) fn forgotten(&self) -> Vec<(NodeId, Incarnation)> {
+        self.forgotten.newest()
+    }
+
+    /// Records that `id` was forgotten in this incarnation, before this node started.
+    pub(crate) fn recall(&mut self, id: NodeId, incarnation: Incarnation, now: Timestamp) {
+        self.forgotten.add(id, incarnation, now);
+    }
+
+    /// Returns the watch over `id`, while this node is one of its observers.
+    pub(crate) fn watch(&self, id: NodeId) -> Option<&Watch> {
+        self.get(id)?.active_watch()
+    }
+
+    pub(crate) fn watch_mut(&mut self, id: NodeId) -> Option<&mut Watch> {
+        self.get_mut(id)?.active_watch_mut()
+    }
+
+    /// Returns the members that this node watches.
+    pub(crate) fn watched(&self) -> Vec<NodeId> {
+        self.watches.iter().copied().filter(|id| self.watch(*id).is_some()).collect()
+    }
+
+    /// Returns the members that this node watches, and that are present.
+    pub(crate) fn neighbours(&self) -> impl Iterator<Item = &Member> {
+        let members = self.watches.iter().filter_map(|id| self.get(*id));
+        members.filter(|member| member.is_observed() && member.is_present())
+    }
+
+    /// Updates the index of watches, after the one over `id` may have begun or ended.
+    pub(crate) fn index_watch(&mut self, id: NodeId) {
+        if self.watch(id).is_some() {
+            self.watches.insert(id);
+        } else {
+            self.watches.remove(&id);
+        }
+    }
+
+    /// Returns the members with a `wanted` id.
+    pub(crate) fn select(&self, wanted: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Member> {
+        self.entries.select(wanted)
+    }
+
+    /// Draws up to `count` members that are present and `wanted`.
+    pub(crate) fn draw(
+        &self,
+        count: usize,
+        rng: &mut Rng,
+        wanted: impl Fn(&Member) -> bool,
+    ) -> Vec<NodeId> {
+        let mut drawn = Vec::new();
+        for _ in 0..count {
+            let mut round = self.rings.round(rng.below(self.rings.len()));
+            drawn
+                .extend(round.find(|id| !drawn.contains(id) && self.get(*id).is_some_and(&wanted)));
+        }
+        drawn
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Returns the number of members in this state.
+    pub(crate) fn count(&self, liveness: Liveness) -> usize {
+        self.entries.count(liveness)
+    }
+
+    /// Records that `id` was away. Until `until`, it gets news directly and has no vote.
+    pub(crate) fn on_return(&mut self, id: NodeId, until: Timestamp, now: Timestamp) {
+        self.returned.set(id, until, now);
+    }
+
+    /// Returns whether `id` was away until just now.
+    pub(crate) fn is_back(&self, id: NodeId, now: Timestamp) -> bool {
+        self.returned.holds(&id, now)
+    }
+
+    /// Returns the member with this session, if it has proved itself at this address. Many know its
+    /// session and its address, so a datagram must show more than these.
+    pub(crate) fn sender(&self, session: SessionId, from: SocketAddr) -> Option<&Member> {
+        let member = self.get(self.owner(session)?)?;
+        (member.source == from && member.is_met()).then_some(member)
+    }
+
+    /// Returns all members that are present and have proved themselves to this node.
+    pub(crate) fn met(&self) -> impl Iterator<Item = &Member> {
+        self.present().filter(|member| member.is_met())
+    }
+
+    /// Records that the process of `id` and this node have proved themselves to each other. Returns
+    /// whether they had not done so before.
+    pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
+        let Some(member) = self.get_mut(id) else { return false };
+        let is_new = member.passes.replace(passes).is_none();
+        if is_new {
+            member.introduced = now;
+        }
+        is_new
+    }
+
+    /// Puts this node itself on the rings as `new`. It must meet all members again.
+    pub(crate) fn replace_own(&mut self, new: NodeId) {
+        let old = std::mem::replace(&mut self.own, new);
+        self.rings.remove(old);
+        self.rings.insert(new);
+        for member in self.entries.iter_mut() {
+            member.jury.forget(old);
+            member.passes = None;
+        }
+    }
+
+    /// Returns the member with this session, at any address.
+    pub(crate) fn owner(&self, session: SessionId) -> Option<NodeId> {
+        self.entries.owner(session)
+    }
+
+    /// Returns the member that gets datagrams sent to `addr`. One that is present comes first.
+    pub(crate) fn at(&self, addr: SocketAddr) -> Option<NodeId> {
+        let there = || self.all_at(addr);
+        // A new process may use the address of a member that is gone.
+        let present = there().find(|member| member.is_present());
+        // One that has left for good says nothing about its host any more.
+        let expected = || there().find(|member| member.state.liveness != Liveness::Left);
+        present.or_else(expected).or_else(|| there().next()).map(|member| member.id)
+    }
+
+    /// Returns all members that are at `addr`, or were there last.
+    pub(crate) fn all_at(&self, addr: SocketAddr) -> impl Iterator<Item = &Member> {
+        let there = self.entries.by_source(addr).take_while(move |(source, _)| *source == addr);
+        there.filter_map(|(_, id)| self.get(id))
+    }
+
+    /// Returns whether a member that is present has proved that it is at `addr`.
+    pub(crate) fn is_met_at(&self, addr: SocketAddr) -> bool {
+        self.all_at(addr).any(|member| member.is_present() && member.is_met())
+            || self.met().any(|member| member.addr == addr)
+    }
+
+    /// Returns the observers of `subject`. The subject watches them, too.
+    pub(crate) fn observers(&self, subject: NodeId) -> BTreeSet<NodeId> {
+        self.rings.observers(subject, &|_| false)
+    }
+
+    /// Returns the observers that `subject` would have without the suspects.
+    pub(crate) fn unsuspected_observers(
+        &self,
+        subject: NodeId,
+        now: Timestamp,
+    ) -> BTreeSet<NodeId> {
+        self.rings.observers(subject, &|id| self.is_suspected(id, now))
+    }
+
+    /// Returns members that this node would watch if suspects were skipped, and does not watch yet.
+    pub(crate) fn orphans(&self, now: Timestamp) -> Vec<NodeId> {
+        let own = self.own;
+        // Only members near this one on a ring can need it, so not all are checked.
+        let candidates = self.rings.candidates(own, &|id| self.is_suspected(id, now));
+        let orphans = candidates.into_iter().filter(|subject| {
+            self.watch(*subject).is_none()
+                && self.unsuspected_observers(*subject, now).contains(&own)
+        });
+        orphans.collect()
+    }
+
+    /// Returns whether an observer accuses `id` in its current incarnation.
+    pub(crate) fn is_suspected(&self, id: NodeId, now: Timestamp) -> bool {
+        let member = self.get(id);
+        member.is_some_and(|m| m.jury.against(m.state.incarnation, now).next().is_some())
+    }
+
+    /// Returns the members that decide about `id`: its observers, without those that are suspected
+    /// themselves.
+    pub(crate) fn electorate(&self, id: NodeId, now: Timestamp) -> BTreeSet<NodeId> {
+        let abstains = |id: NodeId| self.suspects_abstain && self.is_suspected(id, now);
+        let mut electors = self.observers(id);
+        electors.retain(|elector| !abstains(*elector));
+        if electors.len() >= 2 {
+            return electors;
+        }
+        // Too few are left, so the next members on the rings decide in their place.
+        self.rings.observers(id, &abstains)
+    }
+
+    /// Returns the digest of this node's table, itself included.
+    pub(crate) fn digest(&self, own: Incarnation) -> Digest {
+        let mut digest = self.digest;
+        digest::add(&mut digest, self.own, own);
+        digest
+    }
+
+    /// Applies `claim` to the member `id` if it takes precedence. Returns what has changed.
+    #[must_use]
+    pub(crate) fn apply(&mut self, id: NodeId, claim: State, origin: Origin) -> Option<Transition> {
+        // With no other member present, none can confirm that this one is down.
+        let is_alone = self.present_count() == usize::from(self.is_present(id));
+        let member = self.entries.get_mut(id).filter(|member| member.state.yields_to(claim))?;
+        let change = Transition { old: member.state, new: claim };
+        member.enter(change, is_alone, origin);
+        if change.has_returned() {
+            self.rings.insert(id);
+        } else if change.has_gone() {
+            self.rings.remove(id);
+        }
+        // Members that are gone are not part of a digest: each side forgets them in its own time.
+        for state in [change.old, claim].into_iter().filter(|state| state.liveness.is_present()) {
+            digest::add(&mut self.digest, id, state.incarnation);
+        }
+        self.entries.recount(Some(change.old.liveness), Some(claim.liveness));
+        self.index_watch(id);
+        Some(change)
+    }
+
+    /// Adds a new member. Returns the one that made room for it, if any did.
+    ///
+    /// # Errors
+    ///
+    /// [`DropReason::TableFull`] when there is no room. Nothing was changed.
+    pub(crate) fn insert(&mut self, member: Member) -> Result<Option<NodeId>, DropReason> {
+        let (id, state) = (member.id, member.state);
+        if member.is_present() && self.is_crowded(member.source.ip()) {
+            return Err(DropReason::TableFull);
+        }
+        let evicted = self.entries.insert(member).map_err(|TableFull| DropReason::TableFull)?;
+        evicted.into_iter().for_each(|evicted| self.remove(evicted));
+        if state.liveness.is_present() {
+            self.rings.insert(id);
+            digest::add(&mut self.digest, id, state.incarnation);
+        }
+        self.forgotten.remove(id);
+        Ok(evicted)
+    }
+
+    /// Takes over what is said about a known member, except for its state and its name.
+    pub(crate) fn update(&mut self, presence: &Presence, source: SocketAddr, now: Timestamp) {
+        let id = presence.id;
+        let Some(member) = self.entries.get_mut(id) else { return };
+        let is_new_process = member.session != presence.session;
+        if is_new_process || member.source != source {
+            (member.passes, member.is_confirmed, member.introduced) = (None, false, now);
+        }
+        (member.labels, member.interval) = (presence.labels.clone(), presence.interval);
+        (member.addr, member.placed) = (presence.addr, presence.placed);
+        if is_new_process {
+            member.watch.iter_mut().for_each(|watch| watch.restart(now));
+            member.contest = None;
+            self.entries.set_session(id, presence.session);
+        }
+        self.entries.set_source(id, source);
+        self.index_watch(id);
+    }
+
+    pub(crate) fn rename(&mut self, id: NodeId, name: &Name) {
+        self.entries.rename(id, name);
+    }
+
+    /// Removes all traces of a member.
+    pub(crate) fn remove(&mut self, id: NodeId) {
+        if let Some(member) = self.entries.get(id).filter(|member| member.is_present()) {
+            digest::add(&mut self.digest, id, member.state.incarnation);
+        }
+        self.entries.remove(id);
+        self.entries.iter_mut().for_each(|member| member.jury.forget(id));
+        self.watches.remove(&id);
+        self.returned.remove(&id);
+        self.rings.remove(id);
+    }
+
+    /// Returns all members with this name.
+    pub(crate) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Member> {
+        self.entries.named(name)
+    }
+
+    /// Returns the incarnation in which `id` was forgotten, here or by others.
+    pub(crate) fn tombstone(&self, id: NodeId) -> Option<Incarnation> {
+        self.forgotten.incarnation(id)
+    }
+
+    /// Returns all members that were away until just now.
+    pub(crate) fn returned(&self, now: Timestamp) -> Vec<NodeId> {
+        self.returned.keys(now).collect()
+    }
+
+    /// Returns the member that has the name and the address of `id`, which is gone.
+    pub(crate) fn heir(&self, id: NodeId) -> Option<NodeId> {
+        let gone = self.get(id).filter(|member| !member.is_present())?;
+        let mut namesakes = self.entries.named(&gone.name);
+        let is_heir = |other: &&Member| other.is_present() && other.addr == gone.addr;
+        namesakes.find(is_heir).map(|other| other.id)
+    }
+
+    /// Returns whether there are as many members behind this address as there may be.
+    fn is_crowded(&self, ip: IpAddr) -> bool {
+        let there = self
+            .entries
+            .by_source(SocketAddr::new(ip, 0))
+            .take_while(|(source, _)| source.ip() == ip);
+        let there = there.filter(|(_, id)| self.is_present(*id));
+        !ip.is_loopback() && there.count() >= self.members_per_address
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+
+    #[test]
+    fn indexes_and_digest_follow_each_transition() {
+        let mut table = Table::new(&config(0));
+        let empty = table.digest(FIRST);
+        let addr = presence(1).addr;
+        assert_eq!(table.insert(Member::new(&presence(1), addr, NOW)), Ok(None));
+        assert_ne!(table.digest(FIRST), empty);
+        let origin = Origin { now: NOW, waited: std::time::Duration::ZERO, is_reported: false };
+        assert!(table.apply(id(1), State::down(FIRST), origin).is_some_and(Transition::has_gone));
+        assert_eq!(
+            (table.digest(FIRST), table.count(Liveness::Down), table.present_count()),
+            (empty, 1, 0)
+        );
+        assert_eq!(table.apply(id(1), State::up(FIRST), origin), None);
+        let next = State::up(Incarnation::of_start(2));
+        assert!(table.apply(id(1), next, origin).is_some_and(Transition::has_returned));
+        table.update(&presence(1), presence(2).addr, NOW);
+        assert_eq!([table.at(addr), table.at(presence(2).addr)], [None, Some(id(1))]);
+        table.remove(id(1));
+        assert_eq!(
+            (table.digest(FIRST), table.count(Liveness::Up), table.present_count()),
+            (empty, 0, 0)
+        );
+    }
+}

@@ -1,0 +1,121 @@
+//! What this node says about a member: to others, and to the users of the agent.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::member::{Account, Member};
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::io::{Change, Event};
+use crate::proto::state::{Liveness, State};
+use crate::wire::{Cause, Finding, Presence, Reason, Span};
+
+impl Member {
+    /// Returns what others are told about it at `now`.
+    pub(crate) fn presence(&self, now: Timestamp) -> Presence {
+        let gone_for = || Some(self.lasted(now)).filter(|_| self.account != Account::Unknown);
+        let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
+        Presence {
+            id: self.id,
+            name: self.name.clone(),
+            addr: self.addr,
+            session: self.session,
+            incarnation: self.state.incarnation,
+            interval: self.interval,
+            labels: self.labels.clone(),
+            placed: self.placed,
+            finding: self.state.finding(now),
+            lasted: Span::of(lasted.unwrap_or_default()),
+            cause: self.known_cause().cloned(),
+        }
+    }
+
+    /// Returns why the member is not there, as far as this node knows.
+    #[must_use]
+    pub fn known_cause(&self) -> Option<&Cause> {
+        let is_shown = |cause: &&Cause| match self.state.liveness {
+            Liveness::Suspect | Liveness::Down => true,
+            // It did not say that it would be away.
+            Liveness::Away => cause.reason == Reason::DidNotReturn,
+            Liveness::Up | Liveness::Left => false,
+        };
+        self.cause.as_ref().filter(is_shown)
+    }
+
+    /// Takes over for people what `teller` says about the same state.
+    pub(crate) fn learn_details(
+        &mut self,
+        told: &Presence,
+        teller: Option<NodeId>,
+        now: Timestamp,
+    ) {
+        let told_state = State::told(told.finding, told.incarnation, now);
+        let is_same = self.state.incarnation == told.incarnation
+            && self.state.liveness == told_state.liveness;
+        if is_same {
+            self.cause = self.cause.take().or_else(|| told.cause.clone());
+        }
+        if told.lasted == Span::default() {
+            return;
+        }
+        if told.finding == Finding::Alive {
+            self.learn_launch(told, teller, now);
+            return;
+        }
+        if !is_same {
+            // This node may ask the member first. If it believes it later, this is what happened.
+            let since = now.saturating_sub(told.lasted.get());
+            self.told_since = Some((told.incarnation, told_state.liveness, since));
+            if told.finding == Finding::Down && self.state.incarnation == told.incarnation {
+                self.cause = told.cause.clone().or_else(|| self.cause.take());
+            }
+            return;
+        }
+        let known_for = Duration::from(now.saturating_since(self.since));
+        let before = told.lasted.get().saturating_sub(known_for);
+        if self.account < Account::Others || self.account == Account::Others && before > self.before
+        {
+            (self.before, self.account) = (before, Account::Others);
+        }
+    }
+
+    /// Takes over since when the process runs. The member itself knows best.
+    fn learn_launch(&mut self, told: &Presence, teller: Option<NodeId>, now: Timestamp) {
+        let start = told.incarnation.start;
+        let known = self.launch.map(|(start, _)| start);
+        if known < Some(start) || known == Some(start) && teller == Some(self.id) {
+            self.launch = Some((start, now.saturating_sub(told.lasted.get())));
+        }
+    }
+
+    /// Returns the incarnation that this member has to refute, unless it is up.
+    pub(crate) const fn accused(&self) -> Option<Incarnation> {
+        match self.state.liveness {
+            Liveness::Up => None,
+            Liveness::Suspect | Liveness::Away | Liveness::Down | Liveness::Left => {
+                Some(self.state.incarnation)
+            }
+        }
+    }
+
+    /// Returns the event that reports a change of the member. The outbox numbers it.
+    pub(crate) fn event(&self, change: Change, now: Timestamp) -> Event {
+        Event {
+            number: 0,
+            at: now,
+            change,
+            liveness: self.state.liveness,
+            id: self.id,
+            name: self.name.clone(),
+            addr: self.addr,
+            incarnation: self.state.incarnation,
+            phi: self.phi(now),
+            labels: self.labels.clone(),
+            before: self.before,
+            runs_for: self.runs_for(now),
+            cause: self.known_cause().cloned(),
+            back_within: self.back_within(now),
+            unconfirmed: self.unconfirmed,
+        }
+    }
+}
