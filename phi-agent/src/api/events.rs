@@ -74,6 +74,11 @@ impl Changes {
         Some([gap, line(&snapshot)].concat())
     }
 
+    /// Returns whether more events are waiting.
+    pub(crate) fn has_more(&self) -> bool {
+        !self.events.is_empty()
+    }
+
     /// Returns whether the client wants this event. If it names states, it wants to know when a
     /// member enters one of them.
     fn admits(&self, event: &Event) -> bool {

@@ -265,8 +265,13 @@ fn log_start(settings: &Settings, agent: &Agent) {
 
 /// Writes changes to standard output until the agent ends or the reader is gone.
 async fn write_events(mut changes: Changes) {
+    const WRITE_BYTES_MAX: usize = 64 * 1024;
     let mut out = stdout();
-    while let Some(lines) = changes.next().await {
+    while let Some(mut lines) = changes.next().await {
+        // Each write is a trip to another thread, so all events that wait go together.
+        while changes.has_more() && lines.len() < WRITE_BYTES_MAX {
+            lines.extend(changes.next().await.unwrap_or_default());
+        }
         let written = async {
             out.write_all(&lines).await?;
             out.flush().await

@@ -50,6 +50,7 @@ impl<K: Ord + Copy> Deadlines<K> {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
 
     #[test]
     fn expired_keys_take_no_room() {

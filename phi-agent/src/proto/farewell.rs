@@ -56,6 +56,8 @@ pub(crate) fn first_half(bytes: &[u8; 32]) -> [u8; 16] {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+    use crate::wire::Span;
 
     /// Goal: who knows that a member is away cannot say that it has left.
     #[test]

@@ -59,7 +59,7 @@ impl Window {
             let here = count.min(64 - first % 64);
             let bits = u64::MAX >> (64 - here) << (first % 64);
             if let Some(seen) = self.seen.get_mut(place(first).0) {
-                *seen = if is_seen { *seen | bits } else { *seen & !bits };
+                *seen = *seen & !bits | (bits * u64::from(is_seen));
             }
             (first, count) = (first.wrapping_add(here), count - here);
         }

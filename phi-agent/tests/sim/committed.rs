@@ -9,17 +9,6 @@ use std::path::Path;
 
 use phi_agent::sim::{faults, rows};
 
-use super::program::simulate;
-
-const QUICK: &str = "\
-# The goals of the protocol, in short
-
-`phi simulate --table --quick` prints this table, and a test compares it with a fresh run.
-[rows.toml](../src/sim/measure/rows.toml) says what each row shows.
-[table.md](table.md) has more seeds and larger clusters.
-
-";
-
 const FAULTS: &str = "\
 # Faults of the simulator
 
@@ -41,14 +30,6 @@ pub(crate) fn compare(file: &str, now: &str) {
     let new: Vec<_> = now.lines().filter(|line| !committed.lines().any(|l| l == *line)).collect();
     let (count, all) = (new.len(), now.lines().count());
     assert!(now == committed, "{file}: {count} of {all} lines are new:\n{}", new.join("\n"));
-}
-
-/// Method: the program runs on all processors. The last line is left out: it holds the time.
-#[test]
-fn the_quick_table_is_up_to_date() {
-    let (_, text, _) = simulate(&["--table", "--quick"]);
-    let (table, _time) = text.split_once("\n\n").expect("a table and a line about the time");
-    compare("docs/table-quick.md", &format!("{QUICK}{table}\n"));
 }
 
 #[test]

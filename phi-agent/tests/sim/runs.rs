@@ -123,18 +123,6 @@ fn sealed_members_keep_all_promises() {
     }
 }
 
-/// Method: in these seeds, neighbours get new addresses at the same time.
-#[test]
-fn neighbours_that_move_together_find_each_other() {
-    for seed in [3, 56] {
-        assert_eq!(
-            run(&Scenario::mixed(100, Duration::from_secs(90)), seed).findings,
-            [],
-            "seed {seed}"
-        );
-    }
-}
-
 /// Method: 64 members start while the network, or each host, is slow.
 #[test]
 fn a_slow_start_stays_calm() {

@@ -51,6 +51,7 @@ fn is_met(row: &Row, seeds: u64) -> bool {
 }
 
 #[test]
+#[ignore = "takes minutes: .ci/full safeguards"]
 fn goals_are_missed_without_a_safeguard() {
     let rows = rows().expect("legal");
     std::thread::scope(|scope| {
@@ -66,6 +67,7 @@ fn goals_are_missed_without_a_safeguard() {
 }
 
 #[test]
+#[ignore = "takes minutes: .ci/full safeguards"]
 fn rows_take_longer_without_a_safeguard() {
     let rows = rows().expect("legal");
     for (safeguard, name, seeds, times) in BY_TIME {
@@ -78,6 +80,7 @@ fn rows_take_longer_without_a_safeguard() {
 
 /// Method: find the first seed with a finding. With all safeguards, that seed must have none.
 #[test]
+#[ignore = "takes minutes: .ci/full safeguards"]
 fn random_scenarios_have_findings_without_a_safeguard() {
     for (safeguard, nodes, minutes, seeds) in BY_RANDOM_FAULTS {
         let length = std::time::Duration::from_secs(60 * minutes);

@@ -32,8 +32,11 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
         return probing.next_at();
     }
     let spacing = probing.count_probe(has_no_sign);
+    // More probes than two in a round trip would only add to the load that makes it long.
+    let interval = net.cx.me.interval();
+    let spacing = spacing.of(interval).max(net.slack() / 6).min(interval);
     // Without jitter, all observers would ask at the same time.
-    let wait = net.cx.rng.jittered(spacing.of(net.cx.me.interval()));
+    let wait = net.cx.rng.jittered(spacing);
     probing.wait(wait, net.cx.now);
     let (next, needs_help) = (probing.next_at(), probing.needs_help());
     messages::send_probe(id, members, net);

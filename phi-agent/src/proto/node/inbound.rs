@@ -20,8 +20,8 @@ impl Node {
         let Self { sessions, members, net, .. } = self;
         net.cx.outbox.stats_mut().datagrams_received += 1;
         stalls::note_lateness(arrived, &mut net.cx);
-        net.cx.waited = net.cx.since(arrived);
-        let opened = sealing::open(from, arrived, bytes, sessions, members, net);
+        net.on_datagram(arrived);
+        let opened = sealing::open((from, arrived), bytes, sessions, members, net);
         if let Err(reason) = opened.and_then(|opened| self.on_message(opened)) {
             self.net.cx.outbox.count_drop(reason);
             tracing::trace!(%from, ?reason, "Dropped a datagram");

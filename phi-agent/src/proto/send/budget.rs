@@ -11,7 +11,7 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 
-/// The most requests in flight.
+/// The most requests in flight. A node that is behind has only one.
 const IN_FLIGHT_MAX: usize = 8;
 
 /// The time in which the budget regains one full datagram: 32 a second.
@@ -24,6 +24,12 @@ const BURST: u32 = 256;
 /// More of them, only for the first datagram of each answer. So a crowd still learns of some other
 /// members, and can ask those.
 const RESERVE: u32 = 128;
+
+/// A node is behind if a request has waited for longer in its socket.
+const BEHIND: Duration = Duration::from_millis(200);
+
+/// The requests that such a node serves in the time that one of them waits.
+const SERVED_BEHIND: u32 = 8;
 
 /// A request that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,14 +44,30 @@ pub(crate) struct Budget {
     in_flight: Vec<(Request, Timestamp)>,
     /// When the budget for answers is full again.
     full_at: Timestamp,
+    /// Until when the requests count that this node has served late.
+    behind_until: Timestamp,
+    /// How long the last datagram had waited in the socket, and until when that counts.
+    lag: (Duration, Timestamp),
 }
 
 impl Budget {
+    /// Records how long a datagram has waited in the socket.
+    pub(crate) fn on_datagram(&mut self, waited: Duration, now: Timestamp) {
+        let waited = waited.min(BEHIND * 10); // a long pause says nothing about the load
+        self.lag = (waited, now.saturating_add(waited));
+    }
+
+    /// Returns how far this node is behind with its datagrams.
+    pub(crate) fn lag(&self, now: Timestamp) -> Duration {
+        if now < self.lag.1 { self.lag.0 } else { Duration::ZERO }
+    }
+
     /// Returns when the next request may begin, if no answer comes before.
     pub(crate) fn free_at(&mut self, now: Timestamp) -> Timestamp {
         self.in_flight.retain(|(_, until)| *until > now);
         let first = self.in_flight.iter().map(|(_, until)| *until).min();
-        first.filter(|_| self.in_flight.len() >= IN_FLIGHT_MAX).unwrap_or(now)
+        let most = if self.lag(now) < BEHIND { IN_FLIGHT_MAX } else { 1 };
+        first.filter(|_| self.in_flight.len() >= most).unwrap_or(now)
     }
 
     /// Counts `request` until it is answered, or until `until`.
@@ -58,6 +80,20 @@ impl Budget {
         let before = self.in_flight.len();
         self.in_flight.retain(|(other, _)| *other != request);
         self.in_flight.len() < before
+    }
+
+    /// Returns whether a request of another node is served, and counts it. All
+    /// newcomers ask the same few members, whose heartbeats must not queue behind them.
+    pub(crate) fn take_request(&mut self, now: Timestamp) -> bool {
+        let waited = self.lag(now);
+        if waited < BEHIND {
+            return true;
+        }
+        let may = self.behind_until < now.saturating_add(waited);
+        if may {
+            self.behind_until = self.behind_until.max(now).saturating_add(waited / SERVED_BEHIND);
+        }
+        may
     }
 
     /// Returns whether one more datagram of an answer may be sent, and counts it.
@@ -90,6 +126,16 @@ mod tests {
         assert_eq!(budget.free_at(NOW), LATER);
         assert!(budget.end(request(3)));
         assert_eq!(budget.free_at(NOW), NOW);
+    }
+
+    #[test]
+    fn a_node_that_is_behind_sheds_requests() {
+        let mut budget = Budget::default();
+        let mut serve = |ms| {
+            budget.on_datagram(Duration::from_millis(ms), NOW);
+            (0..99).filter(|_| budget.take_request(NOW)).count()
+        };
+        assert_eq!([serve(1_000), serve(1)], [8, 99]);
     }
 
     #[test]

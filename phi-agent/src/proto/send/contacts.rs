@@ -32,6 +32,9 @@ const HELLOS_MAX: u32 = 10;
 /// Hellos without an answer after which an address seems to have no process.
 const HELLOS_SEVERAL: u32 = 3;
 
+/// How long an introduction counts. A real member is named again, because the tables differ.
+const INTRODUCED_FOR: Duration = Duration::from_secs(20);
+
 /// How long a silent address is remembered, so that it gets no more hellos.
 const SILENT_FOR: Duration = Duration::from_secs(3_600);
 
@@ -55,11 +58,14 @@ pub(crate) struct Contacts {
 }
 
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Contact {
     reason: Purpose,
     /// Hellos without an answer.
     hellos: u32,
     last: Timestamp,
+    /// When it was named last.
+    named: Timestamp,
     /// Whether the last hello may still be answered.
     is_open: bool,
     answers: Answers,
@@ -87,7 +93,7 @@ impl Contacts {
     pub(crate) fn add(&mut self, addr: SocketAddr, reason: Purpose, now: Timestamp) -> bool {
         if let Some(known) = self.by_addr.get_mut(&addr) {
             let was_silent = known.is_silent();
-            known.reason = known.reason.max(reason);
+            (known.reason, known.named) = (known.reason.max(reason), now);
             // An address that has answered is slow, not silent. Each answer earns one more hello.
             if was_silent && std::mem::take(&mut known.has_answered) {
                 known.hellos = HELLOS_MAX - 1;
@@ -96,7 +102,7 @@ impl Contacts {
         }
         if self.by_addr.len() >= CONTACTS_MAX && reason != Purpose::Seed {
             let is_old = |contact: &Contact| {
-                contact.is_silent() && contact.last.saturating_add(SILENT_FOR) < now
+                contact.reason != Purpose::Seed && contact.last.saturating_add(SILENT_FOR) < now
             };
             let spare =
                 |(_, contact): &(&SocketAddr, &Contact)| contact.reason < reason || is_old(contact);
@@ -111,6 +117,7 @@ impl Contacts {
             reason,
             hellos,
             last: now,
+            named: now,
             is_open,
             has_answered,
             answers,
@@ -131,6 +138,18 @@ impl Contacts {
         } else {
             again.push(addr);
         }
+    }
+
+    /// Returns whether no member has named `addr` for a while. If it has got no hello, it is forgotten.
+    pub(crate) fn expire(&mut self, addr: SocketAddr, now: Timestamp) -> bool {
+        let is_old = |it: &&Contact| {
+            it.reason == Purpose::Introduced && now >= it.named.saturating_add(INTRODUCED_FOR)
+        };
+        let Some(contact) = self.by_addr.get(&addr).filter(is_old) else { return false };
+        if contact.hellos == 0 {
+            self.by_addr.remove(&addr);
+        }
+        true
     }
 
     pub(crate) fn has_waiting(&self) -> bool {
@@ -199,7 +218,9 @@ impl Contacts {
 
     /// Counts one more hello. Returns how long to wait for an answer.
     pub(crate) fn on_hello(&mut self, addr: SocketAddr, now: Timestamp) -> Duration {
-        self.add(addr, Purpose::Introduced, now);
+        if !self.by_addr.contains_key(&addr) {
+            self.add(addr, Purpose::Introduced, now);
+        }
         let Some(contact) = self.by_addr.get_mut(&addr) else { return BACKOFF_MAX };
         contact.hellos = contact.hellos.saturating_add(1);
         (contact.last, contact.is_open) = (now, true);

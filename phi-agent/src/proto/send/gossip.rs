@@ -219,7 +219,7 @@ mod tests {
     fn rumors_take_turns() {
         let mut gossip = Broadcasts::default();
         (0..200).for_each(|id| gossip.tell(found(id, 1), at(100)));
-        let mut told = std::collections::BTreeSet::new();
+        let mut told = BTreeSet::new();
         for _ in 0..6 {
             told.extend(gossip.ride(at(1)).as_slice().iter().map(|rumor| format!("{rumor:?}")));
         }

@@ -43,6 +43,10 @@ pub(crate) fn visit(addr: SocketAddr, net: &mut Transport) {
 /// Says hello at one of the addresses that wait for the budget.
 pub(crate) fn visit_next(table: &Table, net: &mut Transport) {
     let Some(addr) = net.contacts.dequeue(&mut net.cx.rng) else { return };
+    let is_member = table.all_at(addr).any(|member| member.is_present() && !member.is_met());
+    if !is_member && net.contacts.expire(addr, net.cx.now) {
+        return;
+    }
     net.budget.begin(Request::Handshake(addr), net.timeout());
     say_hello(addr, table, net);
 }

@@ -77,7 +77,7 @@ pub(crate) fn on_pull(
     if !net.may(Limit::Pages, asker, pace::PAGES_SPACING) {
         return Err(DropReason::Overtaken);
     }
-    if !net.budget.take_datagram(true, net.cx.now) {
+    if !net.budget.take_request(net.cx.now) || !net.budget.take_datagram(true, net.cx.now) {
         return Err(DropReason::Busy);
     }
     let own = table.digest(net.cx.me.incarnation());

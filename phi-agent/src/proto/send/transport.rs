@@ -72,7 +72,14 @@ impl Transport {
 
     /// Returns whether `addr` may get a challenge now, and counts it.
     pub(crate) fn may_challenge(&mut self, addr: SocketAddr) -> bool {
-        self.addresses.take_challenge(addr.ip(), self.cx.now)
+        self.budget.take_request(self.cx.now)
+            && self.addresses.take_challenge(addr.ip(), self.cx.now)
+    }
+
+    /// Records when the datagram arrived that is handled now.
+    pub(crate) fn on_datagram(&mut self, arrived: Timestamp) {
+        self.cx.waited = self.cx.since(arrived);
+        self.budget.on_datagram(self.cx.waited, self.cx.now);
     }
 
     /// Measures again how long the neighbours take to answer.
@@ -90,7 +97,9 @@ impl Transport {
 
     /// Returns how long an answer may take because the network or the hosts are slow.
     pub(crate) fn slack(&self) -> Duration {
-        self.round_trip.saturating_mul(3).min(contacts::BACKOFF_MAX)
+        (self.round_trip + self.budget.lag(self.cx.now))
+            .saturating_mul(3)
+            .min(contacts::BACKOFF_MAX)
     }
 
     /// Returns when a request that is sent now counts as lost.

@@ -148,7 +148,7 @@ fn accept(
         return Err(DropReason::SameIdentity);
     }
     establish(from, &join.identity, join.runs_for, members, net)?;
-    Ok(meet(from, join.identity.id, join.pass, sessions, members, net))
+    Ok(meet(from, (join.identity.id, join.pass), sessions, members, net))
 }
 
 pub(crate) fn on_welcome(
@@ -170,7 +170,7 @@ pub(crate) fn on_welcome(
     }
     let is_seed = net.contacts().is_named_by_user(from.addr);
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
-    if meet(from, id, welcome.pass, sessions, members, net) {
+    if meet(from, (id, welcome.pass), sessions, members, net) {
         messages::tell_forgotten(id, members, net);
     }
     if let Some(claim) = welcome.accused {
@@ -261,8 +261,7 @@ fn establish(
 /// they talk. Returns whether they had not met before.
 fn meet(
     from: Stranger,
-    id: NodeId,
-    shown: Pass,
+    (id, shown): (NodeId, Pass),
     sessions: &mut Sessions,
     members: &mut Membership,
     net: &mut Transport,

@@ -32,7 +32,7 @@ mod tests {
             message: Message::Challenge(challenge),
         };
         let bytes = datagram.encode().expect("short");
-        let from = sealing::open(peer.addr, NOW, &bytes, &mut sessions, &mut members, &mut net)
+        let from = sealing::open((peer.addr, NOW), &bytes, &mut sessions, &mut members, &mut net)
             .expect("opens")
             .from;
         let mut answer =

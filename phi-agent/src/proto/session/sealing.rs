@@ -45,8 +45,7 @@ pub(crate) struct Opened {
 
 /// Opens a datagram. Strangers get no further than the header, unless they say who they are.
 pub(crate) fn open(
-    addr: SocketAddr,
-    arrived: Timestamp,
+    (addr, arrived): (SocketAddr, Timestamp),
     bytes: &[u8],
     sessions: &mut Sessions,
     members: &mut Membership,

@@ -17,6 +17,7 @@ use crate::wire::{Cause, Interval, Labels, Presence};
 
 /// Another member of the cluster, as this node sees it.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct Member {
     /// Its id, which never changes.
     pub id: NodeId,

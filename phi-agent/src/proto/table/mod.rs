@@ -343,7 +343,9 @@ impl Table {
             return Err(DropReason::TableFull);
         }
         let evicted = self.entries.insert(member).map_err(|TableFull| DropReason::TableFull)?;
-        evicted.into_iter().for_each(|evicted| self.remove(evicted));
+        if let Some(evicted) = evicted {
+            self.remove(evicted);
+        }
         if state.liveness.is_present() {
             self.rings.insert(id);
             digest::add(&mut self.digest, id, state.incarnation);

@@ -110,7 +110,7 @@ impl World {
         });
         if let Some(operator) = operator.map(HostId::new) {
             self.with_process(operator, |process, now, outputs| {
-                process.forget(subject, now, outputs)
+                process.forget(subject, now, outputs);
             });
         }
     }
