@@ -1,32 +1,30 @@
-//! Shows how φ, the level of suspicion, rises when a host falls silent.
+//! Shows who is up, and how φ, the level of suspicion, rises when a peer falls silent.
 //!
 //! Run it with `cargo run -p phi-examples --bin hello`.
 
-use std::time::Duration;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
-use phi_core::{Calibrated, ConfigError, Detector, Threshold, Timestamp};
+use phi_core::{Change, Peers};
 
-fn main() -> Result<(), ConfigError> {
-    // One detector watches one host. This host promises a heartbeat every second.
-    let model = Calibrated::new(Duration::from_secs(1))?;
-    let mut detector = Detector::new(model, Timestamp::ORIGIN);
+fn main() {
+    let interval = Duration::from_millis(200); // how often each peer should be heard
+    let mut peers = Peers::responsive(interval);
 
-    // A detector reads no clock: each call passes the time. Real programs use a monotonic clock.
-    let at = |millis| Timestamp::ORIGIN.saturating_add(Duration::from_millis(millis));
-
-    // Heartbeats teach the detector how late this host usually is.
-    let late_ms = [0, 10, 85, 40, 0, 5, 20, 70, 15, 30];
-    for (number, late) in (0..=1_000).zip(late_ms.into_iter().cycle()) {
-        detector.heartbeat_seq(number, at(1_000 * number + late));
+    for step in 0.. {
+        // A real program reads heartbeats from a socket. Here, the peer crashes after three.
+        if [0, 2, 4].contains(&step) {
+            println!("heartbeat");
+            peers.heartbeat("db-1");
+        }
+        while let Some(change) = peers.poll(Instant::now()) {
+            println!("{change:?}");
+            if change == Change::Down("db-1") {
+                return;
+            }
+        }
+        // At φ = 2, only one silence in 100 lasts this long.
+        println!("  φ = {:.2}", peers.phi(&"db-1").unwrap_or_default());
+        sleep(interval / 2);
     }
-
-    // Now the host falls silent. At φ = 3, only one silence in 1,000 lasts this long.
-    for silence in (0..=3_000).step_by(250) {
-        let phi = detector.phi(at(1_000_000 + silence));
-        println!("{silence:4} ms of silence: φ = {phi:.2}");
-    }
-
-    // No need to poll: the detector knows when φ will reach a threshold. Set a timer for it.
-    println!("φ reaches 3 at {}", detector.deadline(Threshold::new(3.0)?));
-    Ok(())
 }

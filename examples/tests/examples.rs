@@ -9,15 +9,15 @@ fn output_of(program: &str) -> String {
     String::from_utf8(output.stdout).expect("the output is text")
 }
 
-/// Method: check that φ rises from line to line, and that it reaches 3 at the known time.
+/// Method: check that φ rises from line to line after the last heartbeat, until the peer is down.
 #[test]
 fn hello_shows_phi_rising() {
     let text = output_of(env!("CARGO_BIN_EXE_hello"));
-    let levels = text.lines().filter_map(|line| line.split("φ = ").nth(1)?.trim().parse().ok());
+    let (before, silence) = text.rsplit_once("heartbeat").expect("a heartbeat");
+    let levels = silence.lines().filter_map(|line| line.split("φ = ").nth(1)?.parse().ok());
     let levels: Vec<f64> = levels.collect();
-    assert_eq!(levels.len(), 13);
-    assert!(levels.windows(2).all(|pair| pair.first() <= pair.last()), "{levels:?}");
-    assert!(text.contains("φ reaches 3 at 1001.78"), "{text}");
+    assert!(levels.is_sorted() && levels.first() < levels.last(), "{text}");
+    assert!(before.contains("Up(\"db-1\")") && silence.ends_with("Down(\"db-1\")\n"), "{text}");
 }
 
 /// Method: compare with the timeouts of RFC 6298, calculated by hand for these arrivals.

@@ -54,6 +54,7 @@ impl Clock {
     /// Returns the timestamp of `instant`, which can also be an `Instant` of tokio. An instant
     /// before the origin becomes [`Timestamp::ORIGIN`].
     #[must_use]
+    #[inline]
     pub fn at(&self, instant: impl Into<Instant>) -> Timestamp {
         Timestamp::ORIGIN.saturating_add(instant.into().saturating_duration_since(self.origin))
     }

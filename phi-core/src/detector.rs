@@ -5,14 +5,16 @@ use core::time::Duration;
 use crate::heartbeat::Heartbeat;
 use crate::model::Model;
 use crate::model::calibrated::Calibrated;
+use crate::model::responsive::{Responsive, SHORTEST_INTERVALS};
 use crate::phi::{Phi, Threshold};
 use crate::sequence::{Arrival, Sequence};
 use crate::time::{Nanos, Timestamp};
 
 /// The φ accrual detector of one peer. It reads no clock, and it fits into firmware.
 ///
-/// The model `M` decides how suspicious a silence is. Use [`Calibrated`], unless you bring
-/// thresholds from [another system](crate::ported), or a [model of your own](crate::model::Model).
+/// The model `M` decides how suspicious a silence is. Use [`Responsive`] or [`Calibrated`], unless
+/// you bring thresholds from [another system](crate::ported), or a [model of your
+/// own](crate::model::Model).
 ///
 /// ```
 /// # use core::time::Duration;
@@ -268,6 +270,55 @@ impl<M: Model> Detector<M> {
     #[must_use]
     pub fn into_model(self) -> M {
         self.model
+    }
+}
+
+impl Detector<Responsive> {
+    /// Returns when the peer is down by the rule of `Peers::responsive`, if no heartbeat arrives:
+    /// when φ reaches 4, but not within 3 intervals.
+    #[must_use]
+    pub fn down_at(&self) -> Timestamp {
+        let shortest = Duration::from(self.model.interval()).saturating_mul(SHORTEST_INTERVALS);
+        self.deadline(Threshold::PRESET).max(self.last.saturating_add(shortest))
+    }
+}
+
+/// What `Peers` needs.
+#[cfg(feature = "std")]
+impl<M: Model> Detector<M> {
+    /// Records a heartbeat if it takes the common path. Returns whether it does.
+    #[inline]
+    pub(crate) fn try_next(&mut self, seq: Option<u64>, now: Timestamp) -> bool {
+        match seq {
+            _ if !self.is_common_path(now) => return false,
+            Some(seq) if !self.numbers.is_next(seq) => return false,
+            Some(_) => self.numbers.record_next(),
+            None => {}
+        }
+        self.learn(now, 0).is_accepted()
+    }
+
+    /// Records a heartbeat whose time of arrival is uncertain, in favour of the peer: the old
+    /// silence ends at `earliest`, and the new one begins at `latest`.
+    pub(crate) fn heartbeat_between(
+        &mut self,
+        seq: Option<u64>,
+        earliest: Timestamp,
+        latest: Timestamp,
+    ) -> Heartbeat {
+        let heartbeat = match seq {
+            Some(seq) => self.record_numbered(seq, earliest),
+            None => self.record(earliest, 0),
+        };
+        if heartbeat.is_accepted() {
+            self.last = latest;
+        }
+        heartbeat
+    }
+
+    /// Returns whether `seq` can be the first number after a restart.
+    pub(crate) fn may_be_restart(&self, seq: u64) -> bool {
+        self.numbers.may_be_restart(seq)
     }
 }
 

@@ -1,6 +1,5 @@
-//! Tells which of your peers are up. With as many false alarms as the best fixed timeout, it
-//! notices a crash in half to two thirds of the time. That was measured on 72 recordings of real
-//! networks that were not used to build it.
+//! Tells which of your peers are up. It notices the crash of a punctual peer within 4.4 heartbeat
+//! intervals, and waits longer for a peer that is often late.
 //!
 //! ```text
 //! suspicion │                                    ╱
@@ -21,7 +20,7 @@
 //! # async fn main() -> std::io::Result<()> {
 //! # let socket = tokio::net::UdpSocket::bind("0.0.0.0:9000").await?;
 //! # let mut buffer = [0; 64];
-//! let mut peers = Peers::new(Duration::from_secs(1)); // how often each should be heard
+//! let mut peers = Peers::responsive(Duration::from_secs(1)); // how often each should be heard
 //! loop {
 //!     tokio::select! {
 //!         Ok((_, from)) = socket.recv_from(&mut buffer) => peers.heartbeat(from),
@@ -33,16 +32,21 @@
 //!
 //! This needs the feature `tokio`. [`Peers`] also works without an async runtime.
 //!
-//! A silent peer is down after 3 to 30 intervals. A new peer gets more time, because little is
-//! known about it. This is how many intervals it takes, if the peer was punctual:
+//! # Presets
 //!
-//! | heartbeats so far | 0 | 10 | 100 | 1,000 | 3,600 |
-//! |---|---|---|---|---|---|
-//! | threshold 4, the default | 28 | 23 | 13 | 5 | 3 |
-//! | threshold 3 | 7 | 6 | 4 | 3 | 3 |
+//! | | [`Peers::responsive`] | [`Peers::new`] |
+//! |---|---|---|
+//! | pick it if | a late `Down` costs most: routing, pools | a false one does: failover |
+//! | intervals until `Down`, after the first heartbeat | 4.4 | 28 |
+//! | after 60 punctual heartbeats | 4.4 | 15 |
+//! | after 3,600 | 3 | 3 |
+//! | after one outage | 4.4 | up to 30 |
+//! | after repeated lateness | up to 30 | up to 30 |
+//! | false alarms in 10,000 heartbeats | 13 | 3.7 |
 //!
-//! If you want to hear of crashes sooner, and accept more false alarms, [set a lower
-//! threshold](Config::with_threshold).
+//! The false alarms are means over 72 recordings that were not used for tuning, mostly of 5G while
+//! driving. A fixed timeout of 5 intervals has 29 there. [`Config`] adjusts both presets, and
+//! [`Responsive`] is the first one for a [`Detector`].
 //!
 //! # Three mistakes of hand-written timeouts
 //!
@@ -57,8 +61,8 @@
 //!
 //! - **It sees silence, not slowness.** A peer that sends heartbeats on time but answers requests
 //!   late is up. Nor can it tell a dead peer from a broken link.
-//! - **The promised interval must be true.** A peer that sends every 5 s is down half of the time
-//!   if you say 1 s.
+//! - **The promised interval must be true.** A peer that sends every 60 s is down most of the time
+//!   if you say 1 s. Give it [its own interval](Peers::set_interval).
 //! - **It sends nothing.** Your program sends the heartbeats.
 //!
 //! # φ and thresholds
@@ -71,7 +75,7 @@
 //! |---|---|
 //! | little: a load balancer skips a slow server for a moment | 2 |
 //! | some: a client asks a replica instead | 3 |
-//! | much: a leader election or a failover | 4 (the default of [`Peers`]) or 5 |
+//! | much: a leader election or a failover | 4 (both presets) or 5 |
 //!
 //! Several parts of a program can read the same φ and react at different thresholds.
 //!
@@ -143,6 +147,7 @@ mod detector;
 mod error;
 mod heartbeat;
 pub mod model;
+mod moved;
 #[cfg(feature = "std")]
 mod peers;
 mod phi;
@@ -158,6 +163,9 @@ pub use detector::Detector;
 pub use error::ConfigError;
 pub use heartbeat::Heartbeat;
 pub use model::calibrated::Calibrated;
+pub use model::responsive::Responsive;
+#[doc(hidden)]
+pub use moved::*;
 #[cfg(feature = "std")]
 pub use peers::{Change, Config, Peers};
 pub use phi::{Phi, Threshold};

@@ -63,6 +63,9 @@ impl Threshold {
     /// deviations.
     pub const MAX: Self = Self(1e6);
 
+    /// The threshold of both presets.
+    pub(crate) const PRESET: Self = Self(4.0);
+
     /// Creates a threshold at φ = `value`.
     ///
     /// # Errors

@@ -117,6 +117,14 @@ impl Sequence {
         Arrival::Restarted
     }
 
+    /// Returns whether `number` can be the first one after a restart: it is far below the highest
+    /// one, or it is where counters usually start.
+    #[cfg(feature = "std")]
+    pub(crate) fn may_be_restart(&self, number: u64) -> bool {
+        let behind = self.highest().map_or(0, |highest| highest.saturating_sub(number));
+        behind >= HISTORY_LEN || (behind > 0 && number <= 1)
+    }
+
     /// Returns how many numbers were skipped and have not arrived since, at most 2³² − 1.
     pub(crate) const fn lost(&self) -> u32 {
         self.lost

@@ -33,6 +33,7 @@ impl Timestamp {
 
     /// Returns the point `length` later, at most [`Timestamp::MAX`].
     #[must_use]
+    #[inline]
     pub fn saturating_add(self, length: impl Into<Nanos>) -> Self {
         Self(self.0.saturating_add(length.into().0))
     }
@@ -101,7 +102,12 @@ impl Nanos {
 }
 
 impl From<Duration> for Nanos {
+    #[inline]
     fn from(length: Duration) -> Self {
+        // Below 2³⁴ s, 64 bits cannot overflow. They take half as many instructions as 128.
+        if length.as_secs() < 1 << 34 {
+            return Self(length.as_secs() * 1_000_000_000 + u64::from(length.subsec_nanos()));
+        }
         Self(u64::try_from(length.as_nanos()).unwrap_or(u64::MAX))
     }
 }

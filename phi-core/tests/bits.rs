@@ -14,10 +14,10 @@ use core::time::Duration;
 use phi_core::model::{Model, RobustScore};
 use phi_core::ported::tail::{normal_phi, normal_phi_inverse};
 use phi_core::ported::{Exponential, ExponentialConfig, Normal, NormalConfig, from_logistic};
-use phi_core::{Calibrated, Detector, Heartbeat, Threshold, Timestamp};
+use phi_core::{Calibrated, Detector, Heartbeat, Responsive, Threshold, Timestamp};
 
 /// The expected digest of each section.
-const EXPECTED: [(&str, u64); 8] = [
+const EXPECTED: [(&str, u64); 9] = [
     ("tail", 0xf452_23c9_9234_fee5),
     ("inverse", 0x3f44_24eb_4833_0e1f),
     ("logistic", 0xf04d_9742_e713_c0a2),
@@ -26,6 +26,7 @@ const EXPECTED: [(&str, u64); 8] = [
     ("chitchat", 0xf86b_2d55_93d4_3e1b),
     ("robust", 0xa112_6b53_1476_4c0a),
     ("calibrated", 0xbf2c_449c_99a4_6107),
+    ("responsive", 0xc468_68f1_69c6_37d5),
 ];
 
 /// The number of calls for each model.
@@ -244,6 +245,7 @@ fn the_same_calls_give_the_same_bits() {
         ("chitchat", detector(5, &INTERVALS_SMALL, chitchat)),
         ("robust", detector(6, &INTERVALS, robust)),
         ("calibrated", detector(7, &INTERVALS, calibrated)),
+        ("responsive", detector(8, &INTERVALS, |at| Responsive::new(at).expect("legal"))),
     ];
     let lines = actual.map(|(name, digest)| {
         let [a, b, c, d] = [48, 32, 16, 0].map(|shift| (digest >> shift) & 0xffff);

@@ -129,6 +129,12 @@ impl Calibrated {
         Ok(Self { lateness: self.lateness.with_longest_silence(longest)?, ..self })
     }
 
+    /// Returns the promised interval.
+    #[inline]
+    pub(super) const fn interval_ns(&self) -> f64 {
+        self.lateness.interval_ns()
+    }
+
     /// Returns what was learnt: location and scale, the number of scores, and how many of them are
     /// beyond the start of each bucket.
     #[cfg(feature = "serde")]

@@ -5,19 +5,19 @@ use super::level::{above, level, level_of_normal};
 use super::prior::{PRIOR, PRIOR_WEIGHT};
 use crate::phi::Phi;
 
-/// The number of counts that change together.
-const GROUP: usize = 8;
+/// The buckets of scores below 1. Most heartbeats reach no other.
+const NEAR: usize = 24;
 
-/// 0 to 87, the numbers of the buckets.
+/// 88 ones, then 88 zeros. From index 88 − n on, it is what a score adds that reaches n buckets.
 #[expect(clippy::indexing_slicing, reason = "the loop stays inside the array")]
-static ORDINALS: [i16; BUCKETS] = {
-    let mut ordinals = [0; BUCKETS];
-    let mut bucket = 1;
+static STEP: [u16; 2 * BUCKETS] = {
+    let mut step = [0; 2 * BUCKETS];
+    let mut bucket = 0;
     while bucket < BUCKETS {
-        ordinals[bucket] = ordinals[bucket - 1] + 1;
+        step[bucket] = 1;
         bucket += 1;
     }
-    ordinals
+    step
 };
 
 /// The counted scores, with the prior.
@@ -73,15 +73,23 @@ impl Histogram {
     pub(super) fn count(&mut self, score: f64) {
         self.scores = self.scores.wrapping_add(1); // never wraps, because it is limited
         let Some(reached) = buckets_reached(score) else { return }; // it is not late
-        // Whole groups of eight, which are one instruction each. Most heartbeats are punctual and
-        // need one group or none.
-        let groups = self.beyond.chunks_exact_mut(GROUP).zip(ORDINALS.chunks_exact(GROUP));
-        for (beyond, ordinals) in groups.take(usize::from(reached).div_ceil(GROUP)) {
-            for (beyond, ordinal) in beyond.iter_mut().zip(ordinals) {
-                *beyond = beyond.wrapping_add(u16::from(*ordinal < i16::from(reached)));
-            }
+        if usize::from(reached) <= NEAR {
+            self.add::<NEAR>(reached);
+        } else {
+            self.add::<BUCKETS>(reached);
         }
         self.end = self.end.max(reached);
+    }
+
+    /// Adds 1 to the first `reached` counts. The fixed length `N` gives a few vector instructions
+    /// without branches.
+    #[inline]
+    fn add<const N: usize>(&mut self, reached: u8) {
+        let step = STEP.get(BUCKETS.wrapping_sub(reached.into())..);
+        let Some(step) = step.and_then(<[_]>::first_chunk::<N>) else { return }; // always found
+        for (beyond, step) in self.beyond.iter_mut().zip(step) {
+            *beyond = beyond.wrapping_add(*step);
+        }
     }
 
     /// Halves all counts before they overflow.
@@ -196,6 +204,7 @@ fn end_of(beyond: &[u16; EDGES]) -> u8 {
 
 /// Returns the part of N at an edge from `end` on, which ends the bucket of the greatest score: 1
 /// at `end`, and half as much at each further edge.
+#[inline]
 fn longer_than_greatest(edge: usize, end: usize) -> f64 {
     let halved = |further: usize| f64::from_bits(1.0_f64.to_bits() - ((further as u64) << 52));
     edge.checked_sub(end).map_or(0.0, halved)

@@ -89,7 +89,7 @@ impl Lateness {
         let weight = lesser(x, Self::WEIGHT_MAX);
         let square = self.s * self.s;
         let step = (Self::FLOOR + deviation - square) * (weight * Self::GAIN_V);
-        self.s = libm::sqrt(square + step);
+        self.s = sqrt(square + step);
         let per_beat = lesser(if per_beat > -1.0 { per_beat } else { -1.0 }, 1.0);
         self.m = lesser(self.m + per_beat * (weight * Self::GAIN_M), Self::M_MAX);
     }
@@ -112,6 +112,10 @@ impl Lateness {
     #[inline]
     pub(super) fn is_overlong(&self, elapsed: Nanos) -> bool {
         elapsed >= self.longest_silence
+    }
+
+    pub(super) const fn interval_ns(&self) -> f64 {
+        self.interval
     }
 
     pub(super) fn location(&self) -> Nanos {
@@ -160,13 +164,23 @@ impl Lateness {
     clippy::cast_possible_wrap,
     reason = "rounding is monotone, and exact below 2⁵³"
 )]
-fn to_f64(x: u64) -> f64 {
+pub(super) fn to_f64(x: u64) -> f64 {
     x.min(i64::MAX as u64) as i64 as f64
+}
+
+/// Returns the square root. Both ways round correctly, but only that of `std` is inlined without
+/// link-time optimisation.
+#[inline]
+fn sqrt(x: f64) -> f64 {
+    #[cfg(feature = "std")]
+    return x.sqrt();
+    #[cfg(not(feature = "std"))]
+    libm::sqrt(x)
 }
 
 /// Returns the lesser of two numbers. Neither is NaN, so this is a single instruction.
 #[inline]
-const fn lesser(a: f64, b: f64) -> f64 {
+pub(super) const fn lesser(a: f64, b: f64) -> f64 {
     if a < b { a } else { b }
 }
 

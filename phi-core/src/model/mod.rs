@@ -9,6 +9,7 @@ mod histogram;
 mod lateness;
 mod level;
 mod prior;
+pub(crate) mod responsive;
 mod robust;
 mod search;
 
@@ -18,7 +19,7 @@ pub(crate) use search::first_reaching;
 
 #[cfg(feature = "serde")]
 #[doc(hidden)]
-pub use crate::snapshot::Learnt;
+pub use crate::snapshot::{Learnt, Unlearnable};
 pub use crate::time::{INTERVAL_MAX, Nanos};
 
 use crate::phi::{Phi, Threshold};

@@ -4,22 +4,14 @@ use core::time::Duration;
 
 use crate::error::ConfigError;
 use crate::model::calibrated::Calibrated;
+use crate::model::responsive::{LONGEST_INTERVALS, SHORTEST_INTERVALS};
 use crate::phi::Threshold;
 use crate::time::{INTERVAL_MAX, Nanos};
-
-/// The default of φ for a suspicion: one silence in 10,000 is longer.
-const THRESHOLD: f64 = 4.0;
-
-/// The default of the shortest silence, in intervals. Two lost heartbeats do not matter.
-const SHORTEST_INTERVALS: u32 = 3;
-
-/// The default of the longest silence, in intervals.
-const LONGEST_INTERVALS: u32 = 30;
 
 /// How many heartbeats the model counts at most. It cannot promise rarer false alarms.
 const HEARTBEATS_MAX: u32 = 65_534;
 
-/// The default for the highest number of peers. They take about 50 MB.
+/// The default for the highest number of peers. They take about 40 MB.
 const PEERS_MAX: usize = 100_000;
 
 /// The settings of [`Peers`](super::Peers): when a silent peer is down, and when it is up again.
@@ -50,14 +42,29 @@ pub struct Config {
     pub(super) threshold: Threshold,
     pub(super) trust_after: u32,
     pub(super) peers_max: usize,
+    pub(super) is_responsive: bool,
 }
 
 impl Config {
+    /// Creates the settings of [`Peers::responsive`](super::Peers::responsive): those of
+    /// [`for_interval`](Self::for_interval), with the model [`Responsive`](crate::Responsive).
+    ///
+    /// A silent peer is down after 3 to 4.4 intervals, unless it was late repeatedly. A higher
+    /// threshold does not raise that limit, but a longer [shortest silence](Self::with_silence)
+    /// does.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ConfigError::PromisedInterval`] unless `interval` is 1 ns to 13 days.
+    pub fn responsive(interval: Duration) -> Result<Self, ConfigError> {
+        Ok(Self { is_responsive: true, ..Self::for_interval(interval)? })
+    }
+
     /// Creates settings for peers that send a heartbeat every `interval` (1 ns to 13 days).
     ///
     /// | setting | default |
     /// |---|---|
-    /// | [threshold](Self::with_threshold) | φ = 4: wrong about once in 10,000 heartbeats |
+    /// | [threshold](Self::with_threshold) | φ = 4 ([measured false alarms](crate#presets)) |
     /// | [silence](Self::with_silence) | 3 to 30 intervals |
     /// | [trust after](Self::with_trust_after) | 1 heartbeat |
     /// | [highest number of peers](Self::with_max_peers) | 100,000 |
@@ -71,9 +78,10 @@ impl Config {
             interval: interval.into(),
             shortest: interval.saturating_mul(SHORTEST_INTERVALS).into(),
             longest: interval.saturating_mul(LONGEST_INTERVALS).into(),
-            threshold: Threshold::new(THRESHOLD)?,
+            threshold: Threshold::PRESET,
             trust_after: 1,
             peers_max: PEERS_MAX,
+            is_responsive: false,
         })
     }
 
@@ -106,7 +114,8 @@ impl Config {
     /// ```
     ///
     /// This is a promise for networks that stay as they are. The shortest silence makes alarms
-    /// rarer on good networks, and the longest silence more frequent on very bad ones.
+    /// rarer on good networks, and the longest silence more frequent on very bad ones. The limit of
+    /// [`responsive`](Self::responsive) would break the promise, so this turns it off.
     ///
     /// # Errors
     ///
@@ -121,7 +130,7 @@ impl Config {
             return Err(error);
         }
         let threshold = Threshold::new(libm::log10(heartbeats)).map_err(|_| error)?;
-        Ok(Self { threshold, ..self })
+        Ok(Self { threshold, is_responsive: false, ..self })
     }
 
     /// Sets the silence after which a peer can be down, and the silence after which it is always
@@ -147,8 +156,9 @@ impl Config {
         Self { trust_after: heartbeats, ..self }
     }
 
-    /// Sets the highest number of peers. Heartbeats of further peers are ignored, and counted in
-    /// [`Peers::ignored`](super::Peers::ignored).
+    /// Sets the highest number of peers. When it is reached, a new peer replaces the one that has
+    /// been down the longest, but never an expected one. If there is no such peer, its heartbeats
+    /// are counted in [`Peers::ignored`](super::Peers::ignored).
     #[must_use]
     pub const fn with_max_peers(self, peers: usize) -> Self {
         Self { peers_max: peers, ..self }
@@ -158,6 +168,17 @@ impl Config {
     #[must_use]
     pub const fn threshold(&self) -> Threshold {
         self.threshold
+    }
+
+    /// Returns the shortest silence for a peer with an interval of its own.
+    pub(super) fn shortest_at(&self, interval: Nanos) -> Nanos {
+        self.shortest.scaled(self.interval, interval)
+    }
+
+    /// Returns how long a time without calls counts as a pause, where it could also mean that all
+    /// peers are dead.
+    pub(super) fn doubt(&self) -> Nanos {
+        Nanos::new(self.interval.get().saturating_mul(LONGEST_INTERVALS.into()))
     }
 
     /// Returns a model for one peer.

@@ -6,10 +6,12 @@
 
 mod config;
 mod peer;
+mod slots;
 mod stall;
 mod table;
 #[cfg(test)]
 mod tests;
+mod timers;
 #[cfg(feature = "tokio")]
 mod wait;
 
@@ -36,7 +38,7 @@ use crate::phi::Phi;
 /// use std::time::{Duration, Instant};
 /// use phi_core::{Change, Peers};
 ///
-/// let mut peers = Peers::new(Duration::from_secs(1)); // how often each peer should be heard
+/// let mut peers = Peers::responsive(Duration::from_secs(1)); // how often each should be heard
 /// peers.expect("db-1"); // it should be there, so you hear of it even if it never speaks
 /// peers.heartbeat("db-2");
 ///
@@ -49,19 +51,25 @@ use crate::phi::Phi;
 ///
 /// # When a peer is down
 ///
-/// A peer is down when it has been silent for 3 to 30 intervals. In between, φ decides: a peer that
-/// was always punctual is down after 3 intervals, and an unpunctual or new one gets more time.
-/// [`Config`] changes these limits.
+/// A peer is down when it has been silent for 3 to 30 intervals. In between, its history and the
+/// [preset](crate#presets) decide. [`Config`] changes these limits.
 ///
 /// - **New peers.** A peer that you have not heard before is up from its first heartbeat on.
 /// - **Expected peers.** [`expect`](Self::expect) a peer that should be there. If it never speaks,
-///   it is down after 28 intervals.
+///   it is down after 4.4 intervals, or after 28 with [`new`](Self::new).
 /// - **Restarts.** If you pass [heartbeat numbers](Self::heartbeat_seq), late and repeated
 ///   heartbeats cannot revive a dead peer. A peer may restart and count from the beginning.
-/// - **Your own pauses.** If this program was stopped, or too busy to read its socket, no peer is
-///   down because of that.
-/// - **Peers that are gone.** A peer is forgotten after 100 times the longest silence, unless you
-///   expect it. If it comes back, it is a new peer.
+/// - **Peers that are gone.** A peer is forgotten after 100 times the longest silence, or when a
+///   new one [needs its room](Config::with_max_peers), unless you expect it. If it comes back, it
+///   is a new peer.
+///
+/// # When your program is slow
+///
+/// No peer is down because your program was stopped, or took long to handle changes. After such a
+/// pause, you have one interval (that of the fastest peer) to pass on the heartbeats that waited.
+///
+/// A program that reads in rounds, say every 5 s, must read all that waits in each round. It hears
+/// of a crash one round after the round in which the peer was overdue.
 #[derive(Debug)]
 pub struct Peers<K> {
     clock: Clock,
@@ -72,7 +80,18 @@ pub struct Peers<K> {
 }
 
 impl<K: Clone + Eq + Hash> Peers<K> {
+    /// Watches peers that should send a heartbeat every `interval`. A silent peer is down after 3
+    /// to 4.4 intervals, unless it was late repeatedly. Start with this [preset](crate#presets).
+    ///
+    /// An interval of 0 counts as 1 ns, and one above 13 days as 13 days. [`Config::responsive`]
+    /// returns an error instead.
+    #[must_use]
+    pub fn responsive(interval: Duration) -> Self {
+        Self::with_config(Config { is_responsive: true, ..Config::for_nearest(interval) })
+    }
+
     /// Watches peers that should send a heartbeat every `interval`, with the default [`Config`].
+    /// This [preset](crate#presets) has fewer false alarms, but waits long for new peers.
     ///
     /// The interval must be true. A peer that sends less often looks dead.
     ///
@@ -101,6 +120,22 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.expect(key, self.clock.at(now()));
     }
 
+    /// Sets how often one peer sends from now on, in the range of [`new`](Self::new). Its limits
+    /// for silences, and what was learnt about it, scale with the interval.
+    ///
+    /// An unknown peer is added if there is room, and is down if it never speaks. A peer that is
+    /// forgotten loses its interval: [expect](Self::expect) it, or call this with each heartbeat.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// let mut peers = phi_core::Peers::responsive(Duration::from_secs(1));
+    /// peers.set_interval("sensor", Duration::from_secs(60));
+    /// ```
+    pub fn set_interval(&mut self, key: K, interval: Duration) {
+        let interval = Config::for_nearest(interval).interval;
+        self.table.set_interval(key, interval, self.clock.at(now()));
+    }
+
     /// Records a heartbeat that arrives now. Any message of the peer can count as one.
     ///
     /// The sender's address can be forged. If that matters, check the message first.
@@ -112,6 +147,10 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     ///
     /// The peer counts its heartbeats, and may start at any number. So lost heartbeats do not make
     /// it look slow, and late or repeated ones do not make it look alive.
+    ///
+    /// A number that looks like a restart (0, 1, or 32 below the highest) begins a new silence for
+    /// a peer that is up, and so do rising numbers after it. A peer that is down must prove its
+    /// restart, as [`Detector::heartbeat_seq`](crate::Detector::heartbeat_seq) describes.
     pub fn heartbeat_seq(&mut self, key: K, seq: u64) {
         self.heartbeat_at(key, Some(seq), now());
     }
@@ -128,6 +167,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     ///
     /// Call this until it returns `None`, after heartbeats and at each
     /// [`next_deadline`](Self::next_deadline). If no peer is silent, it takes constant time.
+    #[inline]
     pub fn poll(&mut self, now: impl Into<Instant>) -> Option<Change<K>> {
         let change = self.table.poll(self.clock.at(now))?;
         #[cfg(feature = "tokio")]
@@ -140,7 +180,8 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Returns when to call [`poll`](Self::poll) next, or `None` if there are no peers.
     ///
     /// There is no change before that time, unless a heartbeat arrives. There may be no change at
-    /// that time either.
+    /// that time either: with the presets, it is at most half an interval away while a peer is up.
+    /// That is how pauses of your program are noticed.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Instant> {
         self.table.next_deadline().map(|deadline| self.clock.instant(deadline))
@@ -148,6 +189,12 @@ impl<K: Clone + Eq + Hash> Peers<K> {
 
     /// Returns the peers that are not down now, in any order. Some of them may have been silent for
     /// a while. This looks at every peer.
+    ///
+    /// After a [pause](Self#when-your-program-is-slow), these are the peers from before it. If you
+    /// keep asking, but neither poll nor pass on heartbeats, that ends after 30 intervals.
+    ///
+    /// A program that has never polled has less protection: a time without heartbeats only counts
+    /// as its pause if there are several peers, and up to 30 intervals.
     pub fn up(&self) -> impl Iterator<Item = &K> {
         self.table.up(self.clock.at(now()))
     }
@@ -155,7 +202,8 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Returns φ of a peer now, or `None` if the peer is unknown.
     ///
     /// φ is the bare suspicion. The shortest silence does not change it, so φ can be high although
-    /// the peer is up. After the longest silence, it is [`Phi::MAX`].
+    /// the peer is up. After the longest silence, or the limit of
+    /// [`Responsive`](crate::Responsive), it is [`Phi::MAX`].
     #[must_use]
     pub fn phi(&self, key: &K) -> Option<Phi> {
         self.table.phi(key, self.clock.at(now()))

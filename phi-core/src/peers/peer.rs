@@ -1,8 +1,12 @@
 //! One peer: when it changes, and when to look at it next.
+//!
+//! A silence is measured up to the [horizon](super::stall), not up to now.
 
 use super::config::Config;
-use super::stall::Stall;
+use super::timers::NEVER;
 use crate::detector::Detector;
+use crate::model::Model;
+use crate::model::responsive::Responsive;
 use crate::phi::Phi;
 use crate::time::{Nanos, Timestamp};
 
@@ -20,7 +24,11 @@ pub(super) enum State {
 
 #[derive(Clone, Debug)]
 pub(super) struct Peer {
-    detector: Detector,
+    detector: Detector<Responsive>,
+    /// The shortest silence, at this peer's interval.
+    shortest: Nanos,
+    /// The lower half of the last number that looked like a restart, in this silence.
+    restart: Option<u32>,
     state: State,
     /// How many heartbeats came in a row, unless the peer is up.
     in_a_row: u32,
@@ -30,60 +38,99 @@ pub(super) struct Peer {
 
 impl Peer {
     /// Creates a peer that should send heartbeats from `now` on.
-    pub(super) fn new(now: Timestamp, config: &Config, is_expected: bool) -> Self {
-        let detector = Detector::new(config.model(), now);
-        Self { detector, state: State::Awaited, in_a_row: 0, is_expected }
+    pub(super) fn new(now: Timestamp, config: &Config) -> Self {
+        Self {
+            detector: Detector::new(Responsive::around(config.model()), now),
+            shortest: config.shortest,
+            restart: None,
+            state: State::Awaited,
+            in_a_row: 0,
+            is_expected: false,
+        }
     }
 
-    /// Records a heartbeat. Returns a time before which the peer cannot change.
+    /// Records a heartbeat on the common path: the next one of a peer that is up. Returns false,
+    /// and does nothing, for any other.
     #[inline]
+    pub(super) fn try_heartbeat(&mut self, seq: Option<u64>, now: Timestamp) -> bool {
+        self.state == State::Up && self.detector.try_next(seq, now)
+    }
+
+    /// Records any heartbeat.
     pub(super) fn heartbeat(
         &mut self,
         seq: Option<u64>,
         now: Timestamp,
+        horizon: Timestamp,
         config: &Config,
-        stall: Stall,
-    ) -> Timestamp {
-        let is_late = self.state != State::Up && self.is_late(now, config, stall);
-        if stall.is_recent(now) {
-            // The heartbeat may have waited, so its time says nothing about the rhythm.
-            self.detector.resume(now);
-        }
-        let heartbeat = match seq {
-            Some(seq) => self.detector.heartbeat_seq(seq, now),
-            None => self.detector.heartbeat(now),
-        };
-        if self.state != State::Up && heartbeat.is_accepted() {
-            self.in_a_row = if is_late { 1 } else { self.in_a_row.saturating_add(1) };
-            if self.is_trusted(config) {
-                return now;
+    ) {
+        let is_late = self.is_late(horizon, config);
+        let in_a_row = if is_late { 1 } else { self.in_a_row.saturating_add(1) };
+        let arrival = self.arrival(now, horizon);
+        if self.detector.heartbeat_between(seq, arrival, now).is_accepted() {
+            self.restart = None;
+            if self.state != State::Up {
+                self.in_a_row = in_a_row;
             }
+        } else if let Some(seq) = seq.filter(|_| self.state != State::Down && !is_late) {
+            self.on_old_number(seq, now);
         }
-        self.suspicious_from(config)
     }
 
-    /// Returns the state at `now`.
-    pub(super) fn state_at(&self, now: Timestamp, config: &Config, stall: Stall) -> State {
+    /// Returns the time of arrival to learn for a heartbeat that was read `now`.
+    ///
+    /// A clearly late one may have waited for the caller. Only the silence up to the horizon is the
+    /// peer's own.
+    fn arrival(&self, now: Timestamp, horizon: Timestamp) -> Timestamp {
+        let interval = self.interval();
+        let due = self.detector.last().saturating_add(interval);
+        if now.saturating_since(due).get() > interval.get() / 2 { due.max(horizon) } else { now }
+    }
+
+    /// Gives a peer that seems to count from the beginning the time to prove it.
+    ///
+    /// Its numbers must rise, so repeated copies cannot keep a dead peer up.
+    #[expect(clippy::cast_possible_truncation, reason = "the lower half shows the order")]
+    fn on_old_number(&mut self, seq: u64, now: Timestamp) {
+        let low = seq as u32;
+        if self.restart.map_or_else(|| self.detector.may_be_restart(seq), |before| low > before) {
+            self.restart = Some(low);
+            self.detector.resume(now);
+        }
+    }
+
+    pub(super) fn interval(&self) -> Nanos {
+        self.detector.model().interval()
+    }
+
+    /// Scales the limits and what was learnt to another interval.
+    pub(super) fn set_interval(&mut self, interval: Nanos, now: Timestamp, config: &Config) {
+        let before = self.interval();
+        // The silence so far was in order at the longer interval.
+        if interval < before && self.is_watched() {
+            self.detector.resume(now);
+        }
+        self.detector.model_mut().rescale(before, interval);
+        self.shortest = config.shortest_at(interval);
+    }
+
+    /// Returns the state at `horizon`.
+    pub(super) fn state_at(&self, horizon: Timestamp, config: &Config) -> State {
         match self.state {
-            _ if self.is_late(now, config, stall) => State::Down,
+            _ if self.is_late(horizon, config) => State::Down,
             State::Awaited | State::Down if self.is_trusted(config) => State::Up,
             State::Awaited | State::Up | State::Down => self.state,
         }
     }
 
     /// Updates the state. Returns the new one if it has changed.
-    pub(super) fn update(
-        &mut self,
-        now: Timestamp,
-        config: &Config,
-        stall: Stall,
-    ) -> Option<State> {
-        let state = self.state_at(now, config, stall);
-        if state == self.state {
-            return None;
+    pub(super) fn update(&mut self, horizon: Timestamp, config: &Config) -> Option<State> {
+        let before = self.state;
+        self.state = self.state_at(horizon, config);
+        if self.state != State::Down || self.is_late(horizon, config) {
+            self.in_a_row = 0;
         }
-        (self.state, self.in_a_row) = (state, 0);
-        Some(state)
+        (self.state != before).then_some(self.state)
     }
 
     /// Returns whether enough heartbeats came in a row. The first one of a new peer is enough.
@@ -94,38 +141,48 @@ impl Peer {
         }
     }
 
-    fn is_late(&self, now: Timestamp, config: &Config, stall: Stall) -> bool {
-        let from = self.suspicious_from(config);
-        now >= from && !stall.excuses(from, now) && self.detector.phi(now).reaches(config.threshold)
+    /// Returns whether a silence would change anything.
+    fn is_watched(&self) -> bool {
+        self.state != State::Down || self.in_a_row > 0
+    }
+
+    fn is_late(&self, horizon: Timestamp, config: &Config) -> bool {
+        horizon >= self.suspicious_from() && self.phi(horizon, config).reaches(config.threshold)
     }
 
     /// Returns when the silence is so long that φ counts.
-    fn suspicious_from(&self, config: &Config) -> Timestamp {
-        self.detector.last().saturating_add(config.shortest)
+    #[inline]
+    pub(super) fn suspicious_from(&self) -> Timestamp {
+        self.detector.last().saturating_add(self.shortest)
     }
 
-    /// Returns when φ reaches the threshold. The longest silence limits it.
-    fn deadline(&self, config: &Config) -> Timestamp {
-        self.detector.deadline(config.threshold)
+    /// Returns when the peer came up, if that is still to be reported.
+    pub(super) const fn up_at(&self, config: &Config) -> Timestamp {
+        if self.is_trusted(config) { self.detector.last() } else { NEVER }
     }
 
-    /// Returns when the peer can change next if it stays silent.
-    pub(super) fn next_look(&self, now: Timestamp, config: &Config, stall: Stall) -> Timestamp {
-        let from = self.suspicious_from(config);
-        match self.state {
-            State::Down => self.forgotten_at(config),
-            State::Awaited | State::Up if now < from => from,
-            // The exact deadline is needed only now, because most silences end earlier.
-            State::Awaited | State::Up => self.deadline(config).max(stall.until),
+    /// Returns a time before which the peer is not late.
+    pub(super) fn late_at(&self, horizon: Timestamp, config: &Config) -> Timestamp {
+        let from = self.suspicious_from();
+        if !self.is_watched() {
+            return NEVER;
         }
+        if horizon < from {
+            return from;
+        }
+        // The exact deadline is needed only now, because most silences end earlier.
+        let timeout = self.model(config).timeout(config.threshold).unwrap_or(Nanos::MAX);
+        self.detector.last().saturating_add(timeout).max(from)
     }
 
-    /// Returns when a peer that stays silent is forgotten.
+    /// Returns when the peer is forgotten, if it is down and not expected.
     pub(super) fn forgotten_at(&self, config: &Config) -> Timestamp {
-        if self.is_expected {
-            return Timestamp::MAX;
+        if self.is_expected || self.is_watched() {
+            return NEVER;
         }
-        let after = config.longest.get().saturating_mul(FORGOTTEN_AFTER);
+        let longest = config.longest.scaled(config.interval, self.interval());
+        // Without a longest silence, the dead must still have an order in which they make room.
+        let after = longest.get().saturating_mul(FORGOTTEN_AFTER).min(u64::MAX / 2);
         self.detector.last().saturating_add(Nanos::new(after))
     }
 
@@ -135,7 +192,12 @@ impl Peer {
         self.state
     }
 
-    pub(super) fn phi(&self, now: Timestamp) -> Phi {
-        self.detector.phi(now)
+    pub(super) fn phi(&self, now: Timestamp, config: &Config) -> Phi {
+        self.model(config).phi(now.saturating_since(self.detector.last()))
+    }
+
+    fn model(&self, config: &Config) -> &dyn Model {
+        let model = self.detector.model();
+        if config.is_responsive { model } else { model.calibrated() }
     }
 }

@@ -3,6 +3,7 @@
 //! The [parent module](super) decides how the numbers are written.
 
 use crate::model::calibrated::Calibrated;
+use crate::model::responsive::Responsive;
 use crate::model::{Model, RobustScore};
 use crate::ported::{CAPACITY_MAX, Exponential, Normal, Storage};
 use crate::time::{INTERVAL_MAX, Nanos};
@@ -13,6 +14,9 @@ use crate::time::{INTERVAL_MAX, Nanos};
 pub trait Learnt: Model + Sized {
     /// The kind of the numbers. Models with the same kind can read the numbers of each other.
     const KIND: &'static str;
+
+    /// Another kind whose numbers this model can read.
+    const ALSO_READS: Option<&'static str> = None;
 
     /// Returns what the model has learnt.
     fn numbers(&self) -> impl Iterator<Item = u64>;
@@ -30,7 +34,7 @@ pub trait Learnt: Model + Sized {
 
 /// The reason why a model cannot take over some numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(unnameable_types, reason = "a part of the trait above")]
+#[non_exhaustive]
 pub enum Unlearnable<E> {
     /// The numbers could not be read.
     Unreadable(E),
@@ -48,6 +52,7 @@ const INTERVALS: &str = "1 to 8192 intervals of at most 2^50 ns";
 const SCORE: &str = "3 numbers: a valid location, a valid scale and the number of samples";
 const HISTOGRAM: &str = "91 numbers: a valid location, a valid scale, the number of scores \
                          (below 65535), and 88 counts of scores in descending order";
+const SILENCES: &str = "the 91 numbers of kind \"calibrated\", and 2 valid silences";
 
 /// Passes each of the intervals to `record`.
 fn each_interval<E>(
@@ -147,5 +152,29 @@ impl Learnt for Calibrated {
             (Some(model), None) => Ok(model),
             _ => Err(impossible),
         }
+    }
+}
+
+impl Learnt for Responsive {
+    const KIND: &'static str = "responsive";
+
+    const ALSO_READS: Option<&'static str> = Some(Calibrated::KIND);
+
+    fn numbers(&self) -> impl Iterator<Item = u64> {
+        self.calibrated().numbers().chain(self.silence_bits())
+    }
+
+    fn recall<E>(
+        self,
+        mut numbers: impl FnMut() -> Result<Option<u64>, E>,
+    ) -> Result<Self, Unlearnable<E>> {
+        let mut places = self.calibrated().numbers();
+        let head = || if places.next().is_some() { numbers() } else { Ok(None) };
+        let model = Self::around(self.calibrated().recall(head)?);
+        // A snapshot of `Calibrated` ends here.
+        let Some(longest) = numbers()? else { return Ok(model) };
+        let impossible = Unlearnable::Impossible(SILENCES);
+        let (Some(repeated), None) = (numbers()?, numbers()?) else { return Err(impossible) };
+        model.with_silence_bits([longest, repeated]).ok_or(impossible)
     }
 }

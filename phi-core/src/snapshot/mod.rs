@@ -10,9 +10,8 @@ use core::fmt;
 use serde::de::{DeserializeSeed, Deserializer, Error, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeSeq, SerializeTuple, Serializer};
 
-pub use self::learnt::Learnt;
+pub use self::learnt::{Learnt, Unlearnable};
 
-use self::learnt::Unlearnable;
 use crate::detector::Detector;
 use crate::time::Timestamp;
 
@@ -56,6 +55,8 @@ impl<M: Learnt> Detector<M> {
     ///   peer has a new interval now, call [`rescale`](Self::rescale) afterwards, which changes
     ///   parameters and knowledge together. With parameters for the new interval, the parameters
     ///   would be scaled twice.
+    /// - **Models.** [`Responsive`](crate::Responsive) also opens a snapshot of
+    ///   [`Calibrated`](crate::Calibrated).
     /// - **Windows.** A snapshot of a window fits all windows of the [ported](crate::ported)
     ///   models, of any length and storage. The newest intervals are kept, except those that the
     ///   model would not learn.
@@ -160,7 +161,8 @@ impl<'de, M: Learnt> Visitor<'de> for Pair<M> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut pair: A) -> Result<M, A::Error> {
-        pair.next_element_seed(Kind(M::KIND))?.ok_or_else(|| A::Error::invalid_length(0, &self))?;
+        pair.next_element_seed(Kind(M::KIND, M::ALSO_READS))?
+            .ok_or_else(|| A::Error::invalid_length(0, &self))?;
         match pair.next_element_seed(Numbers(self.0))? {
             Some(model) => Ok(model),
             None => Err(A::Error::invalid_length(1, &"a snapshot of the form [kind, [numbers]]")),
@@ -168,8 +170,8 @@ impl<'de, M: Learnt> Visitor<'de> for Pair<M> {
     }
 }
 
-/// Reads the name of a kind, and rejects any other name.
-struct Kind(&'static str);
+/// Reads the name of a kind, and rejects all but these.
+struct Kind(&'static str, Option<&'static str>);
 
 impl<'de> DeserializeSeed<'de> for Kind {
     type Value = ();
@@ -187,7 +189,7 @@ impl Visitor<'_> for Kind {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {
-        if text == self.0 {
+        if text == self.0 || Some(text) == self.1 {
             return Ok(());
         }
         Err(E::custom(format_args!(

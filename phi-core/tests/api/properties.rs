@@ -1,4 +1,4 @@
-//! Goal: all four models follow the same laws, for random sequences of calls.
+//! Goal: all models follow the same laws, for random sequences of calls.
 //!
 //! These laws apply to a detector as a whole. Other test files check what is special to one model.
 #![expect(
@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use phi_core::model::{Model, Nanos, RobustScore};
 use phi_core::ported::{Exponential, ExponentialConfig, Normal, NormalConfig, Storage, Window};
-use phi_core::{Calibrated, Detector, Heartbeat, Threshold, Timestamp};
+use phi_core::{Calibrated, Detector, Heartbeat, Responsive, Threshold, Timestamp};
 use proptest::prelude::*;
 
 const SECOND: u64 = 1_000_000_000;
@@ -59,6 +59,10 @@ fn calibrated(interval: u64) -> Calibrated {
     Calibrated::new(Duration::from_nanos(interval)).expect("legal")
 }
 
+fn responsive(interval: u64) -> Responsive {
+    Responsive::new(Duration::from_nanos(interval)).expect("legal")
+}
+
 fn unlimited(interval: u64) -> Calibrated {
     calibrated(interval).with_longest_silence(Duration::MAX).expect("legal")
 }
@@ -73,6 +77,7 @@ macro_rules! for_each_model {
         $law("exponential", exponential(interval), $($argument),*)?;
         $law("robust", robust(interval), $($argument),*)?;
         $law("calibrated", calibrated(interval), $($argument),*)?;
+        $law("responsive", responsive(interval), $($argument),*)?;
         $law("robust, unlimited", unlimited_robust(interval), $($argument),*)?;
         $law("calibrated, unlimited", unlimited(interval), $($argument),*)?;
     }};
@@ -392,7 +397,7 @@ proptest! {
         for_each_model!(base, silence_raises_phi(&intervals, silence >> shift));
     }
 
-    /// Goal: deadlines are exact to the nanosecond in all four models.
+    /// Goal: deadlines are exact to the nanosecond in all models.
     #[test]
     fn deadlines_are_exact_to_the_nanosecond((base, intervals) in rhythm(), level in level()) {
         let threshold = Threshold::new(level).expect("legal");

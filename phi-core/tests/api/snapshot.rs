@@ -12,7 +12,7 @@ use core::time::Duration;
 
 use phi_core::model::{Learnt, Model, Nanos, RobustScore};
 use phi_core::ported::{Exponential, ExponentialConfig, Normal, NormalConfig};
-use phi_core::{Calibrated, Detector, Threshold, Timestamp};
+use phi_core::{Calibrated, Detector, Responsive, Threshold, Timestamp};
 use proptest::prelude::*;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -280,6 +280,24 @@ fn other() -> impl Strategy<Value = u64> {
         any::<f64>().prop_map(f64::to_bits),
         (-20.0..60.0_f64).prop_map(|exponent| exponent.exp2().to_bits()),
     ]
+}
+
+/// Goal: the patience that a peer has earned survives a restart, and cannot be forged.
+#[test]
+fn earned_patience_is_restored() {
+    let fresh = Responsive::new(SECOND).expect("legal");
+    round_trip(&fresh);
+    let mut original = experienced(fresh);
+    for _ in 0..2 {
+        original.heartbeat(original.last().saturating_add(SECOND * 5));
+    }
+    let text = json(&original);
+    assert_alike(&mut read(fresh, &text).expect("valid"), original);
+    let (head, last) = text.rsplit_once(',').expect("numbers");
+    let nan = format!(",{}]]", f64::NAN.to_bits());
+    for end in ["]]", ",0]]", &nan, &format!(",{},{last}", 1.0_f64.to_bits())] {
+        assert!(read(fresh, &format!("{head}{end}")).is_err(), "{end}");
+    }
 }
 
 proptest! {

@@ -1,5 +1,8 @@
 //! Goal: peers change when they should, at virtual times.
 
+mod callers;
+mod lives;
+
 use core::time::Duration;
 use std::vec::Vec;
 
@@ -17,6 +20,16 @@ fn at(millis: u64) -> Timestamp {
 
 fn config() -> Config {
     Config::for_interval(SECOND).expect("legal")
+}
+
+fn responsive() -> Config {
+    Config::responsive(SECOND).expect("legal")
+}
+
+/// Returns both presets, a low threshold and a fixed timeout.
+fn all_settings() -> [Config; 4] {
+    let low = config().with_threshold(Threshold::new(2.0).expect("legal")).with_trust_after(3);
+    [config(), responsive(), low, config().with_silence(SECOND * 3, SECOND * 3).expect("legal")]
 }
 
 /// Peers, and a loop around them that sleeps until the next deadline or heartbeat.
@@ -52,6 +65,15 @@ impl Program {
     /// Hears a peer every second, up to and including `to`.
     fn hear_regularly(&mut self, key: u8, from: u64, to: u64) {
         (from..=to).for_each(|second| self.hear(key, Some(second), at(1_000 * second)));
+    }
+
+    /// Returns how long it takes from now until a peer is down (ms).
+    fn time_to_down(&mut self) -> u64 {
+        let from = self.now;
+        self.changes_until(from);
+        self.run_until(from.saturating_add(SECOND * 2_000));
+        assert!(matches!(self.changes[0].1, Change::Down(_)));
+        self.changes[0].0.saturating_since(from).get().div_ceil(1_000_000)
     }
 
     /// Returns the changes up to `end`, and forgets them.

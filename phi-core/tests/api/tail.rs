@@ -9,7 +9,7 @@
 use phi_core::ported::tail::{normal_phi, normal_phi_inverse};
 use proptest::prelude::*;
 
-const ORACLE: &str = include_str!("data/normal_phi.csv");
+const ORACLE: &str = include_str!("../data/normal_phi.csv");
 
 fn oracle() -> impl Iterator<Item = (f64, f64)> {
     ORACLE.lines().filter(|line| !line.starts_with(['#', 'z'])).map(|line| {

@@ -1,0 +1,12 @@
+//! The tests of the public API, in one program because each program takes long to build.
+//!
+//! `bits.rs` stands alone, because `.ci/bits` builds it for other processors without dependencies.
+
+mod detector;
+mod models;
+mod peers;
+mod properties;
+mod released;
+mod rivals;
+mod snapshot;
+mod tail;
