@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use anyhow::Result;
 use phi_core::model::Model;
 use phi_core::ported::{Normal, NormalConfig};
-use phi_core::{Calibrated, Detector, Heartbeat, Timestamp};
+use phi_core::{Calibrated, Detector, Heartbeat, Responsive, Timestamp};
 
 use crate::accrual::{AccrualDetector, Measure, Plan, Setup, Visitor, WINDOW};
 
@@ -16,6 +16,7 @@ use crate::accrual::{AccrualDetector, Measure, Plan, Setup, Visitor, WINDOW};
 pub fn visit(visitor: &mut impl Visitor) {
     visitor.visit::<PhiCore<NormalU64>>();
     visitor.visit::<PhiCore<CalibratedModel>>();
+    visitor.visit::<PhiCore<ResponsiveModel>>();
 }
 
 /// A model with its parameters.
@@ -104,6 +105,22 @@ impl Variant for CalibratedModel {
 
     fn model(setup: Setup) -> Result<Self::Model> {
         Ok(Calibrated::new(setup.interval)?)
+    }
+}
+
+/// The calibrated model with the limit of the responsive preset.
+#[derive(Debug)]
+struct ResponsiveModel;
+
+impl Variant for ResponsiveModel {
+    const NAME: &'static str = "phi-core Responsive";
+
+    const PLAN: Plan = Plan { accuracy: false, ..Plan::ALL };
+
+    type Model = Responsive;
+
+    fn model(setup: Setup) -> Result<Self::Model> {
+        Ok(Responsive::new(setup.interval)?)
     }
 }
 

@@ -9,7 +9,9 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use phi_speed::accrual::{AccrualDetector as _, BASELINE, EmptyLoop};
-use phi_speed::cases::{Case, Row, cases};
+use phi_speed::cases::{Row, cases};
+
+use super::peers;
 
 /// One operation with one detector. The loop around it is subtracted.
 pub(super) struct Line {
@@ -32,48 +34,52 @@ pub(super) fn count() -> Result<Vec<Line>> {
     // The late peers are found only once, so there is no second number to compare with.
     for row in Row::ALL.into_iter().filter(|row| *row != Row::Late) {
         let cases = cases().into_iter().filter(|case| case.row == row);
-        let counts = cases.map(|case| Ok((case, count_one(&case)?))).collect::<Result<Vec<_>>>()?;
-        let of = |name: &str| counts.iter().find(|(case, _)| case.detector == name);
-        let the_loop = of(EmptyLoop::NAME).map_or(0.0, |(_, each)| *each);
-        let baseline = of(BASELINE).map(|(_, each)| each - the_loop);
-        lines.extend(counts.iter().filter(|(case, _)| case.detector != EmptyLoop::NAME).map(
-            |(case, each)| Line {
-                what: row.title(),
-                detector: case.detector,
-                each: each - the_loop,
-                fewer: baseline.map(|baseline| baseline / (each - the_loop)),
-                goal: case.goal,
-            },
-        ));
+        let numbers = if row == Row::SubjectHeartbeat { (1_000, 11_000) } else { (1_000, 3_000) };
+        let detectors = cases.map(|case| (case.detector, case.goal));
+        lines.extend(count_row(row.key(), row.title(), numbers, detectors)?);
     }
+    let detectors = peers::contenders().into_iter().map(|(name, _)| (name, None));
+    lines.extend(count_row(peers::KEY, peers::TITLE, (20_000, 80_000), detectors)?);
     Ok(lines)
 }
 
-/// Returns the instructions of one operation, with the loop around it.
-fn count_one(case: &Case) -> Result<f64> {
-    let (few, more) = match case.row {
-        Row::Pair | Row::PhiAgain | Row::Heartbeat | Row::Late => (1_000, 3_000),
-        Row::SubjectHeartbeat => (1_000, 11_000),
-    };
-    let difference = total(case, more)?.saturating_sub(total(case, few)?);
-    Ok(difference as f64 / (more - few) as f64)
+/// Counts one operation with these detectors, each with its goal.
+fn count_row(
+    row: &str,
+    what: &'static str,
+    (few, more): (usize, usize),
+    detectors: impl Iterator<Item = (&'static str, Option<f64>)>,
+) -> Result<Vec<Line>> {
+    let mut lines = Vec::new();
+    for (detector, goal) in detectors {
+        let difference = total(row, detector, more)?.saturating_sub(total(row, detector, few)?);
+        let each = difference as f64 / (more - few) as f64;
+        lines.push(Line { what, detector, each, fewer: None, goal });
+    }
+    let of = |name: &str| lines.iter().find(|line| line.detector == name).map(|line| line.each);
+    let (the_loop, baseline) = (of(EmptyLoop::NAME).unwrap_or(0.0), of(BASELINE));
+    lines.retain(|line| line.detector != EmptyLoop::NAME);
+    for line in &mut lines {
+        line.each -= the_loop;
+        line.fewer = baseline.map(|baseline| (baseline - the_loop) / line.each);
+    }
+    Ok(lines)
 }
 
 /// Returns all instructions of a process that does the operation `number` times.
 ///
 /// Preparing takes longer for more operations. The empty loop has the same preparation, so this is
 /// subtracted with the loop.
-fn total(case: &Case, number: usize) -> Result<u64> {
+fn total(row: &str, name: &str, number: usize) -> Result<u64> {
     let program = env::current_exe().context("cannot find the path of this program")?;
     let output = Command::new("valgrind")
         .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
         .arg(program)
-        .args(["cost", "--row", case.row.key(), "--detector", case.detector])
+        .args(["cost", "--row", row, "--detector", name])
         .args(["--count", &number.to_string()])
         .output()
         .context("cannot start valgrind")?;
     let text = String::from_utf8_lossy(&output.stderr);
-    let name = case.detector;
     ensure!(output.status.success(), "valgrind, {name}: {}", text.trim());
     collected(&text)
         .with_context(|| format!("valgrind, {name}: no count in its output: {}", text.trim()))

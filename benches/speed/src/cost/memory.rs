@@ -9,6 +9,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context as _, Result, ensure};
+use phi_core::{Detector, Peers, Responsive};
 use phi_speed::accrual::{AccrualDetector, Measure, Visitor, visit_linked};
 use phi_speed::models;
 use phi_speed::replay::{SETUP, full};
@@ -52,6 +53,8 @@ impl Visitor for Entries {
 fn entries() -> Vec<Entry> {
     let mut entries = Entries(Vec::new());
     models::visit(&mut entries);
+    let (detector, itself) = (super::peers::NAME, size_of::<Detector<Responsive>>());
+    entries.0.push(Entry { detector, itself, goal: None, resident: resident_in_peers });
     visit_linked(&mut entries);
     entries.0
 }
@@ -94,6 +97,13 @@ fn resident<D: AccrualDetector>(count: usize) -> Result<f64> {
     let grown = resident_bytes()?.saturating_sub(before);
     black_box(&detectors);
     Ok(grown as f64 / count as f64)
+}
+
+/// Measures a table with `u64` keys. It gets more peers, so that loading its code does not count.
+fn resident_in_peers(count: usize) -> Result<f64> {
+    let (mut peers, before) = (Peers::responsive(SETUP.interval), resident_bytes()?);
+    (0..20 * count as u64).for_each(|key| peers.heartbeat(key));
+    Ok(resident_bytes()?.saturating_sub(before) as f64 / black_box(&peers).len() as f64)
 }
 
 /// Returns the resident memory of this process.

@@ -4,6 +4,7 @@
 
 mod instructions;
 mod memory;
+mod peers;
 
 use std::io::{self, Write as _};
 
@@ -70,6 +71,9 @@ fn goal(goal: Option<impl ToString>, is_met: Option<bool>) -> String {
 
 /// Does one operation. [`instructions`] starts this in a new process.
 fn run_one(row: &str, detector: &str, count: usize) -> Result<()> {
+    if row == peers::KEY {
+        return peers::run(detector, count);
+    }
     let mut cases = cases().into_iter();
     let case = cases.find(|case| case.row.key() == row && case.detector == detector);
     let case = case.with_context(|| format!("row `{row}` has no detector `{detector}`"))?;
@@ -92,6 +96,7 @@ mod tests {
         for case in cases().iter().filter(|case| !with_many.contains(&case.row)) {
             run_one(case.row.key(), case.detector, 3).expect("named");
         }
+        run_one(peers::KEY, peers::NAME, 10_000).expect("named");
         assert!(run_one("pair", "unknown", 1).is_err());
     }
 

@@ -1,0 +1,91 @@
+//! Many peers in a steady state: a numbered heartbeat, then the question whether anything changed.
+//!
+//! Other crates have no table of peers. They get a `HashMap`, and compute φ of the sender only.
+
+use std::collections::HashMap;
+use std::hint::black_box;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+use phi_core::{Clock, Peers, Timestamp};
+use phi_speed::accrual::{AccrualDetector, EmptyLoop, Visitor, visit_linked};
+use phi_speed::replay::SETUP;
+
+/// The name of the row, on the command line and in the table.
+pub(super) const KEY: &str = "poll";
+pub(super) const TITLE: &str = "heartbeat and poll, 1,000 peers";
+
+pub(super) const NAME: &str = "phi-core Peers";
+
+const PEERS: u64 = 1_000;
+
+/// One heartbeat, with its time on both kinds of clock.
+pub(super) struct Beat {
+    key: u64,
+    seq: u64,
+    at: Timestamp,
+    instant: Instant,
+}
+
+type Run = fn(&[Beat]) -> Result<()>;
+
+struct Contenders(Vec<(&'static str, Run)>);
+
+impl Visitor for Contenders {
+    fn visit<D: AccrualDetector>(&mut self) {
+        self.0.push((D::NAME, in_map::<D>));
+    }
+}
+
+/// Returns all contenders by name. The empty loop comes first.
+pub(super) fn contenders() -> Vec<(&'static str, Run)> {
+    let empty: Run = |beats| {
+        for beat in beats {
+            black_box(beat);
+        }
+        Ok(())
+    };
+    let mut all = Contenders(vec![(EmptyLoop::NAME, empty), (NAME, in_peers)]);
+    visit_linked(&mut all);
+    all.0
+}
+
+/// Passes `count` heartbeats to a contender.
+pub(super) fn run(name: &str, count: usize) -> Result<()> {
+    let found = contenders().into_iter().find(|(other, _)| *other == name);
+    let (_, run) = found.with_context(|| format!("row `{KEY}` has no detector `{name}`"))?;
+    // `Peers` is created later, and all times must be after that.
+    let clock = Clock::from_origin(Instant::now() + Duration::from_secs(3_600));
+    let beat = |number: u64| {
+        let jitter_ms = (number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32).pow(2) % 121;
+        let at = Timestamp::from_nanos((number * 1_000 / PEERS + jitter_ms) * 1_000_000);
+        Beat { key: number % PEERS, seq: number / PEERS, at, instant: clock.instant(at) }
+    };
+    let mut beats: Vec<Beat> = (0..count as u64).map(beat).collect();
+    beats.sort_by_key(|beat| beat.at);
+    run(&beats)
+}
+
+fn in_peers(beats: &[Beat]) -> Result<()> {
+    let (mut peers, mut changes) = (Peers::responsive(SETUP.interval), 0);
+    for beat in beats {
+        peers.heartbeat_at(beat.key, Some(beat.seq), beat.instant);
+        while peers.poll(beat.instant).is_some() {
+            changes += 1;
+        }
+    }
+    ensure!(changes == peers.len(), "each peer should come up once, and stay up");
+    Ok(())
+}
+
+fn in_map<D: AccrualDetector>(beats: &[Beat]) -> Result<()> {
+    let detectors = (0..PEERS).map(|key| Ok((key, D::start(SETUP)?)));
+    let mut detectors = detectors.collect::<Result<HashMap<u64, D>>>()?;
+    for beat in beats {
+        if let Some(detector) = detectors.get_mut(&beat.key) {
+            black_box(detector.phi(beat.at));
+            black_box(detector.heartbeat(beat.seq, beat.at));
+        }
+    }
+    Ok(())
+}
