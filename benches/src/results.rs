@@ -8,6 +8,41 @@ use serde::{Deserialize, Serialize};
 /// no results for rates that it is too short for.
 pub const RATES: [f64; 4] = [1e-2, 1e-3, 1e-4, 1e-5];
 
+/// All that `report` measures.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Report {
+    /// The detectors at all thresholds.
+    #[serde(flatten)]
+    pub results: Results,
+    /// The detectors as they are shipped.
+    #[serde(default)]
+    pub defaults: Vec<Defaults>,
+}
+
+/// A detector with all its default settings, from the first heartbeat on.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Defaults {
+    /// The name that people know.
+    pub name: String,
+    /// The results on the known recordings.
+    pub known: Option<Cost>,
+    /// The results on the other recordings, if there are any.
+    pub elsewhere: Option<Cost>,
+    /// For a punctual peer: the number of its heartbeats, and the timeout after them (periods).
+    pub by_age: Vec<[f64; 2]>,
+}
+
+/// What defaults cost on a set of recordings. All recordings have the same weight.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Cost {
+    /// The mean timeout of a recording (periods): mean and median over the recordings.
+    pub periods: f64,
+    /// See above.
+    pub periods_median: f64,
+    /// False alarms per heartbeat that arrived.
+    pub rate: f64,
+}
+
 /// One comparison. The same recordings give the same numbers on one target.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Results {
@@ -54,7 +89,8 @@ pub struct Detector {
     pub elsewhere: Vec<At>,
     /// The thresholds chosen on the known recordings, applied to the others.
     pub taken: Vec<Taken>,
-    /// The results on the known recordings with the threshold that its users get.
+    /// The results on the known recordings with the threshold that its users get. This is the bare
+    /// model after a warm-up, unlike [`Defaults`].
     pub shipped: Option<Shipped>,
     /// The results on the known recordings at all thresholds: threshold, detection time (periods)
     /// and false alarms per heartbeat.

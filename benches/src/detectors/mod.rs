@@ -16,6 +16,7 @@ mod hayashibara;
 mod linked;
 mod model;
 mod normal;
+mod preset;
 mod recent;
 mod robust;
 mod satzger;
@@ -24,6 +25,8 @@ mod two_window;
 
 use anyhow::Result;
 use phi_core::model::Nanos;
+
+pub(crate) use self::preset::presets;
 
 use self::model::WithModel;
 use crate::detector::{Running, ThresholdDetector};
@@ -40,7 +43,7 @@ pub(crate) fn all() -> Vec<Entry> {
             "phi-core, the default model",
         )
         .known_as("phi")
-        .shipped_with(3.0),
+        .shipped_with(preset::THRESHOLD),
         Entry::new::<akka::Akka<3>>("akka", "Akka and Pekko, acceptable pause of 3 periods")
             .known_as("Akka")
             .shipped_with(8.0),

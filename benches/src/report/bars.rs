@@ -1,7 +1,7 @@
 //! The headline picture: how soon each detector notices a crash, at the same number of false
 //! alarms.
 
-use phi_bench::results::{Detector, Results};
+use phi_bench::results::{At, Detector, Results};
 use serde::Serialize;
 
 use super::scale::thousands;
@@ -21,7 +21,8 @@ const HEAD: f64 = 66.0;
 pub(super) struct Bars {
     height: f64,
     groups: Vec<Group>,
-    networks: usize,
+    recordings: usize,
+    is_unseen: bool,
 }
 
 /// All detectors at one rate.
@@ -47,17 +48,20 @@ struct Bar {
     text: String,
 }
 
-/// Returns the picture of the results on the known recordings.
+/// Returns the picture of the results on the other recordings, or else on the known ones.
 pub(super) fn bars(results: &Results) -> Bars {
     let known = results.detectors.iter().filter(|detector| detector.known_as.is_some());
     let mut shown: Vec<_> = known.take(BARS_MAX).collect();
     shown.sort_by_key(|detector| detector.name != "calibrated"); // the others keep their order
-    let rates = results.detectors.first().map(|constant| constant.known.as_slice());
+    let is_unseen = results.detectors.iter().any(|detector| !detector.elsewhere.is_empty());
+    let at_rates: fn(&Detector) -> &[At] =
+        if is_unseen { |it| &it.elsewhere } else { |it| &it.known };
+    let rates = results.detectors.first().map(at_rates);
     let mut top = HEAD;
     let mut groups = Vec::new();
     for rate in rates.unwrap_or_default().iter().map(|at| at.rate) {
         let periods = |place: &usize| {
-            let at = shown.get(*place)?.known.iter().find(|at| at.rate == rate)?;
+            let at = at_rates(shown.get(*place)?).iter().find(|at| at.rate == rate)?;
             Some(at.periods)
         };
         let longest = (0..shown.len()).filter_map(|place| periods(&place)).fold(0.0, f64::max);
@@ -80,10 +84,8 @@ pub(super) fn bars(results: &Results) -> Bars {
         });
         top += TITLE + ROW * shown.len() as f64 + 8.0;
     }
-    let mut networks: Vec<&str> = results.known.iter().map(|r| r.network.as_str()).collect();
-    networks.sort_unstable();
-    networks.dedup();
-    Bars { height: top + 24.0, groups, networks: networks.len() }
+    let recordings = if is_unseen { &results.elsewhere } else { &results.known }.len();
+    Bars { height: top + 24.0, groups, recordings, is_unseen }
 }
 
 /// Formats a time with one decimal, or none from 10 on.

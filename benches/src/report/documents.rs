@@ -6,9 +6,9 @@
 use std::fs;
 use std::path::Path;
 
-use phi_bench::results::Results;
+use phi_bench::results::Report;
 
-use super::page::{chart, headline};
+use super::page::{by_age, chart, headline};
 use super::tables::tables;
 use super::{committed, wave};
 
@@ -18,17 +18,18 @@ const DOCUMENTS: [(&str, bool); 2] = [("README.md", true), ("docs/results.md", f
 
 #[test]
 fn documents_show_the_committed_results() {
-    let results = committed().expect("valid");
+    let report = committed().expect("valid");
     let long = include_str!("../../results/long.json");
-    let long: Results = serde_json::from_str(long).expect("valid");
+    let long: Report = serde_json::from_str(long).expect("valid");
     let mut files = vec![
-        ("docs/headline.svg", headline(&results).expect("drawable")),
-        ("docs/tradeoff.svg", chart(&results, false).expect("drawable")),
+        ("docs/headline.svg", headline(&report.results).expect("drawable")),
+        ("docs/tradeoff.svg", chart(&report.results, false).expect("drawable")),
+        ("docs/age.svg", by_age(&report).expect("drawable")),
         ("docs/phi.svg", wave::draw().expect("legal")),
     ];
     for (name, known) in DOCUMENTS {
         let mut text = read(name);
-        for table in tables(&results, known) {
+        for table in tables(&report, known) {
             text = with_table(&text, table.name, &table.markdown());
         }
         for table in tables(&long, true) {

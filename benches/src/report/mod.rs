@@ -3,8 +3,10 @@
 //!
 //! Without recordings, it draws the committed results.
 
+mod age;
 mod bars;
 mod chart;
+mod defaults;
 #[cfg(test)]
 mod documents;
 mod names;
@@ -19,7 +21,7 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, bail};
-use phi_bench::results::Results;
+use phi_bench::results::Report;
 
 use crate::compare::compare;
 use crate::detectors::{Entry, all};
@@ -78,13 +80,13 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     Ok(())
 }
 
-fn committed() -> Result<Results> {
+fn committed() -> Result<Report> {
     serde_json::from_str(COMMITTED).context("results/networks.json")
 }
 
 /// Compares the detectors on the given recordings, or else on the included ones. Returns advice for
 /// the network that was given.
-fn measured(args: &Args) -> Result<(Results, Option<String>)> {
+fn measured(args: &Args) -> Result<(Report, Option<String>)> {
     let mut entries = chosen(&args.detector)?;
     for program in &args.exec {
         let entry = exec::entry(program)?;
@@ -95,7 +97,8 @@ fn measured(args: &Args) -> Result<(Results, Option<String>)> {
     }
     let known =
         if args.trace.is_empty() { Set::of(Trace::included()?)? } else { Set::open(&args.trace)? };
-    let results = compare(&entries, &known, &Set::open(&args.elsewhere)?)?;
+    let elsewhere = Set::open(&args.elsewhere)?;
+    let results = compare(&entries, &known, &elsewhere)?;
     // One threshold for several networks would be too high for each of them.
     let advice = if args.trace.is_empty() || known.networks.len() > 1 {
         None
@@ -103,7 +106,8 @@ fn measured(args: &Args) -> Result<(Results, Option<String>)> {
         let promise = whatif::longest_promise(&known.courses);
         whatif::advice(&known.courses, promise).ok().map(|advice| whatif::in_words(&advice))
     };
-    Ok((results, advice))
+    let defaults = defaults::measure(&entries, &known, &elsewhere)?;
+    Ok((Report { results, defaults }, advice))
 }
 
 /// Returns the detectors with these names, or all if there are no names. The fixed timeout always
@@ -125,7 +129,7 @@ fn chosen(names: &[String]) -> Result<Vec<Entry>> {
 }
 
 /// Returns the results as JSON, with one line for each detector and recording.
-fn json(results: &Results) -> Result<String> {
+fn json(results: &Report) -> Result<String> {
     let text = serde_json::to_string(results)?;
     Ok(text.replace("},{\"name\"", "},\n{\"name\"").replace("[{\"name\"", "[\n{\"name\"") + "\n")
 }

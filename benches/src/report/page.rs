@@ -3,9 +3,10 @@
 use anyhow::{Context as _, Result};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment};
-use phi_bench::results::{Recording, Results};
+use phi_bench::results::{Recording, Report, Results};
 use serde::Serialize;
 
+use super::age::age;
 use super::bars::bars;
 use super::scatter::scatter;
 use super::tables::{Table, tables};
@@ -24,6 +25,7 @@ const TEMPLATES: [(&str, &str); 5] = [
 struct Page<'a> {
     /// Pictures as SVG, the last one for wide and narrow screens.
     bars: String,
+    age: String,
     wide: String,
     narrow: String,
     advice: Option<&'a str>,
@@ -32,13 +34,15 @@ struct Page<'a> {
 }
 
 /// Returns the page as HTML. `advice` is for the person whose network was recorded.
-pub(super) fn page(results: &Results, advice: Option<&str>) -> Result<String> {
+pub(super) fn page(report: &Report, advice: Option<&str>) -> Result<String> {
+    let results = &report.results;
     let page = Page {
         bars: headline(results)?,
+        age: by_age(report)?,
         wide: chart(results, false)?,
         narrow: chart(results, true)?,
         advice,
-        tables: tables(results, false),
+        tables: tables(report, false),
         recordings: results.known.iter().chain(&results.elsewhere).collect(),
     };
     render("page.html", &page)
@@ -52,6 +56,11 @@ pub(crate) fn headline(results: &Results) -> Result<String> {
 /// Returns the picture of all detectors at all thresholds as SVG.
 pub(crate) fn chart(results: &Results, narrow: bool) -> Result<String> {
     render("chart.svg", &scatter(results, narrow))
+}
+
+/// Returns the picture of detection time against the age of a peer as SVG.
+pub(crate) fn by_age(report: &Report) -> Result<String> {
+    render("chart.svg", &age(&report.defaults))
 }
 
 /// Fills a template with data.

@@ -1,6 +1,6 @@
 //! The tables of a comparison, for the page and for the documents.
 
-use phi_bench::results::{At, Detector, Estimate, Results};
+use phi_bench::results::{At, Cost, Defaults, Detector, Estimate, Report};
 use serde::Serialize;
 
 use super::bars::two_digits;
@@ -9,10 +9,10 @@ use super::scale::thousands;
 /// The columns of the table of defaults.
 const SHIPPED: [&str; 5] = [
     "detector",
-    "threshold",
-    "heartbeats per false alarm",
-    "a crash is noticed after",
-    "99 % of crashes after",
+    "intervals to notice",
+    "false alarms in 10,000",
+    "other networks: intervals",
+    "false alarms",
 ];
 
 /// A table with its explanation.
@@ -27,16 +27,18 @@ pub(crate) struct Table {
 }
 
 /// Returns all tables. If `known` is set, they only have the detectors that people know.
-pub(crate) fn tables(results: &Results, known: bool) -> Vec<Table> {
-    let detectors = results.detectors.iter().filter(|one| !known || one.known_as.is_some());
+pub(crate) fn tables(report: &Report, known: bool) -> Vec<Table> {
+    let detectors = report.results.detectors.iter().filter(|one| !known || one.known_as.is_some());
     let detectors: Vec<&Detector> = detectors.collect();
+    let columns = if report.results.elsewhere.is_empty() { 3 } else { SHIPPED.len() };
     let all = [
         Table {
             name: "shipped",
             title: "What the defaults cost",
-            about: "The thresholds that users get if they set none. Times are in heartbeats.",
-            header: SHIPPED.map(str::to_owned).to_vec(),
-            rows: detectors.iter().filter_map(|one| shipped(one)).collect(),
+            about: "From the first heartbeat on. Means over the recordings, and medians in \
+                    parentheses.",
+            header: SHIPPED.into_iter().take(columns).map(str::to_owned).collect(),
+            rows: report.defaults.iter().map(shipped).collect(),
         },
         rated(
             "taken",
@@ -113,16 +115,13 @@ fn rated(
     }
 }
 
-fn shipped(one: &Detector) -> Option<Vec<String>> {
-    let shipped = one.shipped.as_ref()?;
-    let one_in = if shipped.rate > 0.0 { (1.0 / shipped.rate).round() } else { f64::INFINITY };
-    Some(vec![
-        one.short_name().to_owned(),
-        shipped.threshold.to_string(),
-        if one_in.is_finite() { thousands(one_in as u64) } else { "never".to_owned() },
-        two_digits(shipped.periods),
-        two_digits(shipped.periods_p99),
-    ])
+fn shipped(one: &Defaults) -> Vec<String> {
+    let cells = |cost: &Cost| {
+        let time = format!("{:.1} ({:.1})", cost.periods, cost.periods_median);
+        [time, format!("{:.1}", cost.rate * 1e4)]
+    };
+    let costs = one.known.iter().chain(&one.elsewhere).flat_map(cells);
+    [one.name.clone()].into_iter().chain(costs).collect()
 }
 
 fn over_constant(at: &[At]) -> Vec<(f64, String)> {

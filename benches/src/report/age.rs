@@ -1,0 +1,48 @@
+//! The picture of detection time against the age of a punctual peer, with shipped defaults.
+
+use phi_bench::results::Defaults;
+
+use super::chart::{Chart, Frame, Shape, Tick};
+use super::defaults::AGE_MAX;
+use super::names;
+use super::scale::{Scale, decades, steps, thousands};
+
+/// The colours, in the order of the table of defaults. They match the other pictures.
+const CLASSES: [&str; 7] = ["c1", "c6", "c0", "c2", "c3", "c4", "c5"];
+
+pub(super) fn age(defaults: &[Defaults]) -> Chart {
+    let shape = Shape {
+        width: 720.0,
+        height: 420.0,
+        x: 1.0..=AGE_MAX as f64 * 1.5,
+        y: 0.9..=50.0,
+        x_label: "punctual heartbeats before the crash",
+        y_label: "intervals until the crash is noticed",
+    };
+    let label = "Detection time against the age of the peer".to_owned();
+    let mut frame = Frame::new("age", label, &shape);
+    frame.chart.x_ticks = ticks(&frame.x, &decades(&shape.x));
+    frame.chart.y_ticks = ticks(&frame.y, &steps(&shape.y));
+    let line = |one: &Defaults| -> Vec<(f64, f64)> {
+        one.by_age
+            .iter()
+            .filter(|[_, periods]| shape.y.contains(periods))
+            .map(|at| (*at).into())
+            .collect()
+    };
+    for (one, class) in defaults.iter().zip(CLASSES).rev() {
+        frame.line(class, &line(one), &one.name);
+    }
+    for (place, (one, class)) in defaults.iter().zip(CLASSES).enumerate() {
+        // Both presets end on the same line, so their names go where they differ.
+        let is_apart = |(age, _): &(f64, f64)| place > 1 || *age <= 150.0;
+        let places: Vec<(f64, f64)> = line(one).into_iter().filter(is_apart).collect();
+        names::add(&mut frame, class, &one.name, &places);
+    }
+    frame.chart
+}
+
+fn ticks(scale: &Scale, values: &[f64]) -> Vec<Tick> {
+    let tick = |value: &f64| Tick { at: scale.place(*value), text: thousands(*value as u64) };
+    values.iter().map(tick).collect()
+}

@@ -1,0 +1,111 @@
+//! Measures detectors as they are shipped, from the first heartbeat on.
+//!
+//! `docs/results.md` defines the figures.
+
+use anyhow::Result;
+use phi_bench::results::{Cost, Defaults};
+use phi_core::Timestamp;
+use phi_core::model::Nanos;
+use rayon::prelude::*;
+
+use crate::detectors::{Entry, presets};
+use crate::networks::Set;
+use crate::output::six_digits;
+use crate::trace::{Arrival, Trace};
+
+/// The age of the oldest peer in the picture (heartbeats).
+pub(super) const AGE_MAX: u64 = 100_000;
+
+/// Measures the presets of phi, and those of `entries` that have defaults.
+pub(super) fn measure(entries: &[Entry], known: &Set, elsewhere: &Set) -> Result<Vec<Defaults>> {
+    let presets = presets();
+    // Users get the calibrated model through the presets.
+    let others = entries.par_iter().filter(|entry| entry.name != "calibrated");
+    let shipped = presets.par_iter().chain(others).filter_map(|it| Some((it, it.shipped?)));
+    let defaults = shipped.map(|(entry, threshold)| {
+        Ok(Defaults {
+            name: entry.known_as.as_ref().unwrap_or(&entry.name).clone(),
+            known: cost(entry, threshold, known)?,
+            elsewhere: cost(entry, threshold, elsewhere)?,
+            by_age: by_age(entry, threshold)?,
+        })
+    });
+    defaults.collect()
+}
+
+/// Returns the timeout after each arrival (periods), and the number of false alarms.
+fn replay(entry: &Entry, threshold: f64, trace: &Trace) -> Result<(Vec<f64>, u64)> {
+    let mut detector = (entry.start)(trace)?;
+    let (mut timeouts, mut alarms) = (Vec::new(), 0);
+    let (mut last, mut timeout) = (Timestamp::ORIGIN, Nanos::MAX);
+    for arrival in &trace.arrivals {
+        let suspects = arrival.at.saturating_since(last) > timeout;
+        // With a timeout of zero the peer was not up, so it did not go down.
+        alarms += u64::from(suspects && timeout > Nanos::ZERO);
+        detector.on_heartbeat(*arrival, suspects && entry.learns_from_verdicts);
+        (last, timeout) = (arrival.at, detector.timeout_at(threshold));
+        // TCP's timer has no timeout until it has measured an interval.
+        if timeout < Nanos::MAX {
+            timeouts.push(timeout.get() as f64 / trace.period.get() as f64);
+        }
+    }
+    Ok((timeouts, alarms))
+}
+
+fn cost(entry: &Entry, threshold: f64, set: &Set) -> Result<Option<Cost>> {
+    let (mut periods, mut rates) = (Vec::new(), Vec::new());
+    for course in &set.courses {
+        let (timeouts, alarms) = replay(entry, threshold, &course.trace)?;
+        periods.push(mean(&timeouts));
+        rates.push(alarms as f64 / course.trace.arrivals.len() as f64);
+    }
+    periods.sort_by(f64::total_cmp);
+    let middle = periods.get(periods.len().saturating_sub(1) / 2..=periods.len() / 2);
+    Ok(middle.map(|middle| Cost {
+        periods: six_digits(mean(&periods)),
+        periods_median: six_digits(mean(middle)),
+        rate: six_digits(mean(&rates)),
+    }))
+}
+
+/// Returns the timeouts of a punctual peer, at six ages in each decade.
+fn by_age(entry: &Entry, threshold: f64) -> Result<Vec<[f64; 2]>> {
+    let period = Nanos::new(1_000_000_000);
+    let arrival =
+        |sequence| Arrival { sequence, at: Timestamp::from_nanos(sequence * period.get()) };
+    let arrivals = (0..AGE_MAX).map(arrival).collect();
+    let trace = Trace { name: "punctual".to_owned(), kind: String::new(), period, arrivals };
+    let mut detector = (entry.start)(&trace)?;
+    let mut line = Vec::new();
+    for (age, arrival) in (1_u64..).zip(&trace.arrivals) {
+        detector.on_heartbeat(*arrival, false);
+        let decade = 10_u64.pow(age.ilog10());
+        if [10, 15, 20, 30, 50, 70].iter().any(|tenths| tenths * decade == 10 * age) {
+            let timeout = detector.timeout_at(threshold).get() as f64 / period.get() as f64;
+            line.push([age as f64, six_digits(timeout)]);
+        }
+    }
+    Ok(line)
+}
+
+fn mean(values: &[f64]) -> f64 {
+    values.iter().sum::<f64>() / values.len() as f64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::measure::Course;
+
+    /// Goal: an outage counts although it is at the start of a recording.
+    #[test]
+    fn the_first_heartbeats_count() {
+        let set = Set::of(vec![Course::every_10_ns(&[2, 3, 4, 5, 6, 7]).trace]).expect("legal");
+        let defaults = measure(&[], &set, &Set::default()).expect("legal");
+        let [responsive, new, fixed] = &defaults[..] else { panic!("three") };
+        let rate = six_digits(1.0 / 144.0);
+        assert_eq!(responsive.known, Some(Cost { periods: 4.4, periods_median: 4.4, rate }));
+        assert_eq!(new.known.map(|cost| cost.rate), Some(0.0));
+        assert_eq!((fixed.elsewhere, fixed.by_age.last()), (None, Some(&[100_000.0, 5.0])));
+    }
+}
