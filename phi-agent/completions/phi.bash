@@ -55,6 +55,9 @@ _phi() {
             phi,watch)
                 cmd="phi__subcmd__watch"
                 ;;
+            phi,web)
+                cmd="phi__subcmd__web"
+                ;;
             phi__subcmd__help,check-config)
                 cmd="phi__subcmd__help__subcmd__check__subcmd__config"
                 ;;
@@ -94,6 +97,9 @@ _phi() {
             phi__subcmd__help,watch)
                 cmd="phi__subcmd__help__subcmd__watch"
                 ;;
+            phi__subcmd__help,web)
+                cmd="phi__subcmd__help__subcmd__web"
+                ;;
             phi__subcmd__help__subcmd__key,new)
                 cmd="phi__subcmd__help__subcmd__key__subcmd__new"
                 ;;
@@ -116,7 +122,7 @@ _phi() {
 
     case "${cmd}" in
         phi)
-            opts="-h -V --json --socket --help --version status members events watch leave forget key run check-config trace demo simulate help"
+            opts="-h -V --json --socket --help --version status members events watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -264,7 +270,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__demo)
-            opts="-h --interval --json --help"
+            opts="-h --interval --json --web --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -322,7 +328,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help)
-            opts="status members events watch leave forget key run check-config trace demo simulate help"
+            opts="status members events watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -518,6 +524,20 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help__subcmd__watch)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__help__subcmd__web)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -905,6 +925,28 @@ _phi() {
                     return 0
                     ;;
                 --count)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__web)
+            opts="-h --port --socket --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --port)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

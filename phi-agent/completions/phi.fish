@@ -32,6 +32,7 @@ complete -c phi -n "__fish_phi_needs_command" -f -a "status" -d 'Say whether all
 complete -c phi -n "__fish_phi_needs_command" -f -a "members" -d 'List all members, the troubled ones first'
 complete -c phi -n "__fish_phi_needs_command" -f -a "events" -d 'Say what happened, and why'
 complete -c phi -n "__fish_phi_needs_command" -f -a "watch" -d 'Show φ of one member or of all, live'
+complete -c phi -n "__fish_phi_needs_command" -f -a "web" -d 'Show the cluster on a live page in the browser'
 complete -c phi -n "__fish_phi_needs_command" -f -a "leave" -d 'Stop the local agent without raising an alarm'
 complete -c phi -n "__fish_phi_needs_command" -f -a "forget" -d 'Remove a member that is gone from the lists of all hosts'
 complete -c phi -n "__fish_phi_needs_command" -f -a "key" -d 'Show who uses which key of the cluster, or make a new one'
@@ -63,6 +64,9 @@ complete -c phi -n "__fish_phi_using_subcommand watch" -l count -d 'Stop after t
 complete -c phi -n "__fish_phi_using_subcommand watch" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand watch" -l json -d 'Print each update as JSON on one line'
 complete -c phi -n "__fish_phi_using_subcommand watch" -s h -l help -d 'Print help'
+complete -c phi -n "__fish_phi_using_subcommand web" -l port -d 'TCP port on 127.0.0.1 [default: any free port]' -r
+complete -c phi -n "__fish_phi_using_subcommand web" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand web" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand leave" -l back-within -d 'Say that the agent will be back within this time, up to 1day' -r
 complete -c phi -n "__fish_phi_using_subcommand leave" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand leave" -l json -d 'Print the answer of the agent, as JSON'
@@ -163,6 +167,7 @@ complete -c phi -n "__fish_phi_using_subcommand trace" -l socket -d 'Socket of t
 complete -c phi -n "__fish_phi_using_subcommand trace" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand demo" -l interval -d 'Time between heartbeats, 50ms to 1s' -r
 complete -c phi -n "__fish_phi_using_subcommand demo" -l json -d 'Print only the result, as one JSON document'
+complete -c phi -n "__fish_phi_using_subcommand demo" -l web -d 'Show the agents on a live page, with buttons that make them fail'
 complete -c phi -n "__fish_phi_using_subcommand demo" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l seed -d 'Run this seed [default: 0]' -r
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l seeds -d 'Run the seeds from A up to B, without B; N alone means 0..N' -r
@@ -183,17 +188,18 @@ complete -c phi -n "__fish_phi_using_subcommand simulate" -l quick -d 'With --ta
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l coverage -d 'Also fail if a kind of random fault, or an effect of the network, never occurred'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l list -d 'List the shipped scenarios, the faults for scenario files, and the safeguards'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -s h -l help -d 'Print help'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "status" -d 'Say whether all is well, or what is known about one member'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, the troubled ones first'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Say what happened, and why'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show φ of one member or of all, live'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "leave" -d 'Stop the local agent without raising an alarm'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "forget" -d 'Remove a member that is gone from the lists of all hosts'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "key" -d 'Show who uses which key of the cluster, or make a new one'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "run" -d 'Run an agent in the foreground'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "check-config" -d 'Check the settings, and print each value with its origin'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "trace" -d 'Record when the heartbeats of a member arrive, for `phi-bench`'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "demo" -d 'Run five agents on this machine, let some fail, and show who notices'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "simulate" -d 'Simulate a cluster with faults, and check its promises'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch leave forget key run check-config trace demo simulate help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "status" -d 'Say whether all is well, or what is known about one member'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, the troubled ones first'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Say what happened, and why'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show φ of one member or of all, live'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "web" -d 'Show the cluster on a live page in the browser'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "leave" -d 'Stop the local agent without raising an alarm'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "forget" -d 'Remove a member that is gone from the lists of all hosts'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "key" -d 'Show who uses which key of the cluster, or make a new one'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "run" -d 'Run an agent in the foreground'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "check-config" -d 'Check the settings, and print each value with its origin'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "trace" -d 'Record when the heartbeats of a member arrive, for `phi-bench`'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "demo" -d 'Run five agents on this machine, let some fail, and show who notices'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "simulate" -d 'Simulate a cluster with faults, and check its promises'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c phi -n "__fish_phi_using_subcommand help; and __fish_seen_subcommand_from key" -f -a "new" -d 'Make a key, write it to the key folder, and print its path'

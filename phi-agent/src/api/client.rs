@@ -160,12 +160,12 @@ impl ApiClient {
         self.fetch(request, Vec::new()).await
     }
 
-    async fn lines<T>(&self, request: Builder) -> Result<Lines<T>, AskError> {
+    pub(crate) async fn lines<T>(&self, request: Builder) -> Result<Lines<T>, AskError> {
         let body = self.in_time(self.send(request, Vec::new())).await?;
         Ok(Lines { client: self.clone(), body, bytes: Vec::new(), of: PhantomData })
     }
 
-    async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, AskError> {
+    pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, AskError> {
         self.fetch(Request::get(path), Vec::new()).await
     }
 

@@ -152,11 +152,19 @@ async fn history(
     Ok(Json(PastView::new(&agent.recent().await?, since)))
 }
 
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+struct MemberQuery {
+    /// Asks the observers even if this agent knows the member first-hand.
+    ask_observers: bool,
+}
+
 async fn member(
     State(agent): State<Handle>,
     name_or_id: Result<Path<String>, PathRejection>,
+    query: Result<Query<MemberQuery>, QueryRejection>,
 ) -> Result<Json<MemberView>, Problem> {
-    let Path(name_or_id) = name_or_id?;
+    let (Path(name_or_id), Query(query)) = (name_or_id?, query?);
     let mut seen = agent.observe().await?;
     let own = seen.node.as_member(seen.as_of);
     let own_id = own.id;
@@ -165,7 +173,7 @@ async fn member(
     let member = found.map_err(|problem| explain(problem, &seen.node))?;
     seen.members.pop();
     let view = MemberView::new(&member, &seen);
-    if member.observed || member.id == own_id {
+    if (member.observed || member.id == own_id) && !query.ask_observers {
         return Ok(Json(view));
     }
     let testimonies = agent.ask_observers(member.id).await?;

@@ -193,7 +193,7 @@ fn details(member: &MemberView) -> [String; 6] {
 }
 
 /// Returns the state of a member, and the most important detail about it.
-fn state(member: &MemberView) -> String {
+pub(super) fn state(member: &MemberView) -> String {
     let state = words::state_of(member);
     let accused = member.why.as_ref().filter(|_| member.state.is_accused());
     let reason = accused.and_then(words::short_reason);

@@ -21,6 +21,7 @@ mod systemd;
 mod terminal;
 mod trace;
 mod watch;
+mod web;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -68,6 +69,8 @@ enum Command {
     Events(events::EventsArgs),
     /// Show φ of one member or of all, live
     Watch(watch::WatchArgs),
+    /// Show the cluster on a live page in the browser
+    Web(web::WebArgs),
     /// Stop the local agent without raising an alarm
     Leave(leave::LeaveArgs),
     /// Remove a member that is gone from the lists of all hosts
@@ -149,6 +152,7 @@ async fn run_command(command: Command) -> Exit {
         Command::Members(args) => members::run(&args).await,
         Command::Events(args) => events::run(&args).await,
         Command::Watch(args) => watch::run(&args).await,
+        Command::Web(args) => web::run(&args).await,
         Command::Leave(args) => leave::run(&args).await,
         Command::Forget(args) => forget::run(&args).await,
         Command::Key(args) => key::run(&args).await,

@@ -34,6 +34,7 @@ mod state_error;
 mod unsent;
 
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
+pub(crate) use entropy::bits as random_bits;
 pub use entropy::new_key;
 pub use history::Recent;
 pub use inquiries::Testimony;

@@ -232,6 +232,9 @@ impl MemberView {
         let sights = || testimonies.iter().filter_map(|it| Some((&it.by, it.sight.as_ref()?)));
         self.told_by = sights().map(|(by, sight)| TestimonyView::of(by, sight)).collect();
         self.told_by.sort_by(|a, b| a.by.cmp(&b.by));
+        if self.observed || self.is_self {
+            return self;
+        }
         let by_age = |a: &f64, b: &f64| a.total_cmp(b);
         let age = |view: &TestimonyView| view.last_heartbeat_age_s.unwrap_or(f64::MAX);
         if let Some(best) = self.told_by.iter().min_by(|a, b| by_age(&age(a), &age(b))) {

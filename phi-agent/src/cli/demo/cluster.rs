@@ -1,7 +1,9 @@
 //! The agents of the demo, as child processes with a temporary directory.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
+use std::net::UdpSocket;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
@@ -36,7 +38,8 @@ pub(super) struct Stage {
     dir: TempDir,
     interval: HumanDuration,
     agents: Vec<Running>,
-    first_addr: Option<String>,
+    /// The last address of each agent.
+    addrs: BTreeMap<usize, String>,
     reports: mpsc::Receiver<Seen>,
     reporter: mpsc::Sender<Seen>,
     pub(super) seen: Vec<Seen>,
@@ -67,19 +70,23 @@ impl Stage {
     pub(super) fn new(interval: HumanDuration) -> io::Result<Self> {
         let dir = tempfile::Builder::new().prefix("phi-demo-").tempdir()?;
         let (reporter, reports) = mpsc::channel(EVENTS_MAX);
-        let (agents, first_addr, seen) = (Vec::new(), None, Vec::new());
-        Ok(Self { dir, interval, agents, first_addr, reports, reporter, seen })
+        let (agents, addrs, seen) = (Vec::new(), BTreeMap::new(), Vec::new());
+        Ok(Self { dir, interval, agents, addrs, reports, reporter, seen })
     }
 
     /// Starts agent `index` as a child process and waits until it answers.
     pub(super) async fn start(&mut self, index: usize) -> Result<(), StageError> {
+        // An agent keeps its port over a restart, unless another program has taken it.
+        let old = self.addrs.get(&index).filter(|addr| UdpSocket::bind(addr).is_ok());
+        let bind = old.map_or("127.0.0.1:0", String::as_str);
         let (socket, log) = (self.path(index, "sock"), self.path(index, "log"));
         let mut command = Command::new(std::env::current_exe()?);
         command
-            .args(["run", "--bind", "127.0.0.1:0", "--events", "-", "--exit-with-parent"])
+            .args(["run", "--bind", bind, "--events", "-", "--exit-with-parent"])
             .args(["--config", "/dev/null"]) // not the settings of this host's own agent
             .args(["--name", &name(index), "--cluster", "demo"])
             .args(["--interval", &self.interval.to_string()])
+            .args(["--label", if index < 3 { "rack=a" } else { "rack=b" }])
             .arg("--keys")
             .arg(self.path(index, "keys")) // there are none, so nothing leaves this host
             .arg("--state-dir")
@@ -91,7 +98,7 @@ impl Stage {
             .stderr(File::create(&log)?)
             .process_group(0) // Ctrl-C reaches only the demo, which ends its agents
             .kill_on_drop(true);
-        if let Some(seed) = &self.first_addr {
+        if let Some(seed) = self.addrs.get(&0) {
             command.args(["--seed", seed]);
         }
         for (key, _value) in std::env::vars_os() {
@@ -103,7 +110,7 @@ impl Stage {
         if let Some(stdout) = child.stdout.take() {
             tokio::spawn(report(index, stdout, self.reporter.clone()));
         }
-        let client = ApiClient::new(socket);
+        let client = self.client(index);
         let addr = first_answer(&client, &mut child).await;
         self.agents.push(Running { index, child, client });
         let Some(addr) = addr else {
@@ -111,8 +118,17 @@ impl Stage {
             let log = log.lines().last().unwrap_or("its log is empty").to_owned();
             return Err(StageError::NotStarted { name: name(index), log });
         };
-        self.first_addr.get_or_insert(addr);
+        self.addrs.insert(index, addr);
         Ok(())
+    }
+
+    pub(super) fn client(&self, index: usize) -> ApiClient {
+        ApiClient::new(self.path(index, "sock"))
+    }
+
+    /// Drops all further events, for a demo that runs without an end.
+    pub(super) fn ignore_events(&mut self) {
+        self.reports.close();
     }
 
     /// Kills agent `index` with SIGKILL, and returns the time.
@@ -157,10 +173,7 @@ impl Stage {
                 self.show(view).await?;
             }
             tokio::select! {
-                Some(seen) = self.reports.recv() => {
-                    view.event(&seen)?;
-                    self.seen.push(seen);
-                }
+                Some(seen) = self.reports.recv() => self.record(seen, view),
                 () = clock::sleep_until(next_frame.min(end)) => {}
             }
         }
@@ -176,7 +189,12 @@ impl Stage {
         self.watch_until(view, length, |_| false).await
     }
 
-    async fn show(&self, view: &mut View) -> io::Result<()> {
+    fn record(&mut self, seen: Seen, view: &mut View) {
+        view.event(&seen);
+        self.seen.push(seen);
+    }
+
+    async fn show(&mut self, view: &mut View) -> io::Result<()> {
         if !view.wants_frames() {
             return Ok(());
         }
@@ -188,6 +206,11 @@ impl Stage {
                 seen.extend(answer.members.into_iter().map(|member| (agent.index, member)));
             }
         }
+        while let Ok(seen) = self.reports.try_recv() {
+            self.record(seen, view);
+        }
+        // The agents report through separate pipes, so an older event may still be on its way.
+        view.print_events(clock::now().saturating_sub(FRAME))?;
         view.frame(&seen)
     }
 
@@ -217,9 +240,7 @@ async fn report(observer: usize, stdout: ChildStdout, reporter: mpsc::Sender<See
     let mut lines = BufReader::new(stdout).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         let Ok(event) = serde_json::from_str(&line) else { continue };
-        if reporter.send(Seen { observer, event }).await.is_err() {
-            return;
-        }
+        let _ignored = reporter.send(Seen { observer, event }).await;
     }
 }
 

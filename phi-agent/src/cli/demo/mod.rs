@@ -5,6 +5,7 @@
 //! ```
 
 mod cluster;
+mod interactive;
 mod picture;
 mod reactions;
 mod summary;
@@ -44,6 +45,10 @@ pub(super) struct DemoArgs {
     /// Print only the result, as one JSON document
     #[arg(long)]
     json: bool,
+
+    /// Show the agents on a live page, with buttons that make them fail
+    #[arg(long, conflicts_with = "json")]
+    web: bool,
 }
 
 /// Parses an interval that keeps the demo below a minute.
@@ -63,6 +68,13 @@ pub(super) async fn run(args: &DemoArgs) -> Exit {
         Ok(stage) => stage,
         Err(error) => return Exit::Failed(error.to_string()),
     };
+    if args.web {
+        let exit = tokio::select! {
+            Err(exit) = interactive::run(&mut stage) => exit,
+            _signal = signals.next() => Exit::Done,
+        };
+        return stage.clear().await.map_or_else(|error| Exit::Failed(error.to_string()), |()| exit);
+    }
     let mut view = View::new(args.json);
     let played = tokio::select! {
         played = tokio::time::timeout(DEMO_MAX, play(&mut stage, &mut view, args.interval.0)) => {
@@ -108,6 +120,7 @@ async fn play(stage: &mut Stage, view: &mut View, beat: Duration) -> Result<Mark
     marks.killed = Some(stage.kill(KILLED).await?);
     let down = |seen: &[_]| reactions::down_by(seen, &marks) >= others;
     stage.watch_until(view, SCENE_MAX, down).await?;
+    stage.watch_for(view, beat).await?;
 
     view.scene(
         PAUSED,

@@ -8,9 +8,12 @@ use phi_core::Timestamp;
 
 use super::reactions::{Figures, Seen, name};
 use super::summary;
+use crate::api::change::EventName;
 use crate::api::view::MemberView;
 use crate::cli::terminal::{Screen, bar, length, level};
+use crate::diagnosis::words;
 use crate::driver::clock;
+use crate::views::terms::EventKind;
 
 /// The φ at which the bars are full: the default threshold, which the agents use.
 const THRESHOLD: f64 = 2.0;
@@ -26,13 +29,15 @@ pub(super) struct View {
     /// The agent that the scene is about, and the start of the scene.
     focus: usize,
     since: Timestamp,
+    /// The events that are not printed yet, the oldest first.
+    waiting: Vec<(Timestamp, String)>,
 }
 
 impl View {
     /// Creates the output. A silent one prints only the result.
     pub(super) fn new(silent: bool) -> Self {
         let screen = (!silent).then(Screen::new);
-        Self { screen, frames: 0, focus: 0, since: clock::now() }
+        Self { screen, frames: 0, focus: 0, since: clock::now(), waiting: Vec::new() }
     }
 
     pub(super) const fn wants_frames(&self) -> bool {
@@ -41,6 +46,7 @@ impl View {
 
     /// Announces a scene about the agent `focus`.
     pub(super) fn scene(&mut self, focus: usize, text: &str) -> io::Result<()> {
+        self.print_events(Timestamp::MAX)?;
         (self.focus, self.since) = (focus, clock::now());
         self.say(text)
     }
@@ -49,14 +55,45 @@ impl View {
         self.screen.as_mut().map_or(Ok(()), |screen| screen.print(text))
     }
 
-    /// Prints an event.
-    pub(super) fn event(&mut self, seen: &Seen) -> io::Result<()> {
+    /// Notes an event, to be printed in the order of time.
+    pub(super) fn event(&mut self, seen: &Seen) {
         let Seen { observer, event } = seen;
-        let state = event.event.as_str();
-        let after: Duration = event.mono_ns.0.saturating_since(self.since).into();
-        let after = length(after.as_secs_f64());
-        let text = format!("  {after:>8}  {} reports: {} is {state}", name(*observer), event.name);
-        self.say(&text)
+        let (observer, subject) = (name(*observer), &event.name);
+        let text = match &event.event {
+            EventName::State(state) => {
+                let reason = event.why.as_ref().and_then(words::short_reason);
+                let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
+                format!("{observer} reports: {subject} is {}{reason}", state.as_str())
+            }
+            // Each agent reports these at its start.
+            EventName::Other(_)
+                if event.is(EventKind::Connected) || event.is(EventKind::MajorityHeld) =>
+            {
+                return;
+            }
+            EventName::Other(_) if subject.as_str() == observer => {
+                format!("{observer} reports: {}", words::event(event))
+            }
+            EventName::Other(_) => {
+                format!("{observer} reports about {subject}: {}", words::event(event))
+            }
+        };
+        self.note(event.mono_ns.0, text);
+    }
+
+    fn note(&mut self, at: Timestamp, text: String) {
+        let place = self.waiting.partition_point(|(other, _)| *other <= at);
+        self.waiting.insert(place, (at, text));
+    }
+
+    /// Prints the events that happened before `end`.
+    pub(super) fn print_events(&mut self, end: Timestamp) -> io::Result<()> {
+        let later = self.waiting.split_off(self.waiting.partition_point(|(at, _)| *at < end));
+        for (at, text) in std::mem::replace(&mut self.waiting, later) {
+            let after = length(Duration::from(at.saturating_since(self.since)).as_secs_f64());
+            self.say(&format!("  {after:>8}  {text}"))?;
+        }
+        Ok(())
     }
 
     /// Shows the states and the highest φ that the agents report about each member.
@@ -83,6 +120,7 @@ impl View {
 
     /// Prints the result.
     pub(super) fn finish(&mut self, figures: &Figures) -> io::Result<()> {
+        self.print_events(Timestamp::MAX)?;
         match &mut self.screen {
             Some(screen) => screen.print(&summary::text(figures)),
             None => Screen::new().print(&serde_json::to_string(figures)?),

@@ -1,0 +1,57 @@
+//! `phi demo --web`: the buttons of a page decide what fails.
+
+use std::convert::Infallible;
+
+use tokio::sync::{mpsc, watch};
+
+use super::AGENTS;
+use super::cluster::{Stage, StageError};
+use super::reactions::name;
+use crate::cli::exit::Exit;
+use crate::cli::web;
+use crate::cli::web::controls::{Action, Controls, Process, State};
+
+/// The most orders that wait. Further ones are refused.
+const ORDERS_MAX: usize = 16;
+
+/// Starts all agents, and serves the page of the first one.
+pub(super) async fn run(stage: &mut Stage) -> Result<Infallible, Exit> {
+    let failed = |error: StageError| Exit::Failed(error.to_string());
+    stage.ignore_events();
+    let mut all = Vec::new();
+    for index in 0..AGENTS {
+        stage.start(index).await.map_err(failed)?;
+        all.push(Process { name: name(index), state: State::Running });
+    }
+    let (shown, processes) = watch::channel(all.clone());
+    let (orders, mut queue) = mpsc::channel(ORDERS_MAX);
+    let page = web::serve(stage.client(0), None, Some(Controls { processes, orders }));
+    let obey = async {
+        while let Some((index, action)) = queue.recv().await {
+            let Some(process) = all.get_mut(index) else { continue };
+            process.state = apply(stage, index, process.state, action).await?;
+            shown.send_replace(all.clone());
+        }
+        Ok(())
+    };
+    tokio::select! {
+        served = page => served,
+        Err(error) = obey => Err(failed(error)),
+    }
+}
+
+/// Returns the new state. An order from a tab that shows an old state may have no effect.
+async fn apply(
+    stage: &mut Stage,
+    index: usize,
+    state: State,
+    action: Action,
+) -> Result<State, StageError> {
+    match (action, state) {
+        (Action::Restart, State::Killed) => stage.start(index).await.map(|()| State::Running),
+        (Action::Restart, _) | (_, State::Killed) => Ok(state),
+        (Action::Kill, _) => stage.kill(index).await.map(|_| State::Killed),
+        (Action::Pause, _) => stage.pause(index).map(|_| State::Paused),
+        (Action::Resume, _) => stage.resume(index).map(|()| State::Running),
+    }
+}

@@ -1,0 +1,208 @@
+//! What the page gets, in the words of the commands. `web/page/types.d.ts` has the same types.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::series::{Sample, WINDOW};
+use crate::api::change::{EventName, EventView};
+use crate::api::own::SelfView;
+use crate::api::past::PastView;
+use crate::api::value::MonoNs;
+use crate::api::view::{MemberView, MembersView};
+use crate::diagnosis::{MemberReport, Problem, Status, is_about, words};
+use crate::ident::Name;
+use crate::proto::Liveness;
+use crate::views::terms::EventKind;
+
+/// The most problems in words. The tiles show all troubled members.
+const PROBLEMS_MAX: usize = 50;
+
+/// The answers of the agent at one moment.
+#[derive(Debug)]
+pub(super) struct Snapshot {
+    pub(super) members: MembersView,
+    pub(super) own: SelfView,
+    pub(super) past: Arc<PastView>,
+}
+
+#[derive(Serialize)]
+struct Answer<'a> {
+    host: &'a Name,
+    cluster: &'a Name,
+    summary: &'a str,
+    setup: Option<&'a str>,
+    notes: &'a [String],
+    cut_off: Option<String>,
+    problems: Vec<Finding<'a>>,
+    problem_count: usize,
+    threshold: f64,
+    /// φ of the members that this host observes, by id.
+    phi: Vec<(&'a str, f64)>,
+}
+
+#[derive(Serialize)]
+struct Finding<'a> {
+    title: &'static str,
+    since: Option<String>,
+    problem: &'a Problem,
+}
+
+#[derive(Serialize)]
+struct Tile<'a> {
+    id: &'a str,
+    name: String,
+    addr: String,
+    tone: Tone,
+    state: String,
+    labels: &'a BTreeMap<Name, String>,
+}
+
+/// Chooses a colour, a symbol and a place in the order.
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Tone {
+    Bad,
+    Doubt,
+    Idle,
+    Good,
+}
+
+#[derive(Serialize)]
+struct Timeline<'a> {
+    since: String,
+    entries: Vec<Entry<'a>>,
+}
+
+#[derive(Serialize)]
+struct Entry<'a> {
+    time: String,
+    id: &'a str,
+    name: String,
+    tone: Tone,
+    text: String,
+}
+
+#[derive(Serialize)]
+struct Detail<'a> {
+    member: &'a MemberView,
+    report: MemberReport,
+    window_s: u64,
+    samples: Vec<Sample>,
+    entries: Vec<Entry<'a>>,
+}
+
+impl Snapshot {
+    /// Returns whether all is well.
+    pub(super) fn answer(&self) -> String {
+        let status = Status::new(&self.members, &self.own, &self.past.events);
+        let members = self.members.members.iter();
+        json(&Answer {
+            host: &self.own.name,
+            cluster: &self.own.cluster,
+            summary: &status.summary,
+            setup: status.setup.as_deref(),
+            notes: &status.notes,
+            cut_off: words::warning(&self.members),
+            problems: status.problems.iter().take(PROBLEMS_MAX).map(finding).collect(),
+            problem_count: status.problems.len(),
+            threshold: self.own.threshold,
+            phi: members.filter_map(|it| Some((it.id.as_str(), it.phi?))).collect(),
+        })
+    }
+
+    /// Returns all members. Tiles have no ages, so that they are sent only after a change.
+    pub(super) fn tiles(&self) -> String {
+        json(&self.members.members.iter().map(tile).collect::<Vec<_>>())
+    }
+
+    pub(super) fn timeline(&self) -> String {
+        let age = self.age_s(self.past.as_of_ns) + self.past.complete_since_age_s;
+        let since = words::time(&self.past.complete_since, age);
+        json(&Timeline { since, entries: self.entries(None) })
+    }
+
+    pub(super) fn detail(&self, member: &MemberView, samples: Vec<Sample>) -> String {
+        let report = MemberReport::new(member, &self.members, &self.own);
+        let entries = self.entries(Some(member));
+        json(&Detail { member, report, window_s: WINDOW.as_secs(), samples, entries })
+    }
+
+    /// Returns the events of one member or of all, the newest first.
+    fn entries(&self, member: Option<&MemberView>) -> Vec<Entry<'_>> {
+        let events = self.past.events.iter().rev();
+        let events = events.filter(|event| member.is_none_or(|member| is_about(event, member)));
+        events.map(|event| self.entry(event)).collect()
+    }
+
+    fn entry<'a>(&self, event: &'a EventView) -> Entry<'a> {
+        Entry {
+            time: words::exact_time(&event.time, self.age_s(event.mono_ns)),
+            id: &event.id,
+            name: event.name.to_string(),
+            tone: match &event.event {
+                EventName::State(state) => Tone::of(*state, event.why.is_some()),
+                EventName::Other(name) => EventKind::parse(name).into(),
+            },
+            text: words::event(event),
+        }
+    }
+
+    fn age_s(&self, then: MonoNs) -> f64 {
+        Duration::from(self.members.as_of_ns.0.saturating_since(then.0)).as_secs_f64()
+    }
+}
+
+impl Tone {
+    const fn of(state: Liveness, has_fault: bool) -> Self {
+        match state {
+            Liveness::Down => Self::Bad,
+            Liveness::Suspect => Self::Doubt,
+            Liveness::Up | Liveness::Away if has_fault => Self::Doubt,
+            Liveness::Away | Liveness::Left => Self::Idle,
+            Liveness::Up => Self::Good,
+        }
+    }
+}
+
+impl From<EventKind<'_>> for Tone {
+    fn from(kind: EventKind<'_>) -> Self {
+        use EventKind as E;
+        match kind {
+            E::CutOff | E::NotHeard | E::MajorityLost => Self::Bad,
+            E::LinkNotHeard | E::LinkNotHearing | E::NameTaken | E::Stalled => Self::Doubt,
+            E::Connected | E::LinkHealed | E::MajorityHeld => Self::Good,
+            E::ReasonChanged
+            | E::Restarted
+            | E::Renamed
+            | E::AddressChanged
+            | E::Forgotten
+            | E::Replaced
+            | E::NewIdentity
+            | E::Unknown(_) => Self::Idle,
+        }
+    }
+}
+
+fn finding(problem: &Problem) -> Finding<'_> {
+    let since = problem.since.as_ref().zip(problem.age_s);
+    let since = since.map(|(at, age)| format!("{} ({})", words::time(at, age), words::coarse(age)));
+    Finding { title: problem.kind.title(), since, problem }
+}
+
+fn tile(member: &MemberView) -> Tile<'_> {
+    Tile {
+        id: &member.id,
+        name: words::name(member),
+        addr: words::address(member.addr),
+        tone: Tone::of(member.state, member.why.is_some() || member.link_fault.is_some()),
+        state: crate::cli::members::state(member),
+        labels: &member.labels,
+    }
+}
+
+pub(super) fn json(document: &impl Serialize) -> String {
+    serde_json::to_string(document).unwrap_or_else(|_| "null".to_owned())
+}

@@ -1,0 +1,82 @@
+//! `phi web`: serves a live page about the cluster. The page itself is in the folder `web`.
+//!
+//! ```text
+//! agent ─ local socket ─▶ feed ─▶ model ─▶ server ─ one stream per browser ─▶ tabs
+//! ```
+
+mod access;
+pub(super) mod controls;
+mod documents;
+mod feed;
+mod model;
+mod series;
+mod server;
+
+use std::convert::Infallible;
+use std::net::Ipv4Addr;
+
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+
+use super::exit::{self, Exit};
+use super::signal::Signals;
+use super::{SocketArg, connect};
+use crate::api::client::ApiClient;
+use access::Token;
+use controls::Controls;
+use model::Model;
+use server::Site;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(super) struct WebArgs {
+    /// TCP port on 127.0.0.1 [default: any free port]
+    #[arg(long)]
+    port: Option<u16>,
+
+    #[command(flatten)]
+    socket: SocketArg,
+}
+
+const AFTER_HELP: &str = "\
+Examples:
+
+  phi web                                                  then open the address that it prints
+  ssh -tL 8080:127.0.0.1:8080 db1 phi web --port 8080      see the page of db1 on this machine
+
+The page is read-only. Its address contains a secret, which is valid until the command ends.";
+
+pub(super) async fn run(args: &WebArgs) -> Exit {
+    let mut signals = match Signals::catch() {
+        Ok(signals) => signals,
+        Err(exit) => return exit,
+    };
+    let served = async { serve(connect::client(&args.socket)?, args.port, None).await };
+    tokio::select! {
+        Err(exit) = served => exit,
+        _signal = signals.next() => Exit::Done,
+    }
+}
+
+/// Prints the address of the page about the agent of `client`, and serves it.
+pub(super) async fn serve(
+    client: ApiClient,
+    port: Option<u16>,
+    controls: Option<Controls>,
+) -> Result<Infallible, Exit> {
+    let model = watch::Sender::new(Model::new(feed::snapshot(&client, None).await?));
+    let token = Token::new().map_err(|error| Exit::Failed(format!("no random bytes: {error}")))?;
+    let port = port.unwrap_or(0);
+    let unbound = |error| Exit::Failed(format!("cannot listen on 127.0.0.1:{port}: {error}"));
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await.map_err(unbound)?;
+    let addr = listener.local_addr().map_err(unbound)?;
+    if let failed @ Exit::Failed(_) = exit::print(&format!("http://{addr}/{}/\n", token.as_str())) {
+        return Err(failed);
+    }
+    exit::warn("open this address in a browser; Ctrl-C stops the page");
+    let site = Site { token, client: client.clone(), model: model.clone(), controls };
+    tokio::select! {
+        never = feed::follow(&client, &model) => Ok(never),
+        never = server::serve(listener, site) => Ok(never),
+    }
+}

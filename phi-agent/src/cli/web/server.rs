@@ -1,0 +1,158 @@
+//! The HTTP server of the page. Its routes are private: programs use the local socket.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{HeaderValue, Method, StatusCode};
+use axum::response::Response;
+use futures_util::stream;
+use hyper::server::conn::http1;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, watch};
+
+use super::access::Token;
+use super::controls::Controls;
+use super::documents::json;
+use super::feed;
+use super::model::{Model, Part};
+use crate::api::client::ApiClient;
+use crate::driver::clock;
+
+/// The most connections at a time. Further ones wait.
+const CONNECTIONS_MAX: usize = 256;
+
+/// The limits for the head of a request. Browsers send the cookies of all loopback ports.
+const HEAD_TIME_MAX: Duration = Duration::from_secs(5);
+const HEAD_BYTES_MAX: usize = 64 << 10;
+
+/// The wait after a connection could not be accepted, mostly for lack of file descriptors.
+const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
+    connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
+    require-trusted-types-for 'script'; trusted-types 'none'";
+
+const TEXT: &str = "text/plain; charset=utf-8";
+
+macro_rules! files {
+    ($($kind:literal: $($name:literal)+,)+) => {
+        &[$($(($name, $kind, include_str!(concat!("../../../web/page/", $name))),)+)+]
+    };
+}
+
+/// The name, the media type and the content of each file.
+const FILES: &[(&str, &str, &str)] = files! {
+    "text/html": "index.html",
+    "text/css": "style.css",
+    "image/svg+xml": "icon.svg",
+    "text/javascript": "answer.js" "chart.js" "demo.js" "dom.js" "main.js" "member.js" "route.js"
+        "stream.js" "tiles.js" "timeline.js",
+};
+
+pub(super) struct Site {
+    pub(super) token: Token,
+    pub(super) client: ApiClient,
+    pub(super) model: watch::Sender<Model>,
+    pub(super) controls: Option<Controls>,
+}
+
+pub(super) async fn serve(listener: TcpListener, site: Site) -> Infallible {
+    let site = Arc::new(site);
+    let routes =
+        Router::new().fallback(move |request: Request| std::future::ready(site.respond(&request)));
+    let routes = TowerToHyperService::new(routes);
+    let mut http = http1::Builder::new();
+    http.timer(TokioTimer::new()).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
+    // A client without the token must not keep its connection.
+    http.keep_alive(false);
+    let quota = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    loop {
+        let permit = Arc::clone(&quota).acquire_owned().await;
+        let Ok((stream, _)) = listener.accept().await else {
+            tokio::time::sleep(ACCEPT_AGAIN).await;
+            continue;
+        };
+        let _only_slower = stream.set_nodelay(true);
+        let connection = http.serve_connection(TokioIo::new(stream), routes.clone());
+        tokio::spawn(async move {
+            let _client_left = connection.await;
+            drop(permit);
+        });
+    }
+}
+
+impl Site {
+    fn respond(&self, request: &Request) -> Response {
+        let found = match self.token.admit(request.uri().path(), request.headers()) {
+            Err(why) => Some(response(StatusCode::FORBIDDEN, TEXT, why.into())),
+            Ok(path) if matches!(*request.method(), Method::GET | Method::HEAD) => self.get(path),
+            Ok(path) if request.method() == Method::POST => self.post(path),
+            Ok(_) => None,
+        };
+        found.unwrap_or_else(|| response(StatusCode::NOT_FOUND, TEXT, "No such page.".into()))
+    }
+
+    fn get(&self, path: &str) -> Option<Response> {
+        let (kind, body) = if path == "stream" {
+            ("text/event-stream", self.stream())
+        } else if let Some(id) = path.strip_prefix("members/") {
+            feed::inquire(&self.client, &self.model, id);
+            // A member can be forgotten while a tab shows it. That is no error.
+            let detail = self.model.borrow().detail(id, clock::now());
+            ("application/json", detail.unwrap_or_else(|| "null".to_owned()).into())
+        } else {
+            let path = if path.is_empty() { "index.html" } else { path };
+            let &(_, kind, content) = FILES.iter().find(|(name, ..)| *name == path)?;
+            (kind, content.into())
+        };
+        Some(response(StatusCode::OK, kind, body))
+    }
+
+    fn post(&self, path: &str) -> Option<Response> {
+        let controls = self.controls.as_ref()?;
+        let status = match controls.orders.try_send(controls.parse(path.strip_prefix("demo/")?)?) {
+            Ok(()) => StatusCode::ACCEPTED,
+            Err(_full) => StatusCode::TOO_MANY_REQUESTS,
+        };
+        Some(response(status, TEXT, Body::empty()))
+    }
+
+    /// Returns server-sent events with the parts that have changed. A slow reader skips versions.
+    fn stream(&self) -> Body {
+        let mut model = self.model.subscribe();
+        model.mark_changed();
+        let demo = self.controls.as_ref().map(|controls| controls.processes.clone());
+        let start = (model, demo, Vec::<Part>::new());
+        Body::from_stream(stream::unfold(start, |(mut model, demo, sent)| async move {
+            model.changed().await.ok()?;
+            let mut parts = model.borrow_and_update().parts();
+            parts.extend(demo.as_ref().map(|demo| ("demo", json(&*demo.borrow()).into())));
+            let new = parts.iter().filter(|part| !sent.contains(part));
+            let new: Vec<String> = new.map(|(name, json)| format!("\"{name}\":{json}")).collect();
+            let event = format!("data: {{{}}}\n\n", new.join(","));
+            Some((Ok::<_, Infallible>(event), (model, demo, parts)))
+        }))
+    }
+}
+
+fn response(status: StatusCode, kind: &'static str, body: Body) -> Response {
+    let mut response = Response::new(body);
+    *response.status_mut() = status;
+    for (name, value) in [
+        ("content-type", kind),
+        ("content-security-policy", POLICY),
+        ("cache-control", "no-store"),
+        ("cross-origin-resource-policy", "same-origin"),
+        ("referrer-policy", "same-origin"),
+        ("x-content-type-options", "nosniff"),
+    ] {
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    response
+}

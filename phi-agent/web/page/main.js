@@ -1,0 +1,126 @@
+// Puts the page together, after each message and each change of the address.
+
+import { answerView, headline } from "./answer.js";
+import { demoView } from "./demo.js";
+import { h, patch } from "./dom.js";
+import { memberView } from "./member.js";
+import { current, link } from "./route.js";
+import { subscribe } from "./stream.js";
+import { tilesView } from "./tiles.js";
+import { latestView, timelineView } from "./timeline.js";
+
+const LOST =
+  "The command that serves this page does not answer. If you started it again, open its new address.";
+const DETAIL_WITHIN_MS = 5000;
+
+/** @type {State | undefined} */
+let state;
+/** @type {Detail | null} */
+let detail = null;
+let isLost = false;
+let isLoading = false;
+let route = current();
+
+/** @type {() => Tile | undefined} */
+const chosen = () =>
+  state?.tiles.find(({ id, name }) => route.member === id || route.member === name);
+
+/** @type {() => { title: string, text: string } | undefined} */
+function whyOld() {
+  if (isLost) return { title: "NO CONNECTION", text: LOST };
+  if (state?.outage) return { title: "NO AGENT", text: state.outage };
+  if (state?.answer.cut_off) return { title: "CUT OFF", text: state.answer.cut_off };
+}
+
+/** @type {(state: State) => Child} */
+function content(state) {
+  if (route.view === "timeline") return timelineView(state, route);
+  const tile = chosen();
+  if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail);
+  // The name may belong to several members, or to none.
+  const search = route.member ? { q: route.member, ...route } : route;
+  return h("div", { id: "overview" }, tilesView(state, search), latestView(state));
+}
+
+/** @type {(name: string, to: Route) => View} */
+const tab = (name, to) =>
+  h(
+    "a",
+    { href: link(to), "aria-current": !route.member && route.view === to.view && "page" },
+    name,
+  );
+
+function render() {
+  const old = whyOld();
+  document.title = `${old?.title ?? (state ? headline(state.answer) : "Connecting")} · phi`;
+  if (document.hidden) return;
+  const focused = document.activeElement;
+  patch(document.body, [
+    h(
+      "header",
+      {},
+      h("b", {}, "φ phi"),
+      h("nav", {}, tab("Members", {}), tab("Timeline", { view: "timeline" })),
+      h(
+        "small",
+        {},
+        state ? `cluster ${state.answer.cluster} · ${old ? "old data" : "live"}` : "connecting",
+      ),
+    ),
+    h(
+      "main",
+      { tabindex: -1 },
+      old &&
+        h(
+          "div",
+          { id: "old" },
+          h("b", { role: "alert" }, `${old.title}: all data on this page is old.`),
+          h("p", {}, old.text),
+        ),
+      state && [
+        answerView(state, isLost || !!state.outage, !!(route.view ?? route.member)),
+        state.demo && demoView(state.demo),
+        h("div", { id: "data", class: old && "old" }, content(state)),
+      ],
+    ),
+  ]);
+  // A tile loses the focus when it moves.
+  if (focused?.id && focused !== document.activeElement) {
+    document.getElementById(focused.id)?.focus({ preventScroll: true });
+  }
+}
+
+async function loadDetail() {
+  const [tile, asOf] = [chosen(), state];
+  if (!tile || isLoading || isLost || document.hidden) return;
+  isLoading = true;
+  try {
+    const signal = AbortSignal.timeout(DETAIL_WITHIN_MS);
+    detail = await (await fetch(`members/${tile.id}`, { signal })).json();
+  } catch {
+    isLost = true;
+  }
+  isLoading = false;
+  render();
+  if (asOf !== state || tile !== chosen()) loadDetail();
+}
+
+function refresh() {
+  loadDetail();
+  render();
+}
+
+addEventListener("hashchange", () => {
+  const before = route;
+  route = current();
+  refresh();
+  if (before.member !== route.member || before.view !== route.view) {
+    document.querySelector("main")?.focus();
+    scrollTo(0, 0);
+  }
+});
+document.addEventListener("visibilitychange", refresh);
+subscribe((next, lost) => {
+  [state, isLost] = [next, lost];
+  refresh();
+});

@@ -1,0 +1,123 @@
+// One member: its diagnosis, charts, observers, link and events.
+
+import { facts } from "./answer.js";
+import { chart } from "./chart.js";
+import { h, symbol } from "./dom.js";
+import { labelsOf } from "./tiles.js";
+import { entryList } from "./timeline.js";
+
+/** @type {(phi: number) => string} */
+const level = (phi) => phi.toFixed(phi < 100 ? 2 : 0);
+
+/** @type {(seconds: number) => string} */
+const length = (seconds) =>
+  seconds < 1 ? `${Number((seconds * 1e3).toPrecision(2))} ms` : `${seconds.toFixed(1)} s`;
+
+/** @type {(title: string, ...children: (Child | Child[])[]) => View} */
+const card = (title, ...children) =>
+  h("section", { class: "card" }, h("h3", {}, title), ...children);
+
+/** @type {(detail: Detail, host: string) => View} */
+function observers({ member }, host) {
+  const own = member.observed ? [{ ...member, by: host }] : [];
+  const rows = [...own, ...(member.told_by ?? [])].map(
+    ({ by, phi, last_heartbeat_age_s: age, patience }) =>
+      h(
+        "tr",
+        {},
+        h(
+          "th",
+          { scope: "row" },
+          by,
+          member.accused_by?.includes(by) && h("small", { class: "bad" }, " accuses"),
+        ),
+        h("td", {}, phi === null ? "–" : level(phi)),
+        h("td", {}, age === null ? "–" : length(age)),
+        h("td", {}, patience ? length(patience.length_s) : "–"),
+      ),
+  );
+  const head = ["Observer", "φ", "Silent for", "Counts after"].map((it) => h("th", {}, it));
+  const table = h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, rows));
+  return card(
+    "What each observer sees",
+    rows.length ? table : h("p", {}, "No observer has answered."),
+  );
+}
+
+/** @type {(detail: Detail, host: string) => Child} */
+function directions({ member }, host) {
+  if (member.is_self) return null;
+  /** @type {(from: string, to: string, fault: string) => View} */
+  const direction = (from, to, fault) => {
+    const isBroken = member.link_fault === fault;
+    const isFine = member.observed && member.state === "up" && !member.link_fault;
+    const words = isBroken ? "BROKEN" : isFine ? "no fault seen" : "not known";
+    return h(
+      "p",
+      {},
+      symbol(isBroken ? "bad" : isFine ? "good" : "idle"),
+      `${from} → ${to}: ${words}`,
+    );
+  };
+  return card(
+    "Link to this host",
+    direction(member.name, host, "not-heard"),
+    direction(host, member.name, "not-hearing"),
+    !member.observed &&
+      h(
+        "p",
+        {},
+        h("small", {}, `${host} does not observe it now, and so measures no round trip or loss.`),
+      ),
+  );
+}
+
+/** @type {(detail: Detail, threshold: number) => Child[]} */
+const charts = (detail, threshold) => [
+  chart(detail, {
+    title: "Suspicion φ",
+    value: (it) => it.phi,
+    format: level,
+    top: 2 * threshold,
+    threshold,
+  }),
+  chart(detail, { title: "Round trip", value: (it) => it.rtt_s, format: length, top: 0.001 }),
+  chart(detail, {
+    title: "Lost heartbeats, in all",
+    value: (it) => it.lost,
+    format: String,
+    top: 4,
+  }),
+];
+
+/** @type {(state: State, tile: Tile, detail: Detail) => View} */
+export function memberView({ answer }, tile, detail) {
+  const { report } = detail;
+  return h(
+    "section",
+    { id: "member" },
+    h(
+      "div",
+      { class: "card wide" },
+      h("h2", {}, symbol(tile.tone), report.headline),
+      h(
+        "p",
+        { class: "chips" },
+        [tile.addr, ...labelsOf(tile)].map((it) => h("code", {}, it)),
+      ),
+      facts([
+        ["Why", report.why],
+        ["Who", [report.who]],
+        ["Runs", [report.runs]],
+        ["Seen", [report.seen]],
+        ["Wait", [report.wait]],
+        ["Do", report.advice],
+        ["Also", report.namesakes],
+      ]),
+    ),
+    charts(detail, answer.threshold),
+    observers(detail, answer.host),
+    directions(detail, answer.host),
+    h("div", { class: "wide" }, card("Events", entryList(detail.entries))),
+  );
+}

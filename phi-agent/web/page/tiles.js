@@ -1,0 +1,132 @@
+// All members as tiles, in groups. Troubled groups and members come first.
+
+import { h, symbol } from "./dom.js";
+import { bind, link, matches, searchField } from "./route.js";
+
+const RANK = { bad: 0, doubt: 1, idle: 2, good: 3 };
+/** With more members, the healthy ones show only their names. */
+const ROOMY_MAX = 60;
+/** Labels that usually name what fails together. */
+const DOMAINS = ["rack", "zone", "dc", "region"];
+const byName = new Intl.Collator("en", { numeric: true }).compare;
+
+/** @type {(tile: Tile) => string[]} */
+export const labelsOf = (tile) => Object.entries(tile.labels).map((pair) => pair.join("="));
+
+/** @type {(tiles: Tile[]) => string[]} */
+const keysOf = (tiles) => [...new Set(tiles.flatMap((it) => Object.keys(it.labels)))].sort(byName);
+
+/** @type {(tiles: Tile[], key: string) => [string | null, Tile[]][]} */
+const groupBy = (tiles, key) => [
+  ...Map.groupBy(tiles, ({ labels }) => (Object.hasOwn(labels, key) ? labels[key] : null)),
+];
+
+/** @type {(tile: Tile) => number} */
+const rank = (tile) => RANK[tile.tone];
+
+/** @type {(tiles: Tile[]) => number} */
+const troubled = (tiles) => tiles.filter((tile) => rank(tile) < RANK.idle).length;
+
+/**
+ * Returns the labels whose members are all down, the largest group first.
+ * @type {(tiles: Tile[]) => { key: string, value: string | null, size: number }[]}
+ */
+export const deadGroups = (tiles) =>
+  keysOf(tiles.filter((tile) => tile.tone === "bad"))
+    .flatMap((key) =>
+      groupBy(tiles, key)
+        .filter(([value, all]) => value !== null && all.every((tile) => tile.tone === "bad"))
+        .map(([value, all]) => ({ key, value, size: all.length })),
+    )
+    .filter(({ size }) => size > 1)
+    .sort((a, b) => b.size - a.size);
+
+/** @type {(tile: Tile, phi: number | undefined, threshold: number) => View} */
+const fullTile = (tile, phi, threshold) =>
+  h(
+    "a",
+    { id: tile.id, class: `tile ${tile.tone}`, href: link({ member: tile.id }) },
+    h("b", {}, symbol(tile.tone), tile.name),
+    h("span", {}, tile.state),
+    phi !== undefined &&
+      h(
+        "span",
+        { class: "phi" },
+        `φ ${phi.toFixed(phi < 100 ? 2 : 0)}`,
+        h("progress", { value: Math.min(phi / threshold, 1) || 0, "aria-hidden": "true" }),
+      ),
+  );
+
+/** @type {(tile: Tile) => View} */
+const smallTile = ({ id, name, state }) =>
+  h("a", { id, class: "tile good", href: link({ member: id }), title: state }, name);
+
+/** @type {{ tiles: Tile[], address: string, view: View } | undefined} */
+let lastDense;
+
+/** @type {(state: State, route: Route) => View} */
+export function tilesView({ tiles, answer }, route) {
+  // The dense form has no φ, so it changes only with the tiles.
+  if (lastDense?.tiles === tiles && lastDense.address === link(route)) return lastDense.view;
+  const keys = keysOf(tiles);
+  const wanted = route.group === undefined ? DOMAINS : [route.group];
+  const key = wanted.find((it) => keys.includes(it)) ?? "";
+  const found = tiles
+    .filter((it) => matches(route, [it.name, it.addr, it.state, ...labelsOf(it)]))
+    .sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name));
+  const isDense = found.length > ROOMY_MAX;
+  const phi = new Map(isDense ? [] : answer.phi);
+  const groups = groupBy(found, key)
+    .map(([value, all]) => ({
+      name: !key ? "Members" : value === null ? `without ${key}` : `${key}=${value}`,
+      all,
+      bad: troubled(all),
+    }))
+    .sort((a, b) => b.bad / b.all.length - a.bad / a.all.length || byName(a.name, b.name))
+    .map(({ name, all, bad }) => {
+      const { full, small } = Object.groupBy(all, (it) =>
+        isDense && rank(it) === RANK.good ? "small" : "full",
+      );
+      const up = all.filter((it) => it.tone === "good").length;
+      return h(
+        "section",
+        { id: `group-${encodeURIComponent(name)}`, class: "group" },
+        h(
+          "h2",
+          {},
+          `${name} `,
+          h(
+            "small",
+            { class: bad > 0 && "bad" },
+            bad ? `${bad} of ${all.length} in trouble` : `${up} of ${all.length} up`,
+          ),
+        ),
+        full &&
+          h(
+            "div",
+            { class: "tiles" },
+            full.map((it) => fullTile(it, phi.get(it.id), answer.threshold)),
+          ),
+        small &&
+          h(
+            "div",
+            { id: `up-${encodeURIComponent(name)}`, class: "tiles small" },
+            small.map(smallTile),
+          ),
+      );
+    });
+  const options = ["", ...keys].map((value) => h("option", { value }, value || "nothing"));
+  const view = h(
+    "section",
+    { id: "members", class: isDense && "dense" },
+    h(
+      "div",
+      { class: "tools" },
+      searchField(route, "name, label, state"),
+      h("label", {}, "Group by", h("select", { value: key, oninput: bind("group") }, options)),
+    ),
+    groups.length ? groups : h("p", {}, "No member matches."),
+  );
+  lastDense = isDense ? { tiles, address: link(route), view } : undefined;
+  return view;
+}

@@ -1,0 +1,96 @@
+// The documents of src/cli/web/documents.rs, and the types that several files share.
+
+type Tone = "bad" | "doubt" | "idle" | "good";
+
+interface State {
+  answer: Answer;
+  tiles: Tile[];
+  timeline: { since: string; entries: Entry[] };
+  outage: string | null;
+  demo?: Process[];
+}
+
+interface Answer {
+  host: string;
+  cluster: string;
+  summary: string;
+  setup: string | null;
+  notes: string[];
+  cut_off: string | null;
+  problems: Finding[];
+  problem_count: number;
+  threshold: number;
+  phi: [string, number][];
+}
+
+interface Finding {
+  title: string;
+  since: string | null;
+  problem: { name: string | null; id: string | null; what: string; advice: string };
+}
+
+interface Tile {
+  id: string;
+  name: string;
+  addr: string;
+  tone: Tone;
+  state: string;
+  labels: Record<string, string>;
+}
+
+interface Entry {
+  time: string;
+  id: string;
+  name: string;
+  tone: Tone;
+  text: string;
+}
+
+interface Sight {
+  phi: number | null;
+  last_heartbeat_age_s: number | null;
+  patience: { length_s: number } | null;
+}
+
+interface Detail {
+  member: Sight & {
+    id: string;
+    name: string;
+    state: string;
+    is_self: boolean;
+    observed: boolean;
+    link_fault: string | null;
+    accused_by?: string[];
+    told_by?: (Sight & { by: string })[];
+  };
+  report: Record<"why" | "advice" | "namesakes", string[]> &
+    Record<"headline" | "who" | "runs" | "seen" | "wait", string | null>;
+  window_s: number;
+  samples: Sample[];
+  entries: Entry[];
+}
+
+interface Sample {
+  age_s: number;
+  phi: number;
+  rtt_s: number | null;
+  lost: number | null;
+}
+
+interface Process {
+  name: string;
+  state: "running" | "paused" | "killed";
+}
+
+/** What a tab shows. It is the fragment of the address. */
+type Route = Partial<Record<"view" | "member" | "group" | "q", string>>;
+
+type Props = Record<string, string | number | boolean | undefined | ((event: Event) => void)>;
+type Child = View | string | false | null | undefined;
+
+/** The description of an element. */
+interface View {
+  tag: string;
+  props: Props;
+  children: (View | string)[];
+}

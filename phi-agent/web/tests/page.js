@@ -1,0 +1,162 @@
+// What a user sees on the page when things fail.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { get } from "node:http";
+import { test } from "node:test";
+import { agent, ask, audit, dir, eventually, firstLine, open, shows, start } from "./harness.js";
+import { mock } from "./mock.js";
+
+const HTML = "<img src=x onerror=alert(1)>";
+const ANY_PORT = "127.0.0.1:0";
+
+test("five real agents", async (t) => {
+  let db1 = await agent(t, "db1", ANY_PORT, "--label", "rack=a");
+  const join = (name, label) => agent(t, name, ANY_PORT, "--seed", db1.addr, "--label", label);
+  const others = await Promise.all([
+    join("db2", "rack=a"),
+    join("web1", "rack=b"),
+    join("web2", "rack=b"),
+    join("odd", `rack=${HTML}\u202e`),
+  ]);
+  const web = start(t, "web", "--socket", db1.socket);
+  const url = await firstLine(web);
+  const { page, context, errors } = await open(t, url);
+  const step = (name, body) =>
+    t.test(name, async () => {
+      await body();
+      assert.deepEqual(errors.splice(0), []);
+    });
+  const restart = async () => (db1 = await agent(t, "db1", db1.addr, "--label", "rack=a"));
+
+  await step("all is well, in the words of phi", async () => {
+    await shows(page, "h1", "All is well: 5 up");
+    assert.equal(await page.textContent("h1"), ask("--socket", db1.socket).trim());
+  });
+
+  await step("a label with HTML stays text", async () => {
+    await shows(page, ".group h2", `rack=${HTML}\\u202e`);
+    assert.equal(await page.locator("img").count(), 0);
+  });
+
+  await step("other users, other sites and orders are refused", async () => {
+    const status = async (to, options) =>
+      (await once(get(to, options), "response"))[0].resume().statusCode;
+    assert.equal(await status(url, {}), 200);
+    assert.equal(await status(new URL("/0/stream", url), {}), 403);
+    assert.equal(await status(url, { headers: { host: "other.invalid" } }), 403);
+    assert.equal(await status(url, { headers: { origin: "http://other.invalid" } }), 403);
+    assert.equal(await status(`${url}demo/0/kill`, { method: "POST" }), 404);
+    assert.match((await fetch(url)).headers.get("content-security-policy"), /^default-src 'none'/);
+    assert.throws(() => ask("web", "--socket", `${dir}/none.sock`), { status: 69 });
+  });
+
+  await step("the keyboard finds a member, and its link shows all observers", async () => {
+    for (const key of ["Tab", "Tab", "Tab", ..."web1", "Tab", "Tab", "Enter"])
+      await page.keyboard.press(key);
+    await shows(page, "#member h2", "web1");
+    await page.reload();
+    await eventually(async () =>
+      assert.deepEqual(await page.locator("tbody th").allTextContents(), [
+        "db1",
+        "db2",
+        "odd",
+        "web2",
+      ]),
+    );
+    for (const text of ["threshold 2.", "Round trip", "Lost"]) await shows(page, "figure", text);
+  });
+
+  await step("a kill shows with its reason in each view", async () => {
+    others[1].kill("SIGKILL");
+    await shows(page, "#member dd", "ssh web1 systemctl status phi");
+    await page.click("nav >> text=Timeline");
+    await shows(page, "#timeline li", /web1DOWN.*port refused/);
+    await audit(page, "timeline");
+    await page.click("nav >> text=Members");
+    await shows(page, "#answer article", /web1 DOWN since.*port refused/);
+    assert.match(await page.locator(".tile").first().textContent(), /^web1DOWN/);
+  });
+
+  await step("a host that hears no other is cut off, and recovers", async () => {
+    others.forEach((it) => it.kill("SIGSTOP"));
+    await shows(page, "#old", "CUT OFF: all data on this page is old");
+    await audit(page, "cut-off");
+    others.forEach((it) => it.kill("SIGCONT"));
+    await shows(page, "header", "live");
+    await shows(page, "h1", "4 up, 1 down");
+  });
+
+  await step("the page outlives a hang and a restart of its agent", async () => {
+    db1.kill("SIGSTOP");
+    await shows(page, "#old", "its process hangs");
+    db1.kill("SIGKILL");
+    await shows(page, "#old", "no agent answers");
+    await shows(page, ".old .tile", "db2");
+    await restart();
+    await shows(page, "header", "live");
+    await shows(page, "h1", "4 up");
+  });
+
+  await step("tabs share one stream, and take it over", async () => {
+    let streams = 0;
+    context.on("request", (request) => (streams += request.url().endsWith("/stream")));
+    const second = await context.newPage();
+    await second.goto(url);
+    await shows(second, "h1", "4 up");
+    assert.equal(streams, 0);
+    await page.close();
+    others[2].kill("SIGKILL");
+    await shows(second, ".tile.bad", "web2");
+    assert.equal(streams, 1);
+  });
+
+  await step("a server that hangs is noticed", async () => {
+    const [last] = context.pages();
+    web.kill("SIGSTOP");
+    await shows(last, "#old", "NO CONNECTION");
+    web.kill("SIGCONT");
+    await shows(last, "header", "live");
+  });
+});
+
+test("the buttons of the demo work", async (t) => {
+  const demo = start(t, "demo", "--web");
+  const { page, errors } = await open(t, await firstLine(demo));
+  const press = (name) => page.getByRole("button", { name, exact: true }).click();
+  await shows(page, "h1", "All is well: 5 up");
+  await press("Kill agent-4");
+  await shows(page, ".tile.bad", "agent-4");
+  await audit(page, "demo");
+  await press("Restart agent-4");
+  await shows(page, "h1", "5 up");
+  await page.click(".tile:has-text('agent-2')");
+  await press("Pause agent-2");
+  await shows(page, "#member h2", "DOWN");
+  await shows(page, "figure.wide", /highest [1-9]/);
+  await audit(page, "member");
+  await press("Resume agent-2");
+  await shows(page, "h1", "5 up");
+  assert.deepEqual(errors, []);
+  demo.kill("SIGINT");
+  assert.deepEqual(await demo.ended, [0, null]);
+  await shows(page, "#old", "NO CONNECTION");
+});
+
+test("a dead rack and a broken link stand out among 1,000 members", async (t) => {
+  const { socket, streams, set } = await mock(t);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  await shows(page, "h1", "All is well: 1000 up");
+  set(3, "up", { link_fault: "not-heard" });
+  for (let n = 640; n < 680; n++) set(n, "down");
+  await shows(page, "#answer", "All 40 members with rack=r17 are down");
+  assert.equal(await page.textContent(".group h2"), "rack=r17 40 of 40 in trouble");
+  assert.equal(await page.locator(".tile").count(), 1000);
+  if (process.env.SHOTS) await audit(page, "large");
+  await page.selectOption("select", "role");
+  await shows(page, ".group h2", "role=web 14 of 333 in trouble");
+  await page.click(".tile.doubt");
+  await shows(page, "#member", "host-3 → host-0: BROKEN");
+  assert.equal(streams.size, 1);
+  assert.deepEqual(errors, []);
+});
