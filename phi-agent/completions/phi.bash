@@ -16,6 +16,9 @@ _phi() {
             ",$1")
                 cmd="phi"
                 ;;
+            phi,beat)
+                cmd="phi__subcmd__beat"
+                ;;
             phi,check-config)
                 cmd="phi__subcmd__check__subcmd__config"
                 ;;
@@ -43,6 +46,9 @@ _phi() {
             phi,run)
                 cmd="phi__subcmd__run"
                 ;;
+            phi,services)
+                cmd="phi__subcmd__services"
+                ;;
             phi,simulate)
                 cmd="phi__subcmd__simulate"
                 ;;
@@ -52,11 +58,17 @@ _phi() {
             phi,trace)
                 cmd="phi__subcmd__trace"
                 ;;
+            phi,wait)
+                cmd="phi__subcmd__wait"
+                ;;
             phi,watch)
                 cmd="phi__subcmd__watch"
                 ;;
             phi,web)
                 cmd="phi__subcmd__web"
+                ;;
+            phi__subcmd__help,beat)
+                cmd="phi__subcmd__help__subcmd__beat"
                 ;;
             phi__subcmd__help,check-config)
                 cmd="phi__subcmd__help__subcmd__check__subcmd__config"
@@ -85,6 +97,9 @@ _phi() {
             phi__subcmd__help,run)
                 cmd="phi__subcmd__help__subcmd__run"
                 ;;
+            phi__subcmd__help,services)
+                cmd="phi__subcmd__help__subcmd__services"
+                ;;
             phi__subcmd__help,simulate)
                 cmd="phi__subcmd__help__subcmd__simulate"
                 ;;
@@ -93,6 +108,9 @@ _phi() {
                 ;;
             phi__subcmd__help,trace)
                 cmd="phi__subcmd__help__subcmd__trace"
+                ;;
+            phi__subcmd__help,wait)
+                cmd="phi__subcmd__help__subcmd__wait"
                 ;;
             phi__subcmd__help,watch)
                 cmd="phi__subcmd__help__subcmd__watch"
@@ -122,12 +140,50 @@ _phi() {
 
     case "${cmd}" in
         phi)
-            opts="-h -V --json --socket --help --version status members events watch web leave forget key run check-config trace demo simulate help"
+            opts="-h -V --json --socket --help --version status members services beat wait events watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__beat)
+            opts="-h --watchdog --while --every --limit --ended-on --forget --child-of --socket --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --while)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --every)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --limit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --ended-on)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --child-of)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -288,13 +344,21 @@ _phi() {
             return 0
             ;;
         phi__subcmd__events)
-            opts="-f -h --since --follow --json --socket --help"
+            opts="-f -h --since --follow --json --services --exec --limit --socket --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --since)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --exec)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --limit)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -328,8 +392,22 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help)
-            opts="status members events watch web leave forget key run check-config trace demo simulate help"
+            opts="status members services beat wait events watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__help__subcmd__beat)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
@@ -481,6 +559,20 @@ _phi() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        phi__subcmd__help__subcmd__services)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         phi__subcmd__help__subcmd__simulate)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -510,6 +602,20 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help__subcmd__trace)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__help__subcmd__wait)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -815,6 +921,24 @@ _phi() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        phi__subcmd__services)
+            opts="-h --json --socket --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         phi__subcmd__simulate)
             opts="-h --seed --seeds --nodes --duration --profile --scenario --without --sealed --jobs --json --story --table --quick --row --coverage --list --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
@@ -899,6 +1023,32 @@ _phi() {
                     return 0
                     ;;
                 --count)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__wait)
+            opts="-h --majority --for --timeout --socket --help up down"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --for)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --timeout)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

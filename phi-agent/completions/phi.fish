@@ -30,6 +30,9 @@ complete -c phi -n "__fish_phi_needs_command" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_needs_command" -s V -l version -d 'Print version'
 complete -c phi -n "__fish_phi_needs_command" -f -a "status" -d 'Say whether all is well, or what is known about one member'
 complete -c phi -n "__fish_phi_needs_command" -f -a "members" -d 'List all members, the troubled ones first'
+complete -c phi -n "__fish_phi_needs_command" -f -a "services" -d 'List the services of all members, the troubled ones first'
+complete -c phi -n "__fish_phi_needs_command" -f -a "beat" -d 'Report a service on this host: a process, a check or one heartbeat'
+complete -c phi -n "__fish_phi_needs_command" -f -a "wait" -d 'Wait until a host or a service is up or down, for a script that acts on it'
 complete -c phi -n "__fish_phi_needs_command" -f -a "events" -d 'Say what happened, and why'
 complete -c phi -n "__fish_phi_needs_command" -f -a "watch" -d 'Show φ of one member or of all, live'
 complete -c phi -n "__fish_phi_needs_command" -f -a "web" -d 'Show the cluster on a live page in the browser'
@@ -54,10 +57,30 @@ complete -c phi -n "__fish_phi_using_subcommand members" -l down -d 'Show only m
 complete -c phi -n "__fish_phi_using_subcommand members" -l wide -d 'Show all columns, however wide the table is'
 complete -c phi -n "__fish_phi_using_subcommand members" -l json -d 'The same as --format json'
 complete -c phi -n "__fish_phi_using_subcommand members" -s h -l help -d 'Print help'
+complete -c phi -n "__fish_phi_using_subcommand services" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand services" -l json -d 'Print JSON'
+complete -c phi -n "__fish_phi_using_subcommand services" -s h -l help -d 'Print help'
+complete -c phi -n "__fish_phi_using_subcommand beat" -l while -d 'The service is up while this shell command succeeds' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l every -d 'Time between two heartbeats or checks [default: 1s]' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l limit -d 'A check that takes longer is killed, and fails' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l ended-on -d 'This exit status of the check means "ended", as for a role that another host has now' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l child-of -d 'Become the program, and die with this parent' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand beat" -l watchdog -d 'The program must also send WATCHDOG=1, as for systemd'
+complete -c phi -n "__fish_phi_using_subcommand beat" -l forget -d 'Remove the service from the lists of all hosts'
+complete -c phi -n "__fish_phi_using_subcommand beat" -s h -l help -d 'Print help'
+complete -c phi -n "__fish_phi_using_subcommand wait" -l for -d 'The state must last so long, without any doubt, while this command runs' -r
+complete -c phi -n "__fish_phi_using_subcommand wait" -l timeout -d 'Give up after this time; 0s asks once [default: never]' -r
+complete -c phi -n "__fish_phi_using_subcommand wait" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand wait" -l majority -d 'Wait until this host sees more than half of the members'
+complete -c phi -n "__fish_phi_using_subcommand wait" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand events" -l since -d 'Show only events that are not older than this' -r
+complete -c phi -n "__fish_phi_using_subcommand events" -l exec -d 'Run this program for each new event, in order, also over restarts of the agent' -r -F
+complete -c phi -n "__fish_phi_using_subcommand events" -l limit -d 'Kill a program of --exec that takes longer' -r
 complete -c phi -n "__fish_phi_using_subcommand events" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand events" -s f -l follow -d 'Continue with new events as they come'
 complete -c phi -n "__fish_phi_using_subcommand events" -l json -d 'Print one JSON document per line'
+complete -c phi -n "__fish_phi_using_subcommand events" -l services -d 'Add the events of services. A name such as db1/pg or /pg implies this'
 complete -c phi -n "__fish_phi_using_subcommand events" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand watch" -l every -d 'Time between two updates' -r
 complete -c phi -n "__fish_phi_using_subcommand watch" -l count -d 'Stop after this number of updates [default: on Ctrl-C]' -r
@@ -188,18 +211,21 @@ complete -c phi -n "__fish_phi_using_subcommand simulate" -l quick -d 'With --ta
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l coverage -d 'Also fail if a kind of random fault, or an effect of the network, never occurred'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l list -d 'List the shipped scenarios, the faults for scenario files, and the safeguards'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -s h -l help -d 'Print help'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "status" -d 'Say whether all is well, or what is known about one member'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, the troubled ones first'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Say what happened, and why'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show φ of one member or of all, live'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "web" -d 'Show the cluster on a live page in the browser'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "leave" -d 'Stop the local agent without raising an alarm'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "forget" -d 'Remove a member that is gone from the lists of all hosts'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "key" -d 'Show who uses which key of the cluster, or make a new one'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "run" -d 'Run an agent in the foreground'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "check-config" -d 'Check the settings, and print each value with its origin'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "trace" -d 'Record when the heartbeats of a member arrive, for `phi-bench`'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "demo" -d 'Run five agents on this machine, let some fail, and show who notices'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "simulate" -d 'Simulate a cluster with faults, and check its promises'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members events watch web leave forget key run check-config trace demo simulate help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "status" -d 'Say whether all is well, or what is known about one member'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, the troubled ones first'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "services" -d 'List the services of all members, the troubled ones first'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "beat" -d 'Report a service on this host: a process, a check or one heartbeat'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "wait" -d 'Wait until a host or a service is up or down, for a script that acts on it'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Say what happened, and why'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show φ of one member or of all, live'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "web" -d 'Show the cluster on a live page in the browser'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "leave" -d 'Stop the local agent without raising an alarm'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "forget" -d 'Remove a member that is gone from the lists of all hosts'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "key" -d 'Show who uses which key of the cluster, or make a new one'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "run" -d 'Run an agent in the foreground'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "check-config" -d 'Check the settings, and print each value with its origin'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "trace" -d 'Record when the heartbeats of a member arrive, for `phi-bench`'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "demo" -d 'Run five agents on this machine, let some fail, and show who notices'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "simulate" -d 'Simulate a cluster with faults, and check its promises'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c phi -n "__fish_phi_using_subcommand help; and __fish_seen_subcommand_from key" -f -a "new" -d 'Make a key, write it to the key folder, and print its path'

@@ -85,6 +85,7 @@ pub mod driver;
 pub mod ident;
 pub mod proto;
 pub mod seal;
+pub mod services;
 pub mod settings;
 #[cfg(feature = "sim")]
 pub mod sim;

@@ -38,6 +38,7 @@ const AGENT: &[&[&str]] = &[
     &["wire"],
     &["seal"],
     &["proto"],
+    &["services"],
     &["driver", "sim"],
     &["views"],
     &["diagnosis"],

@@ -3,6 +3,21 @@ rule_files:
   - phi.rules.yml
 evaluation_interval: 15s
 tests:
+  - name: a service is down only if an agent with a majority says so
+    interval: 15s
+    input_series:
+      - { series: 'phi_service_down{job="phi",instance="a",member="db1",name="pg"}', values: 1x8 }
+      - { series: 'phi_majority_held{job="phi",instance="a"}', values: 0x3 1x4 }
+    alert_rule_test:
+      - { eval_time: 30s, alertname: PhiServiceDown }
+      - eval_time: 2m
+        alertname: PhiServiceDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: phi, member: db1, name: pg }
+            exp_annotations:
+              summary: db1/pg is down
+              description: For the reason, run `phi status db1/pg`.
+
   - name: A member that is down is reported once, and until it is back
     interval: 15s
     input_series:

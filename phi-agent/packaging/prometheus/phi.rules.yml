@@ -29,6 +29,16 @@ groups:
           description: >-
             This host reaches at most half of all members. Run `phi status` there.
 
+      - alert: PhiServiceDown
+        expr: >-
+          max by (job, cluster, member, name)
+          (phi_service_down and on (job, cluster, instance) phi_majority_held == 1) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.member }}/{{ $labels.name }} is down"
+          description: "For the reason, run `phi status {{ $labels.member }}/{{ $labels.name }}`."
+
       - alert: PhiNotConnected
         expr: phi_connected == 0
         for: 1m

@@ -14,6 +14,7 @@ use hyper::Request;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
+use phi_core::Timestamp;
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
 
@@ -25,11 +26,15 @@ use super::own::SelfView;
 use super::past::PastView;
 use super::problem::ProblemDocument;
 use super::view::{MemberView, MembersView};
+use crate::driver::clock;
 use crate::proto::Liveness;
 
 /// The longest response, and the longest line of a stream (bytes). A thousand members take half a
 /// megabyte.
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
+
+/// The seconds without a line after which an agent counts as frozen: two keep-alives, and more.
+const SILENT_SECONDS_MAX: u8 = 12;
 
 /// A client of the agent that serves one socket.
 #[derive(Clone, Debug)]
@@ -162,7 +167,7 @@ impl ApiClient {
 
     pub(crate) async fn lines<T>(&self, request: Builder) -> Result<Lines<T>, AskError> {
         let body = self.in_time(self.send(request, Vec::new())).await?;
-        Ok(Lines { client: self.clone(), body, bytes: Vec::new(), of: PhantomData })
+        Ok(Lines { client: self.clone(), body, bytes: Vec::new(), of: PhantomData, silence: None })
     }
 
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, AskError> {
@@ -170,7 +175,7 @@ impl ApiClient {
     }
 
     /// Sends a request and parses the response.
-    async fn fetch<T: DeserializeOwned>(
+    pub(crate) async fn fetch<T: DeserializeOwned>(
         &self,
         request: Builder,
         body: Vec<u8>,
@@ -231,6 +236,8 @@ pub struct Lines<T> {
     /// Received bytes that [`next`](Self::next) has not returned yet.
     bytes: Vec<u8>,
     of: PhantomData<T>,
+    /// The seconds of silence so far, and the end of the next. A pause of the reader counts as one.
+    silence: Option<(u8, Timestamp)>,
 }
 
 impl<T: DeserializeOwned> Lines<T> {
@@ -243,6 +250,7 @@ impl<T: DeserializeOwned> Lines<T> {
     /// # Errors
     ///
     /// [`AskError::Garbled`] when the connection breaks or the line is invalid.
+    /// [`AskError::TimedOut`] when the agent has sent nothing for 12 s, not even a keep-alive.
     pub async fn next(&mut self) -> Result<Option<T>, AskError> {
         loop {
             if let Some(end) = self.bytes.iter().position(|byte| *byte == b'\n') {
@@ -253,7 +261,19 @@ impl<T: DeserializeOwned> Lines<T> {
             if self.bytes.len() > RESPONSE_BYTES_MAX {
                 return Err(self.client.garbled(&"a line is too long"));
             }
-            let Some(frame) = self.body.frame().await else { return Ok(None) };
+            let second = || clock::now().saturating_add(Duration::from_secs(1));
+            let (seconds, until) = *self.silence.get_or_insert_with(|| (0, second()));
+            if seconds >= SILENT_SECONDS_MAX {
+                self.silence = None;
+                return Err(AskError::TimedOut { path: self.client.path.clone() });
+            }
+            let left = until.saturating_since(clock::now()).into();
+            let Ok(frame) = tokio::time::timeout(left, self.body.frame()).await else {
+                self.silence = Some((seconds + 1, second()));
+                continue;
+            };
+            self.silence = None;
+            let Some(frame) = frame else { return Ok(None) };
             let frame = frame.map_err(|error| self.client.garbled(&error))?;
             if let Ok(data) = frame.into_data() {
                 self.bytes.extend_from_slice(&data);

@@ -14,6 +14,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use crate::driver::{MemberObservation, Observation, finite};
 use crate::proto::{DropReason, Liveness, Standing};
+use crate::services::ServiceState;
 
 /// The most members that are down with a series of their own.
 const DOWN_MAX: usize = 256;
@@ -48,6 +49,7 @@ impl Collector for Metrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut out = Writer(encoder);
         self.write_cluster(&mut out)?;
+        self.write_services(&mut out)?;
         self.write_neighbours(&mut out)?;
         self.write_network(&mut out)
     }
@@ -79,6 +81,18 @@ impl Metrics {
             ([("member", member.name.to_string()), ("addr", addr)], 1.0)
         });
         out.gauges("member_down", "Members that are down, until they return", None, down)
+    }
+
+    fn write_services(&self, out: &mut Writer<'_>) -> fmt::Result {
+        let with = |state| self.seen.services.iter().filter(move |it| it.state == state);
+        let states =
+            [ServiceState::Up, ServiceState::Down, ServiceState::Ended, ServiceState::Unknown];
+        let counts = states.map(|it| ([("state", it.as_str())], count_as_f64(with(it).count())));
+        out.gauges("services", "Services of all members, by state", None, counts)?;
+        let down = with(ServiceState::Down).take(DOWN_MAX);
+        let down =
+            down.map(|it| ([("member", it.member.as_str()), ("name", it.name.as_str())], 1.0));
+        out.gauges("service_down", "Services that are down, until they return", None, down)
     }
 
     fn write_neighbours(&self, out: &mut Writer<'_>) -> fmt::Result {

@@ -11,6 +11,10 @@
 //! | `GET /v1/events` | NDJSON: a snapshot, then every change, numbered |
 //! | `GET /metrics` | the figures of this agent for Prometheus |
 //! | `GET /v1/history` | the newest events, as far back as they are kept; `?since=1h` for fewer |
+//! | `GET /v1/services` | the services of all members; `?history=true` adds their newest events |
+//! | `PUT /v1/services/{name}` | a heartbeat of a service on this host; `DELETE` removes it |
+//! | `GET /v1/service-events` | NDJSON: all services, then every change, numbered |
+//! | `GET /v1/verdict?who=db1/pg` | up, down or unknown, for a program that acts on it |
 //! | `POST /v1/leave` | ends the agent after a good-bye, or after it announced a restart |
 //!
 //! - `/v1/members` and `/v1/events` take `?state=down,suspect` and `?label=KEY=VALUE`.
@@ -42,6 +46,8 @@ mod peer;
 mod places;
 mod problem;
 pub mod server;
+mod service_client;
+mod services;
 pub(crate) mod visible;
 
 pub use crate::views::{change, keys, own, past, testimony, value, view};

@@ -9,24 +9,31 @@ use thiserror::Error;
 
 use super::json::text;
 use super::value::short_id;
-use crate::ident::Name;
+use crate::ident::{Name, ParseNameError};
 use crate::proto::ForgetError;
+use crate::services::ServiceError;
 
 /// Why a request failed. The text is the `detail` of the document.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum Problem {
     #[error(
         "unknown path; use /v1/status, /v1/self, /v1/members, /v1/members/{{name-or-id}}, \
-         /v1/members/{{name-or-id}}/arrivals, /v1/events, /v1/history or /v1/leave"
+         /v1/members/{{name-or-id}}/arrivals, /v1/events, /v1/history, /v1/services, \
+         /v1/services/{{name}}, /v1/service-events, /v1/verdict or /v1/leave"
     )]
     NoSuchPath,
     #[error("the path is not valid UTF-8; check its % escapes")]
     BadPath,
+    #[error("invalid name of a service: {0}")]
+    BadName(ParseNameError),
+    #[error(transparent)]
+    Service(#[from] ServiceError),
     #[error("invalid query: {0}")]
     BadQuery(String),
     #[error(
         "this path does not support this method; use POST for /v1/leave, GET or DELETE for \
-         /v1/members/{{name-or-id}}, and GET for all others"
+         /v1/members/{{name-or-id}}, PUT or DELETE for /v1/services/{{name}}, and GET for all \
+         others"
     )]
     MethodNotAllowed,
     #[error(
@@ -100,7 +107,15 @@ impl Problem {
     const fn kind(&self) -> (StatusCode, &'static str, &'static str) {
         match self {
             Self::NoSuchPath => (StatusCode::NOT_FOUND, "no-such-path", "Unknown path"),
-            Self::BadPath => (StatusCode::BAD_REQUEST, "bad-path", "Invalid path"),
+            Self::Service(ServiceError::TooMany) => {
+                (StatusCode::CONFLICT, "too-many-services", "Too many services")
+            }
+            Self::Service(ServiceError::Unknown) => {
+                (StatusCode::NOT_FOUND, "no-such-service", "Service not found")
+            }
+            Self::BadPath | Self::BadName(_) => {
+                (StatusCode::BAD_REQUEST, "bad-path", "Invalid path")
+            }
             Self::BadQuery(_) => (StatusCode::BAD_REQUEST, "bad-query", "Invalid query"),
             Self::MethodNotAllowed => {
                 (StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", "Method not allowed")
@@ -120,17 +135,19 @@ impl Problem {
             Self::TooManyStreams(_) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "too-many-streams", "Too many streams")
             }
-            Self::BadBody(_) => (StatusCode::BAD_REQUEST, "bad-body", "Invalid request body"),
+            Self::BadBody(_) | Self::Service(ServiceError::Interval) => {
+                (StatusCode::BAD_REQUEST, "bad-body", "Invalid request body")
+            }
             Self::BodyTooLong { .. } => {
                 (StatusCode::PAYLOAD_TOO_LARGE, "body-too-long", "Request body too long")
             }
-            Self::NotPermitted { .. } => {
+            Self::NotPermitted { .. } | Self::Service(ServiceError::NotOwner(_)) => {
                 (StatusCode::FORBIDDEN, "not-permitted", "Permission denied")
             }
             Self::NotForgotten { .. } => {
                 (StatusCode::CONFLICT, "not-forgotten", "Member not forgotten")
             }
-            Self::Stopping => {
+            Self::Stopping | Self::Service(ServiceError::Stopped) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "stopping", "Agent is shutting down")
             }
         }

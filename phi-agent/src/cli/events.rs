@@ -8,6 +8,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::exit::Exit;
+use super::feed::{Feed, FeedArgs};
 use super::terminal::Screen;
 use super::{SocketArg, connect};
 use crate::api::change::EventView;
@@ -22,7 +23,7 @@ use crate::settings::HumanDuration;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct EventsArgs {
-    /// Show only the events of this member (name or id)
+    /// Show only the events of this member (name or id) or service
     #[arg(value_parser = super::nonempty())]
     name: Option<String>,
 
@@ -39,6 +40,9 @@ pub(super) struct EventsArgs {
     json: bool,
 
     #[command(flatten)]
+    feed: FeedArgs,
+
+    #[command(flatten)]
     socket: SocketArg,
 }
 
@@ -47,6 +51,11 @@ Examples:
 
   phi events --since 1h db3      What happened to db3 in the last hour?
   phi events -f --json           for a program
+  phi events -f --services --exec ./on-change
+
+A program of --exec gets the event as JSON on standard input, and in the variables PHI_EVENT,
+PHI_EVENT_MEMBER, PHI_EVENT_SERVICE, PHI_EVENT_REASON and PHI_EVENT_ADDR. It gets a `snapshot` and,
+with services, a `service-snapshot` at the start and after each `gap`.
 
 The agent keeps the newest events in memory, a few hundred. The first line says how far back they
 reach. Its log has the older ones, also those from before its start: journalctl -u phi. Programs
@@ -61,6 +70,11 @@ pub(super) async fn run(args: &EventsArgs) -> Exit {
 
 async fn try_run(args: &EventsArgs) -> Result<(), Exit> {
     let client = connect::client(&args.socket)?;
+    if args.feed.applies(args.name.as_deref()) {
+        let who = args.name.as_deref().map(str::parse).transpose().map_err(Exit::Failed)?;
+        let feed = Feed { args: &args.feed, client, who, json: args.json };
+        return feed.run(args.since.map(|since| since.0), args.follow).await;
+    }
     // The stream begins before the history is read, so that no event falls between the two.
     let stream = if args.follow { Some(client.events().await?) } else { None };
     let past = client.history(args.since.map(|since| since.0)).await?;

@@ -23,6 +23,10 @@ pub(super) enum Exit {
     Troubled,
     /// No agent answers (`EX_UNAVAILABLE`).
     NoAgent(String),
+    /// The agent does not know the answer now (`EX_TEMPFAIL`).
+    CannotTell(String),
+    /// The exit status of a program that this command ran.
+    Status(u8),
     /// This user may not give the order (`EX_NOPERM`).
     NotPermitted(String),
     /// The settings are invalid (`EX_CONFIG`).
@@ -74,6 +78,8 @@ impl Exit {
             Self::CutOff => (3, None),
             Self::Troubled => (4, None),
             Self::NoAgent(reason) => (69, Some(reason)),
+            Self::CannotTell(reason) => (75, Some(reason)),
+            Self::Status(code) => (code, None),
             Self::NotPermitted(reason) => (77, Some(reason)),
             Self::BadSettings(reason) => (78, Some(reason)),
             Self::Interrupted => (130, None),

@@ -1,18 +1,22 @@
 //! The command line: subcommands, flags and exit codes.
 
+mod beat;
 mod check_config;
 mod connect;
 mod demo;
 mod events;
 mod exit;
+mod feed;
 mod forget;
 mod formats;
 mod key;
 mod leave;
+mod limited;
 mod logging;
 mod members;
 mod reload;
 mod run;
+mod services;
 mod signal;
 #[cfg(feature = "sim")]
 mod simulate;
@@ -20,6 +24,7 @@ mod status;
 mod systemd;
 mod terminal;
 mod trace;
+mod wait;
 mod watch;
 mod web;
 
@@ -56,8 +61,8 @@ Examples:
   phi run --seed 10.0.0.1            Start another one
 
 Exit codes: 0 answered, 1 failed, 2 wrong usage, 3 this host is cut off, 4 something is wrong, such
-as a missing member (only `status`), 69 no agent, 77 not permitted, 78 bad settings,
-130 interrupted.";
+as a missing member (only `status`), 69 no agent, 75 cannot tell (only `wait`), 77 not permitted,
+78 bad settings, 130 interrupted.";
 
 #[derive(Debug, Subcommand)]
 enum Command {
@@ -65,6 +70,12 @@ enum Command {
     Status(status::StatusArgs),
     /// List all members, the troubled ones first
     Members(members::MembersArgs),
+    /// List the services of all members, the troubled ones first
+    Services(services::ServicesArgs),
+    /// Report a service on this host: a process, a check or one heartbeat
+    Beat(beat::BeatArgs),
+    /// Wait until a host or a service is up or down, for a script that acts on it
+    Wait(wait::WaitArgs),
     /// Say what happened, and why
     Events(events::EventsArgs),
     /// Show φ of one member or of all, live
@@ -146,10 +157,14 @@ pub fn main() -> ExitCode {
     exit.report()
 }
 
+#[expect(clippy::cognitive_complexity, reason = "one line for each command")]
 async fn run_command(command: Command) -> Exit {
     match command {
         Command::Status(args) => status::run(&args).await,
         Command::Members(args) => members::run(&args).await,
+        Command::Services(args) => services::run(&args).await,
+        Command::Beat(args) => beat::run(&args).await,
+        Command::Wait(args) => wait::run(&args).await,
         Command::Events(args) => events::run(&args).await,
         Command::Watch(args) => watch::run(&args).await,
         Command::Web(args) => web::run(&args).await,

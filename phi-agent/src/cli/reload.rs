@@ -9,7 +9,7 @@ use crate::driver::{Handle, Options};
 use crate::settings::{Layer, Settings, Surroundings, changed_keys};
 
 /// Settings that take effect at once. All others need a restart.
-const AT_ONCE: [&str; 2] = ["log", "seeds"];
+const AT_ONCE: [&str; 3] = ["labels", "log", "seeds"];
 
 /// Where the settings of the running agent come from, and what they are.
 #[derive(Debug)]
@@ -46,6 +46,7 @@ impl Reloader {
         let _agent_has_ended = agent.set_keys(keys).await;
         self.logging.set_levels(&settings.log_levels());
         let _agent_has_ended = agent.set_seeds(settings.options.seeds).await;
+        let _agent_has_ended = agent.set_labels(settings.options.labels).await;
         let changed = changed_keys(&self.current, &settings.values);
         let (at_once, later): (Vec<String>, Vec<String>) =
             changed.into_iter().partition(|key| AT_ONCE.contains(&key.as_str()));
@@ -53,6 +54,7 @@ impl Reloader {
         if !later.is_empty() {
             tracing::warn!("Restart the agent to change {}", later.join(", "));
         }
+        self.current.labels = settings.values.labels;
         (self.current.log, self.current.seeds) = (settings.values.log, settings.values.seeds);
     }
 }

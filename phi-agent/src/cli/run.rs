@@ -53,7 +53,7 @@ Each setting is a flag (--interval), a variable (PHI_INTERVAL) and a key of the 
 (interval). Flags take precedence over variables, and variables over the file. To see the result,
 run `phi check-config` with the same flags.
 
-On SIGHUP, the agent reads the settings again. The log level and the seeds change at once, all other
+On SIGHUP, the agent reads the settings again. Log level, seeds and labels change at once, all other
 settings at the next start.
 
 On SIGTERM, the agent stops and tells the others that it will be back soon. They raise an alarm if

@@ -8,6 +8,7 @@ mod member;
 mod problem;
 mod problems;
 mod seeds;
+pub(crate) mod services;
 mod status;
 pub(crate) mod words;
 

@@ -9,6 +9,7 @@ use tokio::sync::{broadcast, mpsc, oneshot};
 use tokio::task::JoinHandle;
 
 use super::drops::DropCounter;
+use super::ending::AbortOnPanic;
 use super::history::Recent;
 use super::host_check::HostChecks;
 use super::inquiries::Testimony;
@@ -20,9 +21,10 @@ use super::outputs::Outputs;
 use super::resolver;
 use super::runner::{Command, Runner, Sources};
 use super::seeds::Seed;
+use super::services::Services;
 use super::socket::{Inbox, Socket};
 use super::state_dir::{State, StateDir};
-use super::{clock, entropy};
+use super::{clock, entropy, services_file};
 use crate::ident::NodeId;
 use crate::proto::{Event, ForgetError, Heard, Node, SEEDS_MAX};
 use crate::seal::Ring;
@@ -37,8 +39,11 @@ const EVENTS_MAX: usize = 4_096;
 const ANSWERS_WITHIN: Duration = Duration::from_millis(500);
 
 /// A running agent. It ends when it is told to leave, or when all its handles have been dropped.
+///
+/// If a panic drops it, the agent ends without a good-bye, and the others report it as down.
 #[derive(Debug)]
 pub struct Agent {
+    _on_panic: AbortOnPanic,
     handle: Handle,
     task: JoinHandle<()>,
     first_events: Option<broadcast::Receiver<Arc<Event>>>,
@@ -78,11 +83,15 @@ impl Agent {
         let inbox = Inbox::new(Arc::clone(&socket), now);
         let remembered = std::mem::take(&mut state.remembered);
         let checks = HostChecks::new(local_addr.ip(), options.host_check);
+        let saved = state.dir.as_ref().map(services_file::load).unwrap_or_default();
+        let services = Services::new(saved, local_addr, now);
         let outputs = Outputs::new(socket, events, Keeper::start(state), checks, now);
-        let runner = Runner::new(node, inbox, outputs, Sources { commands, seeds });
+        let runner = Runner::new(node, inbox, outputs, Sources { commands, seeds }, services);
         let task = tokio::spawn(runner.run(keys, remembered));
-        let handle = Handle { commands: command_sender, local_addr, drops };
-        Ok(Self { handle, task, first_events: Some(first_events) })
+        let guard = || AbortOnPanic(task.abort_handle());
+        let handle =
+            Handle { _on_panic: Arc::new(guard()), commands: command_sender, local_addr, drops };
+        Ok(Self { _on_panic: guard(), handle, task, first_events: Some(first_events) })
     }
 
     /// Returns all events since the start, including the first one. Returns `None` on later calls.
@@ -126,7 +135,9 @@ impl Agent {
 /// Access to a running agent from any task.
 #[derive(Clone, Debug)]
 pub struct Handle {
-    commands: mpsc::Sender<Command>,
+    /// It is dropped first, because the end of the channel orders a good-bye.
+    _on_panic: Arc<AbortOnPanic>,
+    pub(super) commands: mpsc::Sender<Command>,
     local_addr: SocketAddr,
     drops: DropCounter,
 }
@@ -281,7 +292,7 @@ impl Handle {
         Ok(())
     }
 
-    async fn ask<T>(
+    pub(super) async fn ask<T>(
         &self,
         question: impl FnOnce(oneshot::Sender<T>) -> Command,
     ) -> Result<T, Stopped> {

@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::net::TcpSocket;
 use tokio::task::JoinSet;
 
-/// The most checks at a time. A node watches fewer members, unless many fail together.
-const CHECKS_MAX: usize = 32;
+/// The most checks at a time. Services may need five for each of 16 hosts.
+const CHECKS_MAX: usize = 112;
 
 /// How long a host may take to refuse. The kernel would repeat its question after this time.
 const ANSWER_MAX: Duration = Duration::from_secs(1);

@@ -10,9 +10,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, spawn_blocking};
 
+use super::services_file;
 use super::state_dir::{State, StateDir};
 use crate::ident::NodeId;
 use crate::proto::Memory;
+use crate::services::Saved;
 
 /// The longest wait for the disk when the agent ends.
 const FINISH_MAX: Duration = Duration::from_millis(500);
@@ -42,6 +44,7 @@ struct Writer {
 struct Changes {
     start: Option<(NodeId, u64)>,
     memory: Option<Arc<Memory>>,
+    services: Option<Arc<[Saved]>>,
     has_left: bool,
 }
 
@@ -71,6 +74,13 @@ impl Keeper {
     pub(super) fn save_memory(&self, memory: Memory) {
         if let Some(writer) = &self.0 {
             writer.newest.send_modify(|newest| newest.memory = Some(Arc::new(memory)));
+        }
+    }
+
+    /// Saves the services of this host. A failure is only logged.
+    pub(super) fn save_services(&self, services: &[Saved]) {
+        if let Some(writer) = &self.0 {
+            writer.newest.send_modify(|newest| newest.services = Some(services.into()));
         }
     }
 
@@ -165,6 +175,12 @@ fn write(dir: &StateDir, now: Changes, last: Changes) -> (Changes, io::Result<()
     if let Some(memory) = now.memory.filter(|memory| done.memory.as_ref() != Some(memory)) {
         match dir.save_memory(&memory) {
             Ok(()) => done.memory = Some(memory),
+            Err(error) => result = Err(error),
+        }
+    }
+    if let Some(services) = now.services.filter(|it| done.services.as_ref() != Some(it)) {
+        match services_file::save(dir, &services) {
+            Ok(()) => done.services = Some(services),
             Err(error) => result = Err(error),
         }
     }

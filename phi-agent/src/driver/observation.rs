@@ -13,6 +13,7 @@ use crate::proto::{
     Config, Fault, Liveness, Majority, Member, Node, Patience, Standing, State, Stats, UnknownKey,
     Watch,
 };
+use crate::services::Listing;
 use crate::wire::{Cause, Labels, Refusal};
 
 /// Everything that a node sees at one instant.
@@ -27,6 +28,7 @@ pub struct Observation {
     pub node: SelfObservation,
     /// All other members, sorted by name.
     pub members: Vec<MemberObservation>,
+    pub(crate) services: Listing,
 }
 
 /// The node itself.
@@ -81,6 +83,8 @@ pub struct MemberObservation {
     pub addr: SocketAddr,
     /// The labels that its operator gave it.
     pub labels: Labels,
+    /// The version of its agent, once its record has arrived. Older agents have none.
+    pub version: Option<Name>,
     /// Its state.
     pub liveness: Liveness,
     /// Its incarnation.
@@ -135,6 +139,7 @@ impl SelfObservation {
             name: identity.name.clone(),
             addr: self.addr.unwrap_or(self.local_addr),
             labels: identity.labels.clone(),
+            version: env!("CARGO_PKG_VERSION").parse().ok(),
             liveness: Liveness::Up,
             incarnation: identity.incarnation,
             lasted: now.saturating_since(self.started).into(),
@@ -177,6 +182,7 @@ impl MemberObservation {
             name: member.name.clone(),
             addr: member.addr,
             labels: member.labels.clone(),
+            version: node.records().and_then(|records| records.agent(member.id)).cloned(),
             liveness,
             incarnation,
             lasted: member.lasted(now),

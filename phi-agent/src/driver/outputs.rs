@@ -67,6 +67,11 @@ impl Outputs {
         if let Err(error) = node.handle(input, now) {
             tracing::error!(%error, "The protocol rejected an input; this is a defect");
         }
+        self.drain(node, now);
+    }
+
+    /// Carries out all outputs of `node`, and learns its next deadline.
+    pub(super) fn drain(&mut self, node: &mut Node, now: Timestamp) {
         loop {
             match node.poll_output() {
                 Output::Transmit { to, bytes } => self.send(to, &bytes, now),

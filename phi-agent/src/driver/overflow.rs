@@ -59,7 +59,7 @@ impl Overflow {
         if self.period_end.is_none_or(|end| now >= end) {
             (self.period_end, self.sent) = (Some(now.saturating_add(PERIOD)), 0);
         }
-        let is_repair = Header::parse(bytes)
+        let is_repair = Header::parse_any(bytes)
             .is_ok_and(|it| it.kind.is_handshake() || matches!(it.kind, Kind::Pull | Kind::Page));
         let fits = self.sent < if is_repair { DATAGRAMS_MAX / 2 } else { DATAGRAMS_MAX };
         self.sent += usize::from(fits);

@@ -8,6 +8,7 @@ use phi_core::Timestamp;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
 use super::alarm::Alarm;
+use super::ending::{self, GoodBye};
 use super::history::Recent;
 use super::inquiries::Testimony;
 use super::keys::KeyObservation;
@@ -17,6 +18,7 @@ use super::observation::{MemberObservation, Observation, SelfObservation};
 use super::outputs::Outputs;
 use super::resolver::{self, Resolved};
 use super::seeds::Seed;
+use super::services::{Request, Services};
 use super::socket::{Arrival, Inbox};
 use super::{clock, interfaces};
 use crate::ident::NodeId;
@@ -33,6 +35,7 @@ const READ_MAX: Duration = Duration::from_millis(5);
 /// A request from another task.
 #[derive(Debug)]
 pub(super) enum Command {
+    Services(Request),
     Observe(oneshot::Sender<Observation>),
     Subscribe(oneshot::Sender<(Observation, broadcast::Receiver<Arc<Event>>)>),
     Listen(NodeId, oneshot::Sender<Result<mpsc::Receiver<Heard>, ListenError>>),
@@ -65,6 +68,8 @@ pub(super) struct Sources {
 #[derive(Debug)]
 pub(super) struct Runner {
     node: Node,
+    services: Services,
+    good_bye: Option<GoodBye>,
     inbox: Inbox,
     outputs: Outputs,
     sources: Sources,
@@ -87,9 +92,17 @@ enum Wake {
 }
 
 impl Runner {
-    pub(super) fn new(node: Node, inbox: Inbox, outputs: Outputs, sources: Sources) -> Self {
+    pub(super) fn new(
+        node: Node,
+        inbox: Inbox,
+        outputs: Outputs,
+        sources: Sources,
+        services: Services,
+    ) -> Self {
         Self {
             node,
+            services,
+            good_bye: None,
             inbox,
             outputs,
             sources,
@@ -103,10 +116,12 @@ impl Runner {
     /// Runs until the node has left the cluster. The node leaves when it is told to, or when all
     /// handles have been dropped. It looks for members at the `remembered` addresses, too.
     pub(super) async fn run(mut self, keys: Ring, remembered: Memory) {
+        self.judge_services(); // this writes the first record
         self.handle(Input::Keys(&keys), clock::now());
         self.handle(Input::Remembered(&remembered), clock::now());
         loop {
             let wake = self.wait().await;
+            self.services.on_wake(self.outputs.next_timer(), clock::now());
             // Always read the network first. A heartbeat that has arrived must count before the
             // node judges its sender.
             let unread_since = self.read_network();
@@ -119,12 +134,15 @@ impl Runner {
                 }
             }
             self.update_listeners();
+            self.judge_services();
             let now = clock::now();
             let deadline = self.outputs.next_timer();
             if now >= deadline {
                 self.lateness.record(now.saturating_since(deadline).into());
                 self.handle(Input::Timer { read_until: unread_since.unwrap_or(now) }, now);
             }
+            self.services.report(&mut self.node, now);
+            self.leave_if_due(now);
             if self.outputs.is_stopped() || now >= self.leave_by {
                 break;
             }
@@ -135,8 +153,25 @@ impl Runner {
         self.outputs.keeper.finish().await;
     }
 
+    fn judge_services(&mut self) {
+        let now = clock::now();
+        self.services.judge(&mut self.node, &self.outputs.keeper, now);
+        self.outputs.drain(&mut self.node, now);
+    }
+
+    fn leave_if_due(&mut self, now: Timestamp) {
+        let due = self.good_bye.take_if(|_| now >= ending::good_bye_at(&self.node));
+        let Some(GoodBye { back_within }) = due else { return };
+        self.leave_by = self.leave_by.min(now.saturating_add(LEAVE_MAX));
+        if back_within.is_none() {
+            self.outputs.keeper.save_left();
+        }
+        self.handle(Input::Leave { back_within }, now);
+    }
+
     async fn wait(&mut self) -> Wake {
-        let deadline = self.outputs.next_timer().min(self.leave_by);
+        let end = self.good_bye.map_or(self.leave_by, |_| ending::good_bye_at(&self.node));
+        let deadline = self.outputs.next_timer().min(self.services.due_at()).min(end);
         tokio::select! {
             () = self.inbox.readable() => Wake::Network,
             () = self.alarm.until(deadline) => Wake::Timer,
@@ -177,6 +212,7 @@ impl Runner {
 
     fn on_command(&mut self, command: Command) {
         match command {
+            Command::Services(it) => self.services.on_request(it, &mut self.node, clock::now()),
             Command::Observe(reply) => {
                 let _asker_left = reply.send(self.observe());
             }
@@ -213,12 +249,7 @@ impl Runner {
                 let _asker_left = reply.send(checked);
             }
             Command::Leave { back_within } => {
-                let now = clock::now();
-                self.leave_by = self.leave_by.min(now.saturating_add(LEAVE_MAX));
-                if back_within.is_none() {
-                    self.outputs.keeper.save_left();
-                }
-                self.handle(Input::Leave { back_within }, now);
+                self.good_bye.get_or_insert(GoodBye { back_within });
             }
         }
     }
@@ -286,6 +317,7 @@ impl Runner {
                 unknown_keys: self.node.unknown_keys().copied().collect(),
             },
             members: MemberObservation::all(&self.node, now),
+            services: self.services.listing(),
         }
     }
 }

@@ -206,7 +206,7 @@ impl StateDir {
     }
 
     /// Replaces the content of the file `name`. After a crash, it has the old or the new content.
-    fn replace(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+    pub(super) fn replace(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let new = self.path.join(name).with_extension("new");
         let mut file = create(&new)?;
         file.write_all(bytes)?;

@@ -5,6 +5,7 @@
 //! ```text
 //! node         Input ──▶ the layer that it concerns ──▶ Output
 //! session      opens datagrams; handshake, identity, keys
+//! records      services, labels and versions of all members
 //! detect       heartbeats, probes, accusations, verdicts
 //! diagnose     why a member is down
 //! membership   which claims are believed; turns changes into timers, gossip and events
@@ -29,6 +30,7 @@ mod io;
 mod membership;
 mod node;
 mod pace;
+mod records;
 mod rng;
 mod send;
 mod session;

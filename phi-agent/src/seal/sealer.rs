@@ -10,7 +10,8 @@ use super::key::Key;
 use super::ring::Ring;
 use crate::ident::{KeyId, SessionId};
 use crate::wire::{
-    Datagram, EncodeError, Envelope, HEADER_LEN, Header, Kind, Message, Pass, SEAL_BYTES, encode,
+    DATAGRAM_BYTES_MAX, EncodeError, Envelope, HEADER_LEN, Header, Kind, Message, Pass, RECORDS,
+    SEAL_BYTES,
 };
 
 /// The session, the keys and the last sequence of a process.
@@ -77,18 +78,47 @@ impl Sealer {
     /// # Errors
     ///
     /// [`EncodeError`] if the message is too long.
+    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
     pub fn seal(&mut self, message: Message, to: &Receiver) -> Result<Vec<u8>, EncodeError> {
+        let (kind, body) = (message.kind(), message.encode_body().map_err(|_| EncodeError)?);
+        self.seal_body((kind, kind as u8), &body, to)
+    }
+
+    /// The same for the body of a datagram with records.
+    pub(crate) fn seal_records(
+        &mut self,
+        body: &[u8],
+        to: &Receiver,
+    ) -> Result<Vec<u8>, EncodeError> {
+        self.seal_body((Kind::Page, RECORDS), body, to)
+    }
+
+    fn seal_body(
+        &mut self,
+        (kind, number): (Kind, u8),
+        body: &[u8],
+        to: &Receiver,
+    ) -> Result<Vec<u8>, EncodeError> {
+        let len = HEADER_LEN + body.len() + SEAL_BYTES;
+        if len > DATAGRAM_BYTES_MAX {
+            return Err(EncodeError);
+        }
         self.sequence += 1;
         let (session, sequence) = (self.session, self.sequence);
         let wanted = to.key.filter(|key| self.ring.holds(*key));
         let key = wanted.unwrap_or_else(|| self.ring.sealing());
+        let header = Header { kind, key, session, sequence };
+        let mut bytes = Vec::with_capacity(len);
+        bytes.extend_from_slice(&header.to_bytes_as(number));
+        bytes.extend_from_slice(body);
         let Some(held) = self.ring.get(key) else {
-            return Datagram { session, sequence, pass: to.pass, message }.encode();
+            if !kind.is_handshake() {
+                bytes.extend_from_slice(&to.pass.0);
+            }
+            return Ok(bytes);
         };
-        let header = Header { kind: message.kind(), key, session, sequence };
-        let mut bytes = encode(header, &message)?;
         let body = bytes.get_mut(HEADER_LEN..).unwrap_or_default();
-        let known = associated_data(header, to.session);
+        let known = associated_data(header, number, to.session);
         let seal = |cipher: &Aes256GcmSiv| {
             cipher.encrypt_inout_detached(&nonce(sequence), &known, body.into())
         };
@@ -105,6 +135,15 @@ impl Sealer {
     ///
     /// [`Unopened`] if it was not sealed for this process with a key of the ring.
     pub fn open<'a>(&mut self, envelope: &Envelope<'a>) -> Result<Cow<'a, [u8]>, Unopened> {
+        self.open_as(envelope, envelope.header.kind as u8)
+    }
+
+    /// The same, with the number of the kind as it was on the wire.
+    pub(crate) fn open_as<'a>(
+        &mut self,
+        envelope: &Envelope<'a>,
+        kind: u8,
+    ) -> Result<Cow<'a, [u8]>, Unopened> {
         let header = envelope.header;
         if header.key == KeyId::PLAINTEXT {
             return Ok(Cow::Borrowed(envelope.body));
@@ -112,7 +151,7 @@ impl Sealer {
         let key = self.ring.get(header.key).ok_or(Unopened)?;
         let (body, tag) = envelope.body.split_last_chunk::<SEAL_BYTES>().ok_or(Unopened)?;
         let mut body = body.to_vec();
-        let known = associated_data(header, self.session);
+        let known = associated_data(header, kind, self.session);
         let (nonce, tag) = (nonce(header.sequence), Tag::from(*tag));
         let open = |cipher: &Aes256GcmSiv| {
             cipher.decrypt_inout_detached(&nonce, &known, body.as_mut_slice().into(), &tag)
@@ -130,11 +169,11 @@ fn cipher(key: &Key, session: SessionId) -> Aes256GcmSiv {
 }
 
 /// Returns what the tag protects next to the body: the header and the receiver.
-fn associated_data(header: Header, receiver: SessionId) -> [u8; HEADER_LEN + 16] {
+fn associated_data(header: Header, kind: u8, receiver: SessionId) -> [u8; HEADER_LEN + 16] {
     // The receiver of a Hello is not known yet.
     let receiver = if header.kind == Kind::Hello { 0 } else { receiver.to_bits() };
     let mut data = [0; HEADER_LEN + 16];
-    let bytes = header.to_bytes().into_iter().chain(receiver.to_be_bytes());
+    let bytes = header.to_bytes_as(kind).into_iter().chain(receiver.to_be_bytes());
     data.iter_mut().zip(bytes).for_each(|(place, byte)| *place = byte);
     data
 }

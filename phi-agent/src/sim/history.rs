@@ -100,6 +100,8 @@ pub enum Moment {
 pub(super) enum Observation<'a> {
     /// A member reported a new state.
     Change(Change),
+    /// A member does not have the current record of another one that runs.
+    WrongRecord { observer: usize, subject: usize },
     /// A member sent an event that reports no state.
     OtherEvent { observer: usize, number: u64 },
     /// A member sent an event about a member that does not exist.

@@ -17,7 +17,8 @@ use crate::proto::{
 };
 pub(super) use crate::proto::{Memory, Safeguards};
 use crate::seal::{Key, Ring};
-use crate::wire::{HEADER_LEN, Header};
+use crate::wire::service::{Service, ServiceReason};
+use crate::wire::{HEADER_LEN, Header, Labels};
 
 /// The bytes that a seal adds to a datagram in plaintext: the AEAD tag, in place of a pass.
 const SEAL_BYTES: usize = crate::wire::SEAL_BYTES - crate::wire::Pass::LEN;
@@ -45,7 +46,7 @@ pub(super) fn damaged_place(roll: usize, bytes: &[u8]) -> usize {
 }
 
 fn is_sealed(bytes: &[u8]) -> bool {
-    Header::parse(bytes).is_ok_and(|header| header.key.is_key())
+    Header::parse_any(bytes).is_ok_and(|header| header.key.is_key())
 }
 
 /// Returns the ring with the keys that have these numbers. 0 is plaintext.
@@ -146,7 +147,33 @@ impl Process {
         let detection = pause.map_or(detection, |pause| detection.with_tolerated_pause(pause));
         let config = Config::new(member.id, name, incarnation, member.interval).ok()?;
         let config = Config { detection, safeguards: member.safeguards, ..config };
-        Some(Self { node: Node::new(config, &member.seed, now), deadline: now })
+        let mut node = Node::new(config, &member.seed, now);
+        node.set_services(Vec::new(), now);
+        Some(Self { node, deadline: now })
+    }
+
+    /// Gives the member the services or labels that `roll` stands for. Some fill several datagrams.
+    pub(super) fn change_record(&mut self, roll: usize, now: Timestamp) {
+        let count = if roll < 16 { 4 * roll } else { roll % 4 };
+        let names = (0..count).filter_map(|number| format!("{number:032}").parse().ok());
+        if roll < 192 {
+            let reason = if roll % 8 < 4 { ServiceReason::Alive } else { ServiceReason::Failed };
+            let services = names.map(|name| Service { name, reason, code: 0, changes: 0 });
+            self.node.set_services(services.collect(), now);
+        } else {
+            let labels = Labels::new(names.map(|name| (name, roll.to_string())).collect());
+            self.node.set_labels(labels.unwrap_or_default(), now);
+        }
+        self.deadline = self.deadline.min(now);
+    }
+
+    /// Returns whether this member sees the record of `owner` as that does, if it is up here.
+    pub(super) fn knows_record(&self, owner: &Self) -> bool {
+        let own = &owner.node.config().identity;
+        let [seen, written] = [self, owner]
+            .map(|it| it.node.records().map(|all| (all.agent(own.id), all.services(own.id))));
+        let member = self.node.member(own.id).filter(|it| it.state.liveness == Liveness::Up);
+        member.is_none_or(|member| member.labels == own.labels && seen == written)
     }
 
     /// Handles one packet from the socket.

@@ -5,6 +5,7 @@ pub(crate) mod filter;
 pub mod keys;
 pub mod own;
 pub mod past;
+pub(crate) mod services;
 pub(crate) mod terms;
 pub mod testimony;
 pub mod value;

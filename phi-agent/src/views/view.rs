@@ -77,6 +77,8 @@ pub struct MemberView {
     pub link_fault: Option<String>,
     /// The labels that its operator gave it.
     pub labels: BTreeMap<Name, String>,
+    /// The version of its agent, once its record has arrived. Older agents have none.
+    pub version: Option<String>,
     /// Whether this agent is one of its observers. If not, the fields below are null or zero.
     /// `GET /v1/members/{name-or-id}` then asks the observers for `phi`, `last_heartbeat_age_s` and
     /// `patience`.
@@ -204,6 +206,7 @@ impl MemberView {
             same_name_count,
             link_fault: member.fault.map(|fault| LinkFault::from(fault).as_str().to_owned()),
             labels: label_table(&member.labels),
+            version: member.version.clone().map(String::from),
             observed: member.observed,
             told_by: Vec::new(),
             // Figures from before would look like those of a member that is dying.

@@ -13,6 +13,13 @@ pub const HEADER_LEN: usize = 30;
 /// The first byte: protocol version 1. Its high nibble is rare in other traffic.
 pub const VERSION: u8 = 0xF1;
 
+/// The kind of datagrams with records. [`Kind`] is public and closed, so it lacks this one.
+pub(crate) const RECORDS: u8 = 17;
+
+pub(crate) fn is_records(datagram: &[u8]) -> bool {
+    datagram.get(1) == Some(&RECORDS)
+}
+
 /// A parsed header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
@@ -30,8 +37,13 @@ impl Header {
     /// Returns the bytes of the header.
     #[must_use]
     pub fn to_bytes(self) -> [u8; HEADER_LEN] {
+        self.to_bytes_as(self.kind as u8)
+    }
+
+    /// The same, with this number for the kind.
+    pub(crate) fn to_bytes_as(self, kind: u8) -> [u8; HEADER_LEN] {
         let mut bytes = [0; HEADER_LEN];
-        let fields = [VERSION, self.kind as u8]
+        let fields = [VERSION, kind]
             .into_iter()
             .chain(self.key.to_bits().to_be_bytes())
             .chain(self.session.to_bits().to_be_bytes())
@@ -48,6 +60,15 @@ impl Header {
     ///
     /// [`ParseHeaderError`] if it is too short, of another version, or of an unknown kind.
     pub fn parse(datagram: &[u8]) -> Result<Self, ParseHeaderError> {
+        Self::parse_or(datagram, None)
+    }
+
+    /// The same, but records count as a [`Kind::Page`]. Both are bulk data between members.
+    pub(crate) fn parse_any(datagram: &[u8]) -> Result<Self, ParseHeaderError> {
+        Self::parse_or(datagram, is_records(datagram).then_some(Kind::Page))
+    }
+
+    fn parse_or(datagram: &[u8], other: Option<Kind>) -> Result<Self, ParseHeaderError> {
         let (version, rest) = take::<1>(datagram)?;
         let (kind, rest) = take::<1>(rest)?;
         let (key, rest) = take::<4>(rest)?;
@@ -58,7 +79,7 @@ impl Header {
         }
         let [kind] = kind;
         Ok(Self {
-            kind: Kind::from_number(kind).ok_or(ParseHeaderError::Kind)?,
+            kind: Kind::from_number(kind).or(other).ok_or(ParseHeaderError::Kind)?,
             key: KeyId::from_bits(u32::from_be_bytes(key)),
             session: SessionId::from_bits(u128::from_be_bytes(session)),
             sequence: u64::from_be_bytes(sequence),

@@ -18,8 +18,10 @@ mod body;
 mod bounded;
 mod header;
 mod message;
+pub(crate) mod record;
 mod report;
 mod rumor;
+pub(crate) mod service;
 
 use thiserror::Error;
 
@@ -30,6 +32,7 @@ pub use bounded::{
     SentAt, Span,
 };
 pub use header::{HEADER_LEN, Header, ParseHeaderError, VERSION};
+pub(crate) use header::{RECORDS, is_records};
 pub use message::*;
 pub use report::{Level, Query, Report, Sight, Stall, Staller};
 #[cfg(test)]
@@ -77,10 +80,22 @@ impl<'a> Envelope<'a> {
     ///
     /// [`DecodeError`] names the first thing that is wrong. Any bytes are safe.
     pub fn parse(bytes: &'a [u8]) -> Result<Self, DecodeError> {
+        Self::parse_after(Header::parse(bytes), bytes)
+    }
+
+    /// The same for a datagram of any kind. See [`Header::parse_any`].
+    pub(crate) fn parse_any(bytes: &'a [u8]) -> Result<Self, DecodeError> {
+        Self::parse_after(Header::parse_any(bytes), bytes)
+    }
+
+    fn parse_after(
+        header: Result<Header, ParseHeaderError>,
+        bytes: &'a [u8],
+    ) -> Result<Self, DecodeError> {
         if bytes.len() > DATAGRAM_BYTES_MAX {
             return Err(DecodeError::Oversize);
         }
-        let header = Header::parse(bytes)?;
+        let header = header?;
         let body = bytes.get(HEADER_LEN..).unwrap_or_default();
         if header.key.is_key() && body.len() <= SEAL_BYTES {
             return Err(ParseHeaderError::Short.into());

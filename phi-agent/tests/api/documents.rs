@@ -153,7 +153,7 @@ const SAMPLE_HEAD: &str = "\
 #
 # Remove the # before a setting to change it. Then run:
 #   phi check-config            shows each value, and explains mistakes
-#   systemctl restart phi       or `reload`, if only `seeds` or `log` has changed
+#   systemctl restart phi       or `reload`, if only `seeds`, `labels` or `log` has changed
 ";
 
 /// Goal: the sample has each setting with its meaning and its default, and each line is legal.

@@ -5,4 +5,5 @@ mod clients;
 mod documents;
 mod openapi;
 mod released;
+mod services;
 mod trace;

@@ -31,7 +31,7 @@ fn close(schema: &mut Value) {
 }
 
 /// Checks `answer` against the schema `name` of the document.
-fn check(name: &str, answer: &Value) {
+pub(crate) fn check(name: &str, answer: &Value) {
     let mut document: Value = serde_json::from_str(DOCUMENT).expect("JSON");
     let schemas = document.pointer_mut("/components/schemas").and_then(Value::as_object_mut);
     let answers = schemas.expect("schemas").iter_mut().filter(|it| !it.0.ends_with("Request"));
@@ -47,7 +47,7 @@ fn check(name: &str, answer: &Value) {
 }
 
 /// Sends a request. Returns the documents in the lines of the answer, as they come.
-async fn ask(socket: &Path, method: &str, target: &str, lines: usize) -> Vec<Value> {
+pub(crate) async fn ask(socket: &Path, method: &str, target: &str, lines: usize) -> Vec<Value> {
     let mut stream = UnixStream::connect(socket).await.expect("it is served");
     let request = format!("{method} {target} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.expect("it reads");
@@ -73,7 +73,7 @@ async fn program(socket: &Path, args: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).expect("JSON")
 }
 
-async fn until(agent: &Handle, name: &str, state: Liveness) {
+pub(crate) async fn until(agent: &Handle, name: &str, state: Liveness) {
     let reached = async {
         while !agent
             .observe()

@@ -357,6 +357,9 @@ impl World {
             let flight = Flight { from, to, arrived, bytes: bytes.clone() };
             self.flights.insert((arrived, self.sent), flight);
         }
+        if bytes.get(1) == Some(&17) {
+            return self.transmissions.push((from, to, bytes)); // records have no public decoder
+        }
         let Envelope { header, pass, .. } = Envelope::parse(&bytes).expect("a node sent it");
         self.sessions.insert(from, header.session);
         // Members that are no neighbours may never send each other more than the handshake.

@@ -56,6 +56,7 @@ Examples:
 
   phi                 Is all well?
   phi status db3      Why is db3 down, and what can I do?
+  phi status db3/pg   The same for a service
 
 Exit codes: 0 all is well, 3 this host is cut off, 4 something else is wrong, 69 no agent.";
 
@@ -111,6 +112,9 @@ fn day_and_time(at: SystemTime) -> String {
 async fn try_run(args: &StatusArgs) -> Result<(String, Exit), Exit> {
     let client = connect::client(&args.output.socket)?;
     match &args.name {
+        Some(name) if name.contains('/') => {
+            super::services::status(&client, name, args.output.json).await
+        }
         Some(name) => member::status(&client, name, args.output.json).await,
         None => status(&client, args.output.json).await,
     }
@@ -123,7 +127,7 @@ async fn status(client: &ApiClient, json: bool) -> Result<(String, Exit), Exit> 
     } else {
         Vec::new()
     };
-    let status = Status::new(&members, &own, &past);
+    let status = Status::new(&members, &own, &past).with_services(&client.services(false).await?);
     let exit = if !own.is_connected() {
         Exit::CutOff
     } else if status.well {
@@ -161,7 +165,8 @@ fn text(status: &Status) -> String {
     }
     let shown = status.problems.iter().take(SHOWN_MAX).map(paragraph);
     let rest = status.problems.len().saturating_sub(SHOWN_MAX);
-    let rest = (rest > 0).then(|| format!("… and {rest} more; see `phi members --down`\n"));
+    let rest = (rest > 0)
+        .then(|| format!("… and {rest} more; see `phi members --down` and `phi services`\n"));
     let summary =
         [&status.summary].into_iter().chain(&status.notes).flat_map(|line| [line, "\n"]).collect();
     shown.chain(rest).chain([summary]).collect::<Vec<_>>().join("\n")

@@ -13,7 +13,7 @@ use crate::ident::{Incarnation, NodeId, SessionId};
 use crate::proto::config::{Config, Safeguard};
 use crate::proto::pace;
 use crate::proto::state::STARTS_MAX;
-use crate::wire::Presence;
+use crate::wire::{Labels, Presence};
 
 /// This node's identity and phase.
 #[derive(Debug)]
@@ -56,6 +56,10 @@ impl Myself {
 
     pub(crate) const fn id(&self) -> NodeId {
         self.config.identity.id
+    }
+
+    pub(crate) fn set_labels(&mut self, labels: Labels) {
+        self.config.identity.labels = labels;
     }
 
     /// Gives this node another id.

@@ -10,7 +10,8 @@ use crate::ident::{NodeId, SessionId};
 use crate::proto::io::{Event, Heard, LISTENED_MAX, NotDrained, Output};
 use crate::proto::stats::{DropReason, Stats};
 use crate::seal::{Receiver, Ring, Sealer, Unopened};
-use crate::wire::{Envelope, Heartbeat, Message};
+use crate::wire::record::Packet;
+use crate::wire::{EncodeError, Envelope, Heartbeat, Message};
 
 /// The queue of outputs, and what numbers them.
 #[derive(Debug)]
@@ -47,8 +48,12 @@ impl Outbox {
     }
 
     /// Opens a datagram, and returns its body.
-    pub(crate) fn open<'a>(&mut self, sealed: &Envelope<'a>) -> Result<Cow<'a, [u8]>, DropReason> {
-        self.sealer.open(sealed).map_err(|Unopened| DropReason::Unopened)
+    pub(crate) fn open<'a>(
+        &mut self,
+        sealed: &Envelope<'a>,
+        kind: u8,
+    ) -> Result<Cow<'a, [u8]>, DropReason> {
+        self.sealer.open_as(sealed, kind).map_err(|Unopened| DropReason::Unopened)
     }
 
     /// Uses these keys from now on.
@@ -99,7 +104,18 @@ impl Outbox {
 
     /// Numbers and seals a message, and queues it as a datagram.
     pub(crate) fn send(&mut self, to: SocketAddr, receiver: &Receiver, message: Message) {
-        match self.sealer.seal(message, receiver) {
+        let sealed = self.sealer.seal(message, receiver);
+        self.transmit(to, sealed);
+    }
+
+    /// The same for records.
+    pub(crate) fn send_records(&mut self, to: SocketAddr, receiver: &Receiver, packet: &Packet) {
+        let sealed = self.sealer.seal_records(&packet.encode(), receiver);
+        self.transmit(to, sealed);
+    }
+
+    fn transmit(&mut self, to: SocketAddr, sealed: Result<Vec<u8>, EncodeError>) {
+        match sealed {
             Ok(bytes) => {
                 self.stats.datagrams_sent += 1;
                 self.stats.bytes_sent += bytes.len() as u64;
@@ -108,6 +124,13 @@ impl Outbox {
             // Lists are filled up to the length of a datagram, so this is a defect of ours.
             Err(error) => debug_assert!(false, "a message is too long: {error}"),
         }
+    }
+
+    /// Returns the members that the events of this input are about.
+    pub(crate) fn subjects(&self) -> impl Iterator<Item = NodeId> {
+        self.queue
+            .iter()
+            .filter_map(|it| if let Output::Event(it) = it { Some(it.id) } else { None })
     }
 
     /// Numbers an event and queues it.

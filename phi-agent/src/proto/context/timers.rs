@@ -34,6 +34,8 @@ pub(crate) enum Timer {
     Contact(SocketAddr),
     /// The budget allows the next pull or handshake.
     Repair,
+    /// Records or host checks are due.
+    Records,
     /// Repeat the good-bye, or stop waiting for its confirmation.
     Leave,
 }

@@ -22,7 +22,7 @@ impl Node {
         stalls::note_lateness(arrived, &mut net.cx);
         net.on_datagram(arrived);
         let opened = sealing::open((from, arrived), bytes, sessions, members, net);
-        if let Err(reason) = opened.and_then(|opened| self.on_message(opened)) {
+        if let Err(reason) = opened.and_then(|opened| self.on_opened(opened)) {
             self.net.cx.outbox.count_drop(reason);
             tracing::trace!(%from, ?reason, "Dropped a datagram");
         }
@@ -30,9 +30,9 @@ impl Node {
     }
 
     /// Handles a message: a handshake of any sender, everything else only of a member.
-    fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
+    pub(super) fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
         let Opened { from, member, message } = opened;
-        let Self { sessions, relays, questions, members, net } = self;
+        let Self { sessions, relays, questions, members, net, .. } = self;
         match (member, message) {
             // A handshake proves its sender by itself.
             (_, Message::Hello(_)) => handshake::challenge(from, sessions, net),

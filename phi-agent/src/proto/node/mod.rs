@@ -1,6 +1,7 @@
 //! One member of the cluster: takes inputs, gives outputs, and passes each to its layer.
 
 mod inbound;
+mod records;
 mod rumors;
 mod tick;
 
@@ -13,9 +14,10 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::context::{Context, Patience, Timer};
 use crate::proto::detect::{Relays, duties, probe};
-use crate::proto::diagnose::{Questions, host_check, query};
+use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, forget, leave, majority, memory};
+use crate::proto::records::Records;
 use crate::proto::send::{Transport, UnknownKey, broadcast, greet, repair};
 use crate::proto::session::{Sessions, sealing};
 use crate::proto::stats::Stats;
@@ -27,6 +29,7 @@ use crate::wire::{Presence, Refusal};
 #[derive(Debug)]
 pub struct Node {
     sessions: Sessions,
+    records: Option<Records>,
     relays: Relays,
     questions: Questions,
     members: Membership,
@@ -45,6 +48,7 @@ impl Node {
         cx.timers.set(Timer::Beat, now.saturating_add(first));
         Self {
             sessions: Sessions::new(seed, now),
+            records: None,
             relays: Relays::default(),
             questions: Questions::default(),
             members,
@@ -69,6 +73,8 @@ impl Node {
         duties::review(members, net);
         repair::proceed(members, net);
         majority::keep_up(members, &mut net.cx);
+        self.update_records(matches!(input, Input::Timer { .. }));
+        let Self { members, net, .. } = self;
         if is_from_network {
             broadcast::defer(net);
         } else {
@@ -84,7 +90,7 @@ impl Node {
                 self.on_datagram(from, arrived.min(self.net.cx.now), bytes);
             }
             Input::Unreachable { to, quoted } => probe::on_unreachable(to, quoted, members, net),
-            Input::HostAnswers(addr) => host_check::on_answer(addr, members, net),
+            Input::HostAnswers(addr) => self.on_host_answer(addr),
             Input::Listen(to) => net.cx.outbox.listen(to),
             Input::Keys(ring) => sealing::on_keys(ring, sessions, net),
             Input::Timer { read_until } => self.on_timers(read_until),

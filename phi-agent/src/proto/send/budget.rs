@@ -1,4 +1,4 @@
-//! One budget for all repair of a node: handshakes and table sync.
+//! One budget for all repair of a node: handshakes, table sync and records.
 //!
 //! Few requests are in flight, and only an answer or a timeout makes room for the next one. So
 //! repair slows down by itself when the hosts or the network do. Heartbeats, probes and refutations
@@ -36,6 +36,7 @@ const SERVED_BEHIND: u32 = 8;
 pub(crate) enum Request {
     Handshake(SocketAddr),
     Pull(NodeId),
+    Records(NodeId),
 }
 
 /// The requests in flight, and what the answers to others have cost.

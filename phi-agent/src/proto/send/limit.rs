@@ -11,6 +11,8 @@ pub(crate) enum Limit {
     Pull,
     /// Send it this node's table.
     Pages,
+    /// Send it the records that it lacks.
+    Records,
     /// Say hello at an address that others named.
     Hello,
     /// Tell it that others know a later incarnation of it.

@@ -11,6 +11,7 @@ mod keys;
 mod limit;
 pub(crate) mod messages;
 mod pulls;
+pub(crate) mod records;
 mod refusals;
 pub(crate) mod repair;
 pub(crate) mod sync;

@@ -26,7 +26,8 @@ use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
 use crate::seal::Ring;
-use crate::wire::{Envelope, Header, Message, Pass, Proof, Refusal, Refused};
+use crate::wire::record::Packet;
+use crate::wire::{Envelope, Header, Message, Pass, Proof, Refusal, Refused, is_records};
 
 /// The members that are asked about a new key in one beat. So a reload is no flood.
 const TRIED_AT_ONCE: usize = 8;
@@ -36,11 +37,18 @@ const RENEW_SPACING: Duration = Duration::from_secs(60);
 
 /// A datagram that this node may believe, as far as its sender goes.
 #[derive(Debug)]
-pub(crate) struct Opened {
+pub(crate) struct Opened<T = Message> {
     pub(crate) from: Stranger,
     /// The member that sent it, if it is one.
     pub(crate) member: Option<Sender>,
-    pub(crate) message: Message,
+    pub(crate) message: T,
+}
+
+/// What a datagram carries.
+#[derive(Debug)]
+pub(crate) enum Body {
+    Message(Message),
+    Records(Packet),
 }
 
 /// Opens a datagram. Strangers get no further than the header, unless they say who they are.
@@ -50,8 +58,8 @@ pub(crate) fn open(
     sessions: &mut Sessions,
     members: &mut Membership,
     net: &mut Transport,
-) -> Result<Opened, DropReason> {
-    let envelope = Envelope::parse(bytes)?;
+) -> Result<Opened<Body>, DropReason> {
+    let envelope = Envelope::parse_any(bytes)?;
     let header = envelope.header;
     if !net.cx.outbox.sealer().ring().holds(header.key) {
         on_unknown_key(addr, header, members, net);
@@ -63,7 +71,7 @@ pub(crate) fn open(
     if header.key.is_key() {
         check_copy(header, members)?;
     }
-    let body = net.cx.outbox.open(&envelope)?;
+    let body = net.cx.outbox.open(&envelope, bytes.get(1).copied().unwrap_or_default())?;
     let from = Stranger { addr, header, bytes: bytes.len() };
     let is_handshake = header.kind.is_handshake();
     if is_handshake && !net.cx.me.is_running() {
@@ -78,7 +86,11 @@ pub(crate) fn open(
         handshake::challenge(from, sessions, net)?;
         return Err(DropReason::Unproven);
     }
-    let message = Message::decode_body(header.kind, &body)?;
+    let message = if is_records(bytes) {
+        Body::Records(Packet::decode(&body)?)
+    } else {
+        Body::Message(Message::decode_body(header.kind, &body)?)
+    };
     Ok(Opened { from, member: member.map(|id| Sender { id, arrived }), message })
 }
 

@@ -263,6 +263,14 @@ impl Table {
         self.rings.observers(subject, &|_| false)
     }
 
+    /// Returns the neighbours that this node would have without the members that are `left_out`.
+    pub(crate) fn neighbours_without(
+        &self,
+        left_out: &impl Fn(NodeId) -> bool,
+    ) -> BTreeSet<NodeId> {
+        self.rings.observers(self.own, left_out)
+    }
+
     /// Returns the observers that `subject` would have without the suspects.
     pub(crate) fn unsuspected_observers(
         &self,
@@ -362,11 +370,12 @@ impl Table {
         if is_new_process || member.source != source {
             (member.passes, member.is_confirmed, member.introduced) = (None, false, now);
         }
-        (member.labels, member.interval) = (presence.labels.clone(), presence.interval);
+        member.interval = presence.interval;
         (member.addr, member.placed) = (presence.addr, presence.placed);
         if is_new_process {
             member.watch.iter_mut().for_each(|watch| watch.restart(now));
             member.contest = None;
+            member.labels = presence.labels.clone(); // from now on, only its record changes them
             self.entries.set_session(id, presence.session);
         }
         self.entries.set_source(id, source);

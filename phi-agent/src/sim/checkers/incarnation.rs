@@ -60,6 +60,7 @@ impl Checker for Incarnations {
             Observation::OtherEvent { .. }
             | Observation::Table { .. }
             | Observation::Turn { .. }
+            | Observation::WrongRecord { .. }
             | Observation::Tick => {}
         }
     }

@@ -8,6 +8,7 @@ mod agreement;
 mod completeness;
 mod incarnation;
 mod numbering;
+mod records;
 mod resurrection;
 #[cfg(test)]
 mod settled;
@@ -55,6 +56,7 @@ impl Checkers {
             Box::new(resurrection::Resurrection),
             Box::new(agreement::Agreement::new(bounds.agree_within)),
             Box::new(incarnation::Incarnations::new(hosts)),
+            Box::new(records::Records::new(hosts, normal_within)),
             Box::new(sizes::Sizes::new(hosts)),
             Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within)),
             Box::new(numbering::Events::new(hosts)),

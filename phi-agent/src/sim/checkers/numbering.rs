@@ -70,7 +70,10 @@ impl Checker for Events {
                 }
                 compare(*observer, rows, truth, report);
             }
-            Observation::Incarnation { .. } | Observation::Turn { .. } | Observation::Tick => {}
+            Observation::Incarnation { .. }
+            | Observation::Turn { .. }
+            | Observation::WrongRecord { .. }
+            | Observation::Tick => {}
         }
     }
 }

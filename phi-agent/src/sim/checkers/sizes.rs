@@ -53,6 +53,7 @@ impl Checker for Sizes {
             | Observation::Table { .. }
             | Observation::Incarnation { .. }
             | Observation::Turn { .. }
+            | Observation::WrongRecord { .. }
             | Observation::Tick => {}
         }
     }

@@ -34,6 +34,7 @@ impl World {
     }
 
     pub(super) fn tick(&mut self) {
+        self.change_a_record();
         self.look_at_all();
         let [often, seldom] = TICK;
         let wait = if self.hosts.len() <= PAIRS_OFTEN_MAX { often } else { seldom };
@@ -58,6 +59,7 @@ impl World {
             let last_event = process.last_event();
             self.check(Observation::Table { observer, rows: &rows, last_event });
         }
+        self.compare_records();
         self.check(Observation::Tick);
     }
 

@@ -4,6 +4,7 @@ mod agenda;
 mod faults;
 
 mod checks;
+mod records;
 mod sessions;
 mod turn;
 

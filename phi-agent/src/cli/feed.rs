@@ -1,0 +1,211 @@
+//! `phi events` with `--services` or `--exec`: both streams, for a reader or for a handler.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use hyper::Request;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use super::exit::{Exit, warn};
+use super::signal::Signals;
+use super::terminal::Screen;
+use super::{limited, services};
+use crate::api::ask_error::AskError;
+use crate::api::change::EventView;
+use crate::api::client::{ApiClient, Lines};
+use crate::api::value::is_id;
+use crate::diagnosis::words;
+use crate::services::verdict::Who;
+use crate::views::services::ServiceView;
+
+/// Between two attempts to reach the agent.
+const RETRY: Duration = Duration::from_millis(250);
+
+#[derive(Debug, clap::Args)]
+pub(super) struct FeedArgs {
+    /// Add the events of services. A name such as db1/pg or /pg implies this
+    #[arg(long)]
+    services: bool,
+
+    /// Run this program for each new event, in order, also over restarts of the agent
+    #[arg(long, value_name = "PROGRAM", requires = "follow",
+        conflicts_with_all = ["json", "since"])]
+    exec: Option<PathBuf>,
+
+    /// Kill a program of --exec that takes longer
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = limited::limit,
+        requires = "exec")]
+    limit: Duration,
+}
+
+impl FeedArgs {
+    /// Returns whether the command needs more than the events of members on standard output.
+    pub(super) fn applies(&self, name: Option<&str>) -> bool {
+        self.services || self.exec.is_some() || name.is_some_and(|name| name.contains('/'))
+    }
+}
+
+/// The events that a command asks for.
+#[derive(Debug)]
+pub(super) struct Feed<'a> {
+    pub(super) args: &'a FeedArgs,
+    pub(super) client: ApiClient,
+    pub(super) who: Option<Who>,
+    pub(super) json: bool,
+}
+
+/// The stream about members and the one about services, as far as they are wanted.
+struct Streams([Option<Lines<Value>>; 2]);
+
+impl Feed<'_> {
+    pub(super) async fn run(&self, since: Option<Duration>, follow: bool) -> Result<(), Exit> {
+        if let Some(program) = &self.args.exec {
+            let mut signals = Signals::catch()?;
+            return tokio::select! {
+                failed = self.handle_all(program) => failed,
+                _ = signals.next() => Ok(()),
+            };
+        }
+        // The streams begin before the history is read, so that no event falls between the two.
+        let streams = if follow { Some(self.open().await?) } else { None };
+        let [members, services] = self.print_past(since).await?;
+        let Some(mut streams) = streams else { return Ok(()) };
+        while let Some(line) = streams.next().await {
+            let printed =
+                if text(&line, "event").starts_with("service-") { services } else { members };
+            if line.get("seq").and_then(Value::as_u64).is_none_or(|seq| seq > printed) {
+                self.print(&line, 0.0)?;
+            }
+        }
+        Err(Exit::NoAgent("the agent ended the stream; when it runs, repeat this".to_owned()))
+    }
+
+    async fn open(&self) -> Result<Streams, AskError> {
+        let only_services = self.who.as_ref().is_some_and(|who| who.service.is_some());
+        let (mut members, mut services) = (None, None);
+        if !only_services {
+            members = Some(self.client.lines(Request::get("/v1/events")).await?);
+        }
+        if only_services || self.args.services {
+            services = Some(self.client.service_events().await?);
+        }
+        Ok(Streams([members, services]))
+    }
+
+    /// Prints both histories in the order of time. Returns the last number of each.
+    async fn print_past(&self, since: Option<Duration>) -> Result<[u64; 2], Exit> {
+        let (members, services) =
+            (self.client.history(since).await?, self.client.services(true).await?);
+        let mut all: Vec<_> = members.events.iter().map(|it| (it.mono_ns, json!(it))).collect();
+        all.extend(services.events.iter().map(|it| (it.mono_ns, json!(it))));
+        all.sort_by_key(|(at, _)| *at);
+        for (at, line) in all {
+            let age = Duration::from(members.as_of_ns.0.saturating_since(at.0));
+            if since.is_none_or(|since| age <= since) {
+                self.print(&line, age.as_secs_f64())?;
+            }
+        }
+        Ok([members.seq, services.seq])
+    }
+
+    /// Snapshots and gaps concern every reader.
+    fn admits(&self, line: &Value) -> bool {
+        let (Some(who), Ok(member)) = (&self.who, member(line).parse()) else { return true };
+        let by_id = who.host.as_ref().filter(|host| is_id(host.as_str(), text(line, "id")));
+        who.covers(by_id.unwrap_or(&member), text(line, "service").parse().ok().as_ref())
+    }
+
+    fn print(&self, line: &Value, age_s: f64) -> Result<(), Exit> {
+        if !self.admits(line) {
+            return Ok(());
+        }
+        let time = || words::time(text(line, "time"), age_s);
+        let shown = if self.json {
+            line.to_string()
+        } else if let Ok(it) = ServiceView::deserialize(line) {
+            format!("{}  {:<16} {}", time(), it.path(), services::change(&it))
+        } else if let Ok(it) = EventView::deserialize(line) {
+            format!("{}  {:<16} {}", time(), it.name, words::event(&it))
+        } else if text(line, "event") == "gap" {
+            "… some events are missing here".to_owned()
+        } else {
+            return Ok(());
+        };
+        Screen::new().print(&shown).map_err(|_reader_is_gone| Exit::Done)
+    }
+
+    async fn handle_all(&self, program: &Path) -> Result<(), Exit> {
+        let mut streams = self.open().await?;
+        loop {
+            while let Some(line) = streams.next().await {
+                self.handle(program, &line).await?;
+            }
+            drop(streams);
+            self.handle(program, &json!({ "event": "gap", "missed": null })).await?;
+            streams = self.reopen().await;
+        }
+    }
+
+    async fn reopen(&self) -> Streams {
+        loop {
+            tokio::time::sleep(RETRY).await;
+            if let Ok(streams) = self.open().await {
+                return streams;
+            }
+        }
+    }
+
+    async fn handle(&self, program: &Path, line: &Value) -> Result<(), Exit> {
+        if !self.admits(line) {
+            return Ok(());
+        }
+        let (event, shown) = (text(line, "event"), program.display());
+        if event == "gap" {
+            warn("events may be missing here; a snapshot follows when the agent answers");
+        }
+        let mut command = Command::new(program);
+        command.env("PHI_EVENT", event).env("PHI_EVENT_MEMBER", member(line));
+        for field in ["service", "reason", "addr"] {
+            command.env(format!("PHI_EVENT_{}", field.to_uppercase()), text(line, field));
+        }
+        match limited::run(&mut command, format!("{line}\n").as_bytes(), self.args.limit).await {
+            Ok(Some(status)) if status.success() => {}
+            Ok(Some(status)) => warn(&format!("{shown} failed for the event {event}: {status}")),
+            Ok(None) => warn(&format!("{shown} exceeded --limit for the event {event}: killed")),
+            Err(error) => return Err(Exit::Failed(format!("cannot run {shown}: {error}"))),
+        }
+        Ok(())
+    }
+}
+
+impl Streams {
+    /// Returns the next line of either stream, or `None` when one has ended.
+    async fn next(&mut self) -> Option<Value> {
+        let [members, services] = &mut self.0;
+        tokio::select! {
+            line = next_line(members.as_mut()) => line,
+            line = next_line(services.as_mut()) => line,
+        }
+    }
+}
+
+async fn next_line(stream: Option<&mut Lines<Value>>) -> Option<Value> {
+    let Some(stream) = stream else { return std::future::pending().await };
+    loop {
+        let line = stream.next().await.ok()??;
+        if text(&line, "event") != "keep-alive" {
+            return Some(line);
+        }
+    }
+}
+
+/// Returns the text in a field, or nothing.
+fn text<'a>(line: &'a Value, field: &str) -> &'a str {
+    line.get(field).and_then(Value::as_str).unwrap_or_default()
+}
+
+fn member(line: &Value) -> &str {
+    text(line, if line.get("member").is_some() { "member" } else { "name" })
+}

@@ -1,0 +1,124 @@
+//! `phi services` and `phi status HOST/SERVICE`.
+
+use std::time::Duration;
+
+use comfy_table::{Table, presets};
+
+use super::exit::{self, Exit};
+use super::{SocketArg, connect};
+use crate::api::client::ApiClient;
+use crate::diagnosis::services::{advice, unchecked};
+use crate::diagnosis::words::{coarse, exact_time, level, time};
+use crate::services::verdict::Who;
+use crate::services::{ServiceReason, ServiceState};
+use crate::views::services::{ServiceView, ServicesView};
+
+/// The most events that are shown for one service.
+const EVENTS_MAX: usize = 8;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ServicesArgs {
+    /// Show only HOST, HOST/SERVICE, or /SERVICE on any host
+    who: Option<Who>,
+
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+
+    #[command(flatten)]
+    socket: SocketArg,
+}
+
+pub(super) async fn run(args: &ServicesArgs) -> Exit {
+    list(args).await.unwrap_or_else(|exit| exit)
+}
+
+async fn list(args: &ServicesArgs) -> Result<Exit, Exit> {
+    let view = ask(&connect::client(&args.socket)?, args.who.as_ref(), false).await?;
+    let end = if is_cut_off(&view) { Exit::CutOff } else { Exit::Done };
+    let text = if args.json { exit::json(&view)? } else { table(view.services) };
+    Ok(exit::print(&text).or_if_done(end))
+}
+
+/// Returns the text and the exit code of `phi status HOST/SERVICE`.
+pub(super) async fn status(
+    client: &ApiClient,
+    who: &str,
+    json: bool,
+) -> Result<(String, Exit), Exit> {
+    let view = ask(client, Some(&who.parse().map_err(Exit::Failed)?), true).await?;
+    if view.services.is_empty() {
+        return Err(Exit::Failed(format!("no service is called {who}; see `phi services`")));
+    }
+    let end = match (is_cut_off(&view), view.services.iter().any(is_troubled)) {
+        (true, _) => Exit::CutOff,
+        (false, true) => Exit::Troubled,
+        (false, false) => Exit::Done,
+    };
+    let paragraphs: Vec<_> = view.services.iter().map(|it| paragraph(it, &view)).collect();
+    Ok((if json { exit::json(&view)? } else { paragraphs.join("\n") }, end))
+}
+
+async fn ask(client: &ApiClient, who: Option<&Who>, history: bool) -> Result<ServicesView, Exit> {
+    let mut view = client.services(history).await?;
+    let is_meant =
+        |it: &ServiceView| who.is_none_or(|who| who.covers(&it.member, Some(&it.service)));
+    view.services.retain(is_meant);
+    view.events.retain(|event| is_meant(&event.service));
+    Ok(view)
+}
+
+fn is_cut_off(view: &ServicesView) -> bool {
+    view.services.iter().any(|it| it.reason == ServiceReason::CutOff)
+}
+
+const fn is_troubled(it: &ServiceView) -> bool {
+    matches!(it.state, ServiceState::Down | ServiceState::Unknown)
+}
+
+fn state(it: &ServiceView) -> String {
+    if is_troubled(it) { it.state.as_str().to_uppercase() } else { it.state.as_str().to_owned() }
+}
+
+fn table(mut all: Vec<ServiceView>) -> String {
+    if all.is_empty() {
+        return "No services. To add one: phi beat NAME -- PROGRAM\n".to_owned();
+    }
+    all.sort_by_key(|it| (it.state != ServiceState::Down, !is_troubled(it)));
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING);
+    table.set_header(["SERVICE", "STATE", "SEEN FOR", "WHY"]);
+    for it in &all {
+        let why = if it.state == ServiceState::Up { String::new() } else { it.why.clone() };
+        table.add_row([it.path(), state(it), coarse(it.state_age_s), why]);
+    }
+    table.lines().chain(unchecked(&all)).map(|line| line.trim().to_owned() + "\n").collect()
+}
+
+fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
+    let (since, age) = (time(&it.since, it.state_age_s), coarse(it.state_age_s));
+    let phi = it.phi.map(|phi| format!(" (φ {})", level(phi))).unwrap_or_default();
+    let mut lines = vec![
+        format!("{}  {} since {since} ({age})\n", it.path(), state(it)),
+        format!("Why   {}{phi}", it.why),
+    ];
+    let events: Vec<_> = view.events.iter().filter(|event| event.service.id == it.id).collect();
+    let words = std::iter::once("Then").chain(std::iter::repeat(""));
+    for (word, event) in words.zip(events.iter().rev().take(EVENTS_MAX).rev()) {
+        let age = Duration::from(view.as_of_ns.0.saturating_since(event.mono_ns.0));
+        let time = exact_time(&event.time, age.as_secs_f64());
+        lines.push(format!("{word:<5} {time}  {}", change(&event.service)));
+    }
+    lines.extend(is_troubled(it).then(|| format!("Do    {}", advice(it))));
+    lines.extend(unchecked(std::slice::from_ref(it)).map(|note| format!("Note  {note}")));
+    lines.join("\n") + "\n"
+}
+
+/// Returns the words for an event that has led to this state.
+pub(super) fn change(it: &ServiceView) -> String {
+    match it.state {
+        _ if it.reason == ServiceReason::Removed => "removed".to_owned(),
+        ServiceState::Up | ServiceState::Ended => state(it),
+        ServiceState::Down | ServiceState::Unknown => format!("{}: {}", state(it), it.why),
+    }
+}

@@ -1,0 +1,204 @@
+//! The services in the loop of an agent: requests, publishing, events and the live members.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use phi_core::{Phi, Timestamp};
+use tokio::sync::{broadcast, oneshot, watch};
+
+use super::keeper::Keeper;
+use crate::ident::{Name, NodeId};
+use crate::proto::Node;
+use crate::services::verdict::{Trust, Verdict, Who};
+use crate::services::{
+    Beat, Board, Listing, Registry, Saved, ServiceError, ServiceEvent, ServiceObservation,
+    ServiceState,
+};
+use crate::wire::Labels;
+
+/// The most events that wait for a slow subscriber.
+const EVENTS_MAX: usize = 4_096;
+
+pub(crate) type ServiceEvents = broadcast::Receiver<Arc<ServiceEvent>>;
+
+/// A request from another task.
+#[derive(Debug)]
+pub(super) enum Request {
+    Beat(Beat, oneshot::Sender<Result<(), ServiceError>>),
+    Remove(Name, u32, oneshot::Sender<Result<(), ServiceError>>),
+    List(oneshot::Sender<ServiceSnapshot>),
+    Subscribe(oneshot::Sender<(ServiceSnapshot, ServiceEvents)>),
+    Verdict(Option<Who>, oneshot::Sender<(Verdict, Timestamp)>),
+    Watch(oneshot::Sender<watch::Receiver<Vec<LiveMember>>>),
+    SetLabels(Labels),
+}
+
+/// A member that is up or suspect. The local agent is one, too.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LiveMember {
+    /// Its name.
+    pub name: Name,
+    /// Its id.
+    pub id: NodeId,
+    /// The address of its agent.
+    pub addr: SocketAddr,
+    /// Its current labels.
+    pub labels: Labels,
+}
+
+/// All services at one instant.
+#[derive(Debug)]
+pub(crate) struct ServiceSnapshot {
+    pub(crate) as_of: Timestamp,
+    /// The newest events, the oldest first.
+    pub(crate) history: Vec<Arc<ServiceEvent>>,
+    listing: Listing,
+    own: (NodeId, SocketAddr),
+    levels: BTreeMap<Name, Phi>,
+}
+
+impl ServiceSnapshot {
+    /// Returns the services by member and name. The loop leaves this to the task that asked.
+    pub(crate) fn sorted(&self) -> Vec<ServiceObservation> {
+        let mut all: Vec<_> = self.listing.iter().cloned().collect();
+        for own in all.iter_mut().filter(|it| it.id == self.own.0) {
+            (own.addr, own.phi) = (self.own.1, self.levels.get(&own.name).copied());
+        }
+        all.sort_by(|a, b| a.member.cmp(&b.member));
+        all
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Services {
+    registry: Registry,
+    saved: Vec<Saved>,
+    board: Board,
+    trust: Trust,
+    /// Whether a program asks for verdicts. Until then, the majority is not tracked.
+    is_asked: bool,
+    /// The first subscriber creates the channel, because it takes much memory.
+    events: Option<broadcast::Sender<Arc<ServiceEvent>>>,
+    live: watch::Sender<Vec<LiveMember>>,
+    generation: u64,
+    local_addr: SocketAddr,
+}
+
+impl Services {
+    pub(super) fn new(saved: Vec<Saved>, local_addr: SocketAddr, now: Timestamp) -> Self {
+        Self {
+            registry: Registry::restore(saved.clone(), now),
+            saved,
+            board: Board::default(),
+            trust: Trust::default(),
+            is_asked: false,
+            events: None,
+            live: watch::Sender::default(),
+            generation: 0,
+            local_addr,
+        }
+    }
+
+    pub(super) fn due_at(&self) -> Timestamp {
+        self.registry.due_at()
+    }
+
+    pub(super) fn listing(&self) -> Listing {
+        self.board.listing().clone()
+    }
+
+    /// Records that the loop runs `now`, and that its next timer was or is `due`.
+    pub(super) fn on_wake(&mut self, due: Timestamp, now: Timestamp) {
+        self.trust.on_wake(due, now);
+    }
+
+    pub(super) fn on_request(&mut self, request: Request, node: &mut Node, now: Timestamp) {
+        self.is_asked |= matches!(request, Request::Verdict(..));
+        self.report(node, now); // datagrams were read just before
+        match request {
+            Request::Beat(beat, to) => reply(to, self.registry.beat(beat, now)),
+            Request::Remove(name, uid, to) => reply(to, self.registry.remove(&name, uid)),
+            Request::List(to) => reply(to, self.snapshot(node, now)),
+            Request::Subscribe(to) => {
+                let snapshot = self.snapshot(node, now);
+                let events = self.events.get_or_insert_with(|| broadcast::Sender::new(EVENTS_MAX));
+                reply(to, (snapshot, events.subscribe()));
+            }
+            Request::Verdict(who, to) => {
+                reply(to, (self.trust.verdict(who.as_ref(), node, &self.board, now), now));
+            }
+            Request::Watch(to) => {
+                self.update_live(node);
+                reply(to, self.live.subscribe());
+            }
+            Request::SetLabels(labels) if labels == node.config().identity.labels => {}
+            Request::SetLabels(labels) => node.set_labels(labels, now),
+        }
+    }
+
+    /// Judges the services of this host, and passes changes to the node and the disk.
+    pub(super) fn judge(&mut self, node: &mut Node, keeper: &Keeper, now: Timestamp) {
+        self.registry.judge(now);
+        let Some((services, saved)) = self.registry.take_news() else { return };
+        node.set_services(services, now);
+        if saved != self.saved {
+            keeper.save_services(&saved);
+            self.saved = saved;
+        }
+    }
+
+    /// Reports what has changed in the cluster.
+    pub(super) fn report(&mut self, node: &mut Node, now: Timestamp) {
+        let hosts = node.take_changed_hosts().into_iter();
+        for event in hosts.flat_map(|id| self.board.update(id, node, now)) {
+            log(&event.service, node);
+            let _no_subscriber = self.events.as_ref().map(|events| events.send(event));
+        }
+        if self.is_asked {
+            self.trust.on_majority(node.majority().is_held(), now);
+        }
+        if self.generation != node.generation() && !self.live.is_closed() {
+            self.update_live(node);
+        }
+    }
+
+    fn snapshot(&self, node: &Node, now: Timestamp) -> ServiceSnapshot {
+        ServiceSnapshot {
+            as_of: now,
+            history: self.board.history().iter().cloned().collect(),
+            listing: self.listing(),
+            own: (node.config().identity.id, node.addr().unwrap_or(self.local_addr)),
+            levels: self.registry.levels(now),
+        }
+    }
+
+    fn update_live(&mut self, node: &Node) {
+        self.generation = node.generation();
+        let (own, addr) = (&node.config().identity, node.addr().unwrap_or(self.local_addr));
+        let present = node.members().filter(|it| it.state.liveness.is_present());
+        let mut live: Vec<_> = present
+            .map(|it| (&it.name, it.id, it.addr, &it.labels))
+            .chain([(&own.name, own.id, addr, &own.labels)])
+            .map(|(name, id, addr, labels)| (name.clone(), id, addr, labels.clone()))
+            .map(|(name, id, addr, labels)| LiveMember { name, id, addr, labels })
+            .collect();
+        live.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+        self.live.send_if_modified(|known| std::mem::replace(known, live) != *known);
+    }
+}
+
+fn reply<T>(to: oneshot::Sender<T>, answer: T) {
+    let _asker_left = to.send(answer);
+}
+
+/// Logs failures, and all changes on this host. A start would otherwise log the whole cluster.
+fn log(service: &ServiceObservation, node: &Node) {
+    let ServiceObservation { member, name, reason, code, .. } = service;
+    if service.state == ServiceState::Down {
+        tracing::warn!(%member, %name, ?reason, code, "Service is down");
+    } else if service.id == node.config().identity.id {
+        tracing::info!(%member, %name, ?reason, "Service changed");
+    }
+}

@@ -1,0 +1,72 @@
+//! The own record: what it should say, and when and in which version it is written.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::store::Record;
+use crate::ident::Incarnation;
+use crate::wire::Identity;
+use crate::wire::record::{Content, Version};
+
+/// A member writes so many records at once, …
+const BURST: u32 = 8;
+/// … and then one in this time. So a flapping service cannot flood the cluster.
+const REFILL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Author {
+    draft: Content,
+    is_changed: bool,
+    /// The highest version that others hold of an earlier process, or of a forger.
+    rival: Option<Version>,
+    full_at: Timestamp,
+}
+
+impl Author {
+    pub(super) const fn draft(&self) -> &Content {
+        &self.draft
+    }
+
+    pub(super) const fn edit(&mut self) -> &mut Content {
+        self.is_changed = true;
+        &mut self.draft
+    }
+
+    pub(super) fn on_rival(&mut self, version: Version, own: &Identity) {
+        if version.incarnation.start == own.incarnation.start {
+            self.draft.labels = Some(own.labels.clone()); // others may have taken wrong ones
+        }
+        (self.rival, self.is_changed) = (self.rival.max(Some(version)), true);
+    }
+
+    /// Returns when the next record is due, after the one that is `held`.
+    pub(super) fn due_at(&self, held: Option<&Record>, own: Incarnation) -> Timestamp {
+        // Others believe services only in the current incarnation.
+        let is_valid = held.is_some_and(|it| self.draft.is_bare() || it.version.incarnation == own);
+        if is_valid && !self.is_changed {
+            return Timestamp::MAX;
+        }
+        self.full_at.saturating_sub(REFILL * (BURST - 1))
+    }
+
+    /// Returns the version for the draft, or `None` if this incarnation has no more.
+    pub(super) fn write(
+        &mut self,
+        held: Option<&Record>,
+        incarnation: Incarnation,
+        now: Timestamp,
+    ) -> Option<Version> {
+        self.full_at = self.full_at.max(now).saturating_add(REFILL);
+        let version = match held.map(|it| it.version).max(self.rival) {
+            // Each start writes the same bare record, so a restart is no news.
+            None if self.draft.is_bare() => Version::default(),
+            Some(last) if last.incarnation >= incarnation => {
+                Version { counter: last.counter.checked_add(1)?, ..last }
+            }
+            None | Some(_) => Version { incarnation, counter: 1 },
+        };
+        self.is_changed = false;
+        Some(version)
+    }
+}

@@ -1,0 +1,70 @@
+//! Packs records into full datagrams, and joins the chunks of long records again.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use super::store::Store;
+use crate::ident::NodeId;
+use crate::wire::record::{self, CHUNK_BYTES, Chunk, Version};
+
+/// The room for chunks in one datagram (bytes).
+const ROOM: usize = 1_120;
+/// What a chunk takes next to its owners and its bytes.
+const OVERHEAD: usize = 6;
+/// The most datagrams of one answer, or for one neighbour at a time. Repair brings the rest.
+const DATAGRAMS_MAX: usize = 12;
+/// The most incomplete records. A further one replaces the oldest.
+const INCOMPLETE_MAX: usize = 16;
+
+/// Returns the records of `ids` as the chunks of a few datagrams.
+pub(super) fn pack(ids: impl IntoIterator<Item = NodeId>, store: &Store) -> Vec<Vec<Chunk>> {
+    let (mut full, mut open, mut used) = (Vec::new(), Vec::<Chunk>::new(), 0);
+    for (id, held) in ids.into_iter().filter_map(|id| Some((id, store.get(id)?))) {
+        let (owner, parts) = ((id, held.version), held.body.bytes.chunks(CHUNK_BYTES));
+        let count = u8::try_from(parts.len()).unwrap_or(u8::MAX);
+        let owner_len = record::bytes(&owner).len();
+        let equal = open.iter_mut().find(|it| it.count == 1 && it.bytes == held.body.bytes);
+        if let Some(equal) = equal.filter(|_| used + owner_len <= ROOM) {
+            equal.owners.push(owner);
+            used += owner_len;
+            continue;
+        }
+        for (index, bytes) in (0..).zip(parts) {
+            let len = OVERHEAD + owner_len + bytes.len();
+            if used + len > ROOM {
+                full.push(std::mem::take(&mut open));
+                used = 0;
+            }
+            open.push(Chunk { owners: vec![owner], index, count, bytes: bytes.to_vec() });
+            used += len;
+        }
+        if full.len() + 1 >= DATAGRAMS_MAX {
+            break;
+        }
+    }
+    full.extend((!open.is_empty()).then_some(open));
+    full
+}
+
+/// Long records of which some chunks have arrived.
+#[derive(Debug, Default)]
+pub(super) struct Incomplete(VecDeque<((NodeId, Version), Parts)>);
+
+type Parts = BTreeMap<u8, Vec<u8>>;
+
+impl Incomplete {
+    /// Adds a chunk. Returns the record if it is complete now.
+    pub(super) fn add(&mut self, owner: (NodeId, Version), chunk: &Chunk) -> Option<Vec<u8>> {
+        if chunk.count == 1 {
+            return Some(chunk.bytes.clone());
+        }
+        let place = self.0.iter().position(|(other, _)| *other == owner);
+        let mut parts = place.and_then(|it| self.0.remove(it)).map(|it| it.1).unwrap_or_default();
+        parts.insert(chunk.index, chunk.bytes.clone());
+        if parts.keys().copied().eq(0..chunk.count) {
+            return Some(parts.into_values().flatten().collect());
+        }
+        self.0.push_front((owner, parts));
+        self.0.truncate(INCOMPLETE_MAX);
+        None
+    }
+}

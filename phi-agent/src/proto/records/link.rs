@@ -1,0 +1,162 @@
+//! The exchange of records with one neighbour: news at once, and repair until the digests agree.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::chunks;
+use super::store::Store;
+use crate::ident::{NodeId, SessionId};
+use crate::proto::send::{Transport, messages, records};
+use crate::proto::table::Table;
+use crate::wire::Message;
+use crate::wire::record::{self, Packet};
+
+/// The first wait for an acknowledgement, next to the round trip. Later waits are multiples.
+const RETRY: Duration = Duration::from_millis(25);
+/// How often news is sent. After that, it is left to repair.
+const SENDS_MAX: u32 = 8;
+/// The longest pause between two attempts at repair, in intervals.
+const BACKOFF_MAX: u32 = 8;
+
+#[derive(Debug)]
+pub(super) struct Link {
+    id: NodeId,
+    pub(super) session: SessionId,
+    /// Whether its process has shown that it understands records.
+    is_capable: bool,
+    agreement: Agreement,
+    /// The attempts at repair since the last progress, and when the last one was.
+    attempts: (u32, Timestamp),
+    unsent: BTreeSet<NodeId>,
+    unacked: BTreeSet<NodeId>,
+    /// How often the unacknowledged news was sent, and when it is due again.
+    sends: (u32, Timestamp),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Agreement {
+    Equal,
+    Unknown,
+    /// The neighbour had this other digest.
+    Differs(u64),
+}
+
+impl Link {
+    pub(super) const fn new(id: NodeId, session: SessionId) -> Self {
+        Self {
+            id,
+            session,
+            is_capable: false,
+            agreement: Agreement::Unknown,
+            attempts: (0, Timestamp::ORIGIN),
+            unsent: BTreeSet::new(),
+            unacked: BTreeSet::new(),
+            sends: (0, Timestamp::ORIGIN),
+        }
+    }
+
+    pub(super) const fn is_capable(&self) -> bool {
+        self.is_capable
+    }
+
+    /// Records that the neighbour understands records. Returns whether that is news.
+    pub(super) const fn confirm(&mut self) -> bool {
+        let is_news = !std::mem::replace(&mut self.is_capable, true);
+        if is_news {
+            self.attempts.0 = 0;
+        }
+        is_news
+    }
+
+    pub(super) const fn on_digest(&mut self, theirs: u64, own: u64) {
+        if theirs == own {
+            (self.agreement, self.attempts.0) = (Agreement::Equal, 0);
+        } else {
+            self.agreement = Agreement::Differs(theirs);
+        }
+    }
+
+    /// Compares the digests again soon.
+    pub(super) fn doubt(&mut self) {
+        if self.is_capable {
+            self.attempts.0 = 0;
+        }
+        if self.agreement == Agreement::Equal {
+            self.agreement = Agreement::Unknown;
+        }
+    }
+
+    /// Queues the record of `owner` as news.
+    pub(super) fn push(&mut self, owner: NodeId) {
+        self.unsent.insert(owner);
+    }
+
+    /// Records that the neighbour has the newest record of `owner`.
+    pub(super) fn on_ack(&mut self, owner: NodeId) {
+        self.unsent.remove(&owner);
+        self.unacked.remove(&owner);
+    }
+
+    /// Sends the news that is due. Returns when to repeat it.
+    pub(super) fn flush(&mut self, store: &Store, table: &Table, net: &mut Transport) -> Timestamp {
+        if !self.is_capable {
+            return Timestamp::MAX;
+        }
+        let (mut due, now) = (std::mem::take(&mut self.unsent), net.cx.now);
+        if now >= self.sends.1 && self.sends.0 >= SENDS_MAX {
+            self.unacked.clear();
+        }
+        if self.unacked.is_empty() {
+            self.sends = (0, now);
+        }
+        if now >= self.sends.1 {
+            due.append(&mut self.unacked);
+            let sends = self.sends.0 + 1;
+            self.sends = (sends, now.saturating_add((RETRY + net.slack()) * sends));
+        }
+        for chunks in chunks::pack(due.iter().copied(), store) {
+            let packet = Packet { is_news: true, chunks, ..summary(store) };
+            records::send_within_budget(self.id, &packet, table, net);
+        }
+        self.unacked.append(&mut due);
+        if self.unacked.is_empty() { Timestamp::MAX } else { self.sends.1 }
+    }
+
+    /// Returns when repair is due. News that is on its way comes first.
+    pub(super) fn repair_at(&self, interval: Duration) -> Timestamp {
+        if self.agreement == Agreement::Equal || !self.unacked.is_empty() {
+            return Timestamp::MAX;
+        }
+        let (attempts, last) = self.attempts;
+        last.saturating_add((interval / 8 * (1 << attempts.min(8))).min(interval * BACKOFF_MAX))
+    }
+
+    /// Returns whether the next attempt at repair is a pull.
+    pub(super) const fn must_pull(&self, store: &Store) -> bool {
+        matches!(self.agreement, Agreement::Differs(theirs) if theirs != store.digest())
+    }
+
+    /// Offers records, asks for the digest, or pulls.
+    pub(super) fn repair(&mut self, store: &Store, table: &Table, net: &mut Transport) {
+        if !self.is_capable {
+            let offer = record::offer(self.id, net.cx.me.incarnation());
+            messages::send(self.id, Message::Query(offer), table, net);
+        } else if !self.must_pull(store) {
+            records::send(self.id, &Packet { asks: true, ..summary(store) }, table, net);
+        } else if records::begin_pull(self.id, net) {
+            let pull = Some(store.filter(net.cx.rng.next()));
+            records::send(self.id, &Packet { pull, ..summary(store) }, table, net);
+        } else {
+            return;
+        }
+        self.agreement = Agreement::Unknown;
+        self.attempts = (self.attempts.0.saturating_add(1), net.cx.now);
+    }
+}
+
+/// Returns a packet with nothing but the digest.
+pub(super) fn summary(store: &Store) -> Packet {
+    Packet { digest: store.digest(), ..Packet::default() }
+}

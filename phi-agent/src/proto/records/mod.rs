@@ -1,0 +1,330 @@
+//! Records: each member's services, labels and agent version, replicated to all members.
+//!
+//! ```text
+//! offer    a ── Query("records") ──▶ b   b sends its digest; an older agent sends a Report
+//! news     a ── record ────────────▶ b   at once, until b acknowledges it; b passes it on
+//! repair   a ── Bloom filter ──────▶ b   while the digests differ; b sends what a lacks
+//! ```
+//!
+//! Neighbours with equal digests are silent. No verdict about a member depends on this layer.
+
+mod author;
+mod chunks;
+mod link;
+mod overlay;
+mod reading;
+mod store;
+mod witness;
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::context::{Context, Timer};
+use crate::proto::membership::{Membership, majority, refute};
+use crate::proto::send::{Transport, records};
+use crate::proto::stats::DropReason;
+use crate::proto::table::Table;
+use crate::wire::record::{Chunk, Content, Filter, Packet, Version};
+use author::Author;
+use chunks::Incomplete;
+use link::summary;
+use overlay::Overlay;
+pub(crate) use reading::Reading;
+use store::Store;
+use witness::Witness;
+
+/// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
+const AUDIT: u32 = 256;
+/// The most acknowledgements that fit into a datagram.
+const ACKS_MAX: usize = 30;
+
+/// The state of this layer.
+#[derive(Debug)]
+pub(crate) struct Records {
+    store: Store,
+    author: Author,
+    overlay: Overlay,
+    witness: Witness,
+    incomplete: Incomplete,
+    /// The id under which the own record is stored.
+    own: NodeId,
+    /// Whether a neighbour had the same digest since this node could last have missed news.
+    has_agreed: bool,
+    /// Counts the changes of members and records.
+    generation: u64,
+    audit_at: Timestamp,
+}
+
+impl Records {
+    pub(crate) fn new(cx: &Context) -> Self {
+        let (mut author, mut overlay) = (Author::default(), Overlay::default());
+        author.edit().agent = env!("CARGO_PKG_VERSION").parse().ok();
+        overlay.on_change(cx);
+        Self {
+            store: Store::default(),
+            author,
+            overlay,
+            witness: Witness::default(),
+            incomplete: Incomplete::default(),
+            own: cx.me.id(),
+            has_agreed: false,
+            generation: 0,
+            audit_at: cx.now.saturating_add(cx.me.interval() * AUDIT),
+        }
+    }
+
+    /// Returns the own record, to change it.
+    pub(crate) fn edit(&mut self, cx: &mut Context) -> &mut Content {
+        wake(cx);
+        self.author.edit()
+    }
+
+    pub(crate) const fn read<'a>(&'a self, table: &'a Table, cx: &'a Context) -> Reading<'a> {
+        Reading { store: &self.store, table, cx }
+    }
+
+    pub(crate) fn is_synced(&self) -> bool {
+        self.has_agreed || self.overlay.is_empty()
+    }
+
+    pub(crate) const fn generation(&self) -> u64 {
+        self.generation
+    }
+
+    /// Returns the members whose services may have changed since the last call.
+    pub(crate) fn take_changed(&mut self) -> BTreeSet<NodeId> {
+        self.store.take_changed()
+    }
+
+    /// Handles an event about the member `id`, or about this node.
+    pub(crate) fn on_event(&mut self, id: NodeId, table: &Table, cx: &Context) {
+        self.generation += 1;
+        self.overlay.on_change(cx);
+        if self.own != cx.me.id() {
+            self.store.remove(std::mem::replace(&mut self.own, cx.me.id()));
+        }
+        if id == self.own {
+            self.has_agreed = false; // it was stalled, cut off or in a minority
+            self.store.touch_all();
+            return self.overlay.doubt();
+        }
+        let Some(member) = table.get(id) else { return self.store.remove(id) };
+        self.store.touch(id, member.is_present());
+        // The record was in no digest while the member was absent.
+        if member.is_present() && self.store.get(id).is_none_or(|it| !it.body.content.is_bare()) {
+            self.overlay.doubt();
+        }
+    }
+
+    /// Records that a host answers. Returns whether this layer had asked.
+    pub(crate) fn on_host_answer(&mut self, addr: SocketAddr, cx: &mut Context) -> bool {
+        wake(cx);
+        self.witness.on_answer(addr)
+    }
+
+    pub(crate) fn on_offer(&mut self, from: NodeId, table: &Table, net: &mut Transport) {
+        self.confirm(from, table);
+        records::send(from, &summary(&self.store), table, net);
+        wake(&mut net.cx);
+    }
+
+    /// Handles the `Report` with which an older agent answers an offer.
+    pub(crate) fn on_declined(&mut self, from: NodeId, members: &mut Membership) {
+        let held = self.store.get(from).map(|record| &record.body.content);
+        // After a rollback, the member cannot withdraw the version of its last agent.
+        if self.overlay.on_declined(from)
+            && held.is_some_and(|content| content.is_bare() && content.agent.is_some())
+            && let Some(member) = members.get(from)
+        {
+            let version = Version { incarnation: member.state.incarnation, counter: 0 };
+            let _is_legal = self.put((from, version), &Content::default().encode(), members);
+        }
+    }
+
+    pub(crate) fn on_packet(
+        &mut self,
+        from: NodeId,
+        packet: &Packet,
+        members: &mut Membership,
+        net: &mut Transport,
+    ) -> Result<(), DropReason> {
+        records::end_pull(from, net);
+        self.confirm(from, members);
+        wake(&mut net.cx);
+        let mut acks = Vec::new();
+        for chunk in &packet.chunks {
+            acks.extend(self.on_chunk(chunk, packet.is_news, members, &net.cx)?);
+        }
+        self.has_agreed |= packet.digest == self.store.digest();
+        if let Some(link) = self.overlay.link(from) {
+            link.on_digest(packet.digest, self.store.digest());
+            let is_newest = |(id, version): &&(NodeId, Version)| {
+                self.store.get(*id).is_none_or(|held| held.version <= *version)
+            };
+            acks.iter().chain(&packet.acks).filter(is_newest).for_each(|it| link.on_ack(it.0));
+        }
+        acks.truncate(if packet.is_news { ACKS_MAX } else { 0 });
+        if packet.asks || !acks.is_empty() {
+            records::send(from, &Packet { acks, ..summary(&self.store) }, members, net);
+        }
+        packet.pull.as_ref().map_or(Ok(()), |filter| self.on_pull(from, filter, members, net))
+    }
+
+    /// Does all that is due, and sets the timer for the rest.
+    pub(crate) fn proceed(&mut self, members: &mut Membership, net: &mut Transport) {
+        if !net.cx.me.is_running() {
+            return;
+        }
+        if net.cx.now >= self.audit_at {
+            self.audit_at = net.cx.now.saturating_add(net.cx.me.interval() * AUDIT);
+            // A full table drops absent members without an event.
+            self.store.retain(|id| id == self.own || members.get(id).is_some());
+            self.overlay.audit(members, &mut net.cx);
+        }
+        let check_at = self.check_hosts(members, net);
+        let write_at = self.write(members, net);
+        match self.overlay.proceed(&self.store, members, net).min(check_at).min(write_at) {
+            Timestamp::MAX => net.cx.timers.cancel(Timer::Records),
+            due => net.cx.timers.set(Timer::Records, due.max(net.cx.now)),
+        }
+    }
+
+    /// Records that `id` understands records.
+    fn confirm(&mut self, id: NodeId, table: &Table) {
+        self.overlay.review(table);
+        // The own record may have been written before there was any neighbour.
+        if let Some(link) = self.overlay.link(id)
+            && link.confirm()
+            && !self.author.draft().is_bare()
+        {
+            link.push(self.own);
+        }
+    }
+
+    /// Stores the records that `chunk` completes. Returns those that need not be sent again.
+    fn on_chunk(
+        &mut self,
+        chunk: &Chunk,
+        is_news: bool,
+        members: &mut Membership,
+        cx: &Context,
+    ) -> Result<Vec<(NodeId, Version)>, DropReason> {
+        let mut done = Vec::new();
+        for &(id, version) in &chunk.owners {
+            // The owner must be able to overwrite any record, so none may be ahead of the table.
+            let own = (id == self.own).then(|| cx.me.incarnation());
+            if members.get(id).map(|it| it.state.incarnation).or(own) < Some(version.incarnation) {
+                continue;
+            }
+            let Some(bytes) = self.incomplete.add((id, version), chunk) else { continue };
+            done.push((id, version));
+            let is_newer = self.store.is_newer(id, version, &bytes);
+            if is_newer && own.is_some() && bytes != self.author.draft().encode() {
+                self.author.on_rival(version, &cx.me.config().identity);
+            } else if self.put((id, version), &bytes, members)? && is_news {
+                self.overlay.flood(id);
+            }
+        }
+        Ok(done)
+    }
+
+    /// Stores a record if it takes precedence. Returns whether it does.
+    fn put(
+        &mut self,
+        (id, version): (NodeId, Version),
+        bytes: &[u8],
+        members: &mut Membership,
+    ) -> Result<bool, DropReason> {
+        if !self.store.is_newer(id, version, bytes) {
+            return Ok(false);
+        }
+        self.store.put(id, version, bytes)?;
+        self.store.touch(id, id == self.own || members.is_present(id));
+        self.generation += 1;
+        self.overlay.doubt();
+        let content = self.store.get(id).map(|record| &record.body.content);
+        if content.is_some_and(|content| !content.is_bare()) {
+            self.overlay.hurry();
+        }
+        if let Some(labels) = content.and_then(|content| content.labels.clone())
+            && let Some(member) = members.get_mut(id)
+            && member.state.incarnation.start == version.incarnation.start
+        {
+            member.labels = labels;
+        }
+        Ok(true)
+    }
+
+    fn on_pull(
+        &self,
+        from: NodeId,
+        filter: &Filter,
+        table: &Table,
+        net: &mut Transport,
+    ) -> Result<(), DropReason> {
+        records::admit_pull(from, net)?;
+        let mut missing = self.store.missing(filter);
+        // Records that the asker rejects must not fill each answer.
+        let first = net.cx.rng.below(missing.len());
+        missing.rotate_left(first);
+        if missing.is_empty() {
+            records::send(from, &summary(&self.store), table, net);
+        }
+        for chunks in chunks::pack(missing, &self.store) {
+            let packet = Packet { chunks, ..summary(&self.store) };
+            records::send_within_budget(from, &packet, table, net);
+        }
+        Ok(())
+    }
+
+    /// Writes the own record if that is due. Returns when it is due next.
+    fn write(&mut self, members: &mut Membership, net: &mut Transport) -> Timestamp {
+        let (held, incarnation) = (self.store.get(self.own), net.cx.me.incarnation());
+        let due = self.author.due_at(held, incarnation);
+        if due > net.cx.now {
+            return due;
+        }
+        let Some(version) = self.author.write(held, incarnation, net.cx.now) else {
+            refute::refute(incarnation, None, members, net); // a forger has used up the counter
+            return net.cx.now.saturating_add(net.cx.me.interval());
+        };
+        if !self.author.draft().is_bare() || held.is_some_and(|it| !it.body.content.is_bare()) {
+            self.overlay.review(members);
+            self.overlay.flood(self.own);
+        }
+        let stored = self.put((self.own, version), &self.author.draft().encode(), members);
+        debug_assert_eq!(stored, Ok(true));
+        Timestamp::MAX
+    }
+
+    /// Checks the neighbours' hosts, and puts the results into the own record.
+    fn check_hosts(&mut self, members: &Membership, net: &mut Transport) -> Timestamp {
+        if !self.witness.is_idle() {
+            self.overlay.review(members); // a member that is back keeps its witnesses
+        }
+        let has_services = |id: &NodeId| {
+            self.store.get(*id).is_some_and(|record| !record.body.content.services.is_empty())
+        };
+        let hosts: Vec<NodeId> = self.overlay.ids().filter(has_services).collect();
+        self.witness.review(&hosts, members);
+        if !self.witness.is_idle() && !majority::count(members, &net.cx).is_held() {
+            self.witness.abstain();
+        }
+        let due = self.witness.proceed(members, net);
+        let checks = self.witness.results(members, |id| self.read(members, &net.cx).is_accused(id));
+        if checks != self.author.draft().checks {
+            self.author.edit().checks = checks;
+        }
+        due
+    }
+}
+
+/// Lets the layer proceed once all waiting datagrams are read, so that their news is batched.
+fn wake(cx: &mut Context) {
+    if cx.me.is_running() {
+        cx.timers.set(Timer::Records, cx.now);
+    }
+}

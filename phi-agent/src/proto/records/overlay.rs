@@ -1,0 +1,137 @@
+//! The neighbours for records: those on the rings, without the agents that are too old.
+
+use std::collections::BTreeMap;
+
+use phi_core::Timestamp;
+
+use super::link::Link;
+use super::store::Store;
+use crate::ident::{NodeId, SessionId};
+use crate::proto::context::Context;
+use crate::proto::send::Transport;
+use crate::proto::table::Table;
+
+/// How many intervals bare records wait for a calm moment.
+const DEFERRED_MAX: u32 = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct Overlay {
+    links: BTreeMap<NodeId, Link>,
+    /// The processes that have declined records.
+    old: BTreeMap<NodeId, SessionId>,
+    is_review_due: bool,
+    /// Whether the cluster uses records for more than the agents' versions.
+    is_urgent: bool,
+    /// The earliest time for the next round of repair.
+    round_at: Timestamp,
+    /// When the table counts as calm, and until when the next round waits for that.
+    calm_at: Timestamp,
+    deferred_until: Option<Timestamp>,
+}
+
+impl Overlay {
+    pub(super) fn ids(&self) -> impl Iterator<Item = NodeId> {
+        self.links.keys().copied()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.links.is_empty() && !self.is_review_due
+    }
+
+    pub(super) fn link(&mut self, id: NodeId) -> Option<&mut Link> {
+        self.links.get_mut(&id)
+    }
+
+    /// Records that a member has changed.
+    pub(super) fn on_change(&mut self, cx: &Context) {
+        (self.is_review_due, self.calm_at) = (true, cx.now.saturating_add(cx.me.interval()));
+    }
+
+    /// Ends all waiting for calm moments.
+    pub(super) const fn hurry(&mut self) {
+        self.is_urgent = true;
+    }
+
+    /// Records that `id` does not understand records. Returns whether it had got an offer.
+    pub(super) fn on_declined(&mut self, id: NodeId) -> bool {
+        let Some(link) = self.links.get(&id).filter(|it| !it.is_capable()) else { return false };
+        self.old.insert(id, link.session);
+        self.is_review_due = true;
+        true
+    }
+
+    /// Compares the digests with all neighbours again.
+    pub(super) fn doubt(&mut self) {
+        self.links.values_mut().for_each(Link::doubt);
+    }
+
+    /// Compares the digests with one neighbour, and drops members that the table has dropped.
+    pub(super) fn audit(&mut self, table: &Table, cx: &mut Context) {
+        self.old.retain(|id, _| table.get(*id).is_some());
+        let drawn = cx.rng.below(self.links.len());
+        self.links.values_mut().nth(drawn).into_iter().for_each(Link::doubt);
+    }
+
+    /// Queues the record of `owner` for all neighbours.
+    pub(super) fn flood(&mut self, owner: NodeId) {
+        self.links.values_mut().for_each(|link| link.push(owner));
+    }
+
+    /// Chooses the neighbours again, if the table has changed.
+    pub(super) fn review(&mut self, table: &Table) {
+        if !std::mem::take(&mut self.is_review_due) {
+            return;
+        }
+        let session = |id| table.get(id).map(|member| member.session);
+        let is_old = |id| self.old.get(&id).is_some_and(|old| Some(*old) == session(id));
+        let wanted = table.neighbours_without(&is_old);
+        self.links.retain(|id, link| wanted.contains(id) && Some(link.session) == session(*id));
+        for (id, session) in wanted.into_iter().filter_map(|id| Some((id, session(id)?))) {
+            self.links.entry(id).or_insert_with(|| Link::new(id, session));
+        }
+    }
+
+    /// Sends what is due. Returns when to call again.
+    pub(super) fn proceed(
+        &mut self,
+        store: &Store,
+        table: &Table,
+        net: &mut Transport,
+    ) -> Timestamp {
+        if self.is_urgent {
+            self.review(table);
+        }
+        let retry_at = self.links.values_mut().map(|link| link.flush(store, table, net)).min();
+        if self.repair_at(&net.cx) <= net.cx.now {
+            self.round(store, table, net);
+        }
+        self.repair_at(&net.cx).min(retry_at.unwrap_or(Timestamp::MAX))
+    }
+
+    fn repair_at(&self, cx: &Context) -> Timestamp {
+        let links = self.links.values().map(|link| link.repair_at(cx.me.interval()));
+        let due = links.chain(self.is_review_due.then_some(cx.now)).min();
+        due.unwrap_or(Timestamp::MAX).max(self.round_at)
+    }
+
+    /// Does one round of repair. It has only one pull, because a second would bring the same.
+    fn round(&mut self, store: &Store, table: &Table, net: &mut Transport) {
+        let (now, interval) = (net.cx.now, net.cx.me.interval());
+        // A pull walks the store, so rounds are rarer in a large cluster. Their batches are fuller.
+        let members = u32::try_from(table.len()).unwrap_or(u32::MAX).clamp(250, 1_000);
+        self.round_at = now.saturating_add((interval * members / 1_000).max(net.slack()));
+        let is_busy = now < self.calm_at || net.slack() > interval / 2;
+        let latest = now.saturating_add(interval * DEFERRED_MAX);
+        if is_busy && !self.is_urgent && now < *self.deferred_until.get_or_insert(latest) {
+            return;
+        }
+        self.deferred_until = None;
+        self.review(table);
+        let due = self.links.values_mut().filter(|link| link.repair_at(interval) <= now);
+        let (pulls, others): (Vec<_>, Vec<_>) = due.partition(|link| link.must_pull(store));
+        let pull = pulls.into_iter().min_by_key(|link| link.repair_at(interval));
+        for link in others.into_iter().chain(pull) {
+            link.repair(store, table, net);
+        }
+    }
+}

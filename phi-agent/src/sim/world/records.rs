@@ -1,0 +1,39 @@
+//! Changes services and labels during random faults, and compares the members' records.
+
+use std::time::Duration;
+
+use super::World;
+use crate::sim::history::Observation;
+use crate::sim::place::HostId;
+use crate::sim::scenario::Faults;
+
+impl World {
+    /// Lets one host change its record now and then, while a random fault lasts.
+    pub(super) fn change_a_record(&mut self) {
+        let is_random = matches!(self.scenario.faults, Faults::Random);
+        if !is_random || self.truth.is_quiet(Duration::ZERO) || !self.dice.chance(0.2) {
+            return;
+        }
+        let (index, roll) = (self.dice.below(self.hosts.len()), self.dice.below(256));
+        if self.hosts.get(index).is_some_and(crate::sim::host::Host::can_run) {
+            let id = HostId::new(index);
+            self.with_process(id, |process, now, _| process.change_record(roll, now));
+        }
+    }
+
+    /// Shows the checkers each member that is wrong about another one's record.
+    pub(super) fn compare_records(&mut self) {
+        if !self.truth.is_quiet(self.scenario.bounds.agree_within) {
+            return; // the checker would excuse every difference
+        }
+        let hosts = self.hosts.iter().enumerate();
+        let running = hosts.filter_map(|(index, host)| Some((index, host.process.as_ref()?)));
+        let wrong = running.clone().filter_map(|(observer, process)| {
+            let (subject, _) = running.clone().find(|(_, owner)| !process.knows_record(owner))?;
+            Some(Observation::WrongRecord { observer, subject })
+        });
+        for observation in wrong.collect::<Vec<_>>() {
+            self.check(observation);
+        }
+    }
+}

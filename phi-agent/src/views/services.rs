@@ -1,0 +1,178 @@
+//! The JSON documents about services and verdicts.
+
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::value::{MonoNs, seconds, wall};
+use crate::driver::{ServiceSnapshot, finite};
+use crate::ident::Name;
+use crate::services::verdict::{Ground, Verdict};
+use crate::services::{ServiceEvent, ServiceObservation, ServiceReason, ServiceState};
+
+/// `GET /v1/services`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ServicesView {
+    pub(crate) as_of_ns: MonoNs,
+    /// The number of the last event that is included.
+    pub(crate) seq: u64,
+    pub(crate) services: Vec<ServiceView>,
+    /// The newest events, if the client asked for them.
+    pub(crate) events: Vec<ServiceEventView>,
+}
+
+/// A [`ServiceObservation`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ServiceView {
+    pub(crate) member: Name,
+    pub(crate) id: String,
+    pub(crate) addr: SocketAddr,
+    pub(crate) service: Name,
+    pub(crate) state: ServiceState,
+    pub(crate) reason: ServiceReason,
+    pub(crate) code: Option<u8>,
+    /// The reason, for people.
+    pub(crate) why: String,
+    pub(crate) since: String,
+    pub(crate) state_age_s: f64,
+    pub(crate) host_check: bool,
+    pub(crate) phi: Option<f64>,
+}
+
+/// A change of a service.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ServiceEventView {
+    pub(crate) event: String,
+    pub(crate) seq: u64,
+    pub(crate) time: String,
+    pub(crate) mono_ns: MonoNs,
+    #[serde(flatten)]
+    pub(crate) service: ServiceView,
+}
+
+/// The body of `PUT /v1/services/{name}`.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct BeatRequest {
+    pub(crate) every_s: Option<f64>,
+    pub(crate) reason: ServiceReason,
+    pub(crate) code: u8,
+}
+
+/// `GET /v1/verdict`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct VerdictView {
+    pub(crate) state: ServiceState,
+    pub(crate) why: String,
+    pub(crate) as_of_ns: MonoNs,
+    pub(crate) since_ns: MonoNs,
+}
+
+impl ServicesView {
+    pub(crate) fn new(seen: &ServiceSnapshot, with_history: bool) -> Self {
+        let events = seen.history.iter().filter(|_| with_history);
+        Self {
+            as_of_ns: MonoNs(seen.as_of),
+            seq: seen.history.last().map_or(0, |event| event.number),
+            services: seen.sorted().iter().map(|it| ServiceView::new(it, seen.as_of)).collect(),
+            events: events.map(|event| ServiceEventView::new(event)).collect(),
+        }
+    }
+}
+
+impl Default for ServicesView {
+    fn default() -> Self {
+        Self {
+            as_of_ns: MonoNs(Timestamp::ORIGIN),
+            seq: 0,
+            services: Vec::new(),
+            events: Vec::new(),
+        }
+    }
+}
+
+impl ServiceView {
+    fn new(it: &ServiceObservation, now: Timestamp) -> Self {
+        Self {
+            member: it.member.clone(),
+            id: it.id.to_string(),
+            addr: it.addr,
+            service: it.name.clone(),
+            state: it.state,
+            reason: it.reason,
+            code: it.code,
+            why: why(it.reason, it.code),
+            since: wall(it.since),
+            state_age_s: seconds(now.saturating_since(it.since).into()),
+            host_check: it.host_check,
+            phi: it.phi.and_then(finite),
+        }
+    }
+
+    /// Returns `host/service`.
+    pub(crate) fn path(&self) -> String {
+        format!("{}/{}", self.member, self.service)
+    }
+}
+
+impl ServiceEventView {
+    pub(crate) fn new(ServiceEvent { number, at, service }: &ServiceEvent) -> Self {
+        let is_removed = service.reason == ServiceReason::Removed;
+        Self {
+            event: format!(
+                "service-{}",
+                if is_removed { "removed" } else { service.state.as_str() }
+            ),
+            seq: *number,
+            time: wall(*at),
+            mono_ns: MonoNs(*at),
+            service: ServiceView::new(service, *at),
+        }
+    }
+}
+
+impl Default for BeatRequest {
+    fn default() -> Self {
+        Self { every_s: None, reason: ServiceReason::Alive, code: 0 }
+    }
+}
+
+impl VerdictView {
+    pub(crate) fn new(Verdict { state, ground, since }: Verdict, now: Timestamp) -> Self {
+        let why = match ground {
+            Ground::Majority => "this host sees a majority of the members".to_owned(),
+            Ground::Minority => "this host sees no majority of the members".to_owned(),
+            Ground::CatchingUp => "this agent may have missed news, and is catching up".to_owned(),
+            Ground::Unsettled => "more hosts are suspect; this may be a partition".to_owned(),
+            Ground::NeverSeen => "this agent does not know that name".to_owned(),
+            Ground::Member(liveness) => format!("the state of its agent is {}", liveness.as_str()),
+            Ground::Service(reason, code) => why(reason, code),
+        };
+        Self { state, why, as_of_ns: MonoNs(now), since_ns: MonoNs(since) }
+    }
+}
+
+fn why(reason: ServiceReason, code: Option<u8>) -> String {
+    let text = match reason {
+        ServiceReason::Alive => "its heartbeats arrive",
+        ServiceReason::Ended => "it ended as planned",
+        ServiceReason::Starting => "it is starting",
+        ServiceReason::Failed => "it reported a failure",
+        ServiceReason::Exited => "its process exited",
+        ServiceReason::Killed => "its process was killed",
+        ServiceReason::CheckFailed => "its check failed",
+        ServiceReason::CheckTimeout => "its check did not finish in time",
+        ServiceReason::Silent => "its heartbeats stopped",
+        ServiceReason::AgentRestarted => "its agent has restarted, and waits for a heartbeat",
+        ServiceReason::HostUnreachable => "its host does not answer any more",
+        ServiceReason::AgentAbsent => "its agent is absent, but its host may still work",
+        ServiceReason::AgentLeft => "its agent has left the cluster",
+        ServiceReason::Suspect => "its agent is suspect",
+        ServiceReason::CutOff => "this host is cut off",
+        ServiceReason::Removed => "it was removed from the list",
+        ServiceReason::Outdated => "its agent has not confirmed its state yet",
+    };
+    let unit = if reason == ServiceReason::Killed { "by signal" } else { "with status" };
+    code.map_or_else(|| text.to_owned(), |code| format!("{text} {unit} {code}"))
+}

@@ -1,0 +1,200 @@
+//! Datagrams of kind 17: the records of members.
+//!
+//! A packet and a record are both lists of (type, length, value). Readers skip types that they do
+//! not know, and forward a record as the bytes that its owner wrote.
+
+use bincode::{Decode, Encode};
+
+use super::body::{self, DecodeBodyError};
+use super::bounded::{Labels, List};
+use super::report::Query;
+use super::service::{SERVICES_MAX, Service, ServiceReason};
+use crate::ident::{Incarnation, Name, NodeId};
+
+/// The most bytes of a record or a filter in one datagram.
+pub(crate) const CHUNK_BYTES: usize = 1_000;
+/// The most hosts that one member checks.
+pub(crate) const CHECKED_MAX: usize = 16;
+/// The most chunks of one record. The longest record of this version needs six.
+const CHUNKS_MAX: u8 = 8;
+/// The start of the padding of a [`Query`] that offers records. Older agents ignore the padding.
+const OFFER: &[u8] = b"records";
+
+type Fields = Vec<(u8, Vec<u8>)>;
+
+/// Orders the records of one member.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub(crate) struct Version {
+    pub(crate) incarnation: Incarnation,
+    pub(crate) counter: u32,
+}
+
+/// What a member says about itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Content {
+    /// The version of its agent.
+    pub(crate) agent: Option<Name>,
+    /// Its labels, if they changed after its start.
+    pub(crate) labels: Option<Labels>,
+    pub(crate) services: Vec<Service>,
+    /// What its checks of other hosts found.
+    pub(crate) checks: Vec<(NodeId, Check)>,
+}
+
+/// A result of host checks that other members need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum Check {
+    /// The check fails although the agent is up.
+    Blocked,
+    /// The check worked before, and fails while the agent is absent in this start.
+    Fails(u64),
+    /// The host answers, although another member says that the check fails.
+    Answers,
+}
+
+/// The body of a datagram.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Packet {
+    /// A hash of the sender's records of all members that are present.
+    pub(crate) digest: u64,
+    /// Asks for the receiver's digest.
+    pub(crate) asks: bool,
+    /// Says that the receiver must acknowledge the chunks and pass them on.
+    pub(crate) is_news: bool,
+    /// Asks for all records that are not in this filter.
+    pub(crate) pull: Option<Filter>,
+    pub(crate) chunks: Vec<Chunk>,
+    pub(crate) acks: Vec<(NodeId, Version)>,
+}
+
+/// A Bloom filter of records.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Filter {
+    pub(crate) salt: u64,
+    pub(crate) bits: Vec<u8>,
+}
+
+/// A record, or a part of a long one. Members with equal records share a chunk.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Chunk {
+    pub(crate) owners: Vec<(NodeId, Version)>,
+    pub(crate) index: u8,
+    pub(crate) count: u8,
+    pub(crate) bytes: Vec<u8>,
+}
+
+impl Content {
+    /// Returns whether it has nothing but the agent's version. Such a record is never urgent.
+    pub(crate) const fn is_bare(&self) -> bool {
+        self.labels.is_none() && self.services.is_empty() && self.checks.is_empty()
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let number = |reason| (0..).zip(ServiceReason::NUMBERED).find(|it| it.1 == reason);
+        let services = self.services.iter().map(|it| {
+            (&it.name, number(it.reason).map_or(u8::MAX, |it| it.0), it.code, it.changes)
+        });
+        let fields = [
+            self.agent.as_ref().map(|agent| (1, bytes(agent))),
+            self.labels.as_ref().map(|labels| (2, bytes(labels))),
+            list(3, &services.collect::<Vec<_>>()),
+            list(4, &self.checks),
+        ];
+        bytes(&fields.into_iter().flatten().collect::<Fields>())
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+        let mut content = Self::default();
+        for (kind, value) in body::decode::<Fields>(bytes)? {
+            match kind {
+                1 => content.agent = Some(body::decode(&value)?),
+                2 => content.labels = Some(body::decode(&value)?),
+                3 => content.services = decode_services(&value)?,
+                4 => content.checks = body::decode(&value)?,
+                _of_a_later_version => {}
+            }
+        }
+        (content.checks.len() <= CHECKED_MAX).then_some(content).ok_or(DecodeBodyError)
+    }
+}
+
+fn decode_services(bytes: &[u8]) -> Result<Vec<Service>, DecodeBodyError> {
+    let list: List<(Name, u8, u8, u8), SERVICES_MAX> = body::decode(bytes)?;
+    if !list.as_slice().is_sorted_by(|a, b| a.0 < b.0) {
+        return Err(DecodeBodyError);
+    }
+    let services = list.as_slice().iter().cloned().map(|(name, number, code, changes)| {
+        let reason = ServiceReason::NUMBERED.get(usize::from(number)).copied();
+        Service { name, reason: reason.unwrap_or(ServiceReason::Outdated), code, changes }
+    });
+    Ok(services.collect())
+}
+
+impl Packet {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let fields = [
+            self.asks.then_some((1, Vec::new())),
+            self.is_news.then_some((2, Vec::new())),
+            self.pull.as_ref().map(|filter| (3, bytes(filter))),
+            list(4, &self.chunks),
+            list(5, &self.acks),
+        ];
+        bytes(&(self.digest, fields.into_iter().flatten().collect::<Fields>()))
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+        let (digest, fields): (u64, Fields) = body::decode(bytes)?;
+        let mut packet = Self { digest, ..Self::default() };
+        for (kind, value) in fields {
+            match kind {
+                1 => packet.asks = true,
+                2 => packet.is_news = true,
+                3 => packet.pull = Some(body::decode(&value)?),
+                4 => packet.chunks = body::decode(&value)?,
+                5 => packet.acks = body::decode(&value)?,
+                _of_a_later_version => {}
+            }
+        }
+        let is_legal = |it: &Chunk| {
+            it.index < it.count && it.count <= CHUNKS_MAX && it.bytes.len() <= CHUNK_BYTES
+        };
+        packet.chunks.iter().all(is_legal).then_some(packet).ok_or(DecodeBodyError)
+    }
+}
+
+/// Returns a question to `to` about itself, which offers records. Older agents send a `Report`.
+pub(crate) fn offer(to: NodeId, incarnation: Incarnation) -> Query {
+    let padding = std::array::from_fn(|place| OFFER.get(place).copied().unwrap_or(0));
+    Query { incarnation, subject: to, padding }
+}
+
+pub(crate) fn is_offer(query: &Query) -> bool {
+    query.padding.starts_with(OFFER)
+}
+
+/// Encodes a value. That cannot fail for the types of this file.
+pub(crate) fn bytes(value: &impl Encode) -> Vec<u8> {
+    body::encode(value).unwrap_or_default()
+}
+
+fn list<T: Encode>(kind: u8, elements: &[T]) -> Option<(u8, Vec<u8>)> {
+    (!elements.is_empty()).then(|| (kind, bytes(&elements)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_format_is_stable_and_skips_unknown_fields() {
+        let name = |text: &str| text.parse::<Name>().unwrap();
+        let pg = Service { name: name("pg"), reason: ServiceReason::Killed, code: 9, changes: 2 };
+        let content = Content { agent: Some(name("1")), services: vec![pg], ..Content::default() };
+        let fields = [1, 2, 1, b'1', 3, 7, 1, 2, b'p', b'g', 5, 9, 2];
+        assert_eq!(content.encode(), [&[2][..], &fields].concat());
+        assert_eq!(Content::decode(&[&[3, 99, 1, 0][..], &fields].concat()), Ok(content));
+        let packet = Packet { digest: 7, asks: true, ..Packet::default() };
+        assert_eq!(packet.encode(), [7, 1, 1, 0]);
+        assert_eq!(Packet::decode(&[7, 2, 99, 1, 0, 1, 0]), Ok(packet));
+    }
+}

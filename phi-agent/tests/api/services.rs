@@ -1,0 +1,213 @@
+//! Goal: services, `phi beat`, `phi wait`, handlers and embedded agents work from end to end.
+
+#![expect(clippy::expect_used, reason = "the values in these tests are legal")]
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use phi_agent::api::ask_error::AskError;
+use phi_agent::api::client::ApiClient;
+use phi_agent::driver::{Agent, Handle, Options};
+use phi_agent::proto::Liveness;
+use phi_agent::services::ServiceReason as Reason;
+use phi_agent::wire::Labels;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::Command;
+use tokio::time::{sleep, timeout};
+
+use crate::agents::{LIMIT, options, serve, start, until_up};
+use crate::openapi::{ask, check, until};
+
+const HOUR: Duration = Duration::from_secs(3_600);
+
+fn phi(socket: &Path, words: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+    command.env("PHI_SOCKET", socket).args(words.split(' ')).kill_on_drop(true);
+    command
+}
+
+async fn code(command: &mut Command) -> i32 {
+    let output = timeout(LIMIT, command.output()).await.expect("in time").expect("it runs");
+    output.status.code().expect("no signal")
+}
+
+async fn until_service(agent: &Handle, name: &str, reason: Reason) {
+    let is_so = async || {
+        let all = agent.services().await.expect("it runs");
+        all.iter().any(|it| it.name.as_str() == name && it.reason == reason)
+    };
+    let reached = async {
+        while !is_so().await {
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    assert!(timeout(LIMIT, reached).await.is_ok(), "{name} is not {reason:?}");
+}
+
+fn with_state(name: &str, seed: &Agent, dir: &Path) -> Agent {
+    let options = options(name, Some(seed.handle().local_addr()));
+    Agent::start(Options { state_dir: Some(dir.join(name)), ..options }).expect("it starts")
+}
+
+#[tokio::test]
+async fn each_source_reports_its_reason() {
+    let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
+    let ((socket, _stop), db) = (serve(&db, dir.path()), db.handle());
+    for (script, status, reason) in [
+        ("exit 3", 3, Reason::Exited),
+        ("true", 0, Reason::Ended),
+        ("kill -9 $$", 137, Reason::Killed),
+        ("kill $PPID; exec sleep 99", 143, Reason::Ended),
+    ] {
+        assert_eq!(code(phi(&socket, "beat job -- sh -c").arg(script)).await, status);
+        until_service(&db, "job", reason).await;
+    }
+    for (words, script, reason) in [
+        ("beat a --while", "true", Reason::Alive),
+        ("beat b --while", "false", Reason::CheckFailed),
+        ("beat c --ended-on 7 --while", "exit 7", Reason::Ended),
+        ("beat d --limit 50ms --while", "sleep 2", Reason::CheckTimeout),
+        ("beat e --every 50ms -- sh -c", "kill -STOP $$", Reason::Silent),
+    ] {
+        let _beat = phi(&socket, words).arg(script).spawn().expect("it runs");
+        until_service(&db, &words[5..6], reason).await;
+    }
+    let mut beat = phi(&socket, "beat w --watchdog --every 50ms -- sh -c");
+    beat.arg("echo $NOTIFY_SOCKET; exec sleep 99").env("TMPDIR", dir.path());
+    let mut beat = beat.stdout(Stdio::piped()).spawn().expect("it runs");
+    let path = BufReader::new(beat.stdout.take().expect("piped")).lines().next_line().await;
+    let program = std::os::unix::net::UnixDatagram::unbound().expect("a socket");
+    program.send_to(b"STATUS=x\nWATCHDOG=1\n", path.expect("text").expect("a line")).expect("sent");
+    until_service(&db, "w", Reason::Alive).await;
+    until_service(&db, "w", Reason::Silent).await;
+}
+
+#[tokio::test]
+async fn answers_and_exit_codes_follow_the_state() {
+    let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
+    let (socket, _stop) = serve(&db, dir.path());
+    for (words, expected) in [
+        ("wait /pg down --timeout 0s", 75),
+        ("beat pg --every 1h", 0),
+        ("wait db/pg up --for 200ms", 0),
+        ("wait db/pg down --timeout 0s", 1),
+        ("wait db up --for 1h --timeout 0s", 75),
+        ("wait --majority", 0),
+        ("status db/pg", 0),
+        ("beat pg -- false", 1),
+        ("wait /pg down", 0),
+        ("status db/pg", 4),
+        ("status", 4),
+        ("wait db/pg", 2),
+        ("beat other --forget", 1),
+    ] {
+        assert_eq!(code(&mut phi(&socket, words)).await, expected, "{words}");
+    }
+    for (schema, method, target) in [
+        ("Services", "GET", "/v1/services?history=true"),
+        ("ServiceSnapshot", "GET", "/v1/service-events"),
+        ("Verdict", "GET", "/v1/verdict?who=/pg"),
+        ("Status", "GET", "/v1/status"),
+        ("Problem", "PUT", "/v1/services/a%20b"),
+    ] {
+        check(schema, &ask(&socket, method, target, 1).await[0]);
+    }
+    let metrics = ApiClient::new(socket).metrics().await.expect("it answers");
+    assert!(metrics.contains("phi_service_down{member=\"db\",name=\"pg\"} 1"), "{metrics}");
+}
+
+#[tokio::test]
+async fn services_and_handlers_survive_a_restart_of_the_agent() {
+    let (dir, other) = (tempfile::tempdir().expect("a directory"), start("other", None));
+    let (db, pg) = (with_state("db", &other, dir.path()), "pg".parse().expect("a name"));
+    let (socket, stop) = serve(&db, dir.path());
+    let script = dir.path().join("handler");
+    std::fs::write(&script, "#!/bin/sh\ngrep -q $PHI_EVENT && echo $PHI_EVENT:$PHI_EVENT_SERVICE")
+        .and_then(|()| std::fs::set_permissions(&script, PermissionsExt::from_mode(0o700)))
+        .expect("writable");
+    until_up(&db.handle(), 1).await;
+    let handler = phi(&socket, "events /pg -f --exec").arg(script).stdout(Stdio::piped()).spawn();
+    let mut handler = handler.expect("it runs");
+    let mut lines = BufReader::new(handler.stdout.take().expect("piped")).lines();
+    let mut next = async || timeout(LIMIT, lines.next_line()).await.ok()?.ok()?;
+    assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
+    db.handle().beat(&pg, HOUR).await.expect("accepted");
+    assert_eq!(next().await.as_deref(), Some("service-up:pg"));
+    until_service(&other.handle(), "pg", Reason::Alive).await;
+
+    drop(stop);
+    db.handle().leave(Some(HOUR)).await.expect("it runs");
+    assert_eq!(next().await.as_deref(), Some("gap:"));
+    until_service(&other.handle(), "pg", Reason::AgentAbsent).await;
+    let (minority, _stop) = serve(&other, &dir.path().join("db"));
+    assert_eq!(code(&mut phi(&minority, "wait db down --timeout 0s")).await, 75);
+    assert_eq!(code(&mut phi(&minority, "wait --majority --timeout 0s")).await, 1);
+    assert_eq!(code(&mut phi(&socket, "wait --majority")).await, 69);
+
+    let db = with_state("db", &other, dir.path());
+    let _served = serve(&db, dir.path());
+    assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
+    until_service(&other.handle(), "pg", Reason::AgentRestarted).await;
+    db.handle().end_service(&pg).await.expect("accepted");
+    assert_eq!(next().await.as_deref(), Some("service-ended:pg"));
+    let pid = Pid::from_raw(handler.id().expect("it runs").cast_signed());
+    kill(pid, Signal::SIGTERM).expect("its own child");
+    assert!(handler.wait().await.expect("it ends").success());
+}
+
+#[tokio::test]
+async fn the_live_members_show_new_labels_and_a_panic_is_down() {
+    let db = start("db", None);
+    let web = start("web", Some(db.handle().local_addr()));
+    let mut live = db.handle().watch().await.expect("it runs");
+    until_up(&web.handle(), 1).await;
+    let labels = Labels::new([("a".parse().expect("a name"), "b".into())].into()).expect("legal");
+    web.handle().set_labels(labels.clone()).await.expect("it runs");
+    let relabelled = live.wait_for(|all| all.len() == 2 && all[1].labels == labels);
+    timeout(LIMIT, relabelled).await.expect("in time").expect("it runs");
+    let owner = tokio::spawn(async move {
+        let _web = web;
+        panic!("as planned");
+    });
+    assert!(owner.await.is_err());
+    until(&db.handle(), "web", Liveness::Down).await;
+    assert_eq!(live.borrow().len(), 1);
+}
+
+#[tokio::test]
+async fn a_good_bye_right_after_a_rejoin_arrives() {
+    let (dir, a) = (tempfile::tempdir().expect("a directory"), start("a", None));
+    let b = start("b", Some(a.handle().local_addr()));
+    for (name, met) in [("at-once", 0), ("after-the-seed", 1)] {
+        let first = with_state(name, &a, dir.path());
+        until(&b.handle(), name, Liveness::Up).await;
+        first.handle().leave(Some(HOUR)).await.expect("it runs");
+        until(&b.handle(), name, Liveness::Away).await;
+        let second = with_state(name, &a, dir.path());
+        until_up(&second.handle(), met).await;
+        second.leave().await.expect("it leaves");
+        until(&a.handle(), name, Liveness::Left).await;
+        until(&b.handle(), name, Liveness::Left).await;
+    }
+}
+
+#[tokio::test]
+async fn a_stream_notices_a_frozen_agent() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let frozen = tokio::net::UnixListener::bind(dir.path().join("s")).expect("a free path");
+    let begin = async {
+        let (mut stream, _) = frozen.accept().await.expect("a client");
+        stream.read_u8().await.expect("a request");
+        let head = b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
+        stream.write_all(head).await.expect("it reads");
+        stream
+    };
+    let client = ApiClient::new(dir.path().join("s"));
+    let (_open, events) = tokio::join!(begin, client.events());
+    let end = timeout(LIMIT, events.expect("a stream").next()).await.expect("in time");
+    assert!(matches!(end, Err(AskError::TimedOut { .. })), "{end:?}");
+}
