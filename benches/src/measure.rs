@@ -65,7 +65,7 @@ impl Course {
         course.gaps = course.steps().filter(Step::is_scored).count() as u64;
         ensure!(
             course.gaps > 0,
-            "{}: too short, because the first {WARM_UP_BEATS} heartbeats are not scored",
+            "{}: too short, because the first {WARM_UP_BEATS} heartbeats are not scored. Record more",
             course.trace.name
         );
         Ok(course)
@@ -143,17 +143,53 @@ pub(crate) struct Measured {
 /// Source: the metrics for accuracy and speed in \[Chen02\]. Here `T_D` is counted for each
 /// heartbeat.
 pub(crate) fn measure(entry: &Entry, course: &Course, thresholds: &[f64]) -> Result<Vec<Measured>> {
-    let at_once = if entry.learns_from_verdicts { 1 } else { thresholds.len().max(1) };
+    replays(entry, course, thresholds, true)
+}
+
+/// Measures like [`measure`], but faster: the 99th percentile is left out, and is NaN.
+pub(crate) fn means(entry: &Entry, course: &Course, thresholds: &[f64]) -> Result<Vec<Measured>> {
+    replays(entry, course, thresholds, false)
+}
+
+/// Counts only the false alarms at ascending `thresholds`.
+///
+/// Timeouts never fall as thresholds rise. So most silences need only the lowest threshold.
+pub(crate) fn false_alarms(entry: &Entry, course: &Course, thresholds: &[f64]) -> Result<Vec<u64>> {
+    let mut counts = vec![0; thresholds.len()];
+    let at_once = at_once(entry, thresholds);
+    for (thresholds, counts) in thresholds.chunks(at_once).zip(counts.chunks_mut(at_once)) {
+        let mut detector = (entry.start)(&course.trace)?;
+        let mut exceeded = 0;
+        for step in course.steps() {
+            detector.on_heartbeat(step.arrival, exceeded > 0 && entry.learns_from_verdicts);
+            let is_exceeded = |threshold: &&f64| step.gap > Some(detector.timeout_at(**threshold));
+            exceeded = thresholds.iter().take_while(is_exceeded).count();
+            counts.iter_mut().take(exceeded).for_each(|it| *it += u64::from(step.is_scored()));
+        }
+    }
+    Ok(counts)
+}
+
+/// Returns how many thresholds one replay can serve.
+fn at_once(entry: &Entry, thresholds: &[f64]) -> usize {
+    if entry.learns_from_verdicts { 1 } else { thresholds.len().max(1) }
+}
+
+fn replays(
+    entry: &Entry,
+    course: &Course,
+    thresholds: &[f64],
+    with_p99: bool,
+) -> Result<Vec<Measured>> {
     let mut measured = Vec::with_capacity(thresholds.len());
-    for thresholds in thresholds.chunks(at_once) {
-        measured.extend(replay(entry, course, thresholds)?);
+    for thresholds in thresholds.chunks(at_once(entry, thresholds)) {
+        let tallies = thresholds.iter().map(|it| Tally::new(*it, course, with_p99));
+        measured.extend(replay(entry, course, tallies.collect())?);
     }
     Ok(measured)
 }
 
-fn replay(entry: &Entry, course: &Course, thresholds: &[f64]) -> Result<Vec<Measured>> {
-    let mut tallies: Vec<Tally> =
-        thresholds.iter().map(|threshold| Tally::new(*threshold, course)).collect();
+fn replay(entry: &Entry, course: &Course, mut tallies: Vec<Tally>) -> Result<Vec<Measured>> {
     let mut detector = (entry.start)(&course.trace)?;
     let mut suspects = false;
     for step in course.steps() {
@@ -174,17 +210,17 @@ struct Tally {
     false_alarms: u64,
     crashes: u64,
     detection_sum_ns: f64,
-    detection_longest: Longest,
+    detection_longest: Option<Longest>,
 }
 
 impl Tally {
-    fn new(threshold: f64, course: &Course) -> Self {
+    fn new(threshold: f64, course: &Course, with_p99: bool) -> Self {
         Self {
             threshold,
             false_alarms: 0,
             crashes: course.beats,
             detection_sum_ns: 0.0,
-            detection_longest: Longest::percent(course.beats),
+            detection_longest: with_p99.then(|| Longest::percent(course.beats)),
         }
     }
 
@@ -196,7 +232,9 @@ impl Tally {
                 break; // later crashes are detected at once as well
             }
             self.detection_sum_ns += detection_ns;
-            self.detection_longest.record(detection_ns);
+            if let Some(longest) = &mut self.detection_longest {
+                longest.record(detection_ns);
+            }
         }
     }
 
@@ -204,7 +242,7 @@ impl Tally {
         Measured {
             false_alarms: self.false_alarms,
             detection_mean_ns: self.detection_sum_ns / self.crashes.max(1) as f64,
-            detection_p99_ns: self.detection_longest.least(),
+            detection_p99_ns: self.detection_longest.map_or(f64::NAN, |longest| longest.least()),
         }
     }
 }
@@ -282,5 +320,15 @@ mod tests {
         let course = Course::every_10_ns(&[]);
         assert_eq!(measured(&course, 1.0).false_alarms, 0);
         assert_eq!(measured(&course, 0.9).false_alarms, 99);
+    }
+
+    #[test]
+    fn the_fast_count_of_false_alarms_is_exact_for_all_detectors() {
+        let course = Course::of_world("lossburst", 1_500);
+        for entry in all() {
+            let full = measure(&entry, &course, &entry.thresholds).expect("legal");
+            let fast = false_alarms(&entry, &course, &entry.thresholds).expect("legal");
+            assert!(full.iter().map(|it| it.false_alarms).eq(fast), "{}", entry.name);
+        }
     }
 }

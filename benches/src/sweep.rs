@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use rayon::prelude::*;
 
 use crate::detectors::Entry;
-use crate::measure::{Course, Measured, measure};
+use crate::measure::{Course, Measured, false_alarms, means, measure};
 use crate::networks::Set;
 
 /// The search for a threshold divides the distance between two thresholds by `PARTS`, and does that
@@ -24,7 +24,12 @@ pub(crate) struct Sweep<'a> {
     /// The results of each network, by threshold. Thresholds are positive, so their bits have the
     /// same order.
     networks: BTreeMap<u64, Vec<Cell>>,
+    /// The mean rate of false alarms, also at thresholds that only the search has tried.
+    rates: BTreeMap<u64, f64>,
 }
+
+/// A way to measure one recording.
+type Method = fn(&Entry, &Course, &[f64]) -> Result<Vec<Measured>>;
 
 /// The results at one threshold, on one recording or on several.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -62,18 +67,23 @@ impl Cell {
 }
 
 impl<'a> Sweep<'a> {
-    /// Measures a detector at all its thresholds.
+    /// Measures a detector at all its thresholds. Only those that are added or found later get a
+    /// 99th percentile.
     pub(crate) fn new(entry: &'a Entry, set: &'a Set) -> Result<Self> {
-        let mut sweep = Self { entry, set, networks: BTreeMap::new() };
-        sweep.add(&entry.thresholds)?;
+        let mut sweep = Self { entry, set, networks: BTreeMap::new(), rates: BTreeMap::new() };
+        sweep.add_by(means, &entry.thresholds)?;
         Ok(sweep)
     }
 
     /// Measures at more thresholds.
     pub(crate) fn add(&mut self, thresholds: &[f64]) -> Result<()> {
+        self.add_by(measure, thresholds)
+    }
+
+    fn add_by(&mut self, method: Method, thresholds: &[f64]) -> Result<()> {
         let of_course = |course: &Course| -> Result<Vec<Cell>> {
             let context = || format!("{} on {}", self.entry.name, course.trace.name);
-            let measured = measure(self.entry, course, thresholds).with_context(context)?;
+            let measured = method(self.entry, course, thresholds).with_context(context)?;
             Ok(measured.iter().map(|measured| Cell::of(course, measured)).collect())
         };
         let courses = self.set.courses.par_iter().map(of_course).collect::<Result<Vec<_>>>()?;
@@ -83,7 +93,9 @@ impl<'a> Sweep<'a> {
                     places.iter().filter_map(|place| courses.get(*place)?.get(number)).copied(),
                 )
             };
-            let networks = self.set.networks.iter().map(|(_, places)| cells(places)).collect();
+            let networks: Vec<Cell> =
+                self.set.networks.iter().map(|(_, places)| cells(places)).collect();
+            self.rates.insert(threshold.to_bits(), Cell::mean(networks.iter().copied()).rate);
             self.networks.insert(threshold.to_bits(), networks);
         }
         Ok(())
@@ -109,18 +121,38 @@ impl<'a> Sweep<'a> {
             let step = libm::pow(within / below, 1.0 / f64::from(PARTS));
             let inner: Vec<f64> =
                 (1..PARTS).map(|part| below * libm::pow(step, f64::from(part))).collect();
-            self.add(&inner)?;
+            self.probe(&inner)?;
         }
-        Ok(self.first(rate).and_then(|(below, within)| within.or(Some(below))))
+        let found = self.first(rate).map(|(below, within)| within.unwrap_or(below));
+        self.add(found.as_slice())?;
+        Ok(found)
+    }
+
+    /// Finds the rates at ascending `thresholds`.
+    fn probe(&mut self, thresholds: &[f64]) -> Result<()> {
+        // Intervals over several networks interpolate the detection times at all thresholds.
+        if self.set.networks.len() > 1 {
+            return self.add_by(means, thresholds);
+        }
+        let courses = &self.set.courses;
+        let counts = courses.par_iter().map(|course| false_alarms(self.entry, course, thresholds));
+        let counts = counts.collect::<Result<Vec<_>>>()?;
+        for (number, threshold) in thresholds.iter().enumerate() {
+            let rates = counts.iter().zip(courses).filter_map(|(counts, course)| {
+                Some(*counts.get(number)? as f64 / course.beats as f64)
+            });
+            self.rates.insert(threshold.to_bits(), rates.sum::<f64>() / courses.len() as f64);
+        }
+        Ok(())
     }
 
     /// Returns the lowest threshold within this rate, and the one before it: (before, within). If
     /// even the lowest of all is within, returns (lowest, none).
     fn first(&self, rate: f64) -> Option<(f64, Option<f64>)> {
         let mut before = None;
-        for (bits, cells) in &self.networks {
+        for (bits, found) in &self.rates {
             let threshold = f64::from_bits(*bits);
-            if Cell::mean(cells.iter().copied()).rate <= rate {
+            if *found <= rate {
                 return Some(before.map_or((threshold, None), |before| (before, Some(threshold))));
             }
             before = Some(threshold);
