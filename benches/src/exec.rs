@@ -1,6 +1,6 @@
 //! A detector in any language: a program that reads heartbeats and prints how long it would wait.
 //!
-//! `docs/own-detector.md` explains it to users.
+//! `docs/own-data.md` explains it to users.
 //!
 //! # Protocol
 //!

@@ -2,8 +2,6 @@
 //!
 //! All networks have the same weight, even if some have more recordings.
 
-use std::path::PathBuf;
-
 use anyhow::{Result, bail};
 use phi_bench::results::Recording;
 
@@ -22,15 +20,11 @@ pub(crate) struct Set {
 }
 
 impl Set {
-    /// Returns the recordings in `files`.
+    /// Groups recordings by network.
     ///
     /// # Errors
     ///
-    /// When a file is wrong, or when two recordings have the same name.
-    pub(crate) fn open(files: &[PathBuf]) -> Result<Self> {
-        Self::of(files.iter().map(|file| Trace::open(file)).collect::<Result<_>>()?)
-    }
-
+    /// When a recording is too short, or when two recordings have the same name.
     pub(crate) fn of(traces: Vec<Trace>) -> Result<Self> {
         let mut set = Self::default();
         for trace in traces {

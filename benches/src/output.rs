@@ -2,9 +2,10 @@
 
 use std::fs;
 use std::io::Write;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use serde::Serialize;
 
 /// Writes `contents` to `path`. Missing folders are created.
@@ -14,6 +15,30 @@ pub(crate) fn write_file(path: &Path, contents: impl AsRef<[u8]>) -> Result<()> 
             .with_context(|| format!("{}: cannot create this folder", folder.display()))?;
     }
     fs::write(path, contents).with_context(|| format!("{}: cannot write this file", path.display()))
+}
+
+/// Refuses to write to `out` if that is one of `inputs`, under any name.
+pub(crate) fn keep_inputs<'a>(
+    out: &Path,
+    inputs: impl IntoIterator<Item = &'a PathBuf>,
+) -> Result<()> {
+    let id = |path: &Path| {
+        fs::metadata(path).ok().filter(fs::Metadata::is_file).map(|file| (file.dev(), file.ino()))
+    };
+    // Missing folders are created later, and then `new/../x` is `x`.
+    let mut target = PathBuf::from(".");
+    for part in out {
+        if part == ".." && !target.exists() {
+            target.pop();
+        } else {
+            target.push(part);
+        }
+    }
+    let target = id(&target);
+    if let Some(input) = inputs.into_iter().find(|input| target.is_some() && id(input) == target) {
+        bail!("{}: this input would be overwritten. Choose another output file", input.display());
+    }
+    Ok(())
 }
 
 /// Prints `document` as JSON, in one line.

@@ -83,7 +83,7 @@ fn a_recording_gives_a_page_and_a_threshold() {
 fn a_program_takes_part_in_the_comparison() {
     let folder = tempfile::tempdir().expect("a folder for the test");
     fs::write(folder.path().join("small.txt"), recording()).expect("writable");
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/own-detector.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/own-data.md");
     let page = fs::read_to_string(page).expect("readable");
     let (_, code) = page.split_once("```python\n").expect("a program");
     let (code, _) = code.split_once("```").expect("it ends");

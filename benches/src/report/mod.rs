@@ -26,8 +26,8 @@ use phi_bench::results::Report;
 use crate::compare::compare;
 use crate::detectors::{Entry, all};
 use crate::networks::Set;
-use crate::output::write_file;
-use crate::trace::Trace;
+use crate::output::{keep_inputs, write_file};
+use crate::trace::{Input, Options, Trace};
 use crate::{exec, whatif};
 
 /// The results in the documents: thresholds chosen on 27 recordings, and tried on 72 others.
@@ -42,7 +42,7 @@ const EXAMPLES: &str = "Examples:
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// Recordings to choose thresholds on (plain or gzip)
+    /// Recordings to choose thresholds on: from `phi trace`, ping or fping, or CSV
     #[arg(long, value_name = "FILE", num_args = 1..)]
     trace: Vec<PathBuf>,
     /// Other recordings, to try these thresholds on
@@ -60,9 +60,14 @@ pub(crate) struct Args {
     /// Also write the results to this file
     #[arg(long, value_name = "FILE.json")]
     save: Option<PathBuf>,
+    #[command(flatten)]
+    options: Options,
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
+    for out in args.save.iter().chain([&args.out]) {
+        keep_inputs(out, args.trace.iter().chain(&args.elsewhere).chain(&args.exec))?;
+    }
     let is_measured = !(args.trace.is_empty() && args.exec.is_empty() && args.detector.is_empty());
     let (results, advice) = if is_measured { measured(args)? } else { (committed()?, None) };
     if let Some(path) = &args.save {
@@ -95,16 +100,16 @@ fn measured(args: &Args) -> Result<(Report, Option<String>)> {
         }
         entries.insert(entries.len().min(2), entry); // next to phi in the pictures
     }
-    let known =
-        if args.trace.is_empty() { Set::of(Trace::included()?)? } else { Set::open(&args.trace)? };
-    let elsewhere = Set::open(&args.elsewhere)?;
+    let set = |inputs: &[Input]| Set::of(inputs.iter().map(|it| it.trace.clone()).collect());
+    let inputs = Input::open_all(&args.trace, &args.options)?;
+    let known = if inputs.is_empty() { Set::of(Trace::included()?)? } else { set(&inputs)? };
+    let elsewhere = set(&Input::open_all(&args.elsewhere, &args.options)?)?;
     let results = compare(&entries, &known, &elsewhere)?;
     // One threshold for several networks would be too high for each of them.
     let advice = if args.trace.is_empty() || known.networks.len() > 1 {
         None
     } else {
-        let promise = whatif::longest_promise(&known.courses);
-        whatif::advice(&known.courses, promise).ok().map(|advice| whatif::in_words(&advice))
+        whatif::advice(&inputs, None, None).ok().map(|advice| whatif::in_words(&advice))
     };
     let defaults = defaults::measure(&entries, &known, &elsewhere)?;
     Ok((Report { results, defaults }, advice))

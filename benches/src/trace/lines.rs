@@ -1,27 +1,44 @@
-//! Reads the lines of a text file, plain or gzip. Lines have a maximum length, and errors name the
-//! line.
+//! Reads the lines of a text file: plain or gzip, UTF-8 or UTF-16, with any line ends.
 //!
-//! Only one line is in memory, even if a file has gigabytes or unpacks to gigabytes.
+//! Only a few lines are in memory, even if a file has gigabytes or unpacks to gigabytes.
 
+use std::collections::VecDeque;
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read as _};
+use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
-/// The longest line that is accepted (bytes). The longest line in the included recordings has 300.
-pub(crate) const LINE_BYTES_MAX: u64 = 1_024;
+/// The longest line (bytes).
+pub(super) const LINE_BYTES_MAX: usize = 8_192;
 
-/// The first bytes of a gzip file.
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+/// How much of a file may hold no heartbeat (bytes). A line counts as at least 32 bytes.
+const SKIPPED_BYTES_MAX: usize = 64 << 20;
 
-/// The lines of one file.
+/// The number of lines that decide the format.
+const HEAD_LINES: usize = 1_024;
+
+/// The lines of one file that are not blank.
 pub(crate) struct Lines<'a> {
     reader: Box<dyn BufRead + 'a>,
     source: String,
-    number: u64,
-    bytes: Vec<u8>,
+    /// Lines that were read ahead.
+    head: VecDeque<Line>,
+    current: Line,
+    count: u64,
+    after_cr: bool,
+    skipped_bytes: usize,
+}
+
+/// One line, without its end.
+#[derive(Default)]
+pub(super) struct Line {
+    pub(super) text: String,
+    pub(super) number: u64,
+    /// Whether the line end is missing, as in a file that is still being written.
+    pub(super) may_be_cut: bool,
 }
 
 impl<'a> Lines<'a> {
@@ -29,54 +46,153 @@ impl<'a> Lines<'a> {
     pub(crate) fn open(path: &Path) -> Result<Lines<'static>> {
         let source = path.display().to_string();
         let file = File::open(path).with_context(|| source.clone())?;
-        Lines::of(BufReader::new(file), source)
+        Lines::of(BufReader::new(file), &source)
     }
 
     /// Reads from `reader`. Errors call it `source`.
-    pub(crate) fn of(mut reader: impl BufRead + 'a, source: String) -> Result<Self> {
-        let start = reader.fill_buf().with_context(|| source.clone())?;
-        let reader: Box<dyn BufRead + 'a> = if start.starts_with(&GZIP_MAGIC) {
-            Box::new(BufReader::new(MultiGzDecoder::new(reader)))
-        } else {
-            Box::new(reader)
+    pub(crate) fn of(reader: impl BufRead + 'a, source: &str) -> Result<Self> {
+        let mut lines = Self {
+            reader: decode(Box::new(reader), source).with_context(|| source.to_owned())?,
+            source: source.to_owned(),
+            head: VecDeque::new(),
+            current: Line::default(),
+            count: 0,
+            after_cr: false,
+            skipped_bytes: 0,
         };
-        Ok(Self { reader, source, number: 0, bytes: Vec::new() })
+        while lines.head.len() < HEAD_LINES && lines.read()? {
+            lines.head.push_back(std::mem::take(&mut lines.current));
+        }
+        Ok(lines)
     }
 
-    /// Returns the next line without blanks at its end, or `None` after the last.
-    pub(crate) fn next(&mut self) -> Result<Option<&str>> {
-        self.number += 1;
-        self.bytes.clear();
-        let read = self
-            .reader
-            .by_ref()
-            .take(LINE_BYTES_MAX + 1)
-            .read_until(b'\n', &mut self.bytes)
-            .with_context(|| self.place())?;
-        if read == 0 {
+    /// Returns the first lines, without consuming them.
+    pub(super) fn head(&self) -> impl Iterator<Item = &Line> {
+        self.head.iter()
+    }
+
+    /// Returns the next line, or `None` after the last.
+    pub(super) fn next(&mut self) -> Result<Option<&Line>> {
+        if let Some(line) = self.head.pop_front() {
+            self.current = line;
+        } else if !self.read()? {
             return Ok(None);
         }
-        ensure!(
-            self.bytes.len() as u64 <= LINE_BYTES_MAX,
-            "{}: the line is longer than {LINE_BYTES_MAX} bytes, so this is not a recording",
-            self.place()
-        );
-        let text = str::from_utf8(&self.bytes)
-            .context("the line is not UTF-8")
-            .with_context(|| self.place())?;
-        let text = text.trim_end();
-        let strange = |sign: char| sign.is_control() && sign != '\t';
-        ensure!(!text.contains(strange), "{}: the line contains a control character", self.place());
-        Ok(Some(text))
+        Ok(Some(&self.current))
     }
 
-    /// Returns the name of the file and the number of the last line, for errors.
-    pub(crate) fn place(&self) -> String {
-        format!("{}:{}", self.source, self.number)
+    /// Counts the current line as one without a heartbeat, so that endless input ends.
+    pub(super) fn skip(&mut self) -> Result<()> {
+        self.skipped_bytes += self.current.text.len().max(32);
+        ensure!(
+            self.skipped_bytes <= SKIPPED_BYTES_MAX,
+            "{}: too many lines have no heartbeat. The limit is 2 million lines or 64 MiB",
+            self.place()
+        );
+        Ok(())
+    }
+
+    /// Returns the name of the file and the number of the current line, for errors.
+    pub(super) fn place(&self) -> String {
+        format!("{}:{}", self.source, self.current.number)
     }
 
     /// Returns the name of the file, for errors.
-    pub(crate) fn source(&self) -> &str {
+    pub(super) fn source(&self) -> &str {
         &self.source
     }
+
+    /// Reads the next line that is not blank. Returns false at the end of the file.
+    fn read(&mut self) -> Result<bool> {
+        loop {
+            self.count += 1;
+            self.current.number = self.count;
+            let mut bytes = std::mem::take(&mut self.current.text).into_bytes();
+            bytes.clear();
+            self.current.may_be_cut = !self.read_bytes(&mut bytes).with_context(|| self.place())?;
+            self.current.text = printable(bytes);
+            if !self.current.text.trim().is_empty() {
+                return Ok(true);
+            }
+            if self.current.may_be_cut {
+                return Ok(false);
+            }
+            self.skip()?;
+        }
+    }
+
+    /// Reads up to LF, CR or CRLF. Returns false if the file ends first.
+    fn read_bytes(&mut self, bytes: &mut Vec<u8>) -> Result<bool> {
+        if std::mem::take(&mut self.after_cr) && self.reader.fill_buf()?.starts_with(b"\n") {
+            self.reader.consume(1);
+        }
+        loop {
+            let buffer = self.reader.fill_buf()?;
+            let length = memchr::memchr2(b'\n', b'\r', buffer).unwrap_or(buffer.len());
+            let (text, rest) = buffer.split_at(length);
+            let end = rest.first().copied();
+            bytes.extend_from_slice(text);
+            ensure!(
+                bytes.len() <= LINE_BYTES_MAX,
+                "the line is longer than {LINE_BYTES_MAX} bytes, so this is not a recording"
+            );
+            self.reader.consume(length + usize::from(end.is_some()));
+            if end.is_some() || length == 0 {
+                self.after_cr = end == Some(b'\r');
+                return Ok(end.is_some());
+            }
+        }
+    }
+}
+
+impl Line {
+    pub(super) fn is_comment(&self) -> bool {
+        self.text.trim_start().starts_with('#')
+    }
+}
+
+/// Undoes gzip and UTF-16. Refuses binary formats that people may take for recordings.
+fn decode<'a>(mut reader: Box<dyn BufRead + 'a>, source: &str) -> Result<Box<dyn BufRead + 'a>> {
+    if reader.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+        reader = Box::new(BufReader::new(MultiGzDecoder::new(reader)));
+    }
+    let encoding = match reader.fill_buf()? {
+        [0xd4, 0xc3, 0xb2, 0xa1, ..]
+        | [0x4d, 0x3c, 0xb2, 0xa1, ..]
+        | [0xa1, 0xb2, 0xc3 | 0x3c, ..]
+        | [0x0a, 0x0d, 0x0d, 0x0a, _, _, _, _, 0x4d | 0x1a, ..] => bail!(
+            "this is a packet capture. Convert its ping replies with: tshark -r '{}' \
+             -Y 'icmp.type == 0' -T fields -E header=y -e frame.time_epoch -e icmp.seq -e ip.src \
+             > replies.tsv",
+            source.replace('\'', r"'\''")
+        ),
+        [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] => {
+            bail!("this is a workbook or a zip archive. Save the table as CSV")
+        }
+        [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => encoding_rs::UTF_16LE,
+        [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => encoding_rs::UTF_16BE,
+        _ => return Ok(reader),
+    };
+    let decoder = DecodeReaderBytesBuilder::new().encoding(Some(encoding)).build(reader);
+    Ok(Box::new(BufReader::new(decoder)))
+}
+
+/// Returns `bytes` as text that is safe to quote in a message. Colour codes are removed. BOMs,
+/// controls and unusual spaces become blanks.
+fn printable(bytes: Vec<u8>) -> String {
+    let is_plain = bytes.iter().fold(true, |all, byte| all & matches!(byte, b' '..=b'~' | b'\t'));
+    // All legacy code pages agree on ASCII, and only that carries figures.
+    let text = String::from_utf8(bytes).unwrap_or_else(|error| {
+        encoding_rs::WINDOWS_1252.decode_without_bom_handling(error.as_bytes()).0.into_owned()
+    });
+    if is_plain {
+        return text;
+    }
+    let parts = text.split('\u{1b}').enumerate().map(|(index, part)| {
+        let code = part.strip_prefix('[').filter(|_| index > 0);
+        let end = code.map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';'));
+        end.and_then(|it| it.strip_prefix(['m', 'K'])).unwrap_or(part)
+    });
+    let is_odd = |sign: char| sign == '\u{feff}' || sign.is_control() || sign.is_whitespace();
+    parts.flat_map(str::chars).map(|c| if c != '\t' && is_odd(c) { ' ' } else { c }).collect()
 }

@@ -1,23 +1,41 @@
-//! Recorded arrivals of heartbeats: the included recordings, and files in the same format.
+//! Recorded arrivals of heartbeats, and the readers for all supported formats.
 //!
-//! Delays are not recorded. [`schedule`](crate::schedule) infers them.
+//! [`reader`] recognises the format. [`native`], [`ping`] and [`table`] parse [`lines`] into a
+//! [`log`]. [`series`] turns that into arrivals, after [`repair`] has undone restarts, wraps and
+//! clock steps.
 
 mod arrival;
+mod clock;
+mod columns;
+pub(crate) mod decimal;
+pub(crate) mod fields;
 pub(crate) mod lines;
+pub(crate) mod log;
+mod native;
 mod numbers;
+mod options;
+pub(crate) mod ping;
+mod ping_line;
 pub(crate) mod reader;
+mod repair;
+pub(crate) mod series;
+pub(crate) mod table;
 pub(crate) mod writer;
 
-use std::path::Path;
+use std::io::{self, Write as _};
+use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use phi_core::model::Nanos;
 
 pub(crate) use self::arrival::Arrival;
+pub(crate) use self::native::Header;
+pub(crate) use self::options::Options;
 use self::reader::Reader;
 
 /// The highest number of arrivals in memory, and the limit for sequence numbers. This is enough for
-/// 11 hours at 10 ms, and takes 64 MB.
+/// 11 hours at 10 ms.
 pub(crate) const BEATS_MAX: u64 = 4_000_000;
 
 /// The recordings that are part of the program, so that it needs no files.
@@ -34,7 +52,7 @@ const INCLUDED: &[(&str, &[u8])] = &[
 ];
 
 /// The arrivals of one sender's heartbeats at one observer.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Trace {
     pub(crate) name: String,
     /// What is wrong with the network, in words.
@@ -46,6 +64,35 @@ pub(crate) struct Trace {
     pub(crate) arrivals: Vec<Arrival>,
 }
 
+/// A recording of the user, with what its file says beyond the arrivals.
+pub(crate) struct Input {
+    pub(crate) trace: Trace,
+    /// Half of the shortest round-trip time, or zero if that is unknown.
+    pub(crate) shortest_delay: Duration,
+    /// For how long heartbeats were sent after the last arrival.
+    pub(crate) silence_at_end: Duration,
+}
+
+impl Input {
+    /// Reads `files`, and says on standard error how.
+    pub(crate) fn open_all(files: &[PathBuf], options: &Options) -> Result<Vec<Self>> {
+        let open = |file: &PathBuf| {
+            let reader = Reader::open(file, options)?;
+            writeln!(io::stderr(), "{}: read as {}", file.display(), reader.read_as()).ok();
+            reader.warn();
+            let lost = reader.counts().map_or(0, |counts| counts.lost_at_end);
+            Ok(Self {
+                shortest_delay: Duration::from(reader.round_trip().unwrap_or_default()) / 2,
+                silence_at_end: Duration::from_nanos(
+                    reader.header().period.get().saturating_mul(lost),
+                ),
+                trace: Trace::read(reader)?,
+            })
+        };
+        files.iter().map(open).collect()
+    }
+}
+
 impl Trace {
     /// Returns the included recordings: first the quiet one, then the others by their faults.
     pub(crate) fn included() -> Result<Vec<Self>> {
@@ -53,8 +100,9 @@ impl Trace {
     }
 
     /// Reads the recording in a file, plain or gzip.
-    pub(crate) fn open(path: &Path) -> Result<Self> {
-        Self::read(Reader::open(path)?)
+    #[cfg(test)]
+    pub(crate) fn open(path: &std::path::Path) -> Result<Self> {
+        Self::read(Reader::open(path, &Options::default())?)
     }
 
     fn read(mut reader: Reader<'_>) -> Result<Self> {
@@ -80,15 +128,15 @@ impl Trace {
     }
 }
 
-/// Returns the names of the included recordings with their readers.
-pub(crate) fn included_readers() -> impl Iterator<Item = (&'static str, Result<Reader<'static>>)> {
-    INCLUDED.iter().map(|(name, bytes)| (*name, Reader::of(*bytes, name)))
+/// Returns a reader for each included recording whose name is wanted.
+pub(crate) fn included_readers(
+    is_wanted: impl Fn(&str) -> bool,
+) -> impl Iterator<Item = Result<Reader<'static>>> {
+    INCLUDED.iter().filter(move |it| is_wanted(it.0)).map(|(name, bytes)| Reader::of(*bytes, name))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-
     use flate2::Compression;
     use flate2::write::GzEncoder;
     use phi_core::Timestamp;
@@ -128,28 +176,22 @@ mod tests {
     /// Goal: errors name the file and the line, and wrong numbers in a file cannot use up memory.
     #[test]
     fn errors_name_file_and_line() {
-        let long = "9".repeat(2_000);
+        let long = "9".repeat(9_000);
         for (line, wrong) in [
             ("0", "expected"),
-            ("", "expected"),
             ("x 5", "sequence `x`"),
             ("1 -5", "arrival `-5`"),
             ("4000000 5", "above the first"),
             ("1 NaN", "arrival `NaN`"),
-            ("0 5", "a second time"),
             ("# period_ns: 5", "after the first arrival"),
             ("99999999999999999999 5", "sequence"),
             ("1 9999999999999999", "13 days"),
             (long.as_str(), "longer than"),
-            ("1 5\u{1b}", "control"),
+            ("1 5\u{1b}[2J", "arrival `5[2J`"),
         ] {
             let error = error(&format!("{HEADER}0 4\n{line}\n"));
             assert!(error.starts_with("t.txt:5: ") && error.contains(wrong), "{line}: {error}");
         }
-        assert!(
-            error(&format!("{HEADER}0 4\n1 3\n"))
-                .starts_with("t.txt:5: this heartbeat arrives before")
-        );
     }
 
     /// Goal: a file that unpacks to a huge size is rejected at its first wrong line, without
@@ -167,8 +209,8 @@ mod tests {
             format!("{wrong:#}").starts_with("bomb.gz:4: the line is longer than"),
             "{wrong:#}"
         );
-        let remarks = format!("{HEADER}{}0 0\n1 1\n", "# x\n".repeat(1_000));
-        assert!(error(&remarks).contains("more than 1000 lines"));
+        let blank = Reader::of(io::BufReader::new(io::repeat(b'\n')), "endless").map(|_| ());
+        assert!(blank.expect_err("must be refused").to_string().contains("2 million lines"));
     }
 
     /// Goal: a written recording can be read again, plain and compressed. A name with a line break
@@ -177,7 +219,7 @@ mod tests {
     fn written_traces_can_be_read() {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let period = Nanos::new(10);
-        let header = reader::Header { name: "a\n5 5".into(), period, ..Default::default() };
+        let header = Header { name: "a\n5 5".into(), period, ..Default::default() };
         for file in ["t.txt", "sub/t.txt.gz"] {
             let path = folder.path().join(file);
             let mut writer = writer::Writer::create(&path, &header).expect("writable");
@@ -202,7 +244,7 @@ mod tests {
         assert!(error("# name: t\n0 0\n").contains("period_ns"));
         assert!(error("# period_ns: 10\n0 0\n").contains("name"));
         assert!(error(HEADER).contains("no arrival"));
-        assert!(error("").contains("missing"));
+        assert!(error("").contains("empty"));
         assert!(error(&format!("{HEADER}0 0\n")).contains("one arrival"));
         assert!(error("# name: t\n# period_ns: 0\n0 0\n1 1\n").starts_with("t.txt:2: period_ns 0"));
     }

@@ -1,31 +1,32 @@
-//! Reads the format of recorded arrivals as a stream, one line at a time.
-//!
-//! `traces/README.md` describes the format.
+//! The one reader for recordings: recognises the format of a file, and returns its arrivals.
 
-use std::io::BufRead;
+use std::io::{self, BufRead, Write as _};
 use std::path::Path;
 
-use anyhow::{Context as _, Result, bail, ensure};
-use phi_core::Timestamp;
-use phi_core::model::{INTERVAL_MAX, Nanos};
+use anyhow::{Context as _, Result, ensure};
+use phi_core::model::Nanos;
 
 use super::arrival::Arrival;
 use super::lines::Lines;
-use super::numbers::Numbers;
+use super::log::{Kind, Log};
+use super::native::{self, Header, Native};
+use super::options::Options;
+use super::series::{Counts, series};
+use super::{BEATS_MAX, ping, table};
 
-/// The highest number of lines that begin with `#`.
-const HEADERS_MAX: u32 = 1_000;
-
-/// The header of a recording.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Header {
-    pub(crate) name: String,
-    /// What is wrong with the network, in words.
-    pub(crate) kind: String,
-    /// Where and how the recording was recorded.
-    pub(crate) origin: String,
-    /// The promised interval, 1 ns to 2⁵⁰ ns.
-    pub(crate) period: Nanos,
+/// The arrivals in one file.
+pub(crate) struct Reader<'a> {
+    source: String,
+    header: Header,
+    log: Log,
+    /// `None` for a file in our format that needed no repair.
+    counts: Option<Counts>,
+    /// The part of a file in our format that does not fit into memory.
+    rest: Option<Native<'a>>,
+    /// How many arrivals were returned, their highest number, and the line of the last one.
+    taken: usize,
+    highest: Option<u64>,
+    line: u32,
 }
 
 /// One line.
@@ -36,146 +37,122 @@ pub(crate) struct Line {
     pub(crate) is_newest: bool,
 }
 
-/// The arrivals in one file.
-pub(crate) struct Reader<'a> {
-    lines: Lines<'a>,
-    header: Header,
-    headers: u32,
-    /// The first arrival. It had to be read to find the end of the header.
-    pending: Option<Line>,
-    numbers: Numbers,
-    last: Option<Timestamp>,
-    count: u64,
-}
-
 impl<'a> Reader<'a> {
-    /// Opens the file at `path`, plain or gzip.
-    pub(crate) fn open(path: &Path) -> Result<Reader<'static>> {
-        Reader::start(Lines::open(path)?)
+    /// Opens the file at `path`.
+    pub(crate) fn open(path: &Path, options: &Options) -> Result<Reader<'static>> {
+        Reader::start(Lines::open(path)?, options)
     }
 
     /// Reads from `reader`. Errors call it `source`.
     pub(crate) fn of(reader: impl BufRead + 'a, source: &str) -> Result<Self> {
-        Self::start(Lines::of(reader, source.to_owned())?)
+        Self::start(Lines::of(reader, source)?, &Options::default())
     }
 
-    fn start(lines: Lines<'a>) -> Result<Self> {
-        let mut reader = Self {
-            lines,
-            header: Header::default(),
-            headers: 0,
-            pending: None,
-            numbers: Numbers::new(),
-            last: None,
-            count: 0,
+    /// Reads `lines` in the format that their start shows.
+    pub(crate) fn start(mut lines: Lines<'a>, options: &Options) -> Result<Self> {
+        if native::is_recording(&lines) {
+            return Self::of_native(Native::new(lines), options.period);
+        }
+        let mut log = Log::default();
+        if !options.names_columns() && ping::is_log(&lines) {
+            ping::read(&mut lines, options, &mut log)?;
+        } else {
+            table::read(&mut lines, options, Kind::Table, &mut log)?;
+        }
+        Self::of_log(log, lines.source(), options.period)
+    }
+
+    /// Repairs and sorts the heartbeats of `log`.
+    pub(crate) fn of_log(mut log: Log, source: &str, period: Option<Nanos>) -> Result<Self> {
+        let counts = series(&mut log, period).with_context(|| source.to_owned())?;
+        let header = Header {
+            name: source.to_owned(),
+            period: Nanos::new(counts.period_ns),
+            losses_unknown: counts.lost.is_none(),
+            ..Header::default()
         };
-        reader.pending = reader.read()?;
-        let source = reader.lines.source();
-        ensure!(
-            reader.header.period > Nanos::ZERO,
-            "{source}: the header `# period_ns: …` is missing before the first arrival"
-        );
-        ensure!(
-            !reader.header.name.is_empty(),
-            "{source}: the header `# name: …` is missing before the first arrival"
-        );
-        ensure!(reader.pending.is_some(), "{source}: this file has no arrival");
-        Ok(reader)
+        Ok(Self { counts: Some(counts), ..Self::new(source, header, log) })
     }
 
-    /// Returns the header.
+    fn of_native(mut file: Native<'a>, period: Option<Nanos>) -> Result<Self> {
+        let read_as = "a phi recording".to_owned();
+        let mut log = Log { read_as, is_numbered: true, ..Log::default() };
+        let is_full = |log: &Log| log.beats.len() as u64 > BEATS_MAX;
+        while !is_full(&log)
+            && let Some(beat) = file.next(&mut log)?
+        {
+            log.beats.push(beat);
+        }
+        let source = file.lines.source().to_owned();
+        ensure!(!log.beats.is_empty(), "{source}: this file has no arrival");
+        ensure!(
+            log.beats.len() > 1,
+            "{source}: there is only one arrival. At least two are needed"
+        );
+        let header = Header { period: period.unwrap_or(file.header.period), ..file.header.clone() };
+        if file.is_regular {
+            return Ok(Self { rest: Some(file), ..Self::new(&source, header, log) });
+        }
+        ensure!(!is_full(&log), too_long_to_repair(&file));
+        let mut counts = series(&mut log, Some(header.period)).with_context(|| source.clone())?;
+        counts.lost = counts.lost.filter(|_| !header.losses_unknown);
+        Ok(Self { counts: Some(counts), ..Self::new(&source, header, log) })
+    }
+
+    fn new(source: &str, header: Header, log: Log) -> Self {
+        let source = source.to_owned();
+        Self { source, header, log, counts: None, rest: None, taken: 0, highest: None, line: 0 }
+    }
+
     pub(crate) const fn header(&self) -> &Header {
         &self.header
     }
 
-    /// Returns the name of the file and the number of the last line, for errors.
+    /// Returns what the conversion has counted, if there was one.
+    pub(crate) const fn counts(&self) -> Option<Counts> {
+        self.counts
+    }
+
+    /// Returns the shortest round-trip time, if this is a log of ping.
+    pub(crate) fn round_trip(&self) -> Option<Nanos> {
+        let beats = Some(&self.log.beats).filter(|_| self.log.kind == Kind::Ping)?;
+        beats.iter().map(|beat| Nanos::new(beat.delay_ns.unsigned_abs())).min()
+    }
+
+    /// Says in one line how the file was read.
+    pub(crate) fn read_as(&self) -> String {
+        let counts = self.counts.map(|counts| format!(": {counts}")).unwrap_or_default();
+        format!("{}{counts}", self.log.read_as)
+    }
+
+    /// Prints to standard error what was repaired or left out.
+    pub(crate) fn warn(&self) {
+        for warning in self.log.warnings.lines() {
+            writeln!(io::stderr(), "phi-bench: warning: {}: {warning}", self.source).ok();
+        }
+    }
+
+    /// Returns the name of the file and the line of the last arrival.
     pub(crate) fn place(&self) -> String {
-        self.lines.place()
+        format!("{}:{}", self.source, self.line)
     }
 
     /// Returns the next arrival, or `None` after the last. There are at least two.
     pub(crate) fn next(&mut self) -> Result<Option<Line>> {
-        let line = match self.pending.take() {
-            Some(line) => Some(line),
-            None => self.read()?,
-        };
-        self.count += u64::from(line.is_some());
-        ensure!(
-            line.is_some() || self.count > 1,
-            "{}: there is only one arrival. At least two are needed",
-            self.lines.source()
-        );
-        Ok(line)
-    }
-
-    /// Returns the next arrival, and stores the header lines before it.
-    fn read(&mut self) -> Result<Option<Line>> {
-        loop {
-            let Some(text) = self.lines.next()? else { return Ok(None) };
-            if let Some(text) = text.strip_prefix('#') {
-                let text = text.to_owned();
-                self.parse_header(&text).with_context(|| self.place())?;
-                continue;
-            }
-            let arrival = arrival(text);
-            return arrival.and_then(|a| self.check(a)).with_context(|| self.place()).map(Some);
+        let mut beat = self.log.beats.get(self.taken).copied();
+        if let (None, Some(file)) = (beat, &mut self.rest) {
+            beat = file.next(&mut self.log)?;
+            ensure!(file.is_regular, too_long_to_repair(file));
         }
-    }
-
-    fn check(&mut self, arrival: Arrival) -> Result<Line> {
-        let last = self.last.unwrap_or(arrival.at);
-        ensure!(
-            arrival.at >= last,
-            "this heartbeat arrives before the previous line. Sort the lines by their second column"
-        );
-        let silence = arrival.at.saturating_since(last);
-        ensure!(silence <= INTERVAL_MAX, "there is a silence of more than 13 days");
-        self.last = Some(arrival.at);
-        Ok(Line { arrival, is_newest: self.numbers.record(arrival.sequence)? })
-    }
-
-    fn parse_header(&mut self, text: &str) -> Result<()> {
-        self.headers += 1;
-        ensure!(self.headers <= HEADERS_MAX, "there are more than {HEADERS_MAX} lines with `#`");
-        let Some((key, value)) = text.split_once(':') else {
-            return Ok(()); // a comment
-        };
-        let (key, value) = (key.trim(), value.trim());
-        if !["name", "kind", "origin", "period_ns"].contains(&key) {
-            return Ok(());
-        }
-        ensure!(self.last.is_none(), "the header `{key}` comes after the first arrival");
-        match key {
-            "name" => value.clone_into(&mut self.header.name),
-            "kind" => value.clone_into(&mut self.header.kind),
-            "origin" => value.clone_into(&mut self.header.origin),
-            _ => self.header.period = period(value)?,
-        }
-        Ok(())
+        let Some(beat) = beat else { return Ok(None) };
+        let is_newest = Some(beat.number) > self.highest;
+        self.highest = self.highest.max(Some(beat.number));
+        (self.taken, self.line) = (self.taken + 1, beat.line);
+        Ok(Some(Line { arrival: native::arrival(&beat), is_newest }))
     }
 }
 
-fn period(value: &str) -> Result<Nanos> {
-    let nanos: u64 =
-        value.parse().with_context(|| format!("period_ns `{value}` is not a whole number"))?;
-    let period = Nanos::new(nanos);
-    ensure!(
-        period > Nanos::ZERO && period <= INTERVAL_MAX,
-        "period_ns {nanos} is not between 1 and {}",
-        INTERVAL_MAX.get()
-    );
-    Ok(period)
-}
-
-/// Parses the line `sequence arrival_ns`.
-fn arrival(text: &str) -> Result<Arrival> {
-    let Some((sequence, at)) = text.split_once(' ') else {
-        bail!("expected `sequence arrival_ns`, found `{text}`");
-    };
-    let sequence =
-        sequence.parse().with_context(|| format!("sequence `{sequence}` is not a whole number"))?;
-    let at = at
-        .parse()
-        .with_context(|| format!("arrival `{at}` is not a whole number of nanoseconds"))?;
-    Ok(Arrival { sequence, at: Timestamp::from_nanos(at) })
+fn too_long_to_repair(file: &Native<'_>) -> String {
+    let place = file.lines.place();
+    format!("{place}: the limit for lines out of order is {BEATS_MAX} heartbeats. Split the file")
 }

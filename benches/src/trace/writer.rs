@@ -14,7 +14,7 @@ use flate2::write::GzEncoder;
 use tempfile::NamedTempFile;
 
 use super::arrival::Arrival;
-use super::reader::Header;
+use super::native::Header;
 
 /// An unfinished file. It gets its name only when it is complete, and disappears if it never is.
 pub(crate) struct Writer {
@@ -24,7 +24,7 @@ pub(crate) struct Writer {
 
 enum Sink {
     Plain(BufWriter<NamedTempFile>),
-    Gzip(Box<GzEncoder<BufWriter<NamedTempFile>>>),
+    Gzip(Box<BufWriter<GzEncoder<BufWriter<NamedTempFile>>>>),
 }
 
 impl Writer {
@@ -36,17 +36,21 @@ impl Writer {
         fs::create_dir_all(folder).with_context(shown)?;
         let file = BufWriter::new(NamedTempFile::new_in(folder).with_context(shown)?);
         let file = if path.extension() == Some(OsStr::new("gz")) {
-            Sink::Gzip(Box::new(GzEncoder::new(file, Compression::best())))
+            // On digits, higher levels take many times as long and save little.
+            Sink::Gzip(Box::new(BufWriter::new(GzEncoder::new(file, Compression::new(2)))))
         } else {
             Sink::Plain(file)
         };
         let mut writer = Self { path: path.to_owned(), file };
-        let Header { name, kind, origin, period } = header;
+        let Header { name, kind, origin, period, losses_unknown } = header;
         let period = period.get().to_string();
         for (key, value) in
             [("name", name), ("period_ns", &period), ("origin", origin), ("kind", kind)]
         {
             writer.line(&format!("# {key}: {}", one_line(value)))?;
+        }
+        if *losses_unknown {
+            writer.line("# losses: unknown")?;
         }
         Ok(writer)
     }
@@ -62,7 +66,11 @@ impl Writer {
         let shown = || format!("{}: cannot write this file", path.display());
         let file = match self.file {
             Sink::Plain(file) => file,
-            Sink::Gzip(encoder) => encoder.finish().with_context(shown)?,
+            Sink::Gzip(encoder) => encoder
+                .into_inner()
+                .map_err(IntoInnerError::into_error)
+                .and_then(GzEncoder::finish)
+                .with_context(shown)?,
         };
         let file = file.into_inner().map_err(IntoInnerError::into_error).with_context(shown)?;
         let file = file.persist(&path).map_err(|error| error.error).with_context(shown)?;

@@ -3,8 +3,9 @@
 
 use serde::Serialize;
 
-use super::clock::Unit;
-use super::columns::{Column, Delimiter, Layout};
+use crate::trace::Options;
+use crate::trace::decimal::Unit;
+use crate::trace::fields::Delimiter;
 
 /// One published data set.
 #[derive(Serialize)]
@@ -30,12 +31,12 @@ pub(super) struct DataSet {
     #[serde(skip)]
     pub(super) period_ns: Option<u64>,
     #[serde(skip)]
-    layout: fn() -> Layout,
+    layout: fn() -> Options,
 }
 
 impl DataSet {
     /// Returns how to read its files.
-    pub(super) fn layout(&self) -> Layout {
+    pub(super) fn layout(&self) -> Options {
         (self.layout)()
     }
 }
@@ -56,13 +57,12 @@ pub(super) const DATA_SETS: [DataSet; 4] = [
         kind: "5G cellular, driving",
         before: None,
         period_ns: None,
-        layout: || Layout {
-            delimiter: Delimiter::Blanks,
-            header: true,
-            sent: Some(Column("pub_time(ms)".to_owned())),
-            arrival: Some(Column("sub_time(ms)".to_owned())),
-            unit: Unit::Ms,
-            ..NO_COLUMNS
+        layout: || Options {
+            delimiter: Some(Delimiter::Blanks),
+            sent: Some("pub_time(ms)".to_owned()),
+            arrival: Some("sub_time(ms)".to_owned()),
+            unit: Some(Unit::Ms),
+            ..Options::default()
         },
     },
     DataSet {
@@ -78,14 +78,14 @@ pub(super) const DATA_SETS: [DataSet; 4] = [
         kind: "LEO satellite",
         before: None,
         period_ns: None,
-        layout: || Layout {
-            delimiter: Delimiter::Byte(b'\t'),
-            header: false,
-            sent: Some(Column("1".to_owned())),
-            sequence: Some(Column("2".to_owned())),
-            delay: Some(Column("3".to_owned())),
-            delay_unit: Unit::Ms,
-            ..NO_COLUMNS
+        layout: || Options {
+            delimiter: Some(Delimiter::Byte(b'\t')),
+            no_header: true,
+            sent: Some("1".to_owned()),
+            sequence: Some("2".to_owned()),
+            delay: Some("3".to_owned()),
+            delay_unit: Some(Unit::Ms),
+            ..Options::default()
         },
     },
     DataSet {
@@ -104,7 +104,7 @@ pub(super) const DATA_SETS: [DataSet; 4] = [
              [[\"@timestamp\"]].to_csv(f + \".csv\", index=False) for f in sys.argv[1:]]' FILE…",
         ),
         period_ns: Some(1_000_000_000),
-        layout: || Layout { arrival: Some(Column("@timestamp".to_owned())), ..NO_COLUMNS },
+        layout: || Options { arrival: Some("@timestamp".to_owned()), ..Options::default() },
     },
     DataSet {
         format: "vnc2024",
@@ -119,18 +119,6 @@ pub(super) const DATA_SETS: [DataSet; 4] = [
         kind: "wired LAN, sensor stream",
         before: None,
         period_ns: None,
-        layout: || Layout { header: false, arrival: Some(Column("1".to_owned())), ..NO_COLUMNS },
+        layout: || Options { no_header: true, arrival: Some("1".to_owned()), ..Options::default() },
     },
 ];
-
-/// A table with commas, column names and times in seconds.
-pub(super) const NO_COLUMNS: Layout = Layout {
-    delimiter: Delimiter::Byte(b','),
-    header: true,
-    sequence: None,
-    sent: None,
-    arrival: None,
-    delay: None,
-    unit: Unit::S,
-    delay_unit: Unit::S,
-};

@@ -14,6 +14,8 @@ pub(super) struct Facts {
     pub(super) name: String,
     pub(super) kind: String,
     pub(super) origin: String,
+    /// How the file was read.
+    pub(super) read_as: String,
     /// The promised interval (s).
     pub(super) period_s: f64,
     /// The time from the first to the last arrival (s).
@@ -24,7 +26,8 @@ pub(super) struct Facts {
     pub(super) arrived: u64,
     /// The number of arrivals that a newer heartbeat had overtaken.
     pub(super) overtaken: u64,
-    pub(super) lost: u64,
+    /// `None` if the file does not show losses.
+    pub(super) lost: Option<u64>,
     /// The median interval between two heartbeats (s), to 1 %. It differs from the period if the
     /// sender does not keep its promise.
     pub(super) interval_median_s: f64,
@@ -73,6 +76,7 @@ impl Facts {
                 longest = longest_of(longest, silence_ns / period_ns, &reader);
             }
         }
+        reader.warn();
         let sent = highest.saturating_sub(lowest).saturating_add(1);
         let length = last.unwrap_or_default().saturating_since(first.unwrap_or_default());
         let at = |share| silences.quantile(share);
@@ -80,12 +84,13 @@ impl Facts {
             name: header.name,
             kind: header.kind,
             origin: header.origin,
+            read_as: reader.read_as(),
             period_s: period_ns / 1e9,
             length_s: length.get() as f64 / 1e9,
             sent,
             arrived,
             overtaken,
-            lost: sent.saturating_sub(arrived),
+            lost: (!header.losses_unknown).then(|| sent.saturating_sub(arrived)),
             interval_median_s: intervals.quantile(0.5) * period_ns / 1e9,
             silence: Quantiles { p50: at(0.5), p90: at(0.9), p99: at(0.99), p999: at(0.999) },
             longest_silence_periods: longest.0,
@@ -95,8 +100,8 @@ impl Facts {
     }
 
     /// Returns the share of heartbeats that never arrived (%).
-    pub(super) fn lost_percent(&self) -> f64 {
-        self.lost as f64 / self.sent as f64 * 100.0
+    pub(super) fn lost_percent(&self) -> Option<f64> {
+        Some(self.lost? as f64 / self.sent as f64 * 100.0)
     }
 }
 
@@ -115,8 +120,8 @@ mod tests {
             "# name: t\n# period_ns: 100\n# kind: k\n5 0\n6 100\n8 300\n7 310\n9 400\n12 1400\n";
         let facts = Facts::count(Reader::of(text.as_bytes(), "t.txt").expect("legal"));
         let facts = facts.expect("legal");
-        assert_eq!((facts.sent, facts.arrived, facts.overtaken, facts.lost), (8, 6, 1, 2));
-        assert_eq!(facts.lost_percent(), 25.0);
+        assert_eq!((facts.sent, facts.arrived, facts.overtaken, facts.lost), (8, 6, 1, Some(2)));
+        assert_eq!(facts.lost_percent(), Some(25.0));
         assert_eq!(facts.longest_silence_periods, 10.0);
         assert_eq!(facts.longest_silence_place, "t.txt:9");
         assert!((facts.silence.p50 - 1.0).abs() < 0.011, "{:?}", facts.silence);

@@ -1,24 +1,21 @@
 //! The command `traces import`: converts arrivals from other formats.
-//!
-//! [`columns`](super::columns) reads tables, [`ping`](super::ping) reads logs of ping.
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use phi_core::model::Nanos;
 use serde::Serialize;
 
-use super::clock::Unit;
-use super::columns::{Column, Delimiter, Layout, parse_period};
 use super::datasets::{DATA_SETS, DataSet};
-use super::ping;
-use super::series::{Beat, Counts, Series, series};
-use crate::output::print_json;
-use crate::trace::BEATS_MAX;
-use crate::trace::reader::Header;
+use crate::output::{keep_inputs, print_json};
+use crate::trace::lines::Lines;
+use crate::trace::log::{Kind, Log};
+use crate::trace::reader::Reader;
+use crate::trace::series::Counts;
 use crate::trace::writer::Writer;
+use crate::trace::{Header, Options, ping, table};
 
 const EXAMPLES: &str = "Examples:
   # columns by name; without --sequence, the lines are numbered
@@ -28,7 +25,7 @@ const EXAMPLES: &str = "Examples:
   # a published data set; `phi-bench traces list` shows where it is
   phi-bench traces import cicv5g v2v_info-01.txt --out cicv5g_10ms_n78_r1.txt.gz
 
-Then: phi-bench traces show my.txt.gz, and phi-bench whatif --trace my.txt.gz";
+`whatif`, `report` and `traces show` also read tables and logs of ping directly.";
 
 /// Convert arrivals that were recorded in another format
 #[derive(clap::Args)]
@@ -52,44 +49,11 @@ pub(super) struct Args {
     /// Where the recording comes from, for the header
     #[arg(long, value_name = "WORDS")]
     origin: Option<String>,
-    /// The interval that the sender promises, like `100ms` [default: the median interval]
-    #[arg(long, value_parser = parse_period)]
-    period: Option<Nanos>,
-    #[command(flatten)]
-    columns: Columns,
     /// Print one JSON document instead of one line
     #[arg(long)]
     json: bool,
-}
-
-/// The columns of a table, for `csv`: names, or numbers from 1.
-#[derive(clap::Args)]
-#[command(next_help_heading = "Columns of csv")]
-struct Columns {
-    /// The sequence number of the heartbeat
-    #[arg(long, value_name = "COLUMN")]
-    sequence: Option<String>,
-    /// The time when it was sent; this numbers the heartbeats if there is no --sequence
-    #[arg(long, value_name = "COLUMN")]
-    sent: Option<String>,
-    /// The time when it arrived: a number, or a time like 2024-12-12T09:06:37.738+01:00
-    #[arg(long, value_name = "COLUMN")]
-    arrival: Option<String>,
-    /// The delay, if arrival times are not known; empty or negative if the heartbeat was lost
-    #[arg(long, value_name = "COLUMN")]
-    delay: Option<String>,
-    /// The unit of times that are numbers
-    #[arg(long, value_enum, default_value = "s")]
-    unit: Unit,
-    /// The unit of the delay [default: as --unit]
-    #[arg(long, value_enum)]
-    delay_unit: Option<Unit>,
-    /// The separator: one character, or `tab`, or `blanks` for one or more blanks
-    #[arg(long, value_parser = parse_delimiter, default_value = ",")]
-    delimiter: Delimiter,
-    /// The first line is data, and columns have numbers instead of names
-    #[arg(long)]
-    no_header: bool,
+    #[command(flatten)]
+    options: Options,
 }
 
 /// The format of a file.
@@ -97,7 +61,7 @@ struct Columns {
 enum Format {
     /// A table with one line for each heartbeat
     Csv,
-    /// The output of `ping`, preferably with -D
+    /// The output of `ping` or `fping`, preferably with -D
     Ping,
     /// A run of the data set CICV5G
     Cicv5g,
@@ -114,37 +78,33 @@ enum Format {
 struct Done<'a> {
     out: &'a Path,
     name: &'a str,
-    period_ns: u64,
     #[serde(flatten)]
     counts: Counts,
 }
 
 pub(super) fn run(args: &Args) -> Result<()> {
     let data_set = args.format.data_set();
-    let Series { period, arrivals, counts } = read(args, data_set)?;
+    keep_inputs(&args.out, &args.files)?;
+    let mut reader = read(args, data_set)?;
+    reader.warn();
+    let counts = reader.counts().unwrap_or_default();
     let header = Header {
         name: args.name.clone().unwrap_or_else(|| stem(&args.out)),
         kind: args.kind.clone().or_else(|| Some(data_set?.kind.to_owned())).unwrap_or_default(),
         origin: args.origin.clone().unwrap_or_else(|| origin(&args.files, data_set)),
-        period,
+        ..*reader.header()
     };
     let mut writer = Writer::create(&args.out, &header)?;
-    arrivals.iter().try_for_each(|arrival| writer.push(*arrival))?;
+    while let Some(line) = reader.next()? {
+        writer.push(line.arrival)?;
+    }
     writer.finish()?;
     let mut stdout = io::stdout().lock();
-    let period_ns = period.get();
     if args.json {
-        let done = Done { out: &args.out, name: &header.name, period_ns, counts };
+        let done = Done { out: &args.out, name: &header.name, counts };
         return print_json(&mut stdout, &done);
     }
-    let Counts { arrived, lost, twice } = counts;
-    writeln!(
-        stdout,
-        "{}: {arrived} arrivals, one every {} ms, {lost} lost{}",
-        args.out.display(),
-        period_ns as f64 / 1e6,
-        if twice > 0 { format!(", {twice} duplicates omitted") } else { String::new() }
-    )?;
+    writeln!(stdout, "{}: {counts}", args.out.display())?;
     if let Some(data_set) = data_set {
         writeln!(
             stdout,
@@ -155,31 +115,25 @@ pub(super) fn run(args: &Args) -> Result<()> {
     Ok(())
 }
 
-fn read(args: &Args, data_set: Option<&DataSet>) -> Result<Series> {
-    let layout = data_set.map_or_else(|| args.columns.layout(), DataSet::layout);
-    let mut beats: Vec<Beat> = Vec::new();
+fn read(args: &Args, data_set: Option<&DataSet>) -> Result<Reader<'static>> {
+    let mut log = Log::default();
     for file in &args.files {
-        let read = match args.format {
-            Format::Ping => ping::read(file)?,
-            _ => layout.read(file)?,
-        };
-        let numbered = read.iter().chain(&beats).any(|beat| beat.number.is_some());
         ensure!(
-            beats.is_empty() || !numbered,
+            !log.is_numbered,
             "{}: this file has its own sequence numbers, so it is a separate trace. Import it \
              alone",
             file.display()
         );
-        beats.extend(read);
-        ensure!(
-            beats.len() as u64 <= BEATS_MAX,
-            "{}: there are more than {BEATS_MAX} lines up to this file. Import the files in parts",
-            file.display()
-        );
+        let lines = &mut Lines::open(file)?;
+        match (args.format, data_set) {
+            (Format::Ping, _) => ping::read(lines, &args.options, &mut log)?,
+            (_, Some(set)) => table::read(lines, &set.layout(), Kind::Published, &mut log)?,
+            (_, None) => table::read(lines, &args.options, Kind::Table, &mut log)?,
+        }
     }
-    let period = args.period.or_else(|| data_set?.period_ns.map(Nanos::new));
-    let shown = || args.files.first().map(|file| file.display().to_string()).unwrap_or_default();
-    series(beats, period).with_context(shown)
+    let period = args.options.period.or_else(|| data_set?.period_ns.map(Nanos::new));
+    let shown = args.files.first().map(|file| file.display().to_string()).unwrap_or_default();
+    Reader::of_log(log, &shown, period)
 }
 
 impl Format {
@@ -187,31 +141,6 @@ impl Format {
     fn data_set(self) -> Option<&'static DataSet> {
         let name = self.to_possible_value()?;
         DATA_SETS.iter().find(|data_set| data_set.format == name.get_name())
-    }
-}
-
-impl Columns {
-    fn layout(&self) -> Layout {
-        let column = |text: &Option<String>| text.clone().map(Column);
-        Layout {
-            delimiter: self.delimiter,
-            header: !self.no_header,
-            sequence: column(&self.sequence),
-            sent: column(&self.sent),
-            arrival: column(&self.arrival),
-            delay: column(&self.delay),
-            unit: self.unit,
-            delay_unit: self.delay_unit.unwrap_or(self.unit),
-        }
-    }
-}
-
-fn parse_delimiter(text: &str) -> Result<Delimiter, String> {
-    match (text, text.as_bytes()) {
-        ("tab", _) => Ok(Delimiter::Byte(b'\t')),
-        ("blanks", _) => Ok(Delimiter::Blanks),
-        (_, [byte]) => Ok(Delimiter::Byte(*byte)),
-        _ => Err("use one character, `tab` or `blanks`".to_owned()),
     }
 }
 

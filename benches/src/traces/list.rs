@@ -31,7 +31,7 @@ struct Document<'a> {
 }
 
 pub(super) fn run(args: &Args) -> Result<()> {
-    let included = included_readers().map(|(_, reader)| Facts::count(reader?));
+    let included = included_readers(|_| true).map(|reader| Facts::count(reader?));
     let included = included.collect::<Result<Vec<_>>>()?;
     let mut stdout = io::stdout().lock();
     if args.json {
@@ -47,8 +47,8 @@ pub(super) fn run(args: &Args) -> Result<()> {
     DATA_SETS.iter().try_for_each(|data_set| print(&mut stdout, data_set))?;
     writeln!(
         stdout,
-        "\nYour own network: run `phi trace`, or import a CSV file or a log of ping\n\
-         (`phi-bench traces import --help`)."
+        "\nYour own network: run `phi trace`, or take a CSV file or a log of ping\n\
+         (`phi-bench whatif --help`)."
     )?;
     Ok(())
 }
@@ -71,7 +71,7 @@ fn rows(included: &[Facts]) -> Table {
             facts.sent.to_string(),
             format!("{}", facts.period_s * 1e3),
             span(facts.length_s),
-            format!("{:.2}", facts.lost_percent()),
+            facts.lost_percent().map_or_else(|| "unknown".to_owned(), |it| format!("{it:.2}")),
             three_digits(facts.longest_silence_periods),
         ]);
     }

@@ -1,16 +1,12 @@
 //! The command `traces`: lists, shows and imports recordings.
 //!
-//! [`trace`](crate::recording) reads and writes the format.
+//! [`trace`](crate::trace) reads and writes the format.
 
-mod clock;
-mod columns;
 mod datasets;
 mod facts;
 mod histogram;
 mod import;
 mod list;
-mod ping;
-mod series;
 mod show;
 
 use anyhow::Result;
@@ -26,7 +22,7 @@ pub(crate) struct Args {
 #[derive(Subcommand)]
 enum Command {
     List(list::Args),
-    Show(show::Args),
+    Show(Box<show::Args>),
     Import(Box<import::Args>),
 }
 

@@ -11,8 +11,8 @@ use serde::Serialize;
 use super::facts::Facts;
 use super::histogram::Row;
 use crate::output::{print_json, three_digits};
-use crate::trace::included_readers;
 use crate::trace::reader::Reader;
+use crate::trace::{Options, included_readers};
 
 /// The number of rows in the histogram.
 const ROWS: usize = 24;
@@ -23,12 +23,14 @@ const BAR: f64 = 40.0;
 /// Show figures and a histogram of recordings
 #[derive(clap::Args)]
 pub(super) struct Args {
-    /// Names of included recordings, or files of any length (plain or gzip)
+    /// Names of included recordings, or files: from `phi trace`, ping or fping, or CSV
     #[arg(required = true, value_name = "NAME|FILE")]
     traces: Vec<String>,
     /// Print one JSON document instead of text
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    options: Options,
 }
 
 #[derive(Serialize)]
@@ -40,7 +42,7 @@ struct Shown<'a> {
 }
 
 pub(super) fn run(args: &Args) -> Result<()> {
-    let facts = args.traces.iter().map(|trace| Facts::count(open(trace)?));
+    let facts = args.traces.iter().map(|trace| Facts::count(open(trace, &args.options)?));
     let facts = facts.collect::<Result<Vec<_>>>()?;
     let mut stdout = io::stdout().lock();
     if args.json {
@@ -57,12 +59,12 @@ pub(super) fn run(args: &Args) -> Result<()> {
 }
 
 /// Opens the included recording with this name, or else the file.
-fn open(trace: &str) -> Result<Reader<'static>> {
-    if let Some((_, reader)) = included_readers().find(|(name, _)| *name == trace) {
+fn open(trace: &str, options: &Options) -> Result<Reader<'static>> {
+    if let Some(reader) = included_readers(|name| name == trace).next() {
         return reader;
     }
     let path = Path::new(trace);
-    let reader = Reader::open(path);
+    let reader = Reader::open(path, options);
     if path.exists() {
         return reader;
     }
@@ -74,18 +76,20 @@ fn shown(facts: &Facts) -> Shown<'_> {
 }
 
 fn print(out: &mut impl Write, facts: &Facts) -> Result<()> {
-    writeln!(out, "{}: {}", facts.name, facts.kind)?;
+    writeln!(out, "{}", format!("{}: {}", facts.name, facts.kind).trim_end())?;
+    writeln!(out, "  read as {}", facts.read_as)?;
     if !facts.origin.is_empty() {
         writeln!(out, "  {}", facts.origin)?;
     }
+    let lost = facts.lost.zip(facts.lost_percent());
+    let lost = lost.map(|(lost, percent)| format!("{lost} lost ({percent:.2} %)"));
     let ms = |seconds: f64| format!("{} ms", three_digits(seconds * 1e3));
     writeln!(
         out,
-        "\nheartbeats      {} in {}, {} lost ({:.2} %), {} overtaken",
+        "\nheartbeats      {} in {}, {}, {} overtaken",
         facts.sent,
         span(facts.length_s),
-        facts.lost,
-        facts.lost_percent(),
+        lost.as_deref().unwrap_or("losses unknown"),
         facts.overtaken
     )?;
     writeln!(

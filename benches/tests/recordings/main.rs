@@ -1,4 +1,9 @@
 //! Recordings from the view of users: importing them, showing them, and deriving settings.
+#![expect(clippy::expect_used, reason = "a test may fail with a panic")]
+
+mod advice;
+mod files;
+mod forms;
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -7,6 +12,39 @@ use std::{fs, io};
 fn phi_bench(folder: &Path, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_phi-bench"));
     command.current_dir(folder).args(arguments).output()
+}
+
+/// Runs `command` next to the file `in`. Returns whether it succeeded, all that it printed, and the
+/// file `out`.
+fn run_on(input: impl AsRef<[u8]>, command: &str) -> (bool, String, String) {
+    let folder = tempfile::tempdir().expect("a folder for the test");
+    fs::write(folder.path().join("in"), &input).expect("writable");
+    let arguments: Vec<&str> = command.split_whitespace().collect();
+    let output = phi_bench(folder.path(), &arguments).expect("runs");
+    assert!(matches!(output.status.code(), Some(0 | 1)), "{output:?}");
+    assert!(fs::read(folder.path().join("in")).expect("still there") == input.as_ref());
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
+    let out = fs::read_to_string(folder.path().join("out")).unwrap_or_default();
+    (output.status.success(), printed, out)
+}
+
+/// Returns the JSON document that `command` prints.
+fn json_of(input: impl AsRef<[u8]>, command: &str) -> serde_json::Value {
+    let (_, printed, _) = run_on(input, &format!("{command} --json"));
+    serde_json::from_str(printed.lines().next().expect("output")).expect(&printed)
+}
+
+fn sample(name: &str) -> Vec<u8> {
+    fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings/inputs").join(name))
+        .expect(name)
+}
+
+/// Returns the numbers and times in a recording (ms).
+fn arrivals(recording: &str) -> Vec<(u64, u64)> {
+    let lines = recording.lines().filter(|line| !line.starts_with('#'));
+    let pairs = lines.map(|line| line.split_once(' ').expect("two figures"));
+    let parse = |text: &str| text.parse::<u64>().expect("a number");
+    pairs.map(|(number, ns)| (parse(number), parse(ns) / 1_000_000)).collect()
 }
 
 fn text(output: &Output) -> String {
@@ -51,9 +89,9 @@ fn from_ping_to_a_threshold() {
     assert!((5.56..5.6).contains(&phi), "log₁₀ of 360,000 heartbeats: {phi}");
     assert_eq!(document["false_alarms_recorded"], 0);
     let settings = document["settings"].as_str().expect("settings");
-    assert!(settings.starts_with("interval = \"100ms\"\ntolerate-pause = \""), "{settings}");
+    assert_eq!(settings, "interval = \"1s\"\ntolerate-pause = \"2s\"\n", "the defaults are good");
 
-    let refused = phi_bench(path, &arguments[..3]).expect("runs");
+    let refused = phi_bench(path, &[&arguments[..4], &["30d"]].concat()).expect("runs");
     assert_eq!(refused.status.code(), Some(1), "30 days are too long for 13 minutes");
     let message = String::from_utf8_lossy(&refused.stderr);
     assert!(message.contains("Record for 7h 12m or longer"), "{message}");

@@ -1,0 +1,84 @@
+//! The flags that settle what a file leaves open. All commands that read recordings have them.
+
+use anyhow::{Result, ensure};
+use phi_core::model::{INTERVAL_MAX, Nanos};
+
+use super::decimal::{Mark, Unit};
+use super::fields::Delimiter;
+
+// What is not set here is inferred from the file.
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "If a file is ambiguous (a COLUMN is a name, or a number from 1)")]
+pub(crate) struct Options {
+    /// The interval that the sender promises, like `100ms` [default: the median interval]
+    #[arg(long, value_parser = parse_period)]
+    pub(crate) period: Option<Nanos>,
+    /// The host to read, if the file has several
+    #[arg(long)]
+    pub(crate) host: Option<String>,
+    /// The sequence number of the heartbeat
+    #[arg(long, value_name = "COLUMN")]
+    pub(crate) sequence: Option<String>,
+    /// The time when it was sent; this numbers the heartbeats if there is no --sequence
+    #[arg(long, value_name = "COLUMN")]
+    pub(crate) sent: Option<String>,
+    /// The time when it arrived: a number, or a time like 2024-12-12T09:06:37.738+01:00
+    #[arg(long, value_name = "COLUMN")]
+    pub(crate) arrival: Option<String>,
+    /// The delay, if arrival times are not known; empty or negative if the heartbeat was lost
+    #[arg(long, value_name = "COLUMN")]
+    pub(crate) delay: Option<String>,
+    /// The unit of times that are numbers [default: as the column's name or a Unix time implies,
+    /// else s]
+    #[arg(long, value_enum)]
+    pub(crate) unit: Option<Unit>,
+    /// The unit of the delay [default: as the column's name says, else as --unit]
+    #[arg(long, value_enum)]
+    pub(crate) delay_unit: Option<Unit>,
+    /// The separator: one character, or `tab`, or `blanks` for one or more blanks
+    #[arg(long, value_parser = parse_delimiter)]
+    pub(crate) delimiter: Option<Delimiter>,
+    /// The decimal mark
+    #[arg(long, value_enum)]
+    pub(crate) decimal: Option<Mark>,
+    /// The first line is data, and columns have numbers instead of names
+    #[arg(long)]
+    pub(crate) no_header: bool,
+}
+
+impl Options {
+    /// Returns whether the user has chosen the columns. No others are guessed then.
+    pub(super) const fn names_columns(&self) -> bool {
+        self.arrival.is_some() || self.delay.is_some()
+    }
+
+    /// Returns whether a line about `host` counts. `first` remembers the first host of the file.
+    pub(super) fn takes_host(&self, host: &str, first: &mut Option<String>) -> Result<bool> {
+        if let Some(wanted) = &self.host {
+            return Ok(host.eq_ignore_ascii_case(wanted));
+        }
+        let first = first.get_or_insert_with(|| host.to_owned());
+        ensure!(
+            host.eq_ignore_ascii_case(first),
+            "the file has several hosts, such as `{first}` and `{host}`. Choose one with --host"
+        );
+        Ok(true)
+    }
+}
+
+fn parse_period(text: &str) -> Result<Nanos, String> {
+    let period = Nanos::from(humantime::parse_duration(text).map_err(|error| error.to_string())?);
+    if period == Nanos::ZERO || period > INTERVAL_MAX {
+        return Err("the period must be between 1 ns and 13 days".to_owned());
+    }
+    Ok(period)
+}
+
+fn parse_delimiter(text: &str) -> Result<Delimiter, String> {
+    match (text, text.as_bytes()) {
+        ("tab", _) => Ok(Delimiter::Byte(b'\t')),
+        ("blanks", _) => Ok(Delimiter::Blanks),
+        (_, [byte]) => Ok(Delimiter::Byte(*byte)),
+        _ => Err("use one character, `tab` or `blanks`".to_owned()),
+    }
+}

@@ -1,0 +1,120 @@
+//! Classifies one line of `ping` or `fping`.
+//!
+//! Ping is translated into many languages. So this goes by the shape of a line, not by its words.
+
+use super::decimal::is_digits;
+
+/// What a line says.
+#[derive(Debug)]
+pub(super) enum Said<'a> {
+    /// Ping starts, and will number its probes from `first`.
+    Banner { first: u64 },
+    /// A reply. Windows prints no number, and tiny probes have no round-trip time.
+    Reply { host: &'a str, number: Option<&'a str>, rtt_ms: Option<&'a str> },
+    /// A probe got no reply. Only fping names the host.
+    NoReply { host: Option<&'a str>, number: u64 },
+    /// The counts at the end. Linux also prints how long ping ran.
+    Summary { host: Option<&'a str>, sent: u32, received: u32, time_ms: Option<u32> },
+    /// Anything else. Among the replies of Windows, this is a loss.
+    Other,
+}
+
+/// Classifies a line in lower case.
+pub(super) fn classify(line: &str) -> Said<'_> {
+    let said = probe(line).or_else(|| fping(line)).or_else(|| summary(line));
+    said.or_else(|| banner(line)).unwrap_or(Said::Other)
+}
+
+/// Reads `64 bytes from a: icmp_seq=1 ttl=57 time=12.3 ms` and its relatives.
+fn probe(line: &str) -> Option<Said<'_>> {
+    let (mut number, mut rtt_ms, mut has_ttl, mut start) = (None, None, false, None);
+    for sign in memchr::memchr2_iter(b'=', b'<', line.as_bytes()).take(8) {
+        let (before, after) = (line.get(..sign)?, line.get(sign + 1..)?);
+        let (value, unit) = leading_number(after);
+        let key = before.get(before.bytes().rposition(is_blank).map_or(0, |at| at + 1)..)?;
+        start.get_or_insert(before);
+        if value.is_empty() {
+            continue;
+        }
+        if key.ends_with("seq") || key.starts_with("seq") || key == "icmp_req" {
+            number = Some(value);
+        } else if key == "ttl" || key == "hlim" {
+            has_ttl = true;
+        } else if is_unit(unit) {
+            rtt_ms = Some(value);
+        }
+    }
+    if rtt_ms.is_some() || (number.is_some() && (has_ttl || line.contains("bytes from"))) {
+        return Some(Said::Reply { host: host(start?), number, rtt_ms });
+    }
+    // macOS: `Request timeout for icmp_seq 4`.
+    let number = number.or_else(|| Some(line.split_once("icmp_seq ")?.1))?;
+    Some(Said::NoReply { host: None, number: number.parse().ok()? })
+}
+
+/// Reads `a : [0], 64 bytes, 0.3 ms (…)`, `a : [1], timed out` and `a : xmt/rcv/%loss = 2/1/50%`.
+fn fping(line: &str) -> Option<Said<'_>> {
+    let (before, after) = line.rsplit_once(" : ")?;
+    let host = before.split_whitespace().next_back()?;
+    if let Some(counts) = after.strip_prefix("xmt/rcv/%loss = ") {
+        let mut counts = counts.split('/').map(|count| count.parse().ok());
+        let (sent, received) = (counts.next()??, counts.next()??);
+        return Some(Said::Summary { host: Some(host), sent, received, time_ms: None });
+    }
+    let (number, result) = after.strip_prefix('[')?.split_once("],")?;
+    Some(match result.split_once("bytes, ").map(|(_, rest)| leading_number(rest)) {
+        Some((rtt, unit)) => {
+            Said::Reply { host, number: Some(number), rtt_ms: is_unit(unit).then_some(rtt) }
+        }
+        None => Said::NoReply { host: Some(host), number: number.parse().ok()? },
+    })
+}
+
+/// Reads `6 packets transmitted, 3 received, 50% …` and `Packets: Sent = 6, Received = 3, …`.
+fn summary(line: &str) -> Option<Said<'_>> {
+    let mut counts = line.split([',', '，', '、']).map(|part| match part.split_once(" = ") {
+        Some((_, count)) => count.trim().parse().ok(),
+        None if line.contains('%') => part.split(' ').rev().find_map(|word| word.parse().ok()),
+        None => None,
+    });
+    let (sent, received) = (counts.next()??, counts.next()??);
+    let time = line.strip_suffix("ms").and_then(|it| it.split_whitespace().next_back());
+    Some(Said::Summary { host: None, sent, received, time_ms: time.and_then(|it| it.parse().ok()) })
+}
+
+/// Reads `PING a (192.0.2.1) 56(84) bytes of data.` and `Pinging a with 32 bytes of data:`.
+fn banner(line: &str) -> Option<Said<'_>> {
+    if line.strip_suffix(':').is_some_and(|it| it.split_whitespace().rev().take(4).any(is_digits))
+        || line.contains("ping6(")
+    {
+        return Some(Said::Banner { first: 0 });
+    }
+    let (_, size) = line.split_once("ping ")?.1.split_once(')')?;
+    // BusyBox and macOS put a colon after the address, and count from 0.
+    size.contains(char::is_numeric).then(|| Said::Banner { first: (!size.starts_with(':')).into() })
+}
+
+/// Returns the last address in `text`, or nothing.
+fn host(text: &str) -> &str {
+    let words = text.split_ascii_whitespace().rev().skip(1);
+    let mut words =
+        words.map(|word| word.trim_start_matches('(').trim_end_matches([':', ',', ')']));
+    words.find(|word| word.bytes().filter(|byte| b".:".contains(byte)).count() > 1).unwrap_or("")
+}
+
+/// Splits `12,3 ms` into the number and the rest.
+fn leading_number(text: &str) -> (&str, &str) {
+    let length = text.bytes().take_while(|byte| matches!(byte, b'0'..=b'9' | b'.' | b',')).count();
+    let (number, rest) = text.split_at(length);
+    (number.trim_end_matches([',', '.']), rest)
+}
+
+/// Returns whether `text` starts with `ms`, or with a word of another script that is not a key.
+fn is_unit(text: &str) -> bool {
+    let word = text.split_whitespace().next().unwrap_or_default();
+    word.starts_with("ms") || !(word.is_ascii() || word.contains(['=', '<']))
+}
+
+const fn is_blank(byte: u8) -> bool {
+    byte.is_ascii_whitespace()
+}

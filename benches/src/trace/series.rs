@@ -1,0 +1,173 @@
+//! Turns the heartbeats of any format into arrivals: numbered, sorted, and starting at zero.
+
+use std::fmt;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use phi_core::model::{INTERVAL_MAX, Nanos};
+use serde::Serialize;
+
+use super::BEATS_MAX;
+use super::log::{Beat, Kind, Log};
+use super::repair::repair;
+
+/// What is known about a recording, besides its arrivals.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct Counts {
+    pub(crate) period_ns: u64,
+    /// Heartbeats that arrived.
+    pub(crate) arrived: u64,
+    /// Heartbeats between the first and the last that did not arrive, if the file shows that.
+    pub(crate) lost: Option<u64>,
+    /// Duplicates, which were omitted.
+    pub(crate) twice: u64,
+    /// Heartbeats that were sent after the last arrival.
+    pub(crate) lost_at_end: u64,
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} arrivals, one every {} ms, ", self.arrived, self.period_ns as f64 / 1e6)?;
+        match self.lost {
+            Some(lost) => write!(f, "{lost} lost")?,
+            None => write!(f, "losses unknown")?,
+        }
+        if self.twice > 0 {
+            write!(f, ", {} duplicates omitted", self.twice)?;
+        }
+        if self.lost_at_end > 0 {
+            write!(f, ", and the last {} got no reply", self.lost_at_end)?;
+        }
+        Ok(())
+    }
+}
+
+/// Leaves only the arrivals in `log`. `period` is the interval that the user has stated.
+///
+/// # Formula
+///
+/// ```text
+/// number:  as given, or the position in order of sending, or the position in the file
+/// period:  as given, or the median of (x_k − x_{k−1}) / (s_k − s_{k−1}), where x_k is the time
+///          when heartbeat s_k was sent, or else when it arrived
+/// arrival: as given, or sent_k + delay_k, or s_k·period + delay_k
+/// ```
+pub(super) fn series(log: &mut Log, period: Option<Nanos>) -> Result<Counts> {
+    let arrived = || log.beats.iter().filter(|beat| !beat.is_lost);
+    enough(arrived().count())?;
+    let has_times = arrived().any(|beat| beat.has_time);
+    if let Some(odd) = arrived().find(|beat| beat.has_time != has_times) {
+        bail!("line {}: some heartbeats have a time stamp, and some have none", odd.line);
+    }
+    let knows_losses = log.is_numbered || log.beats.iter().any(|beat| beat.is_lost);
+    let stated = period.or(log.period).map(|period| i128::from(period.get()));
+    if log.kind == Kind::Table {
+        order_rows(log);
+    }
+    if !log.is_numbered {
+        number(&mut log.beats);
+    }
+    let mut lost_at_end = 0;
+    if log.kind != Kind::Published {
+        // A loop around `ping -c 1` gives all replies the same number.
+        let rhythm = interval_ns(log, 0).filter(|ns| *ns > 0).or(stated);
+        let rhythm = rhythm.or_else(|| interval_ns(log, 1));
+        lost_at_end = repair(log, valid(rhythm)?.into())?;
+    }
+    if !log.is_numbered && log.has_sent && log.beats.iter().all(|beat| beat.has_time) {
+        log.beats.sort_unstable_by_key(|beat| (beat.sent_ns(), beat.number));
+        number(&mut log.beats);
+    }
+    log.beats.sort_unstable_by_key(|beat| (beat.number, beat.is_lost, beat.at_ns, beat.line));
+    let mut twice = 0;
+    log.beats.dedup_by(|later, first| {
+        twice += u64::from(later.number == first.number && !later.is_lost);
+        later.number == first.number
+    });
+    let period_ns = valid(stated.or_else(|| interval_ns(log, 0)))?;
+    // The one published data set with numbers has only delays.
+    let on_grid = !has_times || (log.kind == Kind::Published && log.is_numbered);
+    let highest = |beats: &[Beat]| beats.last().map_or(0, |beat| beat.number);
+    let (first, end) = (log.beats.first().map_or(0, |beat| beat.number), highest(&log.beats));
+    ensure!(
+        end - first < BEATS_MAX,
+        "there are more than {BEATS_MAX} heartbeats. Import the file in parts"
+    );
+    log.beats.retain(|beat| !beat.is_lost);
+    enough(log.beats.len())?;
+    let (arrived, last) = (log.beats.len() as u64, highest(&log.beats));
+    start_at_zero(&mut log.beats, first, on_grid.then_some(period_ns))?;
+    let lost = knows_losses.then(|| last - first + 1 - arrived);
+    Ok(Counts { period_ns, arrived, lost, twice, lost_at_end: lost_at_end + (end - last) })
+}
+
+fn enough(count: usize) -> Result<()> {
+    ensure!(count > 1, "there are too few arrivals ({count}). At least two are needed");
+    Ok(())
+}
+
+fn number(beats: &mut [Beat]) {
+    (0..).zip(beats).for_each(|(number, beat)| beat.number = number);
+}
+
+/// Sorts a table that has the newest row first, or is sorted by some other column.
+fn order_rows(log: &mut Log) {
+    let times = || log.beats.iter().filter_map(Beat::time_ns);
+    let pairs = || times().zip(times().skip(1));
+    let (falls, rises) = (pairs().filter(|(a, b)| b < a).count(), pairs().filter(|(a, b)| b > a));
+    let rises = rises.count();
+    if falls < 2 || falls * 3 < rises || !log.runs.is_empty() {
+        return;
+    }
+    if rises * 3 < falls {
+        log.beats.reverse();
+    } else if times().count() == log.beats.len() {
+        log.beats.sort_unstable_by_key(|beat| (beat.at_ns, beat.number));
+    } else if log.is_numbered {
+        log.beats.sort_unstable_by_key(|beat| beat.number);
+    }
+}
+
+/// Returns the median time per number between neighbours. Numbers count as `apart_min` or more
+/// apart.
+fn interval_ns(log: &Log, apart_min: u64) -> Option<i128> {
+    let time = if log.has_sent { Beat::sent_ns } else { Beat::time_ns };
+    let times = || log.beats.iter().filter_map(|beat| Some((beat.number, time(beat)?)));
+    let rates = times().zip(times().skip(1)).filter_map(|(a, b)| {
+        let apart = i64::try_from(b.0.saturating_sub(a.0).max(apart_min)).ok()?;
+        i64::try_from(b.1 - a.1).ok()?.checked_div(apart)
+    });
+    let mut rates: Vec<i64> = rates.collect();
+    let middle = (!rates.is_empty()).then_some(rates.len() / 2)?;
+    let median = *rates.select_nth_unstable(middle).1;
+    // Stamps in whole seconds give most neighbours the same time.
+    let ticks = || rates.iter().map(|rate| i128::from(*rate).clamp(0, 1_000_000_000)).sum::<i128>();
+    Some(if median == 0 { ticks() / rates.len() as i128 } else { median.into() })
+}
+
+fn valid(period_ns: Option<i128>) -> Result<u64> {
+    let ns =
+        period_ns.context("there are too few times to find the period. Set it with --period")?;
+    ensure!(ns >= 0, "times fall as numbers rise. Check --sequence and --arrival");
+    u64::try_from(ns).ok().filter(|ns| (1..=INTERVAL_MAX.get()).contains(ns)).with_context(|| {
+        format!("the median interval is {ns} ns. Check --unit, or set the interval with --period")
+    })
+}
+
+/// Sorts arrivals by time, and counts from the number `first` and from the first arrival. With
+/// `grid_ns`, heartbeats count as sent exactly so far apart.
+fn start_at_zero(beats: &mut [Beat], first: u64, grid_ns: Option<u64>) -> Result<()> {
+    let at = |beat: &Beat| match grid_ns {
+        Some(ns) => i128::from(beat.number - first) * i128::from(ns) + i128::from(beat.delay_ns),
+        None => beat.at_ns.into(),
+    };
+    beats.sort_unstable_by_key(|beat| (at(beat), beat.number));
+    let (start, mut last) = (beats.first().map_or(0, at), 0);
+    for beat in beats {
+        let since = i64::try_from(at(beat) - start).ok();
+        last = since.filter(|ns| ns.abs_diff(last) <= INTERVAL_MAX.get()).with_context(|| {
+            format!("line {}: there is a silence of more than 13 days. Check --unit", beat.line)
+        })?;
+        (beat.number, beat.at_ns) = (beat.number - first, last);
+    }
+    Ok(())
+}

@@ -1,0 +1,239 @@
+//! Finds the φ that limits the false alarms of a lone detector on a recorded network.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use phi_core::model::Nanos;
+use phi_core::{Calibrated, Detector, Threshold, Timestamp};
+use serde::Serialize;
+
+use super::words::span;
+use crate::detectors::all;
+use crate::measure::{Course, measure};
+use crate::output::six_digits;
+use crate::trace::Trace;
+
+/// The wanted time is at most this many times as long as the shortest recording.
+const BEYOND_MAX: f64 = 100.0;
+
+/// The rule is tested on recordings with at least this many heartbeats.
+const TESTED_MIN: usize = 4_000;
+
+/// The threshold for a network, and what follows from it.
+#[derive(Serialize)]
+pub(super) struct Advice {
+    /// The wanted time per false alarm (s).
+    pub(super) alarms_per_s: f64,
+    /// The threshold for `calibrated`, the default model of phi-core.
+    pub(super) phi: f64,
+    /// The silence that reaches the threshold at the end of the recordings (s).
+    pub(super) timeout_s: f64,
+    /// The time from a crash to its suspicion while the detector learns the recordings (s): mean,
+    /// and 99th percentile of the slowest recording.
+    detection_mean_s: f64,
+    detection_p99_s: f64,
+    /// How many false alarms this threshold would have raised in the recordings.
+    pub(super) false_alarms_recorded: u64,
+    /// The code that creates this detector.
+    pub(super) rust: String,
+}
+
+impl Advice {
+    pub(super) fn find(mut courses: Vec<Course>, alarms_per: Option<Duration>) -> Result<Self> {
+        for course in &mut courses {
+            course.trace.period = two_digits(course.trace.period);
+        }
+        let alarms_per = alarms_per.unwrap_or_else(|| longest_promise(&courses));
+        let phi = threshold(&courses, alarms_per)?;
+        let calibrated = all().into_iter().find(|entry| entry.name == "calibrated");
+        let calibrated = calibrated.context("`calibrated` is not on the list of detectors")?;
+        let (mut mean_s, mut p99_s, mut alarms, mut timeout) = (0.0, 0.0_f64, 0, Nanos::ZERO);
+        for course in &courses {
+            for measured in measure(&calibrated, course, &[phi])? {
+                mean_s += measured.detection_mean_ns / 1e9 / courses.len() as f64;
+                p99_s = p99_s.max(measured.detection_p99_ns / 1e9);
+                alarms += measured.false_alarms;
+            }
+            let detector = learnt(course, usize::MAX)?;
+            let deadline = detector.deadline(Threshold::new(phi)?);
+            timeout = timeout.max(deadline.saturating_since(detector.last()));
+        }
+        let period = courses.iter().map(|course| course.trace.period).max().unwrap_or_default();
+        Ok(Self {
+            alarms_per_s: alarms_per.as_secs_f64(),
+            phi,
+            timeout_s: six_digits(Duration::from(timeout).as_secs_f64()),
+            detection_mean_s: six_digits(mean_s),
+            detection_p99_s: six_digits(p99_s),
+            false_alarms_recorded: alarms,
+            rust: rust(period, phi),
+        })
+    }
+}
+
+fn two_digits(period: Nanos) -> Nanos {
+    let unit = 10_u64.pow(period.get().max(10).ilog10() - 1);
+    Nanos::new((period.get() + unit / 2) / unit * unit)
+}
+
+fn rust(period: Nanos, phi: f64) -> String {
+    let units = [("secs", 1_000_000_000), ("millis", 1_000_000), ("micros", 1_000)];
+    let unit = units.into_iter().find(|(_, ns)| period.get().is_multiple_of(*ns));
+    let (unit, ns) = unit.unwrap_or(("nanos", 1));
+    format!(
+        "use phi_core::{{Calibrated, Detector, Threshold, Timestamp}};\n\
+         use std::time::Duration;\n\
+         let model = Calibrated::new(Duration::from_{unit}({}))?.with_longest_silence(Duration::MAX)?;\n\
+         let mut detector = Detector::new(model, Timestamp::ORIGIN);\n\
+         let threshold = Threshold::new({phi:?})?; // suspect the peer at detector.deadline(threshold)\n",
+        period.get() / ns
+    )
+}
+
+/// Returns the φ for at most one false alarm in `wanted` about a member like the recorded ones.
+///
+/// # Formula
+///
+/// ```text
+/// φ = max(log₁₀ N, φ(s)), rounded up to the next hundredth
+/// where N is the number of heartbeats in the wanted time, s the longest silence in a recording,
+/// φ(s) its level for a detector that knows the whole recording
+/// ```
+///
+/// # Errors
+///
+/// When the wanted time is too long for these recordings, or too short for a threshold.
+fn threshold(courses: &[Course], wanted: Duration) -> Result<f64> {
+    let length_s = shortest_s(courses);
+    let wanted_s = wanted.as_secs_f64();
+    ensure!(
+        wanted_s <= BEYOND_MAX * length_s,
+        "--alarms-per: {} is more than {BEYOND_MAX} times as long as the recording ({}), so any \
+         threshold would be a guess. Record for {} or longer, or allow one alarm per {}",
+        span(wanted_s),
+        span(length_s),
+        span((wanted_s / BEYOND_MAX).ceil()),
+        span((BEYOND_MAX * length_s).floor())
+    );
+    let mut phi = 0.0_f64;
+    for course in courses {
+        let beats = wanted_s / (course.trace.period.get() as f64 / 1e9);
+        ensure!(
+            beats >= 10.0,
+            "--alarms-per: only {beats:.0} heartbeats arrive in {}",
+            span(wanted_s)
+        );
+        let detector = learnt(course, course.trace.arrivals.len())?;
+        let longest = detector.last().saturating_add(longest_silence(&course.trace));
+        phi = phi.max(beats.log10()).max(detector.phi(longest).value());
+    }
+    Ok(((phi * 100.0).floor() + 1.0) / 100.0)
+}
+
+/// Returns a detector that has received the first `count` heartbeats.
+fn learnt(course: &Course, count: usize) -> Result<Detector> {
+    let model = Calibrated::new(course.trace.period.into())?.with_longest_silence(Duration::MAX)?;
+    let mut detector = Detector::new(model, Timestamp::ORIGIN);
+    for arrival in course.trace.arrivals.iter().take(count) {
+        detector.heartbeat_seq(arrival.sequence, arrival.at);
+    }
+    Ok(detector)
+}
+
+pub(super) fn longest_silence(trace: &Trace) -> Duration {
+    silences(trace).max().unwrap_or_default().into()
+}
+
+pub(super) fn length_s(trace: &Trace) -> f64 {
+    silences(trace).map(|gap| gap.get() as f64 / 1e9).sum()
+}
+
+fn silences(trace: &Trace) -> impl Iterator<Item = Nanos> {
+    trace
+        .arrivals
+        .iter()
+        .zip(trace.arrivals.iter().skip(1))
+        .map(|(a, b)| b.at.saturating_since(a.at))
+}
+
+/// Returns the length of the shortest recording. Each member is judged by its own heartbeats, so
+/// more recordings do not help.
+fn shortest_s(courses: &[Course]) -> f64 {
+    courses.iter().map(|course| length_s(&course.trace)).reduce(f64::min).unwrap_or_default()
+}
+
+/// Returns the longest round time that a threshold can be found for, up to 30 days.
+fn longest_promise(courses: &[Course]) -> Duration {
+    let seconds = ((BEYOND_MAX * shortest_s(courses)) as u64).min(30 * 86_400);
+    let unit = [86_400, 3_600, 60].into_iter().find(|unit| seconds >= *unit).unwrap_or(1);
+    Duration::from_secs(seconds / unit * unit)
+}
+
+/// Tests the rule on a recording: finds a threshold for its first quarter that allows one false
+/// alarm in the rest, and returns how many there are. `None` if the recording is too short.
+pub(crate) fn false_alarms_after_a_quarter(course: &Course) -> Option<Result<u64>> {
+    let arrivals = &course.trace.arrivals;
+    let (quarter, rest) = arrivals.split_at_checked(arrivals.len() / 4)?;
+    (arrivals.len() >= TESTED_MIN).then(|| {
+        let quarter = Course::new(Trace {
+            name: course.trace.name.clone(),
+            kind: String::new(),
+            period: course.trace.period,
+            arrivals: quarter.to_vec(),
+        })?;
+        let wanted = Duration::from_secs_f64(length_s(&course.trace) - length_s(&quarter.trace));
+        let mut detector = learnt(course, quarter.trace.arrivals.len())?;
+        let phi = threshold(&[quarter], wanted)?;
+        let mut alarms = 0;
+        for arrival in rest {
+            alarms += u64::from(detector.phi(arrival.at).value() >= phi);
+            detector.heartbeat_seq(arrival.sequence, arrival.at);
+        }
+        Ok(alarms)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::Path;
+
+    use super::*;
+    use crate::networks::Set;
+
+    /// Goal: a threshold for one false alarm keeps that promise in the rest of the recording: on
+    /// average over all recordings, and never with four or more.
+    #[test]
+    fn a_threshold_keeps_its_promise_in_the_rest_of_a_recording() {
+        let traces = Path::new(env!("CARGO_MANIFEST_DIR")).join("traces");
+        let files = [traces.clone(), traces.join("fresh")].into_iter().flat_map(|folder| {
+            let files = fs::read_dir(folder).expect("readable").map(|file| file.expect("named"));
+            files.map(|file| file.path()).filter(|path| path.extension().is_some_and(|e| e == "gz"))
+        });
+        let set =
+            Set::of(files.map(|file| Trace::open(&file).expect("legal")).collect()).expect("legal");
+        let alarms = set.courses.iter().filter_map(false_alarms_after_a_quarter);
+        let alarms: Vec<u64> = alarms.map(|count| count.expect("legal")).collect();
+        assert!(alarms.len() > 10 && alarms.iter().all(|count| *count < 4), "{alarms:?}");
+        assert!(alarms.iter().sum::<u64>() <= alarms.len() as u64, "{alarms:?}");
+    }
+
+    /// Goal: the threshold tolerates the longest silence that was seen. A guess is refused, and the
+    /// error says how long to record.
+    #[test]
+    fn no_threshold_is_a_guess() {
+        let course = Course::of_world("pause", 5_000); // 500 s
+        let longest = longest_silence(&course.trace);
+        let phi =
+            threshold(std::slice::from_ref(&course), Duration::from_secs(5)).expect("long enough");
+        let detector = learnt(&course, usize::MAX).expect("legal");
+        let deadline = detector.deadline(Threshold::new(phi).expect("legal"));
+        assert!(phi > 50_f64.log10(), "50 heartbeats alone would need less than {phi}");
+        assert!(deadline.saturating_since(detector.last()) > longest.into(), "{phi}");
+        let month = Duration::from_secs(30 * 86_400);
+        let error =
+            threshold(std::slice::from_ref(&course), month).expect_err("far too long").to_string();
+        assert!(error.contains("Record for 7h 12m or longer"), "{error}");
+        assert!(threshold(std::slice::from_ref(&course), Duration::from_millis(1)).is_err());
+    }
+}

@@ -1,0 +1,79 @@
+//! Turns recordings into a link for the simulator.
+//!
+//! The agent sends many datagrams between two recorded heartbeats. Random losses hit each of them
+//! with the recorded rate. A blackout hits all of them.
+
+use std::time::Duration;
+
+use phi_agent::sim::LinkSample;
+
+use super::outages::gaps;
+use crate::measure::Course;
+
+/// The length of the parts that a long recording is cut into.
+const PART: Duration = Duration::from_secs(300);
+
+/// This many parts with the longest stalls are simulated, and as many with the most losses.
+const PARTS: usize = 6;
+
+/// Losses and delays over time.
+#[derive(Default)]
+pub(super) struct Link {
+    pub(super) samples: Vec<LinkSample>,
+    pub(super) length: Duration,
+    /// The longest blackout or delay.
+    stall: Duration,
+    /// The highest rate of random losses.
+    loss: f64,
+}
+
+impl Link {
+    /// Joins the worst parts of recordings. Each comes with its shortest delay in one direction.
+    pub(super) fn worst<'a>(courses: impl Iterator<Item = (&'a Course, Duration)>) -> Self {
+        let mut parts: Vec<Self> = courses.flat_map(|(course, base)| parts(course, base)).collect();
+        parts.sort_by_key(|part| std::cmp::Reverse(part.stall));
+        parts.get_mut(PARTS..).unwrap_or_default().sort_by(|a, b| b.loss.total_cmp(&a.loss));
+        let mut link = Self::default();
+        for part in parts.iter().take(2 * PARTS) {
+            link.samples.extend(part.starting_at(link.length, Duration::ZERO));
+            link.length += part.length;
+        }
+        link
+    }
+
+    /// Returns the samples from `skipped` on, moved so that they begin at `start`.
+    pub(super) fn starting_at(&self, start: Duration, skipped: Duration) -> Vec<LinkSample> {
+        let moved = |it: &LinkSample| {
+            Some(LinkSample::new(start + it.at.checked_sub(skipped)?, it.loss, it.delay))
+        };
+        self.samples.iter().filter_map(moved).collect()
+    }
+
+    fn push(&mut self, length: Duration, loss: f64, delay: Duration) {
+        self.samples.push(LinkSample::new(self.length, loss, delay));
+        self.length += length.min(PART);
+    }
+}
+
+fn parts(course: &Course, base: Duration) -> Vec<Link> {
+    let (mut parts, mut part) = (Vec::new(), Link::default());
+    let period = Duration::from(course.trace.period);
+    for ((step, next), gap) in course.steps().zip(course.steps().skip(1)).zip(gaps(&course.trace)) {
+        let [delay, next_delay] = [step, next].map(|it| Duration::from_nanos(it.delay_ns as u64));
+        let apart =
+            (Duration::from(step.gap.unwrap_or_default()) + delay).saturating_sub(next_delay);
+        // A sender that stalls looks the same to others as a link that drops everything.
+        let blackout = apart.checked_sub(gap.explained).filter(|rest| *rest > period / 2);
+        if let Some(blackout) = blackout {
+            part.push(blackout, 1.0, Duration::ZERO);
+        }
+        let blackout = blackout.unwrap_or_default();
+        part.push(apart.saturating_sub(blackout), gap.loss, base + next_delay);
+        (part.stall, part.loss) = (part.stall.max(blackout + next_delay), part.loss.max(gap.loss));
+        if part.length >= PART {
+            parts.push(std::mem::take(&mut part));
+        }
+    }
+    parts.push(part);
+    parts
+}

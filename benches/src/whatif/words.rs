@@ -1,0 +1,101 @@
+//! The advice as text for people. The answer comes first.
+
+use std::time::Duration;
+
+use super::Advice;
+use super::agent::MEMBERS;
+use crate::output::three_digits;
+
+/// The most outages that are listed.
+const OUTAGES_MAX: usize = 10;
+
+pub(crate) fn in_words(advice: &Advice) -> String {
+    let parts = [Some(answer(advice)), outages(advice), Some(agent(advice)), Some(library(advice))];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("\n\n")
+}
+
+/// Formats a length of time in words: `7m 20s`, `30days`.
+pub(super) fn span(seconds: f64) -> String {
+    humantime::format_duration(Duration::from_secs(seconds.round() as u64)).to_string()
+}
+
+fn answer(advice: &Advice) -> String {
+    let defaults = &advice.agent.defaults;
+    let apart = if advice.outages.is_empty() { "" } else { ", apart from the outages" };
+    let (patience, silence) = (defaults.patience_s, three_digits(advice.ordinary_silence_s));
+    if defaults.false_verdicts > 0 {
+        let what = match advice.agent.advised {
+            Some(_) => "A change is needed.",
+            None => "This network is too bad for any tolerate-pause up to a minute.",
+        };
+        let times = match defaults.false_verdicts {
+            1 => "once".to_owned(),
+            count => format!("{count} times"),
+        };
+        return format!(
+            "{what} With its defaults, the agent would have declared a live host down\n{times} in \
+             {}{apart}. The longest silence was {silence} s.",
+            span(advice.agent.simulated_s)
+        );
+    }
+    let why = if advice.period_s > patience {
+        format!("But the recording is too coarse to show a blackout of {patience} s: record faster")
+    } else if advice.ordinary_silence_s < patience {
+        format!("The default ({patience} s) covers every recorded silence, up to {silence} s")
+    } else {
+        format!("Its probes and its quorum bridge the recorded silences, up to {silence} s")
+    };
+    format!(
+        "No change is needed. With its defaults, the agent would have declared no live host down.\n\
+         {why}{apart}."
+    )
+}
+
+fn outages(advice: &Advice) -> Option<String> {
+    let count = Some(advice.outages.len()).filter(|count| *count > 0)?;
+    let title = format!("Outages: {count}. They count as real failures (see --outage).");
+    let lines = advice.outages.iter().take(OUTAGES_MAX).map(|it| {
+        format!("  {} long, {} into {}", span(it.length_s), span(it.start_s), it.recording)
+    });
+    let more = (count > OUTAGES_MAX).then(|| "  --json lists all".to_owned());
+    Some([title].into_iter().chain(lines).chain(more).collect::<Vec<_>>().join("\n"))
+}
+
+fn agent(advice: &Advice) -> String {
+    let chosen = advice.agent.chosen();
+    let which = match advice.agent.advised {
+        Some(_) => "Agent: with these settings on all hosts, no live host is declared down.",
+        None => "Agent: these are the defaults.",
+    };
+    let detection = chosen.detection_mean_s.zip(chosen.detection_max_s).map(|(mean, max)| {
+        format!(
+            "All members know of a dead host after {mean:.1} s on average ({max:.1} s at most).\n"
+        )
+    });
+    let is_part = advice.agent.simulated_s < 0.9 * advice.length_s && advice.length_s > 3_600.0;
+    format!(
+        "{which}\n\n{}\n\n{}Simulated: {MEMBERS} members, one of them behind {}{} of the recorded link.",
+        indented(&advice.settings),
+        detection.unwrap_or_default(),
+        if is_part { "the worst " } else { "" },
+        span(advice.agent.simulated_s),
+    )
+}
+
+fn library(advice: &Advice) -> String {
+    let library = &advice.library;
+    format!(
+        "Library: φ = {} raises at most one false alarm in {} about each peer ({} in the recording).\n\
+         A lone detector has no probes and no quorum.\n\n{}\n\n\
+         It suspects a peer after {} s of silence, once it has seen as much as was recorded.",
+        library.phi,
+        span(library.alarms_per_s),
+        library.false_alarms_recorded,
+        indented(&library.rust),
+        three_digits(library.timeout_s),
+    )
+}
+
+fn indented(text: &str) -> String {
+    text.lines().map(|line| format!("    {line}")).collect::<Vec<_>>().join("\n")
+}
