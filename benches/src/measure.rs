@@ -65,7 +65,7 @@ impl Course {
         course.gaps = course.steps().filter(Step::is_scored).count() as u64;
         ensure!(
             course.gaps > 0,
-            "{}: too short, because the first {WARM_UP_BEATS} heartbeats are not scored. Record more",
+            "{}: too short: the first {WARM_UP_BEATS} heartbeats are not scored. Record more",
             course.trace.name
         );
         Ok(course)

@@ -8,7 +8,9 @@ use super::arrival::Arrival;
 use super::lines::Lines;
 use super::log::{Beat, Log, is_cut};
 use super::numbers::Numbers;
-use super::repair::NEAR;
+
+/// A number that falls by this much is not late: a counter of 16 bits has wrapped.
+const WRAP_MIN: u64 = 64_000;
 
 /// The header of a recording.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +33,6 @@ pub(super) struct Native<'a> {
     /// Whether the lines so far are one run, in order of time and without duplicates.
     pub(super) is_regular: bool,
     numbers: Numbers,
-    first_number: Option<u64>,
     last: Option<Beat>,
 }
 
@@ -47,7 +48,7 @@ pub(super) fn is_recording(lines: &Lines<'_>) -> bool {
 impl<'a> Native<'a> {
     pub(super) fn new(lines: Lines<'a>) -> Self {
         let (header, numbers) = (Header::default(), Numbers::new());
-        Self { lines, header, is_regular: true, numbers, first_number: None, last: None }
+        Self { lines, header, is_regular: true, numbers, last: None }
     }
 
     /// Returns the next arrival. Runs and warnings go to `log`.
@@ -79,10 +80,9 @@ impl<'a> Native<'a> {
         let missing = |key: &str| format!("the header `# {key}: …` is missing before this line");
         ensure!(self.header.period > Nanos::ZERO, missing("period_ns"));
         ensure!(!self.header.name.is_empty(), missing("name"));
+        let fall = self.last.map_or(0, |last| last.number.saturating_sub(beat.number));
+        self.is_regular &= fall < WRAP_MIN;
         let (at, last) = (arrival(&beat).at, arrival(&self.last.replace(beat).unwrap_or(beat)).at);
-        // A number far below the first is not late: the counter has wrapped or restarted.
-        let below = self.first_number.get_or_insert(beat.number).saturating_sub(beat.number);
-        self.is_regular &= below <= NEAR as u64;
         self.is_regular = self.is_regular && at >= last && self.numbers.record(beat.number).is_ok();
         ensure!(
             !self.is_regular || at.saturating_since(last) <= INTERVAL_MAX,

@@ -15,7 +15,7 @@ const HOUR_NS: i128 = 3_600 * SECOND_NS;
 const STALL_NS_MAX: i128 = 10 * SECOND_NS;
 
 /// How many neighbours of a heartbeat are consulted.
-pub(super) const NEAR: usize = 32;
+const NEAR: usize = 32;
 
 /// The new number of the first heartbeat. Later lines can have lower numbers.
 const ORIGIN: i128 = BEATS_MAX as i128;

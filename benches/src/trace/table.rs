@@ -188,7 +188,10 @@ impl<'a> Table<'a> {
         if row.len() == wanted {
             return Ok(Some(row));
         }
-        let may_be_split = |index: usize| matches!(fields.get(index..), Some([a, b, ..]) if !a.contains('.') && is_digits(b));
+        let may_be_split = |index: usize| match fields.get(index..) {
+            Some([whole, part, ..]) => !whole.contains('.') && is_digits(part),
+            _ => false,
+        };
         ensure!(
             self.options.decimal.is_some() || !self.columns.times().any(may_be_split),
             "{found} fields, but {wanted} columns. Quote numbers with a decimal comma, or set \

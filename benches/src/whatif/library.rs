@@ -83,9 +83,10 @@ fn rust(period: Nanos, phi: f64) -> String {
     format!(
         "use phi_core::{{Calibrated, Detector, Threshold, Timestamp}};\n\
          use std::time::Duration;\n\
-         let model = Calibrated::new(Duration::from_{unit}({}))?.with_longest_silence(Duration::MAX)?;\n\
+         let model = Calibrated::new(Duration::from_{unit}({}))?\
+         .with_longest_silence(Duration::MAX)?;\n\
          let mut detector = Detector::new(model, Timestamp::ORIGIN);\n\
-         let threshold = Threshold::new({phi:?})?; // suspect the peer at detector.deadline(threshold)\n",
+         let threshold = Threshold::new({phi:?})?; // for detector.deadline(threshold)\n",
         period.get() / ns
     )
 }

@@ -74,7 +74,8 @@ fn agent(advice: &Advice) -> String {
     });
     let is_part = advice.agent.simulated_s < 0.9 * advice.length_s && advice.length_s > 3_600.0;
     format!(
-        "{which}\n\n{}\n\n{}Simulated: {MEMBERS} members, one of them behind {}{} of the recorded link.",
+        "{which}\n\n{}\n\n{}Simulated: {MEMBERS} members, one of them behind {}{} of the \
+         recorded link.",
         indented(&advice.settings),
         detection.unwrap_or_default(),
         if is_part { "the worst " } else { "" },
@@ -85,7 +86,8 @@ fn agent(advice: &Advice) -> String {
 fn library(advice: &Advice) -> String {
     let library = &advice.library;
     format!(
-        "Library: φ = {} raises at most one false alarm in {} about each peer ({} in the recording).\n\
+        "Library: φ = {} raises at most one false alarm in {} about each peer ({} in the \
+         recording).\n\
          A lone detector has no probes and no quorum.\n\n{}\n\n\
          It suspects a peer after {} s of silence, once it has seen as much as was recorded.",
         library.phi,

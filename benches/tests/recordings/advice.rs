@@ -70,7 +70,7 @@ fn the_advised_code_has_the_stated_timeout() -> Result<(), Box<dyn Error>> {
     use std::time::Duration;
     let model = Calibrated::new(Duration::from_secs(1))?.with_longest_silence(Duration::MAX)?;
     let mut detector = Detector::new(model, Timestamp::ORIGIN);
-    let threshold = Threshold::new(4.77)?; // suspect the peer at detector.deadline(threshold)
+    let threshold = Threshold::new(4.77)?; // for detector.deadline(threshold)
 
     let advice = advice(|_| false);
     let code = advice["rust"].as_str().expect("code").trim().replace('\n', "\n    ");
