@@ -613,11 +613,9 @@ fn a_host_that_is_cut_off_or_hangs_says_so() {
 
 /// Method: other users run a copy of the program. Only root can start it for them.
 #[test]
-fn other_users_get_exit_code_77() {
+#[ignore = "needs root"]
+fn as_root_other_users_get_exit_code_77() {
     const OTHER: u32 = 65_534;
-    if !nix::unistd::geteuid().is_root() {
-        return;
-    }
     let one = Running::start("one", &[]);
     one.addr();
     let (copy, socket) = (one.dir.path().join("phi"), one.socket());
