@@ -76,7 +76,8 @@ fn sources(dir: &Path) -> Vec<(PathBuf, String)> {
         for entry in fs::read_dir(&dir).expect("readable").map(|entry| entry.expect("readable")) {
             let path = entry.path();
             let name = entry.file_name();
-            if path.is_dir() && name != "target" && !name.to_string_lossy().starts_with('.') {
+            let is_foreign = name == "target" || name == "node_modules";
+            if path.is_dir() && !is_foreign && !name.to_string_lossy().starts_with('.') {
                 dirs.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = fs::read_to_string(&path).expect("text");

@@ -48,7 +48,8 @@ function fold(views, open, total, noun) {
 }
 
 /** @type {(answer: Answer) => string} */
-export function headline({ summary, problem_count: count }) {
+export function headline({ summary, cut_off, problem_count: count }) {
+  if (cut_off) return `This host is cut off. ${summary}`;
   return count ? `${count} problem${count > 1 ? "s" : ""}. ${summary}` : summary;
 }
 

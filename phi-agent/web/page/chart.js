@@ -22,6 +22,8 @@ export function chart({ samples, window_s }, { title, value, format, top, thresh
   });
   const last = points.at(-1);
   if (!last) return null;
+  // A young chart would be mostly empty.
+  const span = Math.min(window_s, 20 * Math.ceil(samples[0].age_s / 20) || 20);
   const peak = Math.max(...points.map(({ y }) => y));
   // φ has no upper bound. Its threshold must stay in sight.
   const end = Math.min(
@@ -32,7 +34,7 @@ export function chart({ samples, window_s }, { title, value, format, top, thresh
   const height = (y) => (100 - 100 * Math.min(y / end, 1)).toFixed(1);
   const steps = points.map(({ age, y }, index) => {
     const move = index > 0 && points[index - 1].age - age < GAP_S ? "L" : "M";
-    return `${move}${(100 - (100 * age) / window_s).toFixed(2)} ${height(y)}h0`;
+    return `${move}${(100 - (100 * age) / span).toFixed(2)} ${height(y)}h0`;
   });
   const figures = `last ${format(last.y)}, highest ${format(peak)}`;
   /** @type {(name: string, labels: string[]) => View} */
@@ -65,6 +67,6 @@ export function chart({ samples, window_s }, { title, value, format, top, thresh
       !!threshold && h("path", { class: "threshold", d: `M0 ${height(threshold)}h100` }),
       h("path", { class: "line", d: steps.join("") }),
     ),
-    axis("x", [`${window_s} s ago`, `${window_s / 2} s ago`, "now"]),
+    axis("x", [`${span} s ago`, `${span / 2} s ago`, "now"]),
   );
 }

@@ -25,11 +25,11 @@ let route = current();
 const chosen = () =>
   state?.tiles.find(({ id, name }) => route.member === id || route.member === name);
 
-/** @type {() => { title: string, text: string } | undefined} */
+/** @type {() => { title: string, text?: string } | undefined} */
 function whyOld() {
   if (isLost) return { title: "NO CONNECTION", text: LOST };
   if (state?.outage) return { title: "NO AGENT", text: state.outage };
-  if (state?.answer.cut_off) return { title: "CUT OFF", text: state.answer.cut_off };
+  if (state?.answer.cut_off) return { title: "CUT OFF" };
 }
 
 /** @type {(state: State) => Child} */
@@ -70,16 +70,17 @@ function render() {
     h(
       "main",
       { tabindex: -1 },
+      // The buttons come first, so that they do not move when the answer grows.
+      state?.demo && demoView(state.demo),
       old &&
         h(
           "div",
           { id: "old" },
           h("b", { role: "alert" }, `${old.title}: all data on this page is old.`),
-          h("p", {}, old.text),
+          old.text && h("p", {}, old.text),
         ),
       state && [
         answerView(state, isLost || !!state.outage, !!(route.view ?? route.member)),
-        state.demo && demoView(state.demo),
         h("div", { id: "data", class: old && "old" }, content(state)),
       ],
     ),
