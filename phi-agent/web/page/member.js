@@ -115,6 +115,8 @@ export function memberView({ answer }, tile, detail) {
         ["Also", report.namesakes],
       ]),
     ),
+    detail.services.length > 0 &&
+      h("div", { id: "services", class: "wide" }, card("Services", entryList(detail.services))),
     charts(detail, answer.threshold),
     observers(detail, answer.host),
     directions(detail, answer.host),

@@ -6,6 +6,8 @@ import { bind, link, matches, searchField } from "./route.js";
 const RANK = { bad: 0, doubt: 1, idle: 2, good: 3 };
 /** With more members, the healthy ones show only their names. */
 const ROOMY_MAX = 60;
+/** The most services on a tile. */
+const SERVICES_MAX = 4;
 /** Labels that usually name what fails together. */
 const DOMAINS = ["rack", "zone", "dc", "region"];
 const byName = new Intl.Collator("en", { numeric: true }).compare;
@@ -21,8 +23,30 @@ const groupBy = (tiles, key) => [
   ...Map.groupBy(tiles, ({ labels }) => (Object.hasOwn(labels, key) ? labels[key] : null)),
 ];
 
+/**
+ * A member that is up is in trouble, too, if one of its services is down.
+ * @type {(tile: Tile) => Tone}
+ */
+const toneOf = ({ tone, services }) =>
+  tone !== "bad" && services.some((it) => it[1] === "bad") ? "doubt" : tone;
+
+/** @type {(tile: Tile) => Child[]} */
+const serviceList = ({ services }) => [
+  ...services
+    .toSorted((a, b) => RANK[a[1]] - RANK[b[1]])
+    .slice(0, SERVICES_MAX)
+    .map(([name, tone, state]) =>
+      h("span", { class: "service" }, symbol(tone), `${name} ${state}`),
+    ),
+  services.length > SERVICES_MAX && h("span", {}, `and ${services.length - SERVICES_MAX} more`),
+];
+
+/** @type {(tile: Tile) => string[]} */
+const servicesOf = (tile) =>
+  tile.services.map(([name, , state]) => `${tile.name}/${name} ${state}`);
+
 /** @type {(tile: Tile) => number} */
-const rank = (tile) => RANK[tile.tone];
+const rank = (tile) => RANK[toneOf(tile)];
 
 /** @type {(tiles: Tile[]) => number} */
 const troubled = (tiles) => tiles.filter((tile) => rank(tile) < RANK.idle).length;
@@ -45,9 +69,10 @@ export const deadGroups = (tiles) =>
 const fullTile = (tile, phi, threshold) =>
   h(
     "a",
-    { id: tile.id, class: `tile ${tile.tone}`, href: link({ member: tile.id }) },
-    h("b", {}, symbol(tile.tone), tile.name),
+    { id: tile.id, class: `tile ${toneOf(tile)}`, href: link({ member: tile.id }) },
+    h("b", {}, symbol(toneOf(tile)), tile.name),
     h("span", {}, tile.state),
+    serviceList(tile),
     phi !== undefined &&
       h(
         "span",
@@ -72,7 +97,9 @@ export function tilesView({ tiles, answer }, route) {
   const wanted = route.group === undefined ? DOMAINS : [route.group];
   const key = wanted.find((it) => keys.includes(it)) ?? "";
   const found = tiles
-    .filter((it) => matches(route, [it.name, it.addr, it.state, ...labelsOf(it)]))
+    .filter((it) =>
+      matches(route, [it.name, it.addr, it.state, ...labelsOf(it), ...servicesOf(it)]),
+    )
     .sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name));
   const isDense = found.length > ROOMY_MAX;
   const phi = new Map(isDense ? [] : answer.phi);
@@ -122,7 +149,7 @@ export function tilesView({ tiles, answer }, route) {
     h(
       "div",
       { class: "tools" },
-      searchField(route, "name, label, state"),
+      searchField(route, "name, label, service, state"),
       h("label", {}, "Group by", h("select", { value: key, oninput: bind("group") }, options)),
     ),
     groups.length ? groups : h("p", {}, "No member matches."),

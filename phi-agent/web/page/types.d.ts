@@ -36,6 +36,7 @@ interface Tile {
   tone: Tone;
   state: string;
   labels: Record<string, string>;
+  services: [name: string, tone: Tone, state: string][];
 }
 
 interface Entry {
@@ -65,6 +66,7 @@ interface Detail {
   };
   report: Record<"why" | "advice" | "namesakes", string[]> &
     Record<"headline" | "who" | "runs" | "seen" | "wait", string | null>;
+  services: Entry[];
   window_s: number;
   samples: Sample[];
   entries: Entry[];

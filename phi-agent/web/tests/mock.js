@@ -28,6 +28,7 @@ export async function mock(t) {
       streams.add(response.on("close", () => streams.delete(response)));
       return response.write('{"event":"keep-alive"}\n');
     }
+    if (path === "/v1/service-events") return response.write('{"event":"keep-alive"}\n');
     const document =
       { "/v1/self": own, "/v1/members": { ...list, members }, "/v1/history": { ...past, events } }[
         path

@@ -78,6 +78,31 @@ test("five real agents", async (t) => {
     assert.match(await page.locator(".tile").first().textContent(), /^web1DOWN/);
   });
 
+  await step("a service that hangs shows on its host", async () => {
+    const beat = start(
+      t,
+      "beat",
+      "pg",
+      "--every",
+      "250ms",
+      "--socket",
+      others[0].socket,
+      "--",
+      "sleep",
+      "600",
+    );
+    await shows(page, ".tile.good", /db2.*pg up/);
+    beat.kill("SIGSTOP");
+    await shows(page, ".tile.doubt", /db2.*pg down/);
+    await shows(page, "#answer article", "db2/pg: its heartbeats stopped");
+    await shows(page, "#latest li:first-child", /db2\/pg.*down/);
+    await page.click(".tile.doubt");
+    await shows(page, "#services", "down: its heartbeats stopped");
+    beat.kill("SIGCONT");
+    await shows(page, "#services", "up: ");
+    await page.goBack();
+  });
+
   await step("a host that hears no other is cut off, and recovers", async () => {
     others.forEach((it) => it.kill("SIGSTOP"));
     await shows(page, "#old", "CUT OFF: all data on this page is old");
@@ -127,7 +152,12 @@ test("the buttons of the demo work", async (t) => {
   await shows(page, "h1", "All is well: 5 up");
   await press("Kill agent-4");
   await shows(page, ".tile.bad", "agent-4");
+  await press("Pause agent-3/web");
+  await shows(page, ".tile.doubt", "web down");
   await audit(page, "demo");
+  await press("Kill agent-3/web");
+  await press("Restart agent-3/web");
+  await shows(page, ".tile.good", "web up");
   await press("Restart agent-4");
   await shows(page, "h1", "5 up");
   await page.click(".tile:has-text('agent-2')");

@@ -19,6 +19,7 @@ use tokio::sync::mpsc;
 
 use super::picture::View;
 use super::reactions::{Seen, name};
+use super::{SERVICE, SERVICE_HOST, SERVICE_NAME};
 use crate::api::client::ApiClient;
 use crate::driver::clock;
 use crate::settings::HumanDuration;
@@ -45,12 +46,11 @@ pub(super) struct Stage {
     pub(super) seen: Vec<Seen>,
 }
 
-/// A running agent.
+/// A running agent, or the service.
 #[derive(Debug)]
 struct Running {
     index: usize,
     child: Child,
-    client: ApiClient,
 }
 
 /// Why the demo stopped early.
@@ -74,13 +74,25 @@ impl Stage {
         Ok(Self { dir, interval, agents, addrs, reports, reporter, seen })
     }
 
-    /// Starts agent `index` as a child process and waits until it answers.
+    /// Starts process `index`.
     pub(super) async fn start(&mut self, index: usize) -> Result<(), StageError> {
+        if index != SERVICE {
+            return self.start_agent(index).await;
+        }
+        let child = program()?.args(["beat", SERVICE_NAME, "--every", &self.interval.to_string(), "--socket"]).arg(self.path(SERVICE_HOST, "sock"))
+.args(["--", "cat"]) // it ends with its input, even if the demo is killed
+.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        self.agents.push(Running { index, child });
+        Ok(())
+    }
+
+    /// Starts agent `index` as a child process and waits until it answers.
+    async fn start_agent(&mut self, index: usize) -> Result<(), StageError> {
         // An agent keeps its port over a restart, unless another program has taken it.
         let old = self.addrs.get(&index).filter(|addr| UdpSocket::bind(addr).is_ok());
         let bind = old.map_or("127.0.0.1:0", String::as_str);
         let (socket, log) = (self.path(index, "sock"), self.path(index, "log"));
-        let mut command = Command::new(std::env::current_exe()?);
+        let mut command = program()?;
         command
             .args(["run", "--bind", bind, "--events", "-", "--exit-with-parent"])
             .args(["--config", "/dev/null"]) // not the settings of this host's own agent
@@ -95,16 +107,9 @@ impl Stage {
             .arg(&socket)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
-            .stderr(File::create(&log)?)
-            .process_group(0) // Ctrl-C reaches only the demo, which ends its agents
-            .kill_on_drop(true);
+            .stderr(File::create(&log)?);
         if let Some(seed) = self.addrs.get(&0) {
             command.args(["--seed", seed]);
-        }
-        for (key, _value) in std::env::vars_os() {
-            if key.to_string_lossy().starts_with("PHI_") {
-                command.env_remove(key); // a setting of the user's own agent
-            }
         }
         let mut child = command.spawn()?;
         if let Some(stdout) = child.stdout.take() {
@@ -112,7 +117,7 @@ impl Stage {
         }
         let client = self.client(index);
         let addr = first_answer(&client, &mut child).await;
-        self.agents.push(Running { index, child, client });
+        self.agents.push(Running { index, child });
         let Some(addr) = addr else {
             let log = std::fs::read_to_string(log)?;
             let log = log.lines().last().unwrap_or("its log is empty").to_owned();
@@ -199,9 +204,9 @@ impl Stage {
             return Ok(());
         }
         let mut seen = Vec::new();
-        for agent in &self.agents {
+        for agent in self.agents.iter().filter(|it| it.index != SERVICE) {
             // A paused agent does not answer, and must not delay the frame.
-            let answer = tokio::time::timeout(FRAME / 4, agent.client.members()).await;
+            let answer = tokio::time::timeout(FRAME / 4, self.client(agent.index).members()).await;
             if let Ok(Ok(answer)) = answer {
                 seen.extend(answer.members.into_iter().map(|member| (agent.index, member)));
             }
@@ -233,6 +238,20 @@ impl Stage {
     fn path(&self, index: usize, extension: &str) -> PathBuf {
         self.dir.path().join(name(index)).with_extension(extension)
     }
+}
+
+/// Returns a command that runs this program.
+fn program() -> io::Result<Command> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command
+            .process_group(0) // Ctrl-C reaches only the demo, which ends its agents
+            .kill_on_drop(true);
+    for (key, _value) in std::env::vars_os() {
+        if key.to_string_lossy().starts_with("PHI_") {
+            command.env_remove(key); // a setting of the user's own agent
+        }
+    }
+    Ok(command)
 }
 
 /// Forwards the events of one agent until it ends.

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 
 use tokio::sync::{mpsc, watch};
 
-use super::AGENTS;
+use super::SERVICE;
 use super::cluster::{Stage, StageError};
 use super::reactions::name;
 use crate::cli::exit::Exit;
@@ -14,12 +14,12 @@ use crate::cli::web::controls::{Action, Controls, Process, State};
 /// The most orders that wait. Further ones are refused.
 const ORDERS_MAX: usize = 16;
 
-/// Starts all agents, and serves the page of the first one.
+/// Starts all processes, and serves the page of the first agent.
 pub(super) async fn run(stage: &mut Stage) -> Result<Infallible, Exit> {
     let failed = |error: StageError| Exit::Failed(error.to_string());
     stage.ignore_events();
     let mut all = Vec::new();
-    for index in 0..AGENTS {
+    for index in 0..=SERVICE {
         stage.start(index).await.map_err(failed)?;
         all.push(Process { name: name(index), state: State::Running });
     }

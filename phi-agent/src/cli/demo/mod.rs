@@ -1,10 +1,11 @@
 //! `phi demo`: runs a real cluster on this machine, and shows how it handles failures.
 //!
 //! ```text
-//! start five agents ▸ wait for a full view ▸ kill one ▸ pause another ▸ restart the first
+//! start five agents ▸ kill one ▸ pause another ▸ restart the first ▸ let a service hang
 //! ```
 
 mod cluster;
+mod hang;
 mod interactive;
 mod picture;
 mod reactions;
@@ -26,8 +27,12 @@ const AGENTS: usize = 5;
 const KILLED: usize = 3;
 /// The agent that is paused.
 const PAUSED: usize = 1;
+/// The process after the agents is a service, with this name and on this agent.
+const SERVICE: usize = AGENTS;
+const SERVICE_NAME: &str = "web";
+const SERVICE_HOST: usize = 2;
 
-/// The limit for all scenes, which take about twelve seconds.
+/// The limit for all scenes, which take about fifteen seconds.
 const DEMO_MAX: Duration = Duration::from_secs(50);
 /// The limit for each scene, far above the usual length.
 const SCENE_MAX: Duration = Duration::from_secs(12);
@@ -106,7 +111,7 @@ async fn play(stage: &mut Stage, view: &mut View, beat: Duration) -> Result<Mark
     let opening =
         format!("Starting {AGENTS} agents on this machine, each with a heartbeat every {beat:?}");
     view.scene(KILLED, &opening)?;
-    for index in 0..AGENTS {
+    for index in 0..=SERVICE {
         stage.start(index).await?;
     }
     let mut marks = Marks::new(started, KILLED, PAUSED);
@@ -146,5 +151,6 @@ async fn play(stage: &mut Stage, view: &mut View, beat: Duration) -> Result<Mark
     let back = |seen: &[_]| reactions::back_by(seen, &marks) >= others;
     stage.watch_until(view, SCENE_MAX, back).await?;
     stage.watch_for(view, beat * 2).await?;
+    marks.hung = Some(hang::play(stage, view).await?);
     Ok(marks)
 }

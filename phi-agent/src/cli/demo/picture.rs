@@ -81,7 +81,7 @@ impl View {
         self.note(event.mono_ns.0, text);
     }
 
-    fn note(&mut self, at: Timestamp, text: String) {
+    pub(super) fn note(&mut self, at: Timestamp, text: String) {
         let place = self.waiting.partition_point(|(other, _)| *other <= at);
         self.waiting.insert(place, (at, text));
     }

@@ -5,6 +5,7 @@
 use phi_core::Timestamp;
 use serde::Serialize;
 
+use super::{AGENTS, SERVICE, SERVICE_HOST, SERVICE_NAME};
 use crate::api::change::EventView;
 use crate::proto::Liveness;
 
@@ -15,8 +16,11 @@ pub(super) struct Seen {
     pub(super) event: EventView,
 }
 
-/// Returns the name of agent `index`.
+/// Returns the name of process `index`.
 pub(super) fn name(index: usize) -> String {
+    if index == SERVICE {
+        return format!("{}/{SERVICE_NAME}", name(SERVICE_HOST));
+    }
     format!("agent-{}", index + 1)
 }
 
@@ -29,6 +33,7 @@ pub(super) struct Marks {
     pub(super) killed: Option<Timestamp>,
     pub(super) paused: Option<Timestamp>,
     pub(super) restarted: Option<Timestamp>,
+    pub(super) hung: Option<Hung>,
 }
 
 /// The result of a demo.
@@ -38,6 +43,7 @@ pub(super) struct Figures {
     pub(super) killed: Killed,
     pub(super) paused: Paused,
     pub(super) restarted: Restarted,
+    pub(super) hung_service: Hung,
     pub(super) false_alarms: usize,
     #[serde(skip)]
     expected: usize,
@@ -67,9 +73,17 @@ pub(super) struct Restarted {
     pub(super) last_s: Option<f64>,
 }
 
+/// How many agents reported the hung service down, how long after it hung, and then up again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+pub(super) struct Hung {
+    pub(super) down_by: usize,
+    pub(super) last_s: Option<f64>,
+    pub(super) seen_up_by: usize,
+}
+
 impl Marks {
     pub(super) const fn new(started: Timestamp, victim: usize, sleeper: usize) -> Self {
-        Self { started, victim, sleeper, killed: None, paused: None, restarted: None }
+        Self { started, victim, sleeper, killed: None, paused: None, restarted: None, hung: None }
     }
 
     /// Returns whether `event` is an alarm about an agent that was neither killed nor paused.
@@ -108,6 +122,7 @@ impl Figures {
                 down_by: sleeper(Liveness::Down),
             },
             restarted: Restarted { seen_up_by: back.len(), last_s: back.last().copied() },
+            hung_service: marks.hung.unwrap_or_default(),
             false_alarms: seen.iter().filter(|seen| marks.is_false(&seen.event)).count(),
             expected,
         }
@@ -115,16 +130,14 @@ impl Figures {
 
     /// Returns what the agents should have noticed but did not.
     pub(super) fn shortfall(&self) -> Option<String> {
-        let Self { killed, restarted, expected, .. } = self;
-        if killed.observers < *expected {
-            return Some(format!(
-                "only {} of {expected} agents noticed the kill",
-                killed.observers
-            ));
-        }
-        (restarted.seen_up_by < *expected).then(|| {
-            format!("only {} of {expected} agents noticed the restart", restarted.seen_up_by)
-        })
+        let counts = [
+            (self.killed.observers, self.expected, "the kill"),
+            (self.restarted.seen_up_by, self.expected, "the restart"),
+            (self.hung_service.down_by, AGENTS, "the hung service"),
+            (self.hung_service.seen_up_by, AGENTS, "that the service resumed"),
+        ];
+        let (count, expected, what) = counts.into_iter().find(|(count, all, _)| count < all)?;
+        Some(format!("only {count} of {expected} agents noticed {what}"))
     }
 }
 
@@ -174,7 +187,7 @@ fn since(mark: Timestamp, event: &EventView) -> f64 {
 }
 
 /// Rounds `seconds` to milliseconds, because anything below is noise.
-fn to_millis(seconds: f64) -> f64 {
+pub(super) fn to_millis(seconds: f64) -> f64 {
     (seconds * 1e3).round() / 1e3
 }
 

@@ -7,7 +7,7 @@ use crate::cli::terminal::length;
 
 pub(super) fn text(figures: &Figures) -> String {
     let time = |seconds: Option<f64>| seconds.map_or_else(|| "–".to_owned(), length);
-    let Figures { killed, paused, restarted, .. } = figures;
+    let Figures { killed, paused, restarted, hung_service, .. } = figures;
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     table.add_row(["all agents up", &format!("after {}", time(figures.full_view_s))]);
@@ -31,6 +31,11 @@ pub(super) fn text(figures: &Figures) -> String {
         "started again",
         &format!("reported up by {} agents", restarted.seen_up_by),
         &format!("last after {}", time(restarted.last_s)),
+    ]);
+    table.add_row([
+        "service hung",
+        &format!("reported down by {} agents", hung_service.down_by),
+        &format!("last after {}", time(hung_service.last_s)),
     ]);
     table.add_row([
         "false alarms",

@@ -12,9 +12,11 @@ use crate::api::own::SelfView;
 use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::api::view::{MemberView, MembersView};
-use crate::diagnosis::{MemberReport, Problem, Status, is_about, words};
+use crate::diagnosis::{Kind, MemberReport, Problem, Status, is_about, words};
 use crate::ident::Name;
 use crate::proto::Liveness;
+use crate::services::ServiceState;
+use crate::views::services::{ServiceEventView, ServiceView, ServicesView};
 use crate::views::terms::EventKind;
 
 /// The most problems in words. The tiles show all troubled members.
@@ -26,6 +28,8 @@ pub(super) struct Snapshot {
     pub(super) members: MembersView,
     pub(super) own: SelfView,
     pub(super) past: Arc<PastView>,
+    /// This answer can be some seconds older, if no service has changed.
+    pub(super) services: Arc<ServicesView>,
 }
 
 #[derive(Serialize)]
@@ -58,6 +62,7 @@ struct Tile<'a> {
     tone: Tone,
     state: String,
     labels: &'a BTreeMap<Name, String>,
+    services: Vec<(&'a Name, Tone, &'static str)>,
 }
 
 /// Chooses a colour, a symbol and a place in the order.
@@ -89,6 +94,7 @@ struct Entry<'a> {
 struct Detail<'a> {
     member: &'a MemberView,
     report: MemberReport,
+    services: Vec<Entry<'a>>,
     window_s: u64,
     samples: Vec<Sample>,
     entries: Vec<Entry<'a>>,
@@ -98,6 +104,10 @@ impl Snapshot {
     /// Returns whether all is well.
     pub(super) fn answer(&self) -> String {
         let status = Status::new(&self.members, &self.own, &self.past.events);
+        let mut status = status.with_services(&self.services);
+        for problem in status.problems.iter_mut().filter(|it| it.kind == Kind::ServiceDown) {
+            problem.age_s = problem.age_s.map(|age| age + self.age_s(self.services.as_of_ns));
+        }
         let members = self.members.members.iter();
         json(&Answer {
             host: &self.own.name,
@@ -115,7 +125,16 @@ impl Snapshot {
 
     /// Returns all members. Tiles have no ages, so that they are sent only after a change.
     pub(super) fn tiles(&self) -> String {
-        json(&self.members.members.iter().map(tile).collect::<Vec<_>>())
+        let mut services: BTreeMap<&str, Vec<&ServiceView>> = BTreeMap::new();
+        for service in &self.services.services {
+            services.entry(&service.id).or_default().push(service);
+        }
+        let tiles = self
+            .members
+            .members
+            .iter()
+            .map(|it| tile(it, services.get(it.id.as_str()).map_or(&[], Vec::as_slice)));
+        json(&tiles.collect::<Vec<_>>())
     }
 
     pub(super) fn timeline(&self) -> String {
@@ -127,14 +146,32 @@ impl Snapshot {
     pub(super) fn detail(&self, member: &MemberView, samples: Vec<Sample>) -> String {
         let report = MemberReport::new(member, &self.members, &self.own);
         let entries = self.entries(Some(member));
-        json(&Detail { member, report, window_s: WINDOW.as_secs(), samples, entries })
+        let services = self.services.services.iter().filter(|it| it.id == member.id);
+        let services =
+            services.map(|it| service_entry(it, words::time(&it.since, it.state_age_s))).collect();
+        json(&Detail { member, report, services, window_s: WINDOW.as_secs(), samples, entries })
     }
 
     /// Returns the events of one member or of all, the newest first.
     fn entries(&self, member: Option<&MemberView>) -> Vec<Entry<'_>> {
         let events = self.past.events.iter().rev();
         let events = events.filter(|event| member.is_none_or(|member| is_about(event, member)));
-        events.map(|event| self.entry(event)).collect()
+        let services = self.services.events.iter().rev();
+        let mut services =
+            services.filter(|it| member.is_none_or(|member| it.service.id == member.id)).peekable();
+        let mut entries = Vec::new();
+        for event in events {
+            while let Some(newer) = services.next_if(|it| it.mono_ns >= event.mono_ns) {
+                entries.push(self.service_event(newer));
+            }
+            entries.push(self.entry(event));
+        }
+        entries.extend(services.map(|older| self.service_event(older)));
+        entries
+    }
+
+    fn service_event<'a>(&self, event: &'a ServiceEventView) -> Entry<'a> {
+        service_entry(&event.service, words::exact_time(&event.time, self.age_s(event.mono_ns)))
     }
 
     fn entry<'a>(&self, event: &'a EventView) -> Entry<'a> {
@@ -186,13 +223,28 @@ impl From<EventKind<'_>> for Tone {
     }
 }
 
+impl From<ServiceState> for Tone {
+    fn from(state: ServiceState) -> Self {
+        match state {
+            ServiceState::Up => Self::Good,
+            ServiceState::Down => Self::Bad,
+            ServiceState::Unknown | ServiceState::Ended => Self::Idle,
+        }
+    }
+}
+
+fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
+    let text = format!("{}: {}", service.state.as_str(), service.why);
+    Entry { time, id: &service.id, name: service.path(), tone: service.state.into(), text }
+}
+
 fn finding(problem: &Problem) -> Finding<'_> {
     let since = problem.since.as_ref().zip(problem.age_s);
     let since = since.map(|(at, age)| format!("{} ({})", words::time(at, age), words::coarse(age)));
     Finding { title: problem.kind.title(), since, problem }
 }
 
-fn tile(member: &MemberView) -> Tile<'_> {
+fn tile<'a>(member: &'a MemberView, services: &[&'a ServiceView]) -> Tile<'a> {
     Tile {
         id: &member.id,
         name: words::name(member),
@@ -200,6 +252,10 @@ fn tile(member: &MemberView) -> Tile<'_> {
         tone: Tone::of(member.state, member.why.is_some() || member.link_fault.is_some()),
         state: crate::cli::members::state(member),
         labels: &member.labels,
+        services: services
+            .iter()
+            .map(|it| (&it.service, it.state.into(), it.state.as_str()))
+            .collect(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Keeps the model current: asks the agent after each event, and on a timer for φ.
 
+use std::cell::Cell;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,9 +14,10 @@ use super::documents::Snapshot;
 use super::model::Model;
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
-use crate::api::own::SelfView;
 use crate::api::past::PastView;
 use crate::driver::clock;
+use crate::ident::Incarnation;
+use crate::views::services::ServicesView;
 
 /// The time between snapshots grows with their size: 1 ms per member, within these bounds.
 const TICK_MIN: Duration = Duration::from_millis(250);
@@ -32,41 +34,56 @@ const HANGS: &str = "the agent does not respond: its process hangs or is overloa
 
 /// Follows the agent, also over its restarts.
 pub(super) async fn follow(client: &ApiClient, model: &watch::Sender<Model>) -> Infallible {
-    let news = Notify::new();
+    let (news, has_service_news) = (Notify::new(), Cell::new(false));
+    let on_member = || news.notify_one();
+    let on_service = || {
+        has_service_news.set(true);
+        news.notify_one();
+    };
     let poll = async {
         loop {
-            refresh(client, model).await;
+            refresh(client, model, has_service_news.take()).await;
             sleep(REST).await;
-            let members = model.borrow().snapshot().members.members.len();
+            let members = model.borrow().current().map_or(0, |it| it.members.members.len());
             let tick = Duration::from_millis(members as u64).clamp(TICK_MIN, TICK_MAX);
             let _event_or_tick = timeout(tick.saturating_sub(REST), news.notified()).await;
         }
     };
     tokio::select! {
         never = poll => never,
-        never = listen(client, &news) => never,
+        never = listen(client, "/v1/events", &on_member) => never,
+        never = listen(client, "/v1/service-events", &on_service) => never,
     }
 }
 
-/// Signals each line of the event stream, and its end.
-async fn listen(client: &ApiClient, news: &Notify) -> Infallible {
+/// Signals each line of an event stream, and its end.
+async fn listen(client: &ApiClient, path: &str, signal: &dyn Fn()) -> Infallible {
     loop {
-        if let Ok(mut lines) = client.lines::<IgnoredAny>(Request::get("/v1/events")).await {
+        if let Ok(mut lines) = client.lines::<IgnoredAny>(Request::get(path)).await {
             while let Ok(Some(_)) = lines.next().await {
-                news.notify_one();
+                signal();
             }
-            news.notify_one();
         }
-        sleep(TICK_MIN).await;
+        // Without a stream, as when this user has too many, anything may have changed.
+        signal();
+        sleep(TICK_MAX).await;
     }
 }
 
-async fn refresh(client: &ApiClient, model: &watch::Sender<Model>) {
-    let known = {
-        let model = model.borrow();
-        (model.snapshot().own.clone(), Arc::clone(&model.snapshot().past))
-    };
-    let mut asked = Box::pin(snapshot(client, Some(known)));
+/// The long answers of the last snapshot. They are fetched again only after a change.
+pub(super) struct Cache {
+    run: (String, Incarnation),
+    past: Arc<PastView>,
+    services: Option<Arc<ServicesView>>,
+}
+
+async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_news: bool) {
+    let known = model.borrow().current().map(|Snapshot { own, past, services, .. }| Cache {
+        run: (own.id.clone(), own.incarnation),
+        past: Arc::clone(past),
+        services: (!has_service_news).then(|| Arc::clone(services)),
+    });
+    let mut asked = Box::pin(snapshot(client, known));
     let answer = loop {
         match timeout(ANSWER_WITHIN, &mut asked).await {
             Ok(answer) => break answer,
@@ -83,16 +100,21 @@ async fn refresh(client: &ApiClient, model: &watch::Sender<Model>) {
 /// Asks the agent. An event between two answers causes another snapshot, which corrects this one.
 pub(super) async fn snapshot(
     client: &ApiClient,
-    known: Option<(SelfView, Arc<PastView>)>,
+    known: Option<Cache>,
 ) -> Result<Snapshot, AskError> {
     let (members, own) = (client.members().await?, client.own().await?);
     // The numbers of events start again with each run of the agent.
-    let is_same_run = |old: &SelfView| old.id == own.id && old.incarnation == own.incarnation;
-    let past = match known {
-        Some((old, past)) if is_same_run(&old) && past.seq == own.seq => past,
-        Some(_) | None => Arc::new(client.history(None).await?),
+    let known = known.filter(|it| it.run.0 == own.id && it.run.1 == own.incarnation);
+    let (past, services) = known.map(|it| (it.past, it.services)).unzip();
+    let past = match past.filter(|past| past.seq == own.seq) {
+        Some(past) => past,
+        None => Arc::new(client.history(None).await?),
     };
-    Ok(Snapshot { members, own, past })
+    let services = match services.flatten() {
+        Some(services) => services,
+        None => Arc::new(client.services(true).await?),
+    };
+    Ok(Snapshot { members, own, past, services })
 }
 
 /// Asks the observers of member `id` in the background, unless that was just done.

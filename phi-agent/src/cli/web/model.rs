@@ -50,8 +50,9 @@ impl Model {
         }
     }
 
-    pub(super) const fn snapshot(&self) -> &Snapshot {
-        &self.snapshot
+    /// Returns the snapshot, unless it is old.
+    pub(super) fn current(&self) -> Option<&Snapshot> {
+        self.outage.is_none().then_some(&self.snapshot)
     }
 
     pub(super) fn on_snapshot(&mut self, snapshot: Snapshot, now: Timestamp) {
