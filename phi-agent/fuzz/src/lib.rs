@@ -6,6 +6,7 @@ mod api;
 mod datagram;
 mod lies;
 mod node;
+mod records;
 #[path = "../../tests/node/world.rs"]
 #[expect(dead_code, reason = "the tests of the node use all of it")]
 mod world;
@@ -19,8 +20,12 @@ use phi_agent::wire::Kind;
 pub type Target = fn(&[u8]);
 
 /// All targets, by name.
-pub const TARGETS: [(&str, Target); 3] =
-    [("fuzz_datagram", datagram), ("fuzz_node", node), ("fuzz_api", api)];
+pub const TARGETS: [(&str, Target); 4] = [
+    ("fuzz_datagram", datagram),
+    ("fuzz_node", node),
+    ("fuzz_api", api),
+    ("fuzz_records", records),
+];
 
 /// Runs one input of the target `fuzz_datagram`.
 pub fn datagram(data: &[u8]) {
@@ -35,6 +40,11 @@ pub fn node(data: &[u8]) {
 /// Runs one input of the target `fuzz_api`.
 pub fn api(data: &[u8]) {
     run(data, api::run);
+}
+
+/// Sends damaged and made-up records between members.
+pub fn records(data: &[u8]) {
+    run(data, records::run);
 }
 
 /// Returns a real datagram of each kind.
