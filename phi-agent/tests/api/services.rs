@@ -48,7 +48,13 @@ async fn until_service(agent: &Handle, name: &str, reason: Reason) {
     assert!(timeout(LIMIT, reached).await.is_ok(), "{name} is not {reason:?}");
 }
 
-fn with_state(name: &str, seed: &Agent, dir: &Path) -> Agent {
+async fn with_state(name: &str, seed: &Agent, dir: &Path) -> Agent {
+    // On a slow disk, the last agent still writes, and holds the directory.
+    let lock = dir.join(name).join("lock");
+    let free = tokio::task::spawn_blocking(move || {
+        std::fs::File::open(lock).and_then(|file| file.lock().and_then(|()| file.unlock()))
+    });
+    let _none_at_first = free.await;
     let options = options(name, Some(seed.handle().local_addr()));
     Agent::start(Options { state_dir: Some(dir.join(name)), ..options }).expect("it starts")
 }
@@ -66,6 +72,9 @@ async fn each_source_reports_its_reason() {
         assert_eq!(code(phi(&socket, "beat job -- sh -c").arg(script)).await, status);
         until_service(&db, "job", reason).await;
     }
+    let mut nohup = Command::new("nohup");
+    nohup.args([env!("CARGO_BIN_EXE_phi"), "beat", "job", "--", "sh", "-c", "kill -HUP $$"]);
+    assert_eq!(code(nohup.env("PHI_SOCKET", &socket)).await, 0);
     for (words, script, reason) in [
         ("beat a --while", "true", Reason::Alive),
         ("beat b --while", "false", Reason::CheckFailed),
@@ -123,7 +132,7 @@ async fn answers_and_exit_codes_follow_the_state() {
 #[tokio::test]
 async fn services_and_handlers_survive_a_restart_of_the_agent() {
     let (dir, other) = (tempfile::tempdir().expect("a directory"), start("other", None));
-    let (db, pg) = (with_state("db", &other, dir.path()), "pg".parse().expect("a name"));
+    let (db, pg) = (with_state("db", &other, dir.path()).await, "pg".parse().expect("a name"));
     let (socket, stop) = serve(&db, dir.path());
     let script = dir.path().join("handler");
     std::fs::write(&script, "#!/bin/sh\ngrep -q $PHI_EVENT && echo $PHI_EVENT:$PHI_EVENT_SERVICE")
@@ -148,7 +157,7 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
     assert_eq!(code(&mut phi(&minority, "wait --majority --timeout 0s")).await, 1);
     assert_eq!(code(&mut phi(&socket, "wait --majority")).await, 69);
 
-    let db = with_state("db", &other, dir.path());
+    let db = with_state("db", &other, dir.path()).await;
     let _served = serve(&db, dir.path());
     assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
     until_service(&other.handle(), "pg", Reason::AgentRestarted).await;
@@ -183,11 +192,11 @@ async fn a_good_bye_right_after_a_rejoin_arrives() {
     let (dir, a) = (tempfile::tempdir().expect("a directory"), start("a", None));
     let b = start("b", Some(a.handle().local_addr()));
     for (name, met) in [("at-once", 0), ("after-the-seed", 1)] {
-        let first = with_state(name, &a, dir.path());
+        let first = with_state(name, &a, dir.path()).await;
         until(&b.handle(), name, Liveness::Up).await;
         first.handle().leave(Some(HOUR)).await.expect("it runs");
         until(&b.handle(), name, Liveness::Away).await;
-        let second = with_state(name, &a, dir.path());
+        let second = with_state(name, &a, dir.path()).await;
         until_up(&second.handle(), met).await;
         second.leave().await.expect("it leaves");
         until(&a.handle(), name, Liveness::Left).await;

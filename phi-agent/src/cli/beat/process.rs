@@ -58,7 +58,8 @@ pub(super) async fn run(args: &BeatArgs, reporter: Reporter) -> Result<Exit, Exi
 /// Returns how the program ended, and whether it had been asked to.
 async fn supervise(args: &BeatArgs, reporter: &Reporter) -> io::Result<(ExitStatus, bool)> {
     let catch = |signal| Ok((signal, unix::signal(SignalKind::from_raw(signal as i32))?));
-    let mut signals = FORWARDED.into_iter().map(catch).collect::<io::Result<Vec<_>>>()?;
+    let forwarded = FORWARDED.into_iter().filter(|signal| !is_ignored(*signal));
+    let mut signals = forwarded.map(catch).collect::<io::Result<Vec<_>>>()?;
     let mut command = Command::new("/proc/self/exe");
     command.args(["beat", "child", "--child-of", &getpid().to_string(), "--"]).args(&args.program);
     let watchdog = args.watchdog.then(|| Watchdog::offer(&mut command, reporter.every));
@@ -97,6 +98,15 @@ async fn next(signals: &mut [(Signal, unix::Signal)]) -> Signal {
         caught.map_or(Poll::Pending, Poll::Ready)
     })
     .await
+}
+
+/// Returns whether this process ignores a signal, as under `nohup`. The program inherits that,
+/// unless the signal is caught here.
+fn is_ignored(signal: Signal) -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|digits| u64::from_str_radix(digits.trim(), 16).ok());
+    mask.is_some_and(|mask| mask >> (signal as u32 - 1) & 1 == 1)
 }
 
 /// Returns whether a signal has stopped the process.
