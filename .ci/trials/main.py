@@ -1,0 +1,33 @@
+"""Runs each trial three times side by side, and fails if a run misses a goal. Needs root.
+
+python3 .ci/trials/main.py PROGRAM TRIAL…
+"""
+
+import os
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from recipes import haproxy, keepalived, patroni
+from services import speed, starved, traffic
+
+TRIALS = {it.__name__: it for it in (speed, traffic, starved, patroni, keepalived, haproxy)}
+RUNS = 3
+
+
+def main() -> None:
+    if len(sys.argv) < 3 or not set(sys.argv[2:]) <= set(TRIALS):
+        sys.exit(f"usage: main.py PROGRAM TRIAL…, where TRIAL is one of {', '.join(TRIALS)}")
+    missed = []
+    for trial in sys.argv[2:]:
+        with ThreadPoolExecutor(RUNS) as pool:
+            for figures in pool.map(TRIALS[trial], [Path(sys.argv[1])] * RUNS):
+                words = [f"{name}={value:.3g}" for name, (value, _) in figures.items()]
+                print(f"trial={trial}", *words, f"load={os.getloadavg()[0]:.1f}", flush=True)
+                missed += [name for name, (value, most) in figures.items() if value > most]
+    if missed:
+        sys.exit(f"missed goals: {', '.join(missed)}")
+
+
+if __name__ == "__main__":
+    main()

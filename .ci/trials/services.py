@@ -1,0 +1,87 @@
+"""How fast all agents learn of a failed service, and what services cost."""
+
+import math
+import os
+import signal
+import statistics
+import time
+from pathlib import Path
+
+from testbed import Figures, Host, Testbed, testbed, until
+
+
+def downs(host: Host) -> list[tuple[str, float]]:
+    """Returns each service that this agent reported down, and when."""
+    events = host.ask("GET /v1/services?history=true")["events"]
+    return [(it["service"], int(it["mono_ns"]) / 1e9) for it in events if it["state"] == "down"]
+
+
+def start(bed: Testbed, host: Host, name: str) -> int:
+    host.start(name, f"phi beat {name} -- sh -c 'echo $$; exec sleep 999'")
+    bed.until_all(f"/{name}", "up")
+    until((host.folder / name).read_text, "the service prints its pid")
+    return int((host.folder / name).read_text())
+
+
+def fail(bed: Testbed, name: str, pid: int, how: signal.Signals) -> float:
+    """Returns the time from the signal to the event of the last agent."""
+    since = time.monotonic()
+    os.kill(pid, how)
+    time.sleep(3)  # questions would take processor time from the agents
+    bed.until_all(f"/{name}", "down")
+    return max(min(at for it, at in downs(host) if it == name) for host in bed.hosts) - since
+
+
+def speed(program: Path) -> Figures:
+    with testbed(program, 32) as bed:
+        all_of = [(f"s{n}", start(bed, bed.hosts[n], f"s{n}")) for n in range(11)]
+        calm = [fail(bed, *it, signal.SIGKILL) for it in all_of[:5]]
+        hang = fail(bed, *all_of[5], signal.SIGSTOP)
+        bed.drop("numgen random mod 100 < 30")
+        time.sleep(10)
+        lossy = [fail(bed, *it, signal.SIGKILL) for it in all_of[6:]]
+    return {
+        "kill_median_s": (statistics.median(calm), 0.1),
+        "kill_loss_median_s": (statistics.median(lossy), 1.5),
+        "kill_loss_max_s": (max(lossy), math.inf),
+        "hang_s": (hang, 5),
+    }
+
+
+def traffic(program: Path) -> Figures:
+    with testbed(program, 32) as bed:
+        time.sleep(15)
+        idle = bed.traffic(30)
+        for host in bed.hosts:
+            for number in range(16):
+                # Heartbeats never leave the host, so their interval does not matter here.
+                host.ask(f"PUT /v1/services/service-{number}", '{"every_s": 3600}')
+        time.sleep(15)
+        busy = bed.traffic(60)
+        listed = min(len(host.ask("GET /v1/services")["services"]) for host in bed.hosts)
+    return {
+        "idle_bytes_s": (idle, math.inf),
+        "extra_percent": (100 * (busy / idle - 1), 10),
+        "unlisted": (32 * 16 - listed, 0),
+    }
+
+
+def starved(program: Path) -> Figures:
+    """Eight services and their agent get what four busy loops leave. Then all stop for 10 s."""
+    with testbed(program, 3) as bed:
+        host, cpu = bed.hosts[0], min(os.sched_getaffinity(0))
+        for number in range(8):
+            start(bed, host, f"s{number}")
+        for task in [it for pid in host.pids() for it in os.listdir(f"/proc/{pid}/task")]:
+            os.sched_setaffinity(int(task), {cpu})
+            os.sched_setscheduler(int(task), os.SCHED_IDLE, os.sched_param(0))
+        burn = f"taskset -c {cpu} timeout 40 sh -c 'while :; do :; done'"
+        for burner in [host.start("burn", burn) for _ in range(4)]:
+            burner.wait()
+        waited = Path(f"/proc/{host.agent.pid}/schedstat").read_text().split()[1]
+        for how in (signal.SIGSTOP, signal.SIGCONT):
+            host.signal_all(how)
+            time.sleep(10)
+        bed.until_all("/s0", "up")
+        blamed = {name for it in bed.hosts for name, _ in downs(it)}
+    return {"blamed": (len(blamed), 0), "agent_waited_s": (int(waited) / 1e9, math.inf)}
