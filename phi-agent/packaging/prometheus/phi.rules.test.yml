@@ -35,7 +35,7 @@ tests:
       - eval_time: 15s
         alertname: PhiMemberDown
         exp_alerts: &db3
-          - exp_labels: { severity: critical, member: db3, addr: "10.0.0.3:16180" }
+          - exp_labels: { severity: critical, job: phi, member: db3, addr: "10.0.0.3:16180" }
             exp_annotations:
               summary: db3 is down
               description: >-
@@ -46,6 +46,21 @@ tests:
         exp_alerts: *db3
       - eval_time: 6m
         alertname: PhiMemberDown
+
+  - name: Clusters with the same host names stay apart
+    interval: 15s
+    input_series:
+      - series: 'phi_member_down{job="phi", cluster="a", instance="db1", member="db3"}'
+        values: 1x4
+      - series: 'phi_member_down{job="phi", cluster="b", instance="db1", member="db3"}'
+        values: 1x4
+      - series: 'phi_majority_held{job="phi", cluster="a", instance="db1"}'
+        values: 1x4
+    promql_expr_test:
+      - eval_time: 30s
+        expr: count by (job, cluster) (ALERTS{alertname="PhiMemberDown"})
+        exp_samples:
+          - { labels: '{job="phi", cluster="a"}', value: 1 }
 
   - name: A host that is cut off raises an alert about itself only
     interval: 15s

@@ -5,8 +5,8 @@ groups:
       - alert: PhiMemberDown
         # Only agents that see a majority are asked. A host that is cut off cannot judge others.
         expr: >-
-          max by (member, addr)
-          (phi_member_down and on (job, instance) phi_majority_held == 1) == 1
+          max by (job, cluster, member, addr)
+          (phi_member_down and on (job, cluster, instance) phi_majority_held == 1) == 1
         labels:
           severity: critical
         annotations:
@@ -19,8 +19,9 @@ groups:
         # With two hosts, each planned restart takes the majority away. It is no reason for an alarm,
         # as long as no member is down.
         expr: >-
-          phi_majority_held == 0 unless on (job, instance)
-          (phi_members{state="away"} > 0 unless on (job, instance) phi_members{state="down"} > 0)
+          phi_majority_held == 0 unless on (job, cluster, instance)
+          (phi_members{state="away"} > 0 unless on (job, cluster, instance)
+          phi_members{state="down"} > 0)
         for: 1m
         labels:
           severity: critical
