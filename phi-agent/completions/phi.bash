@@ -196,7 +196,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__check__subcmd__config)
-            opts="-h --json --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --away-on-stop --forget-after --host-check --insecure-plaintext --log --log-format --help"
+            opts="-h --json --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --ephemeral --away-on-stop --forget-after --host-check --trust-refusals --insecure-plaintext --log --log-format --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -294,6 +294,10 @@ _phi() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --ephemeral)
+                    COMPREPLY=($(compgen -W "true false" -- "${cur}"))
+                    return 0
+                    ;;
                 --away-on-stop)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -303,6 +307,10 @@ _phi() {
                     return 0
                     ;;
                 --host-check)
+                    COMPREPLY=($(compgen -W "true false" -- "${cur}"))
+                    return 0
+                    ;;
+                --trust-refusals)
                     COMPREPLY=($(compgen -W "true false" -- "${cur}"))
                     return 0
                     ;;
@@ -784,7 +792,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__run)
-            opts="-h --config --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --away-on-stop --forget-after --host-check --insecure-plaintext --log --log-format --events --exit-with-parent --help"
+            opts="-h --config --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --ephemeral --away-on-stop --forget-after --host-check --trust-refusals --insecure-plaintext --log --log-format --events --exit-with-parent --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -886,6 +894,10 @@ _phi() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --ephemeral)
+                    COMPREPLY=($(compgen -W "true false" -- "${cur}"))
+                    return 0
+                    ;;
                 --away-on-stop)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -895,6 +907,10 @@ _phi() {
                     return 0
                     ;;
                 --host-check)
+                    COMPREPLY=($(compgen -W "true false" -- "${cur}"))
+                    return 0
+                    ;;
+                --trust-refusals)
                     COMPREPLY=($(compgen -W "true false" -- "${cur}"))
                     return 0
                     ;;

@@ -108,10 +108,10 @@ complete -c phi -n "__fish_phi_using_subcommand key; and __fish_seen_subcommand_
 complete -c phi -n "__fish_phi_using_subcommand key; and __fish_seen_subcommand_from help" -f -a "new" -d 'Make a key, write it to the key folder, and print its path'
 complete -c phi -n "__fish_phi_using_subcommand key; and __fish_seen_subcommand_from help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c phi -n "__fish_phi_using_subcommand run" -l config -d 'Settings file (TOML) [default: /etc/phi/phi.toml, if it exists]' -r -F
-complete -c phi -n "__fish_phi_using_subcommand run" -l bind -d 'Where to listen: an address, a network (10.0.0.0/24) or an interface (eth0), each with or without a port [default: 0.0.0.0:16180; without a key 127.0.0.1:16180]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l bind -d 'Where to listen: an address, a network (10.0.0.0/24) or an interface (eth0), each with or without a port [default: port 16180 on all IPv4 and IPv6 addresses; without a key 127.0.0.1:16180]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l advertise -d 'Address for other agents [default: the source of its messages]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l seed -d 'Address of an agent to join; repeat the flag for more' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l name -d 'Name of this agent [default: the host name]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l name -d 'Name of this agent, up to 253 characters [default: the host name]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l cluster -d 'Cluster; agents of other clusters are refused [default: phi]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l label -d 'Label that all members see; repeat the flag for more, up to 8' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name seals [default: /etc/phi/keys.d]' -r -F
@@ -134,9 +134,13 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l acceptable-pause -d 'Mod
 complete -c phi -n "__fish_phi_using_subcommand run" -l observers -d 'Observers per member, the same on all hosts: an even number from 2 to 16 [default: 4]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l members-max -d 'Maximum number of members that this agent keeps, 1 to 2048 [default: 2048]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l members-per-address -d 'Maximum number of members behind one IP address, except loopback [default: 8]' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l away-on-stop -d 'After SIGTERM, the others expect this agent back within this time, up to 1day; 0s means that it has left [default: 5m]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l ephemeral -d 'This host does not return, as with autoscaling: SIGTERM means that it has left, and it is forgotten 5m after it is gone [default: false]' -r -f -a "true\t''
+false\t''"
+complete -c phi -n "__fish_phi_using_subcommand run" -l away-on-stop -d 'After SIGTERM, the others expect this agent back within this time, up to 1day; 0s means that it has left [default: 5m; ephemeral 0s]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l forget-after -d 'How long a member that is down or left stays in the list [default: 3days]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l host-check -d 'Ask the host of a silent member whether it lives, with a TCP connect to the port of its agent [default: true]' -r -f -a "true\t''
+false\t''"
+complete -c phi -n "__fish_phi_using_subcommand run" -l trust-refusals -d 'Take ICMP "port unreachable" for a crash. Turn it off on all hosts if firewalls reject for a moment [default: true]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand run" -l insecure-plaintext -d 'Listen beyond loopback, although messages can be forged' -r -f -a "true\t''
 false\t''"
@@ -146,10 +150,10 @@ json\t'One JSON document per line'"
 complete -c phi -n "__fish_phi_using_subcommand run" -l events -d 'Write changes of members to standard output, as JSON' -r -f -a "-\t''"
 complete -c phi -n "__fish_phi_using_subcommand run" -l exit-with-parent -d 'Stop when the parent process ends'
 complete -c phi -n "__fish_phi_using_subcommand run" -s h -l help -d 'Print help'
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l bind -d 'Where to listen: an address, a network (10.0.0.0/24) or an interface (eth0), each with or without a port [default: 0.0.0.0:16180; without a key 127.0.0.1:16180]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l bind -d 'Where to listen: an address, a network (10.0.0.0/24) or an interface (eth0), each with or without a port [default: port 16180 on all IPv4 and IPv6 addresses; without a key 127.0.0.1:16180]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l advertise -d 'Address for other agents [default: the source of its messages]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l seed -d 'Address of an agent to join; repeat the flag for more' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l name -d 'Name of this agent [default: the host name]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l name -d 'Name of this agent, up to 253 characters [default: the host name]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l cluster -d 'Cluster; agents of other clusters are refused [default: phi]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l label -d 'Label that all members see; repeat the flag for more, up to 8' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name seals [default: /etc/phi/keys.d]' -r -F
@@ -172,9 +176,13 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l acceptable-paus
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l observers -d 'Observers per member, the same on all hosts: an even number from 2 to 16 [default: 4]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l members-max -d 'Maximum number of members that this agent keeps, 1 to 2048 [default: 2048]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l members-per-address -d 'Maximum number of members behind one IP address, except loopback [default: 8]' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l away-on-stop -d 'After SIGTERM, the others expect this agent back within this time, up to 1day; 0s means that it has left [default: 5m]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l ephemeral -d 'This host does not return, as with autoscaling: SIGTERM means that it has left, and it is forgotten 5m after it is gone [default: false]' -r -f -a "true\t''
+false\t''"
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l away-on-stop -d 'After SIGTERM, the others expect this agent back within this time, up to 1day; 0s means that it has left [default: 5m; ephemeral 0s]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l forget-after -d 'How long a member that is down or left stays in the list [default: 3days]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l host-check -d 'Ask the host of a silent member whether it lives, with a TCP connect to the port of its agent [default: true]' -r -f -a "true\t''
+false\t''"
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l trust-refusals -d 'Take ICMP "port unreachable" for a crash. Turn it off on all hosts if firewalls reject for a moment [default: true]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l insecure-plaintext -d 'Listen beyond loopback, although messages can be forged' -r -f -a "true\t''
 false\t''"

@@ -5,9 +5,16 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
 /// The longest name of a member or a cluster (bytes).
 pub const NAME_BYTES_MAX: usize = 64;
+
+/// The longest name in the DNS (bytes).
+const HOST_BYTES_MAX: usize = 253;
+
+/// What a short form keeps of a host name (bytes). `--` and 12 digits of a hash follow.
+const KEPT_BYTES: usize = 50;
 
 /// The id of a member: 128 random bits that are made once and kept in its state directory.
 ///
@@ -180,6 +187,30 @@ impl fmt::Display for Incarnation {
 pub struct Name(String);
 
 impl Name {
+    /// Returns the name for a host name of up to 253 bytes. One of more than 64 gets a short form:
+    /// its first 50 bytes, `--`, and the first 12 hexadecimal digits of its SHA-256.
+    ///
+    /// # Errors
+    ///
+    /// [`ParseNameError`] if it is empty, is longer, or has illegal characters.
+    pub fn of_host(host: &str) -> Result<Self, ParseNameError> {
+        if !(NAME_BYTES_MAX + 1..=HOST_BYTES_MAX).contains(&host.len()) || !is_legal(host) {
+            return host.parse();
+        }
+        let hash = Sha256::digest(host).first_chunk().copied().map_or(0, u64::from_be_bytes);
+        format!("{host:.KEPT_BYTES$}--{:012x}", hash >> 16).parse()
+    }
+
+    /// Returns whether `text` is this name, or the host name that it is the short form of.
+    pub(crate) fn is(&self, text: &str) -> bool {
+        self.0 == text || self.is_short_form() && Self::of_host(text).as_ref() == Ok(self)
+    }
+
+    pub(crate) fn is_short_form(&self) -> bool {
+        let hash = self.0.get(KEPT_BYTES..).and_then(|rest| rest.strip_prefix("--"));
+        self.0.len() == NAME_BYTES_MAX && hash.is_some_and(|it| u64::from_str_radix(it, 16).is_ok())
+    }
+
     /// Returns the name as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
@@ -199,17 +230,21 @@ impl Name {
                 .contains(&part)
         };
         !(name.starts_with(['-', '.'])
+            || self.is_short_form()
             || name.split('.').all(is_number)
             || name.split('.').any(is_local))
     }
+}
+
+fn is_legal(name: &str) -> bool {
+    name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
 impl FromStr for Name {
     type Err = ParseNameError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-        if (1..=NAME_BYTES_MAX).contains(&text.len()) && text.bytes().all(legal) {
+        if (1..=NAME_BYTES_MAX).contains(&text.len()) && is_legal(text) {
             Ok(Self(text.to_owned()))
         } else {
             Err(ParseNameError)

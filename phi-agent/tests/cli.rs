@@ -2,6 +2,9 @@
 //! signals.
 #![expect(clippy::expect_used, clippy::panic, reason = "a test may fail with a panic")]
 
+#[path = "cli/hosts.rs"]
+mod hosts;
+
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -78,7 +81,11 @@ impl Running {
     }
 
     fn start_in(dir: TempDir, name: &str, args: &[&str]) -> Self {
-        let mut child = agent(name, dir.path())
+        Self::spawn(agent(name, dir.path()), dir, args)
+    }
+
+    fn spawn(mut command: Command, dir: TempDir, args: &[&str]) -> Self {
+        let mut child = command
             .args(["--interval", "100ms", "--tolerate-pause", "20s", "--events", "-"])
             .args(args)
             .stdout(Stdio::piped())
@@ -879,7 +886,7 @@ fn the_address_to_listen_on_can_be_a_network() {
     }
     let (code, said, _) = outcome(&["check-config", "--bind", "lo"]);
     assert!(code == 0 && said.contains("listens on 127.0.0.1:16180"), "{said}");
-    let (code, _, why) = outcome(&["run", "--bind", "nowhere"]);
+    let (code, _, why) = outcome(&["check-config", "--bind", "nowhere"]);
     assert!(code == 78 && why.contains("nowhere"), "{code} {why}");
 }
 

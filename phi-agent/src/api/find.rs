@@ -36,7 +36,7 @@ pub(super) fn find_gone<'a>(
 /// Returns a better answer than "no such member" for one from before the start of the agent.
 pub(super) fn explain(problem: Problem, agent: &SelfObservation) -> Problem {
     let Problem::NoSuchMember { name, .. } = &problem else { return problem };
-    let before = agent.not_met.iter().find(|(known, _)| known.as_str() == name);
+    let before = agent.not_met.iter().find(|(known, _)| known.is(name));
     let before = before.map(|(name, addr)| Problem::NotMet { name: name.clone(), addr: *addr });
     before.unwrap_or(problem)
 }
@@ -60,7 +60,7 @@ fn find_first<'a, R: Ord>(
     {
         return Ok(member);
     }
-    let named = || members.iter().filter(|member| member.name.as_str() == name_or_id);
+    let named = || members.iter().filter(|member| member.name.is(name_or_id));
     let lowest = named().map(&rank).min();
     let found: Vec<_> = named().filter(|member| Some(rank(member)) == lowest).collect();
     let by_id = || members.iter().filter(|member| is_id(name_or_id, &member.id.to_string()));

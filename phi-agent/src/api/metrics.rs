@@ -1,17 +1,18 @@
-//! `GET /metrics`: the figures of an agent for Prometheus, in the `OpenMetrics` text format.
+//! `GET /metrics`: the figures of an agent for Prometheus.
 //!
 //! The number of series is bounded: members that are up are only counted. Members that are down
 //! get a series each, up to [`DOWN_MAX`]. So do the few members that this agent observes.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
-use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
+use super::exposition::Format;
 use crate::driver::{MemberObservation, Observation, finite};
 use crate::proto::{DropReason, Liveness, Standing};
 use crate::services::ServiceState;
@@ -19,29 +20,29 @@ use crate::services::ServiceState;
 /// The most members that are down with a series of their own.
 const DOWN_MAX: usize = 256;
 
-const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
 /// The figures of an agent at one instant.
 #[derive(Debug)]
 pub(super) struct Metrics {
     seen: Observation,
     receive_drops: Option<u64>,
+    format: Format,
 }
 
 impl Metrics {
-    pub(super) const fn new(seen: Observation, receive_drops: Option<u64>) -> Self {
-        Self { seen, receive_drops }
+    pub(super) const fn new(seen: Observation, receive_drops: Option<u64>, format: Format) -> Self {
+        Self { seen, receive_drops, format }
     }
 }
 
 impl IntoResponse for Metrics {
     fn into_response(self) -> Response {
+        let format = self.format;
         let mut registry = Registry::with_prefix("phi");
         registry.register_collector(Box::new(self));
         let mut page = String::new();
         // Writing to a string cannot fail, and this file makes no other errors.
         let _written = text::encode(&mut page, &registry);
-        ([(header::CONTENT_TYPE, CONTENT_TYPE)], page).into_response()
+        format.respond(page)
     }
 }
 
@@ -126,7 +127,8 @@ impl Metrics {
             let help = "Datagrams that the kernel dropped because the receive buffer was full";
             out.counter("receive_buffer_drops", help, drops)?;
         }
-        let dropped = stats.dropped.iter().map(|(reason, count)| (reason_label(*reason), *count));
+        let count = |reason| stats.dropped.get(reason).copied().unwrap_or(0);
+        let dropped = DropReason::ALL.iter().map(|reason| (reason_label(*reason), count(reason)));
         out.counters("rejected_datagrams", "Datagrams or parts of them rejected", dropped)
     }
 }
@@ -150,7 +152,7 @@ impl Writer<'_> {
         self.0.encode_descriptor(name, help, None, MetricType::Gauge)?.encode_gauge(&value)
     }
 
-    fn gauges<L: EncodeLabelSet>(
+    fn gauges<L: EncodeLabelSet + Clone + Ord>(
         &mut self,
         name: &str,
         help: &str,
@@ -158,7 +160,9 @@ impl Writer<'_> {
         series: impl IntoIterator<Item = (L, f64)>,
     ) -> fmt::Result {
         let mut metric = self.0.encode_descriptor(name, help, unit, MetricType::Gauge)?;
-        for (labels, value) in series {
+        // Members that have replaced each other can share a name and an address.
+        let mut written = BTreeSet::new();
+        for (labels, value) in series.into_iter().filter(|it| written.insert(it.0.clone())) {
             metric.encode_family(&labels)?.encode_gauge(&value)?;
         }
         Ok(())
@@ -181,5 +185,32 @@ impl Writer<'_> {
             metric.encode_counter::<[(&str, &str); 0], _, u64>(&value, None)?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug)]
+    struct Twins;
+
+    impl Collector for Twins {
+        fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+            Writer(encoder).gauges(
+                "down",
+                "",
+                None,
+                ["a", "b", "a"].map(|name| ([("member", name)], 1.0)),
+            )
+        }
+    }
+
+    #[test]
+    fn no_series_is_repeated() {
+        let (mut registry, mut page) = (Registry::default(), String::new());
+        registry.register_collector(Box::new(Twins));
+        text::encode(&mut page, &registry).expect("a string");
+        assert_eq!(page.matches("down{").count(), 2, "{page}");
     }
 }

@@ -35,6 +35,7 @@ pub mod ask_error;
 pub mod client;
 mod clients;
 pub(crate) mod events;
+mod exposition;
 mod find;
 mod json;
 pub mod leave;

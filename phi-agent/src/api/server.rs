@@ -10,7 +10,7 @@ use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, PathRejection, QueryRejection};
 use axum::extract::{DefaultBodyLimit, Extension, Path, Query, State};
 use axum::http::header::CONNECTION;
-use axum::http::{HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::middleware::map_response;
 use axum::response::Response;
 use axum::routing::{get, post};
@@ -25,6 +25,7 @@ use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
 use super::clients::Clients;
+use super::exposition::Format;
 use super::find::{explain, find, find_gone};
 use super::json::Json;
 use super::leave::{LeaveRequest, LeaveResponse};
@@ -130,9 +131,12 @@ async fn own(State(agent): State<Handle>) -> Result<Json<SelfView>, Problem> {
     Ok(Json(SelfView::new(&seen, receive_drops(agent).await)))
 }
 
-pub(super) async fn metrics(State(agent): State<Handle>) -> Result<Metrics, Problem> {
+pub(super) async fn metrics(
+    State(agent): State<Handle>,
+    headers: HeaderMap,
+) -> Result<Metrics, Problem> {
     let seen = agent.observe().await?;
-    Ok(Metrics::new(seen, receive_drops(agent).await))
+    Ok(Metrics::new(seen, receive_drops(agent).await, Format::accepted(&headers)))
 }
 
 /// Reads a table of all sockets on the host, which may take long.

@@ -69,7 +69,9 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     );
     let is_addr = settings.values.bind.as_ref().is_none_or(Bind::is_addr);
     let bind = format!("# On this host, the agent listens on {}.\n", settings.options.bind);
-    Ok(lines + &patience + if is_addr { "" } else { &bind })
+    let both = "# Without bind and advertise, the agent listens on all IPv6 addresses, too.\n";
+    let both = if settings.is_dual_stack { both } else { "" };
+    Ok(lines + &patience + if is_addr { both } else { &bind })
 }
 
 /// Describes a setting without a value of its own: its value depends on the watched member, or on

@@ -183,7 +183,7 @@ impl Output<'_> {
 
 /// Returns whether the event is about the member with this name or id.
 fn is_meant(name_or_id: &str, event: &EventView) -> bool {
-    event.name.as_str() == name_or_id || is_id(name_or_id, &event.id)
+    event.name.is(name_or_id) || is_id(name_or_id, &event.id)
 }
 
 /// The names of members and in events, each with the ids and addresses of those that had it.

@@ -1,6 +1,7 @@
 //! `phi members`: lists all members, the troubled ones first.
 
 use std::collections::BTreeMap;
+use std::io::{self, IsTerminal};
 
 use comfy_table::{CellAlignment, Table, presets};
 
@@ -13,7 +14,7 @@ use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::views::terms::Standing;
 
-/// The width of the table. Without `--wide`, longer lines are cut.
+/// The width of a terminal that states none.
 const COLUMNS: usize = 80;
 
 #[derive(Debug, clap::Args)]
@@ -106,7 +107,8 @@ fn text(mut view: MembersView, wide: bool) -> String {
         return warning.unwrap_or_default() + "No member matches.\n";
     }
     let table = table(&view.members, wide).to_string();
-    let lines = table.lines().map(|line| if wide { line.trim().to_owned() } else { cut(line) });
+    let columns = if wide { usize::MAX } else { columns() };
+    let lines = table.lines().map(|line| cut(line, columns));
     let lines: String = lines.map(|line| line + "\n").collect();
     let majority = (!view.majority.held).then(|| {
         let (present, known) = (view.majority.present, view.majority.known);
@@ -135,13 +137,22 @@ pub(super) fn sort(members: &mut [MemberView]) {
     members.sort_by(|a, b| rank(a.state).cmp(&rank(b.state)).then_with(|| a.name.cmp(&b.name)));
 }
 
+/// Returns the room for a line. Only a terminal limits it.
+fn columns() -> usize {
+    if !io::stdout().is_terminal() {
+        return usize::MAX;
+    }
+    let stated = crossterm::terminal::size().ok().map(|(columns, _)| usize::from(columns));
+    stated.filter(|columns| *columns > 0).unwrap_or(COLUMNS)
+}
+
 /// Shortens a line that is too long, and shows that.
-fn cut(line: &str) -> String {
+fn cut(line: &str, columns: usize) -> String {
     let line = line.trim();
-    if line.chars().count() <= COLUMNS {
+    if line.chars().count() <= columns {
         return line.to_owned();
     }
-    line.chars().take(COLUMNS - 1).chain(['…']).collect()
+    line.chars().take(columns - 1).chain(['…']).collect()
 }
 
 fn table(members: &[MemberView], wide: bool) -> Table {
@@ -241,8 +252,8 @@ mod tests {
     /// Goal: no line is longer than 80 columns, and a shortened one shows that.
     #[test]
     fn long_lines_are_cut_visibly() {
-        assert_eq!(cut("short   "), "short");
-        let long = cut(&"φ".repeat(81));
+        assert_eq!(cut("short   ", COLUMNS), "short");
+        let long = cut(&"φ".repeat(81), COLUMNS);
         assert!(long.chars().count() == COLUMNS && long.ends_with('…'));
     }
 }

@@ -1,5 +1,6 @@
 //! The command line: subcommands, flags and exit codes.
 
+mod address;
 mod beat;
 mod check_config;
 mod connect;

@@ -23,24 +23,23 @@ pub(super) struct Reloader {
 impl Reloader {
     /// Reads the settings again. If they are invalid, the agent keeps those that it has.
     pub(super) async fn reload(&mut self, agent: &Handle) {
+        let error = self.try_reload(agent).await.err();
+        if let Some(reason) = &error {
+            tracing::error!("The settings are invalid, so nothing changes: {reason}");
+        }
+        agent.set_reload_error(error).await;
+    }
+
+    async fn try_reload(&mut self, agent: &Handle) -> Result<(), String> {
         let (config, flags) = (self.config.clone(), self.flags.clone());
         let read = move || read(config.as_ref(), flags);
-        let settings = match in_thread(read).await {
-            Ok(settings) => settings,
-            Err(exit) => {
-                let reason = exit.parts().1.unwrap_or_default();
-                return tracing::error!("The settings are invalid, so nothing changes: {reason}");
-            }
-        };
+        let settings = in_thread(read).await.map_err(|exit| exit.parts().1.unwrap_or_default())?;
         for warning in &settings.warnings {
             tracing::warn!("{warning}");
         }
         // The agent stays where it is bound, so that is what the keys must fit.
         let options = Options { bind: agent.local_addr(), ..settings.options.clone() };
-        let keys = match options.ring() {
-            Ok(keys) => keys,
-            Err(error) => return tracing::error!("Nothing changes: {error}"),
-        };
+        let keys = options.ring().map_err(|error| error.to_string())?;
         let ids: Vec<String> = keys.ids().map(|id| id.to_string()).collect();
         tracing::info!(keys = ids.join(", "), seals = %keys.sealing(), "The keys are read again");
         let _agent_has_ended = agent.set_keys(keys).await;
@@ -56,10 +55,11 @@ impl Reloader {
         }
         self.current.labels = settings.values.labels;
         (self.current.log, self.current.seeds) = (settings.values.log, settings.values.seeds);
+        Ok(())
     }
 }
 
 /// Reads the settings from all sources.
-pub(super) fn read(config: Option<&PathBuf>, flags: Layer) -> Result<Settings, Exit> {
+fn read(config: Option<&PathBuf>, flags: Layer) -> Result<Settings, Exit> {
     Ok(sources(config, flags)?.resolve(&Surroundings::here())?)
 }

@@ -15,9 +15,9 @@ use tracing::field::display;
 
 use super::exit::Exit;
 use super::logging;
-use super::reload::{self, Reloader};
+use super::reload::Reloader;
 use super::signal::Signals;
-use super::{named, path_or_nothing, systemd};
+use super::{address, named, path_or_nothing, systemd};
 use crate::api::events::Changes;
 use crate::api::listener::ApiListener;
 use crate::api::{metrics_port, server};
@@ -88,20 +88,26 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
         prctl::set_pdeathsig(Signal::SIGTERM)
             .map_err(|error| Exit::Failed(format!("cannot watch the parent process: {error}")))?;
     }
-    let settings = reload::read(args.config.as_ref(), args.flags.clone())?;
-    let logging = logging::start(settings.log_format(), &settings.log_levels());
+    let sources = sources(args.config.as_ref(), args.flags.clone())?;
+    let Layer { log, log_format, bind, .. } = sources.layer();
+    let logging = logging::start(log_format.unwrap_or_default(), &log.unwrap_or_default());
+    let mut signals = Signals::catch()?;
+    let Some(settings) = address::wait(&sources, &mut signals).await? else { return Ok(()) };
     for variable in ignored_variables() {
         tracing::warn!("{variable} is ignored: unknown setting. See phi run --help");
     }
     for warning in &settings.warnings {
         tracing::warn!("{warning}");
     }
-    let mut signals = Signals::catch()?;
+
     let Some((sockets, mut agent)) = start_until_signal(&settings, &mut signals).await? else {
         return Ok(());
     };
     let first_events = agent.take_first_events().filter(|_| args.events.is_some());
     log_start(&settings, &agent);
+    if let Some(bind) = bind.filter(|bind| !bind.is_addr()) {
+        tokio::spawn(address::follow(bind, agent.handle()));
+    }
 
     let changes = first_events.map(|events| Changes::new(agent.handle(), events));
     let events = changes.map(|changes| tokio::spawn(write_events(changes)));
@@ -187,7 +193,7 @@ struct Sockets {
 
 /// Opens the sockets and starts the agent.
 async fn start(settings: Settings) -> Result<(Sockets, Agent), Exit> {
-    let Settings { socket, options, values, .. } = settings;
+    let Settings { socket, options, values, is_dual_stack, .. } = settings;
     let sockets = in_thread(move || {
         create_private_dir(&socket).map_err(|error| Exit::Failed(error.to_string()))?;
         let api = ApiListener::bind(&socket);
@@ -198,7 +204,7 @@ async fn start(settings: Settings) -> Result<(Sockets, Agent), Exit> {
         Ok(Sockets { api, metrics: values.metrics.map(listen_for_metrics).transpose()? })
     });
     let sockets = sockets.await?;
-    let agent = in_thread(move || Ok(Agent::start(options)?)).await?;
+    let agent = in_thread(move || Ok(Agent::start_on(options, is_dual_stack)?)).await?;
     Ok((sockets, agent))
 }
 

@@ -24,6 +24,11 @@ pub(super) fn report_stopping() {
     tell(&[NotifyState::Stopping]);
 }
 
+/// Returns whether systemd has started this process.
+pub(super) fn is_service() -> bool {
+    std::env::var_os("NOTIFY_SOCKET").is_some()
+}
+
 fn tell(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
         tracing::warn!(%error, "Cannot report to systemd");

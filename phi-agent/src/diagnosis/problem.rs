@@ -53,6 +53,7 @@ pub(crate) enum Kind {
     Seed,
     Refused,
     Disk,
+    Reload,
 }
 
 impl Kind {
@@ -72,6 +73,7 @@ impl Kind {
             Self::Seed => "SEED MISSING",
             Self::Refused => "REFUSED",
             Self::Disk => "DISK",
+            Self::Reload => "RELOAD FAILED",
         }
     }
 }

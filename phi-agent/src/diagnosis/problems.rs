@@ -27,6 +27,10 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
             "see below".clone_into(&mut explained.advice);
         }
     }
+    problems.extend(own.reload_error.as_ref().map(|why| {
+        let what = format!("this agent runs with its old settings and keys: {why}");
+        Problem::new(Kind::Reload, what, "correct that before a restart: systemctl reload phi")
+    }));
     if !is_connected && view.members.len() > 1 {
         problems.extend(keys);
         return problems; // what this host knows about the others is old
@@ -42,7 +46,7 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
     problems.extend(refusals(own));
     problems.extend(own.unsaved.as_ref().map(|why| {
         let what = format!("this host cannot save what it knows: {why}");
-        Problem::new(Kind::Disk, what, "make room there, or make the disk writable again")
+        Problem::new(Kind::Disk, what, "check the free space and the permissions there")
     }));
     problems
 }

@@ -73,7 +73,7 @@ fn alone(own: &SelfView) -> String {
     format!(
         "{name} runs, alone: {why}.\n\nTo connect your hosts:\n\n{key}  \
          in /etc/phi/phi.toml     seeds = [\"{name}\"] on all hosts, or a host that has members\n  \
-         systemctl restart phi    and open UDP port {PORT_DEFAULT} between the hosts\n"
+         systemctl restart phi    and open UDP and TCP port {PORT_DEFAULT} between the hosts\n"
     )
 }
 
@@ -111,5 +111,18 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
     let new = just_connected(members).filter(|_| own.not_met.is_empty()).map(str::to_owned);
     let insecure = "INSECURE: anyone on the network can forge messages";
     let insecure = own.insecure_plaintext.then(|| insecure.to_owned());
-    away.chain(new).chain(insecure).collect()
+    away.chain(absent(members)).chain(new).chain(insecure).collect()
+}
+
+/// Warns once a quarter of the members are absent. Half of them cost the majority, and then none
+/// expires any more.
+fn absent(view: &MembersView) -> Option<String> {
+    let is_absent = |it: &&MemberView| matches!(it.state, Liveness::Away | Liveness::Down);
+    let (absent, known) = (view.members.iter().filter(is_absent).count(), view.majority.known);
+    (view.is_connected() && known > 2 && 4 * absent >= known).then(|| {
+        format!(
+            "Absent members count against the majority: {absent} of {known}. If hosts are replaced \
+             for good, forget the old ones, and set `ephemeral = true`"
+        )
+    })
 }

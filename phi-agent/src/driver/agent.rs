@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use thiserror::Error;
-use tokio::sync::{broadcast, mpsc, oneshot};
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
 use super::drops::DropCounter;
@@ -22,7 +22,7 @@ use super::resolver;
 use super::runner::{Command, Runner, Sources};
 use super::seeds::Seed;
 use super::services::Services;
-use super::socket::{Inbox, Socket};
+use super::socket::{BindError, Inbox, Socket};
 use super::state_dir::{State, StateDir};
 use super::{clock, entropy, services_file};
 use crate::ident::NodeId;
@@ -61,14 +61,20 @@ impl Agent {
     /// directory cannot be used. No task is left running, but the state directory may already
     /// count this start.
     pub fn start(options: Options) -> Result<Self, StartError> {
+        Self::start_on(options, false)
+    }
+
+    /// The same. With `dual_stack`, an agent on `0.0.0.0` listens on all IPv6 addresses, too.
+    pub(crate) fn start_on(options: Options, dual_stack: bool) -> Result<Self, StartError> {
         let keys = options.ring()?;
         let seed = entropy::seed().map_err(StartError::Entropy)?;
-        let socket = Arc::new(Socket::bind(options.bind)?);
+        let bind = if dual_stack { Socket::bind_dual_stack } else { Socket::bind };
+        let socket = Arc::new(bind(options.bind)?);
         let mut state = match &options.state_dir {
             Some(dir) => State::open(dir)?,
             None => State::ephemeral().map_err(StartError::Entropy)?,
         };
-        let (local_addr, drops) = (socket.local_addr(), socket.drops());
+        let (local_addr, drops) = (socket.local_addr(), watch::Sender::new(socket.drops()));
         let config = options.node_config(state.id, state.incarnation, local_addr.port())?;
 
         let (command_sender, commands) = mpsc::channel(COMMANDS_MAX);
@@ -77,9 +83,11 @@ impl Agent {
         let saved = state.dir.iter().flat_map(StateDir::load_addrs);
         let room = SEEDS_MAX.saturating_sub(seeds.len());
         seeds.extend(saved.filter_map(|addr| addr.to_string().parse::<Seed>().ok()).take(room));
-        let seeds = resolver::start(seeds, local_addr);
+        let has_seeds = !seeds.is_empty();
+        let seeds = resolver::start(seeds, socket.reach());
         let now = clock::now();
-        let node = Node::new(config, &seed, now);
+        let mut node = Node::new(config, &seed, now);
+        node.set_unresolved_seeds(has_seeds);
         let inbox = Inbox::new(Arc::clone(&socket), now);
         let remembered = std::mem::take(&mut state.remembered);
         let checks = HostChecks::new(local_addr.ip(), options.host_check);
@@ -139,7 +147,8 @@ pub struct Handle {
     _on_panic: Arc<AbortOnPanic>,
     pub(super) commands: mpsc::Sender<Command>,
     local_addr: SocketAddr,
-    drops: DropCounter,
+    /// The counter of the current socket.
+    drops: watch::Sender<DropCounter>,
 }
 
 /// The state of the cluster as an agent sees it, and all later events.
@@ -167,7 +176,8 @@ impl Handle {
     /// This reads a table of all UDP sockets, which blocks the thread for a moment.
     #[must_use]
     pub fn receive_drops(&self) -> Option<u64> {
-        let count = self.drops.count();
+        let counter = *self.drops.borrow();
+        let count = counter.count();
         count.inspect_err(|error| tracing::debug!(%error, "Cannot read dropped datagrams")).ok()
     }
 
@@ -251,6 +261,20 @@ impl Handle {
     /// [`Stopped`] when the agent has ended.
     pub async fn set_keys(&self, keys: Ring) -> Result<(), Stopped> {
         self.commands.send(Command::SetKeys(keys)).await.map_err(|_| Stopped)
+    }
+
+    /// Moves the agent to `addr`. [`Self::local_addr`] stays the first address.
+    pub(crate) async fn rebind(&self, addr: SocketAddr) -> Result<(), BindError> {
+        let socket = Arc::new(Socket::bind(addr)?);
+        tracing::info!(%addr, "Listening on a new address");
+        self.drops.send_replace(socket.drops());
+        let _agent_has_ended = self.commands.send(Command::Rebind(socket)).await;
+        Ok(())
+    }
+
+    /// Records why the last reload has failed, or that it has not.
+    pub(crate) async fn set_reload_error(&self, error: Option<String>) {
+        let _agent_has_ended = self.commands.send(Command::SetReloadError(error)).await;
     }
 
     /// Makes all members forget `id`, which is away, down or left.

@@ -27,9 +27,9 @@ const PORT_UNREACHABLE: [(u8, u8, u8); 2] = [(2, 3, 3), (3, 1, 4)];
 pub(super) fn enable(socket: &UdpSocket, is_ipv6: bool) -> io::Result<()> {
     if is_ipv6 {
         setsockopt(socket, sockopt::Ipv6RecvErr, &true)?;
-    } else {
-        setsockopt(socket, sockopt::Ipv4RecvErr, &true)?;
     }
+    // A dual-stack socket needs both options.
+    setsockopt(socket, sockopt::Ipv4RecvErr, &true)?;
     Ok(())
 }
 

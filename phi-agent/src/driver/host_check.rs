@@ -20,7 +20,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct HostChecks {
     /// The address of the agent. Routes and firewalls may depend on it.
-    own: IpAddr,
+    pub(super) own: IpAddr,
     is_on: bool,
     running: JoinSet<Option<SocketAddr>>,
 }
@@ -45,8 +45,10 @@ impl HostChecks {
 }
 
 async fn check(own: IpAddr, addr: SocketAddr) -> Option<SocketAddr> {
-    let socket = if own.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.ok()?;
-    socket.bind(SocketAddr::new(own, 0)).ok()?;
+    let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.ok()?;
+    if !own.is_unspecified() {
+        socket.bind(SocketAddr::new(own, 0)).ok()?;
+    }
     let connected = tokio::time::timeout(ANSWER_MAX, socket.connect(addr)).await.ok()?;
     let refused = connected.is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
     refused.then_some(addr)

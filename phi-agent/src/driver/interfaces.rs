@@ -14,6 +14,20 @@ pub struct LocalAddr {
     pub ip: IpAddr,
 }
 
+/// What a socket can send to.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reach {
+    pub(super) local: SocketAddr,
+    /// Whether it has all IPv6 addresses next to `0.0.0.0`.
+    pub(super) is_dual_stack: bool,
+}
+
+/// Undoes the mapping of IPv4 addresses into IPv6, which a dual-stack socket applies.
+pub(super) fn unmapped(mut addr: SocketAddr) -> SocketAddr {
+    addr.set_ip(addr.ip().to_canonical());
+    addr
+}
+
 /// Returns all addresses of this host, in the order of the kernel. The first address of an
 /// interface comes first.
 #[must_use]

@@ -49,6 +49,8 @@ pub struct SelfObservation {
     pub unsent: u64,
     /// Why it cannot save its state now, with the directory.
     pub unsaved: Option<String>,
+    /// Why the last reload of its settings has failed.
+    pub reload_error: Option<String>,
     /// How late its timers ran.
     pub timers_late: Lateness,
     /// Whether it can reach the others. If not, it accuses no member.

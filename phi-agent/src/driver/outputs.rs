@@ -1,6 +1,6 @@
 //! Carries out what the node asks for: sends datagrams, publishes events, saves state.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
@@ -14,9 +14,9 @@ use super::listeners::Listeners;
 use super::overflow::Overflow;
 use super::routes::Routes;
 use super::seed_watch::SeedWatch;
-use super::socket::Socket;
+use super::socket::{Arrival, Socket};
 use super::unsent::Unsent;
-use crate::proto::{Change, Event, Input, Liveness, Majority, Node, Output, Standing};
+use crate::proto::{Change, Event, Input, Liveness, Majority, Node, NotDrained, Output, Standing};
 use crate::wire::Refusal;
 
 /// Everything that the outputs of a node affect.
@@ -24,7 +24,7 @@ use crate::wire::Refusal;
 pub(super) struct Outputs {
     pub(super) listeners: Listeners,
     pub(super) keeper: Keeper,
-    pub(super) routes: Routes,
+    routes: Routes,
     pub(super) seeds: SeedWatch,
     pub(super) host_checks: HostChecks,
     pub(super) inquiries: Inquiries,
@@ -64,17 +64,54 @@ impl Outputs {
 
     /// Gives `input` to `node` and carries out all outputs that follow.
     pub(super) fn handle(&mut self, node: &mut Node, input: Input<'_>, now: Timestamp) {
-        if let Err(error) = node.handle(input, now) {
-            tracing::error!(%error, "The protocol rejected an input; this is a defect");
-        }
-        self.drain(node, now);
+        let handled = node.handle(input, now);
+        self.finish(node, handled, None, now);
+    }
+
+    /// The same for a datagram.
+    pub(super) fn receive(
+        &mut self,
+        node: &mut Node,
+        arrival: Arrival,
+        bytes: &[u8],
+        now: Timestamp,
+    ) {
+        let input = Input::Datagram { from: arrival.from, arrived: arrival.at, bytes };
+        let handled = if self.routes.is_secondary(arrival, bytes) {
+            node.handle_at_secondary(input, now)
+        } else {
+            node.handle(input, now)
+        };
+        self.finish(node, handled, Some(arrival), now);
+    }
+
+    /// Sends through `socket` from now on.
+    pub(super) fn rebind(&mut self, socket: Arc<Socket>) {
+        self.host_checks.own = socket.local_addr().ip();
+        (self.socket, self.overflow) = (socket, Overflow::default());
     }
 
     /// Carries out all outputs of `node`, and learns its next deadline.
     pub(super) fn drain(&mut self, node: &mut Node, now: Timestamp) {
+        self.finish(node, Ok(()), None, now);
+    }
+
+    fn finish(
+        &mut self,
+        node: &mut Node,
+        handled: Result<(), NotDrained>,
+        cause: Option<Arrival>,
+        now: Timestamp,
+    ) {
+        if let Err(error) = handled {
+            tracing::error!(%error, "The protocol rejected an input; this is a defect");
+        }
         loop {
             match node.poll_output() {
-                Output::Transmit { to, bytes } => self.send(to, &bytes, now),
+                Output::Transmit { to, bytes } => {
+                    let from = self.routes.source((to, &bytes), cause, node);
+                    self.send(to, from, &bytes, now);
+                }
                 Output::CheckHost(addr) => self.host_checks.start(addr),
                 Output::Event(event) => self.publish(*event),
                 Output::Refused { by, reason } => {
@@ -125,8 +162,8 @@ impl Outputs {
         self.unsent.count()
     }
 
-    fn send(&mut self, to: SocketAddr, bytes: &[u8], now: Timestamp) {
-        let sent = self.overflow.send(&self.socket, (to, self.routes.source(to)), bytes, now);
+    fn send(&mut self, to: SocketAddr, from: Option<IpAddr>, bytes: &[u8], now: Timestamp) {
+        let sent = self.overflow.send(&self.socket, (to, from), bytes, now);
         self.seeds.record_sending(to, sent.is_ok(), now);
         if let Err(error) = sent {
             self.unsent.record(to, &error);

@@ -67,10 +67,10 @@ impl Overflow {
     }
 
     fn second_socket(&mut self, first: &Socket) -> io::Result<socket2::Socket> {
-        let second = unbound(first.local_addr())?;
+        let (second, addr) = unbound(first.reach())?;
         second.set_reuse_port(true)?;
         setsockopt(first, sockopt::ReusePort, &true)?;
-        let bound = second.bind(&first.local_addr().into());
+        let bound = second.bind(&addr);
         setsockopt(first, sockopt::ReusePort, &false)?;
         bound?;
         // The filter stays with the port for as long as the first socket lives.
@@ -123,7 +123,7 @@ mod tests {
             assert!(Socket::bind(addr).is_err());
         }
         assert_eq!(arrived, 40);
-        let other = unbound(addr).expect("a socket");
+        let (other, _) = unbound(inbox.socket().reach()).expect("a socket");
         other.set_reuse_port(true).expect("Linux");
         assert!(other.bind(&addr.into()).is_err());
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::interfaces::{is_self, local_addrs};
+use super::interfaces::{Reach, is_self, local_addrs, source_for};
 use super::seeds::{Seed, reaches};
 use crate::proto::SEEDS_MAX;
 
@@ -29,6 +29,8 @@ pub(super) struct Resolved {
 /// Why there is no address to ask.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LookupProblem {
+    /// The first look-up has not ended yet.
+    Pending,
     /// The name cannot be resolved.
     NotFound,
     /// The bound address cannot reach it: one is IPv4 and the other IPv6, or the agent is on
@@ -38,7 +40,7 @@ pub(super) enum LookupProblem {
 
 /// Resolves `seeds` for a socket bound to `local`. The channel gets all seeds each time that one of
 /// them changes.
-pub(super) fn start(seeds: Vec<Seed>, local: SocketAddr) -> mpsc::Receiver<Vec<Resolved>> {
+pub(super) fn start(seeds: Vec<Seed>, local: Reach) -> mpsc::Receiver<Vec<Resolved>> {
     let (sender, receiver) = mpsc::channel(1);
     if !seeds.is_empty() {
         tokio::spawn(keep_resolving(seeds, local, sender));
@@ -49,11 +51,7 @@ pub(super) fn start(seeds: Vec<Seed>, local: SocketAddr) -> mpsc::Receiver<Vec<R
 /// Each name is resolved on its own, so that a slow one does not delay the others. If a look-up
 /// fails, the earlier addresses stay. Returns when the receiver is dropped, or when there are no
 /// names whose addresses could change.
-async fn keep_resolving(
-    seeds: Vec<Seed>,
-    local: SocketAddr,
-    resolved: mpsc::Sender<Vec<Resolved>>,
-) {
+async fn keep_resolving(seeds: Vec<Seed>, local: Reach, resolved: mpsc::Sender<Vec<Resolved>>) {
     let (answer, mut answers) = mpsc::channel(SEEDS_MAX);
     let mut look_ups = JoinSet::new();
     for (index, (host, port)) in
@@ -98,9 +96,9 @@ async fn keep_looking_up(index: usize, host: String, port: u16, answers: mpsc::S
 }
 
 impl Resolved {
-    fn new(seed: Seed, local: SocketAddr) -> Self {
+    fn new(seed: Seed, local: Reach) -> Self {
         let addr = seed.addr();
-        let mut new = Self { seed, addrs: Vec::new(), problem: None };
+        let mut new = Self { seed, addrs: Vec::new(), problem: Some(LookupProblem::Pending) };
         if let Some(addr) = addr {
             new.learn(&Ok(vec![addr]), local);
         }
@@ -108,7 +106,7 @@ impl Resolved {
     }
 
     /// Keeps those addresses of a look-up that a socket bound to `local` can reach.
-    fn learn(&mut self, addrs: &io::Result<Vec<SocketAddr>>, local: SocketAddr) {
+    fn learn(&mut self, addrs: &io::Result<Vec<SocketAddr>>, local: Reach) {
         let addrs = match addrs {
             Ok(addrs) => addrs,
             Err(error) => {
@@ -117,10 +115,14 @@ impl Resolved {
                 return;
             }
         };
+        let Reach { local, is_dual_stack } = local;
+        // IPv4 comes first, so that hosts without IPv6 can reach all members.
+        let has_ipv4 = || addrs.iter().any(|addr| addr.is_ipv4() && source_for(*addr).is_some());
+        let takes_all = is_dual_stack && !has_ipv4();
         let here = if local.ip().is_unspecified() { local_addrs() } else { Vec::new() };
         let others = addrs.iter().copied().filter(|addr| !is_self(local, *addr, &here));
-        self.addrs = others.clone().filter(|addr| reaches(local, *addr)).collect();
-        let is_lost = self.addrs.is_empty() && others.count() > 0;
+        self.addrs = others.clone().filter(|addr| takes_all || reaches(local, *addr)).collect();
+        let is_lost = !is_dual_stack && self.addrs.is_empty() && others.count() > 0;
         self.problem = is_lost.then_some(LookupProblem::OutOfReach);
     }
 }
@@ -135,7 +137,8 @@ mod tests {
     async fn addresses_are_sent_once() {
         let seeds = ["127.0.0.1:9", "[::1]:9", "127.0.0.1:1", "10.0.0.1:9"];
         let seeds = seeds.map(|seed| seed.parse().expect("legal")).to_vec();
-        let mut receiver = start(seeds, SocketAddr::from(([127, 0, 0, 1], 1)));
+        let local = SocketAddr::from(([127, 0, 0, 1], 1));
+        let mut receiver = start(seeds, Reach { local, is_dual_stack: false });
         let found = receiver.recv().await.expect("all seeds");
         let problems: Vec<_> = found.iter().map(|seed| seed.problem).collect();
         let lost = Some(LookupProblem::OutOfReach);

@@ -19,7 +19,7 @@ use super::outputs::Outputs;
 use super::resolver::{self, Resolved};
 use super::seeds::Seed;
 use super::services::{Request, Services};
-use super::socket::{Arrival, Inbox};
+use super::socket::{Inbox, Socket};
 use super::{clock, interfaces};
 use crate::ident::NodeId;
 use crate::proto::{Event, ForgetError, Heard, Input, Member, Memory, Node};
@@ -46,6 +46,8 @@ pub(super) enum Command {
     Ask(NodeId, oneshot::Sender<(usize, mpsc::Receiver<Testimony>)>),
     Recent(oneshot::Sender<Recent>),
     SetKeys(Ring),
+    SetReloadError(Option<String>),
+    Rebind(Arc<Socket>),
     Forget {
         id: NodeId,
         without_majority: bool,
@@ -75,6 +77,7 @@ pub(super) struct Runner {
     sources: Sources,
     alarm: Alarm,
     lateness: Lateness,
+    reload_error: Option<String>,
     /// False once all handles have been dropped.
     has_handles: bool,
     /// When the agent ends even if no member has confirmed its good-bye.
@@ -108,6 +111,7 @@ impl Runner {
             sources,
             alarm: Alarm::default(),
             lateness: Lateness::default(),
+            reload_error: None,
             has_handles: true,
             leave_by: Timestamp::MAX,
         }
@@ -192,12 +196,7 @@ impl Runner {
             outputs.handle(node, Input::Unreachable { to, quoted }, clock::now());
         });
         let until = outputs.next_timer().max(clock::now().saturating_add(READ_MAX));
-        inbox.drain(until, |Arrival { from, to, at: arrived }, bytes, now| {
-            if let Some(own) = to {
-                outputs.routes.note(from, own, node);
-            }
-            outputs.handle(node, Input::Datagram { from, arrived, bytes }, now);
-        })
+        inbox.drain(until, |arrival, bytes, now| outputs.receive(node, arrival, bytes, now))
     }
 
     fn handle(&mut self, input: Input<'_>, now: Timestamp) {
@@ -206,6 +205,7 @@ impl Runner {
 
     fn on_seeds(&mut self, seeds: Vec<Resolved>) {
         let now = clock::now();
+        self.node.set_unresolved_seeds(seeds.iter().any(|seed| seed.problem.is_some()));
         let addrs = self.outputs.seeds.resolve(seeds, now);
         self.handle(Input::Seeds(&addrs), now);
     }
@@ -226,9 +226,14 @@ impl Runner {
                 if seeds.is_empty() {
                     self.on_seeds(Vec::new());
                 }
-                let local = self.inbox.socket().local_addr();
-                self.sources.seeds = resolver::start(seeds, local);
+                self.sources.seeds = resolver::start(seeds, self.inbox.socket().reach());
             }
+            Command::Rebind(socket) => {
+                self.sources.seeds = resolver::start(self.outputs.seeds.named(), socket.reach());
+                self.inbox = Inbox::new(Arc::clone(&socket), clock::now());
+                self.outputs.rebind(socket);
+            }
+            Command::SetReloadError(error) => self.reload_error = error,
             Command::ForgetMissing(name, reply) => {
                 let before = self.node.majority().known;
                 self.handle(Input::ForgetMissing(&name), clock::now());
@@ -303,6 +308,7 @@ impl Runner {
                 receive_buffer_bytes: self.inbox.socket().receive_buffer_bytes(),
                 unsent: self.outputs.unsent(),
                 unsaved: self.outputs.keeper.problem(),
+                reload_error: self.reload_error.clone(),
                 timers_late: self.lateness.clone(),
                 standing,
                 standing_since,

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use phi_core::Timestamp;
 
 use super::resolver::{LookupProblem, Resolved};
+use super::seeds::Seed;
 use crate::proto::{SEEDS_MAX, SeedState};
 
 /// A seed, as the settings name it.
@@ -123,6 +124,11 @@ impl SeedWatch {
         self.seeds.iter().map(|(_, seed)| seed.clone()).collect()
     }
 
+    /// Returns the seeds as the settings name them.
+    pub(super) fn named(&self) -> Vec<Seed> {
+        self.seeds.iter().map(|(resolved, _)| resolved.seed.clone()).collect()
+    }
+
     fn update(&mut self, now: Timestamp) {
         for (resolved, shown) in &mut self.seeds {
             let problem = problem(resolved, &self.states, &self.no_route);
@@ -151,7 +157,7 @@ fn problem(
         Some(LookupProblem::NotFound) if seed.addrs.is_empty() => {
             return Some(SeedProblem::NameNotFound);
         }
-        Some(LookupProblem::NotFound) | None => {}
+        Some(LookupProblem::NotFound | LookupProblem::Pending) | None => {}
     }
     let problem = |addr| match states.get(addr)? {
         SeedState::Answers => None,

@@ -3,7 +3,7 @@
 //! No receive error is fatal, because the next datagram may be fine.
 
 use std::io::{self, IoSliceMut};
-use std::net::{IpAddr, SocketAddr, UdpSocket as StdUdpSocket};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket as StdUdpSocket};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
 
@@ -18,6 +18,7 @@ use tokio::net::UdpSocket;
 use super::clock::StampConverter;
 use super::drops::DropCounter;
 use super::errors::{self, Taken};
+use super::interfaces::{Reach, unmapped};
 
 /// The receive buffer to request (bytes). It holds 10,000 small datagrams, so that none is lost
 /// while this process is paused. The kernel's default holds 250.
@@ -42,6 +43,7 @@ pub(super) struct Socket {
     io: UdpSocket,
     state: UdpSocketState,
     local_addr: SocketAddr,
+    is_dual_stack: bool,
     receive_buffer_bytes: usize,
     drops: DropCounter,
 }
@@ -75,15 +77,18 @@ fn explain(error: &io::Error) -> String {
     }
 }
 
-/// Returns a non-blocking socket for the address family of `addr`.
-pub(super) fn unbound(addr: SocketAddr) -> io::Result<socket2::Socket> {
+/// Returns a non-blocking socket for `reach`, and the address to bind it to.
+pub(super) fn unbound(reach: Reach) -> io::Result<(socket2::Socket, SockAddr)> {
+    let Reach { local: mut addr, is_dual_stack } = reach;
+    if is_dual_stack {
+        addr.set_ip(Ipv6Addr::UNSPECIFIED.into());
+    }
     let (domain, kind) = (Domain::for_address(addr), Type::DGRAM.nonblocking());
     let socket = socket2::Socket::new(domain, kind, Some(Protocol::UDP))?;
     if addr.is_ipv6() {
-        // Otherwise, IPv4 senders would appear with IPv6 addresses.
-        socket.set_only_v6(true)?;
+        socket.set_only_v6(!is_dual_stack)?;
     }
-    Ok(socket)
+    Ok((socket, addr.into()))
 }
 
 impl AsFd for Socket {
@@ -95,12 +100,20 @@ impl AsFd for Socket {
 impl Socket {
     /// Binds `addr`. Must be called inside a tokio runtime.
     pub(super) fn bind(addr: SocketAddr) -> Result<Self, BindError> {
-        Self::try_bind(addr).map_err(|source| BindError { addr, source })
+        let reach = Reach { local: addr, is_dual_stack: false };
+        Self::try_bind(reach).map_err(|source| BindError { addr, source })
     }
 
-    fn try_bind(addr: SocketAddr) -> io::Result<Self> {
-        let socket = unbound(addr)?;
-        socket.bind(&SockAddr::from(addr))?;
+    /// Binds `addr`, which is `0.0.0.0`, and all IPv6 addresses if the kernel allows it.
+    pub(super) fn bind_dual_stack(addr: SocketAddr) -> Result<Self, BindError> {
+        Self::try_bind(Reach { local: addr, is_dual_stack: true }).or_else(|error| {
+            Self::bind(addr).inspect(|_| tracing::info!(%error, "IPv6 is not available"))
+        })
+    }
+
+    fn try_bind(reach: Reach) -> io::Result<Self> {
+        let (socket, addr) = unbound(reach)?;
+        socket.bind(&addr)?;
         let socket = StdUdpSocket::from(socket);
         errors::enable(&socket, addr.is_ipv6())?;
         let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
@@ -111,8 +124,13 @@ impl Socket {
         let receive_buffer_bytes = state.recv_buffer_size(UdpSockRef::from(&socket))?;
         let drops = DropCounter::of(&socket)?;
         let io = UdpSocket::from_std(socket)?;
-        let local_addr = io.local_addr()?;
-        Ok(Self { io, state, local_addr, receive_buffer_bytes, drops })
+        let Reach { local: mut local_addr, is_dual_stack } = reach;
+        local_addr.set_port(io.local_addr()?.port());
+        Ok(Self { io, state, local_addr, is_dual_stack, receive_buffer_bytes, drops })
+    }
+
+    pub(super) const fn reach(&self) -> Reach {
+        Reach { local: self.local_addr, is_dual_stack: self.is_dual_stack }
     }
 
     /// Returns the bound address. It has the port that the kernel chose, if port 0 was requested.
@@ -197,7 +215,7 @@ impl Inbox {
         let io = &self.socket.io;
         for _ in 0..ERRORS_MAX {
             match io.try_io(Interest::ERROR, || errors::take(io)) {
-                Ok(Taken::Refused(to, quoted)) => refused(to, &quoted),
+                Ok(Taken::Refused(to, quoted)) => refused(unmapped(to), &quoted),
                 Ok(Taken::Other) => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
                 Err(error) => {
@@ -242,7 +260,8 @@ impl Inbox {
                 last_arrival = last_arrival.max(Some(arrived));
                 // With one address, there is nothing to remember.
                 let to = meta.dst_ip.filter(|_| self.socket.local_addr.ip().is_unspecified());
-                datagram(Arrival { from: meta.addr, to, at: arrived }, bytes, stamps.now());
+                let (from, to) = (unmapped(meta.addr), to.map(|ip| ip.to_canonical()));
+                datagram(Arrival { from, to, at: arrived }, bytes, stamps.now());
                 left = left.saturating_sub(1);
             }
             if is_last {

@@ -12,6 +12,7 @@
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::net::SocketAddr;
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -52,6 +53,9 @@ pub(super) struct StateDir {
     pub(super) path: PathBuf,
     /// `None` if the disk allows no lock file.
     _lock: Option<File>,
+    /// A file that could not be read, and why. It is never replaced. If it is the identity, no
+    /// other file is, because they belong to that member.
+    unread: Option<(&'static str, String)>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -89,7 +93,7 @@ impl State {
     /// another version of this program wrote it. The state on disk has not changed then.
     pub(super) fn open(path: &Path) -> Result<Self, StateError> {
         let failed = |what| move |source| StateError::Io { what, dir: path.to_owned(), source };
-        let dir = StateDir::lock(path)?;
+        let mut dir = StateDir::lock(path)?;
         if let Err(error) = dir.adopt_predecessor() {
             tracing::warn!(dir = %path.display(), %error, "Cannot take over the state of phi-agent");
         }
@@ -102,7 +106,8 @@ impl State {
                 return Err(StateError::OtherVersion { dir: path.to_owned(), version });
             }
             Ok(Found::Damage(damage)) => {
-                let aside = set_aside(&file).unwrap_or_else(|error| error.to_string());
+                let aside = set_aside(&file).inspect_err(|error| dir.keep(STATE_FILE, error));
+                let aside = aside.unwrap_or_else(|error| error.to_string());
                 tracing::warn!(
                     %damage, renamed_to = %aside,
                     "The state file is damaged, so this agent starts as a new member"
@@ -114,6 +119,7 @@ impl State {
                     dir = %path.display(), %error,
                     "Cannot read the state directory, so this agent starts as a new member"
                 );
+                dir.keep(STATE_FILE, &error);
                 None
             }
         };
@@ -150,7 +156,7 @@ impl StateDir {
         if let Some(Err(TryLockError::WouldBlock)) = lock.as_ref().map(File::try_lock) {
             return Err(StateError::InUse { dir: path.to_owned() });
         }
-        Ok(Self { path: path.to_owned(), _lock: lock })
+        Ok(Self { path: path.to_owned(), _lock: lock, unread: None })
     }
 
     /// Moves the state of the folder `phi-agent` into a new folder `phi` next to it. These are the
@@ -190,29 +196,53 @@ impl StateDir {
     }
 
     /// Returns what was saved. A damaged file counts as none: the seeds know the members, too.
-    fn load_memory(&self) -> Memory {
-        memory_file::parse(&self.members_text(), clock::wall_time(clock::now())).unwrap_or_default()
+    fn load_memory(&mut self) -> Memory {
+        let text = self.members_text().inspect_err(|error| self.keep(MEMBERS_FILE, error));
+        let now = clock::wall_time(clock::now());
+        memory_file::parse(&text.unwrap_or_default(), now).unwrap_or_default()
+    }
+
+    /// Protects the file `name`, which could not be read, unless it does not exist.
+    fn keep(&mut self, name: &'static str, error: &io::Error) {
+        if error.kind() != io::ErrorKind::NotFound {
+            self.unread.get_or_insert_with(|| (name, error.to_string()));
+        }
     }
 
     /// Returns the members that release 0e5c395 saved, with one address per line.
     pub(super) fn load_addrs(&self) -> Vec<SocketAddr> {
-        self.members_text().lines().map_while(|line| line.parse().ok()).collect()
+        let text = self.members_text().unwrap_or_default();
+        text.lines().map_while(|line| line.parse().ok()).collect()
     }
 
-    fn members_text(&self) -> String {
+    fn members_text(&self) -> io::Result<String> {
         let path = self.path.join(MEMBERS_FILE);
-        let is_short = fs::metadata(&path).is_ok_and(|it| it.len() <= memory_file::BYTES_MAX);
-        is_short.then(|| fs::read_to_string(path).ok()).flatten().unwrap_or_default()
+        if fs::metadata(&path)?.len() > memory_file::BYTES_MAX {
+            return Ok(String::new());
+        }
+        Ok(String::from_utf8(fs::read(path)?).unwrap_or_default())
     }
 
     /// Replaces the content of the file `name`. After a crash, it has the old or the new content.
     pub(super) fn replace(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        if let Some((unread, why)) = &self.unread
+            && [name, STATE_FILE].contains(unread)
+        {
+            let advice = "let the agent's user read it, and restart the agent";
+            return Err(io::Error::other(format!("cannot read {unread}: {why}; {advice}")));
+        }
         let new = self.path.join(name).with_extension("new");
         let mut file = create(&new)?;
         file.write_all(bytes)?;
         file.sync_all()?;
         fs::rename(new, self.path.join(name))?;
-        File::open(&self.path)?.sync_all()
+        let dir = File::open(&self.path)?;
+        // After `sudo phi run`, the service must still be able to read its files.
+        let (owner, written) = (dir.metadata()?, file.metadata()?);
+        if written.uid() == 0 && owner.uid() != 0 && written.nlink() == 1 {
+            let _may_not = fchown(&file, Some(owner.uid()), Some(owner.gid()));
+        }
+        dir.sync_all()
     }
 }
 
@@ -411,7 +441,7 @@ mod tests {
     #[test]
     fn the_memory_is_saved() {
         let dir = dir();
-        let state_dir = StateDir::lock(dir.path()).expect("free");
+        let mut state_dir = StateDir::lock(dir.path()).expect("free");
         assert_eq!(state_dir.load_memory(), Memory::default());
         let memory = memory_file::tests::memory(40);
         state_dir.save_memory(&memory).expect("writable");

@@ -32,7 +32,7 @@ pub enum Change {
     },
     /// The member was gone, and has been removed from the list.
     Forgotten,
-    /// The member was gone, and another one has its name and its address now.
+    /// The member was gone, and another one with its name has taken its place.
     Replaced,
     /// This node itself is cut off, or is connected again.
     Standing(Standing),

@@ -62,6 +62,34 @@ pub enum DropReason {
 }
 
 impl DropReason {
+    /// All reasons, so that each counter can start at zero.
+    pub(crate) const ALL: &[Self] = &[
+        Self::Short,
+        Self::Oversize,
+        Self::Version,
+        Self::Kind,
+        Self::UnknownKey,
+        Self::Unopened,
+        Self::Replayed,
+        Self::Body,
+        Self::OwnSession,
+        Self::Unproven,
+        Self::ForeignSession,
+        Self::Unsolicited,
+        Self::Proof,
+        Self::ForeignCluster,
+        Self::Stale,
+        Self::Duplicate,
+        Self::Late,
+        Self::SameIdentity,
+        Self::TableFull,
+        Self::Leaving,
+        Self::Unknown,
+        Self::Gone,
+        Self::Overtaken,
+        Self::Busy,
+    ];
+
     /// Returns what a newcomer is told that was dropped for this reason. For some it is told
     /// nothing.
     pub(crate) fn refusal(self) -> Option<Refusal> {

@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
+use nix::net::if_::if_nametoindex;
 use serde::{Deserialize, Serialize};
 
 use super::ParseValueError;
@@ -58,6 +59,21 @@ impl Bind {
             }
         };
         Some(SocketAddr::new(ip, self.port))
+    }
+
+    /// Returns where an agent that listens on `current` must move, if anywhere. It never leaves
+    /// loopback, because it may have no key.
+    pub(crate) fn successor(&self, current: SocketAddr, here: &[LocalAddr]) -> Option<SocketAddr> {
+        let best = self.addr(here)?.ip();
+        let same: Vec<_> = here.iter().filter(|addr| addr.ip == current.ip()).cloned().collect();
+        let stays = self.addr(&same).is_some() && best.is_ipv4() == current.is_ipv4();
+        let may_move = best.is_loopback() == current.ip().is_loopback();
+        (may_move && !stays).then(|| SocketAddr::new(best, current.port()))
+    }
+
+    /// Returns whether this names an interface that does not exist.
+    pub(crate) fn lacks_interface(&self) -> bool {
+        matches!(&self.place, Place::Interface(name) if if_nametoindex(name.as_str()).is_err())
     }
 
     /// Returns whether this is an address, so that it means the same on every host.

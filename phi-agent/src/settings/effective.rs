@@ -25,6 +25,8 @@ pub struct Settings {
     pub patience: HumanDuration,
     /// Values that are legal, but probably mistakes. [`Sources`](super::Sources) finds them.
     pub(crate) warnings: Vec<String>,
+    /// Whether the agent listens on all IPv6 addresses, too.
+    pub(crate) is_dual_stack: bool,
 }
 
 impl Settings {
@@ -35,6 +37,7 @@ impl Settings {
     /// [`SettingsError`] when a setting is illegal, or when two contradict each other.
     pub fn resolve(layer: Layer, surroundings: &Surroundings) -> Result<Self, SettingsError> {
         check_pairs(&layer)?;
+        let names_no_addr = layer.bind.is_none() && layer.advertise.is_none();
         let mut values = layer;
         let options = values.complete(surroundings)?;
         let patience = patience(&options)?;
@@ -45,7 +48,16 @@ impl Settings {
         options.check_reach().map_err(SettingsError::Plaintext)?;
         let socket = values.socket.get_or_insert_with(|| surroundings.socket.clone()).clone();
         let away_on_stop = values.away_on_stop.map(|away| away.0).filter(|away| !away.is_zero());
-        Ok(Self { values, options, socket, away_on_stop, patience, warnings: Vec::new() })
+        let is_dual_stack = names_no_addr && !options.keys.is_empty();
+        Ok(Self {
+            values,
+            options,
+            socket,
+            away_on_stop,
+            patience,
+            warnings: Vec::new(),
+            is_dual_stack,
+        })
     }
 
     /// Returns what the log contains.

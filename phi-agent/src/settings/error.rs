@@ -8,7 +8,7 @@ use super::labels::CollectLabelsError;
 use super::{Bind, HumanDuration, KeyFolderError};
 use crate::driver::StartError;
 use crate::proto::{NodeConfigError, SEEDS_MAX};
-use crate::wire::{INTERVAL_MAX, INTERVAL_MIN};
+use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, LabelsError};
 
 /// Settings that no agent can run with. Each text starts with the keys that must change.
 #[derive(Debug, Error)]
@@ -119,6 +119,9 @@ pub enum SettingsError {
     /// Other hosts could reach the agent, but its messages are not protected.
     #[error("bind and insecure-plaintext: {0}")]
     Plaintext(StartError),
+    /// The labels leave no room for the one that marks an ephemeral member.
+    #[error("ephemeral and labels: with the label phi.ephemeral, {0}")]
+    Ephemeral(LabelsError),
 }
 
 impl SettingsError {
@@ -137,6 +140,7 @@ impl SettingsError {
             Self::NoAddr(_) => vec!["bind"],
             Self::Keys(_) => vec!["keys"],
             Self::Labels(_) => vec!["labels"],
+            Self::Ephemeral(_) => vec!["ephemeral", "labels"],
             Self::Seeds(_) => vec!["seeds"],
             Self::Family => vec!["advertise", "bind"],
             Self::NotNormal { key } => vec![key, "model"],

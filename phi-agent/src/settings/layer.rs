@@ -1,10 +1,10 @@
 //! The list of all settings: how each is written, and what it does.
 
-use std::net::SocketAddr;
+use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::key_folder::read_keys;
 use super::labels::{self, Label};
@@ -55,7 +55,8 @@ layer! {
     #[non_exhaustive]
     pub struct Layer {
         /// Where to listen: an address, a network (10.0.0.0/24) or an interface (eth0), each with
-        /// or without a port [default: 0.0.0.0:16180; without a key 127.0.0.1:16180]
+        /// or without a port [default: port 16180 on all IPv4 and IPv6 addresses; without a key
+        /// 127.0.0.1:16180]
         #[arg(long, value_name = "ADDR[:PORT]")]
         pub bind: Option<Bind>,
 
@@ -67,8 +68,9 @@ layer! {
         #[arg(long = "seed", value_name = "HOST:PORT", value_delimiter = ',')]
         pub seeds: Option<Vec<Seed>>,
 
-        /// Name of this agent [default: the host name]
-        #[arg(long)]
+        /// Name of this agent, up to 253 characters [default: the host name]
+        #[arg(long, value_parser = Name::of_host)]
+        #[serde(default, deserialize_with = "host_name")]
         pub name: Option<Name>,
 
         /// Cluster; agents of other clusters are refused [default: phi]
@@ -151,8 +153,14 @@ layer! {
         #[arg(long, value_name = "N")]
         pub members_per_address: Option<usize>,
 
+        /// This host does not return, as with autoscaling: SIGTERM means that it has left, and it
+        /// is forgotten 5m after it is gone [default: false]
+        #[arg(long, num_args = 0..=1, default_missing_value = "true",
+              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+        pub ephemeral: Option<bool>,
+
         /// After SIGTERM, the others expect this agent back within this time, up to 1day; 0s means
-        /// that it has left [default: 5m]
+        /// that it has left [default: 5m; ephemeral 0s]
         #[arg(long, value_name = "TIME")]
         pub away_on_stop: Option<HumanDuration>,
 
@@ -165,6 +173,12 @@ layer! {
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub host_check: Option<bool>,
+
+        /// Take ICMP "port unreachable" for a crash. Turn it off on all hosts if firewalls reject
+        /// for a moment [default: true]
+        #[arg(long, num_args = 0..=1, default_missing_value = "true",
+              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+        pub trust_refusals: Option<bool>,
 
         /// Listen beyond loopback, although messages can be forged
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
@@ -202,6 +216,9 @@ impl Layer {
         options.keys = read_keys(&or_default(&mut self.keys, here.keys.clone()))?;
         if !options.keys.is_empty() {
             options.bind = SocketAddr::from(([0, 0, 0, 0], PORT_DEFAULT));
+            if self.advertise.is_some_and(|addr| addr.with_port(PORT_DEFAULT).is_ipv6()) {
+                options.bind.set_ip(Ipv6Addr::UNSPECIFIED.into());
+            }
         }
         let bind = or_default(&mut self.bind, options.bind.into());
         options.bind = bind.addr(&here.addrs).ok_or(SettingsError::NoAddr(bind))?;
@@ -219,6 +236,10 @@ impl Layer {
             or_default(&mut self.members_per_address, options.members_per_address);
         options.forget_after =
             or_default(&mut self.forget_after, HumanDuration(options.forget_after)).0;
+        if or_default(&mut self.ephemeral, false) {
+            options.labels = options.labels.ephemeral().map_err(SettingsError::Ephemeral)?;
+            or_default(&mut self.away_on_stop, HumanDuration(Duration::ZERO));
+        }
         let away = or_default(&mut self.away_on_stop, HumanDuration(AWAY_ON_STOP));
         if away.0 > AWAY_MAX {
             return Err(SettingsError::Away { away, most: HumanDuration(AWAY_MAX) });
@@ -235,6 +256,7 @@ impl Layer {
         let model = or_default(&mut self.model, ModelName::default());
         let mut detection = Detection::default()
             .with_model(model.into())
+            .with_trusted_refusals(or_default(&mut self.trust_refusals, true))
             .with_tolerated_intervals(profile.tolerated_intervals());
         if let Some(Level(threshold)) = self.threshold {
             detection = detection.with_threshold(threshold);
@@ -268,4 +290,9 @@ fn or_default<T: Clone>(setting: &mut Option<T>, default: T) -> T {
 /// Returns the error for a value of `key` that is out of range.
 fn illegal(key: &'static str) -> impl Fn(NodeConfigError) -> SettingsError {
     move |source| SettingsError::Parameter { key, source }
+}
+
+fn host_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Name>, D::Error> {
+    let host = Option::<String>::deserialize(deserializer)?;
+    host.map(|host| Name::of_host(&host).map_err(serde::de::Error::custom)).transpose()
 }

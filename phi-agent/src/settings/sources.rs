@@ -107,7 +107,7 @@ impl Sources {
     ///
     /// [`SourcedError`] when a setting is illegal, or when two contradict each other.
     pub fn resolve(&self, surroundings: &Surroundings) -> Result<Settings, SourcedError> {
-        let layer = self.flags.clone().over(self.env.clone()).over(self.file.clone());
+        let layer = self.layer();
         let mut settings = Settings::resolve(layer.clone(), surroundings).map_err(|error| {
             let set = |key| Some((key, self.set_by(key)?));
             let set = error.keys().into_iter().filter_map(set).collect();
@@ -119,6 +119,11 @@ impl Sources {
         });
         settings.warnings = doubtful.chain(self.places.warnings()).collect();
         Ok(settings)
+    }
+
+    /// Returns what the sources set, without defaults.
+    pub(crate) fn layer(&self) -> Layer {
+        self.flags.clone().over(self.env.clone()).over(self.file.clone())
     }
 
     /// Returns the origin of the value that `key` has in `settings`.
@@ -155,6 +160,13 @@ impl fmt::Display for Origin {
             Self::Profile(profile) => write!(f, "profile {}", profile.as_str()),
             Self::Default => f.write_str("default"),
         }
+    }
+}
+
+impl SourcedError {
+    /// Returns whether this host has no address for `bind`, which may change.
+    pub(crate) const fn lacks_addr(&self) -> bool {
+        matches!(self.error, SettingsError::NoAddr(_))
     }
 }
 

@@ -46,8 +46,8 @@ impl Surroundings {
     #[must_use]
     pub fn name(&self) -> Option<Name> {
         let legal = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '-' };
-        let name: String = self.hostname.chars().map(legal).take(64).collect();
-        name.parse().ok()
+        let name: String = self.hostname.chars().map(legal).collect();
+        Name::of_host(&name).ok()
     }
 }
 

@@ -15,7 +15,7 @@ type Warning = (&'static str, String);
 /// Returns all warnings. `set` has the values that a source has set, without defaults.
 pub(super) fn all(set: &Layer, settings: &Settings) -> Vec<Warning> {
     let name = &settings.options.name;
-    let name = (!name.is_host_name()).then(|| {
+    let name = (!name.is_host_name() && !name.is_short_form()).then(|| {
         let text = "cannot serve as the name of a remote host, so advice shows the address instead";
         ("name", format!("`{name}` {text}; choose another name"))
     });

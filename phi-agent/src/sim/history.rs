@@ -112,6 +112,8 @@ pub(super) enum Observation<'a> {
     Incarnation { host: usize, incarnation: Incarnation },
     /// A process ran: the most outputs for one input, the longest datagram, and all that it sent.
     Turn { host: usize, outputs: usize, datagram_bytes: usize, sent_bytes: u64 },
+    /// The members that say that they hold a majority.
+    Majorities(&'a [usize]),
     /// Time passed.
     Tick,
 }

@@ -79,6 +79,7 @@ pub(super) struct StartConfig {
     /// The profile, which sets the tolerated pause.
     pub(super) profile: Profile,
     pub(super) tolerate_pause: Option<Duration>,
+    pub(super) forget_after: Duration,
     pub(super) seed: [u8; 32],
 }
 
@@ -146,7 +147,12 @@ impl Process {
         let pause = member.tolerate_pause;
         let detection = pause.map_or(detection, |pause| detection.with_tolerated_pause(pause));
         let config = Config::new(member.id, name, incarnation, member.interval).ok()?;
-        let config = Config { detection, safeguards: member.safeguards, ..config };
+        let config = Config {
+            detection,
+            safeguards: member.safeguards,
+            forget_after: member.forget_after,
+            ..config
+        };
         let mut node = Node::new(config, &member.seed, now);
         node.set_services(Vec::new(), now);
         Some(Self { node, deadline: now })
@@ -244,6 +250,10 @@ impl Process {
 
     pub(super) const fn last_event(&self) -> u64 {
         self.node.last_event()
+    }
+
+    pub(super) fn holds_majority(&self) -> bool {
+        self.node.majority().is_held()
     }
 
     /// Returns all other members in the node's table.

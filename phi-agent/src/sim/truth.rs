@@ -19,6 +19,8 @@ const FRESH_MAX: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub(super) struct Truth {
     pub(super) now: Timestamp,
+    /// How often a member has joined or left.
+    pub(super) turnover: u64,
     facts: Vec<Fact>,
     /// The number of faults at work.
     faults: u32,
@@ -32,6 +34,8 @@ pub(super) struct Truth {
 #[derive(Clone, Copy, Debug, Default)]
 struct Way {
     closed_by: u32,
+    /// The faults among these that let nothing through.
+    cut_by: u32,
     open_since: Timestamp,
 }
 
@@ -59,11 +63,12 @@ impl Truth {
         }
         Self {
             now,
+            turnover: 0,
             facts: vec![fact; count],
             faults: 0,
             quiet_since: now,
             by_id,
-            ways: vec![Way { closed_by: 0, open_since: now }; count * count],
+            ways: vec![Way { closed_by: 0, cut_by: 0, open_since: now }; count * count],
             views: vec![None; count * count],
         }
     }
@@ -128,6 +133,21 @@ impl Truth {
             way.closed_by = stepped(way.closed_by, begins);
             way.open_since = now;
         }
+    }
+
+    /// Records that a fault which closes a way lets nothing through at all, or no longer does.
+    pub(super) fn cut(&mut self, from: usize, to: usize, begins: bool) {
+        if let Some(way) = self.ways.get_mut(from * self.facts.len() + to) {
+            way.cut_by = stepped(way.cut_by, begins);
+        }
+    }
+
+    /// Returns true if nothing has passed between two hosts for this long.
+    pub(super) fn is_separated(&self, a: usize, b: usize, length: Duration) -> bool {
+        [self.way(a, b), self.way(b, a)]
+            .into_iter()
+            .flatten()
+            .all(|way| way.cut_by > 0 && self.has_lasted(way.open_since, length))
     }
 
     /// Records that a fault begins or ends.
@@ -260,6 +280,9 @@ impl Truth {
     }
 
     fn set_phase(&mut self, host: usize, phase: Phase) {
+        let is_outside = |phase| matches!(phase, Phase::Absent | Phase::Leaving | Phase::Left);
+        let was_outside = self.fact(host).is_some_and(|fact| is_outside(fact.phase));
+        self.turnover += u64::from(was_outside || is_outside(phase));
         let now = self.now;
         self.fact_mut(host, |fact| (fact.phase, fact.since) = (phase, now));
     }

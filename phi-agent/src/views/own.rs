@@ -73,6 +73,9 @@ pub struct SelfView {
     /// Why it cannot save its state now, with the directory. Null if it can.
     #[serde(default)]
     pub unsaved: Option<String>,
+    /// Why the last reload of its settings has failed. Null if it has not.
+    #[serde(default)]
+    pub reload_error: Option<String>,
     /// How late its timers ran. High values mean that the host is overloaded.
     pub timers_late: LatenessView,
     /// Agents that refuse this one.
@@ -192,7 +195,7 @@ impl SeedView {
 
     /// Returns whether this seed is the member with this name or address.
     pub(crate) fn is_at(&self, name: &Name, addr: SocketAddr) -> bool {
-        self.host() == name.as_str() || addr.to_string() == self.seed
+        name.is(self.host()) || addr.to_string() == self.seed
     }
 }
 
@@ -243,6 +246,7 @@ impl SelfView {
             receive_drops,
             unsent: node.unsent,
             unsaved: node.unsaved.clone(),
+            reload_error: node.reload_error.clone(),
             timers_late: LatenessView::from(&node.timers_late),
             refused_by: refused_by.collect(),
             seeds: node.seeds.iter().map(|seed| SeedView::of(seed, seen.as_of)).collect(),

@@ -104,6 +104,9 @@ pub const LABELS_MAX: usize = 8;
 /// The most bytes of one member's labels, keys and values together.
 pub const LABEL_BYTES_MAX: usize = 256;
 
+/// Marks a member whose host does not return. As a label, it passes through agents of any version.
+const EPHEMERAL: (&str, &str) = ("phi.ephemeral", "true");
+
 impl Labels {
     /// Returns the labels with these keys and values.
     ///
@@ -124,6 +127,22 @@ impl Labels {
             Some((key, _)) => Err(LabelsError::Control(key.clone())),
             None => Ok(Self(Arc::new(labels))),
         }
+    }
+
+    /// Adds the label `phi.ephemeral=true`. The others forget such a member five minutes after it
+    /// is gone. Use it for an agent that is a new member at each start.
+    ///
+    /// # Errors
+    ///
+    /// [`LabelsError`] if there is no room for one more label.
+    pub fn ephemeral(self) -> Result<Self, LabelsError> {
+        let (mut labels, (key, value)) = (Arc::unwrap_or_clone(self.0), EPHEMERAL);
+        labels.extend(key.parse().map(|key| (key, value.to_owned())));
+        Self::new(labels)
+    }
+
+    pub(crate) fn is_ephemeral(&self) -> bool {
+        self.iter().any(|(key, value)| (key.as_str(), value) == EPHEMERAL)
     }
 
     /// Returns keys and values, in the order of the keys.

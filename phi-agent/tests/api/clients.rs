@@ -150,6 +150,22 @@ async fn metrics_name_members_that_are_down() {
 }
 
 #[tokio::test]
+async fn metrics_follow_accept_and_start_at_zero() {
+    let (dir, one) = (tempfile::tempdir().expect("a directory"), start("one", None));
+    let (path, _stop) = serve(&one, dir.path());
+    for (accept, suffix) in [
+        ("*/*", "_total"),
+        ("application/openmetrics-text;q=0.1, text/plain", "_total"),
+        ("application/openmetrics-text;version=1.0.0;q=0.5,text/plain;q=0.3", ""),
+    ] {
+        let request = format!("GET /metrics HTTP/1.1\r\nhost: x\r\naccept: {accept}\r\n\r\n");
+        let (_, body) = raw(&path, request.as_ref()).await;
+        assert!(body.contains(&format!("# TYPE phi_stalls{suffix} counter\n")), "{body}");
+        assert!(body.contains("phi_rejected_datagrams_total{reason=\"busy\"} 0\n"), "{body}");
+    }
+}
+
+#[tokio::test]
 async fn the_first_events_are_not_lost() {
     let mut one = start("one", None);
     let two = start("two", Some(one.handle().local_addr()));

@@ -88,8 +88,8 @@ async fn the_table_of_metrics_is_complete() {
     };
     let row = |(name, help): (&str, &str)| {
         let kind = kind_of(name);
-        let total = if kind == "counter" { "_total" } else { "" };
-        format!("| `{name}{total}` | {kind} | {help} |\n")
+
+        format!("| `{name}` | {kind} | {help} |\n")
     };
     let rows: String = helps.map(row).collect();
     assert!(rows.lines().count() > 10, "{page}");
@@ -140,9 +140,11 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("observers", "4"),
     ("members-max", "2048"),
     ("members-per-address", "8"),
+    ("ephemeral", "false"),
     ("away-on-stop", "\"5m\""),
     ("forget-after", "\"3days\""),
     ("host-check", "true"),
+    ("trust-refusals", "true"),
     ("insecure-plaintext", "false"),
     ("log", "\"info\""),
     ("log-format", "\"text\""),

@@ -17,7 +17,7 @@ fn own_id(world: &World, index: u8) -> NodeId {
 
 /// Checks that each of these hosts has a node that all others see at its place, and that none
 /// refuses another one.
-fn assert_all_are_members(world: &World, indices: &[u8]) {
+pub(crate) fn assert_all_are_members(world: &World, indices: &[u8]) {
     for (observer, subject) in indices.iter().flat_map(|a| indices.iter().map(move |b| (*a, *b))) {
         if observer != subject {
             let member = world.host(observer).node.member(own_id(world, subject));

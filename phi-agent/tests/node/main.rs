@@ -2,6 +2,7 @@
 #![expect(clippy::expect_used, reason = "tests build only valid values")]
 
 mod absent;
+mod addresses;
 mod faults;
 mod hostile;
 mod identity;
@@ -9,4 +10,6 @@ mod protocol;
 mod sealed;
 mod standing;
 mod told;
+mod turnover;
+mod unlike;
 mod world;

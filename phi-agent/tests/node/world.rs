@@ -7,7 +7,9 @@ use std::time::Duration;
 use phi_agent::ident::{Incarnation, NodeId, SessionId};
 use phi_agent::proto::{Config, Event, Heard, Input, Liveness, Memory, Node, Output, SeedState};
 use phi_agent::seal::Ring;
-use phi_agent::wire::{Datagram, Envelope, Join, Message, Pass, Refusal, Report, Welcome};
+use phi_agent::wire::{
+    Datagram, Envelope, Header, Join, Kind, Message, Pass, Refusal, Report, Welcome,
+};
 use phi_core::Timestamp;
 
 /// The time from sender to receiver.
@@ -48,6 +50,15 @@ pub(crate) struct World {
     pub(crate) journal: Option<(SocketAddr, Vec<(Timestamp, Entry)>)>,
     /// What each sender shows each receiver.
     pub(crate) passes: BTreeMap<(SocketAddr, SocketAddr), Pass>,
+    /// Floating addresses, each with the host that has it now.
+    pub(crate) floating: BTreeMap<SocketAddr, SocketAddr>,
+    /// The address that the current datagram was sent to, if it is a floating one.
+    asked_at: Option<SocketAddr>,
+    /// The floating address that a host used in its last handshake with a peer.
+    routes: BTreeMap<(SocketAddr, SocketAddr), Option<SocketAddr>>,
+    /// Between two refusals to one host, and when the next one is possible.
+    pub(crate) refusal_spacing: Duration,
+    refusable: BTreeMap<SocketAddr, Timestamp>,
 }
 
 /// Something that a test does before a datagram arrives.
@@ -120,6 +131,12 @@ pub(crate) fn addr(index: u8) -> SocketAddr {
     SocketAddr::from(([10, 0, 0, index], 16_180))
 }
 
+/// Returns the address of the same host in a second network, which all hosts are part of.
+pub(crate) fn second(addr: SocketAddr) -> SocketAddr {
+    let SocketAddr::V4(first) = addr else { return addr };
+    SocketAddr::from((first.ip().to_ipv6_compatible(), addr.port()))
+}
+
 /// Returns the id of the node on host `index`. Its first digit differs from that of its neighbours,
 /// as most random ids do. So each member has its own part of the digest.
 pub(crate) fn id(index: u8) -> NodeId {
@@ -158,6 +175,14 @@ impl World {
         self.handle(addr(index), Input::Seeds(seeds));
     }
 
+    /// Starts a node on a host whose clock has just begun.
+    pub(crate) fn boot(&mut self, index: u8, seeds: &[SocketAddr]) {
+        let behind = self.now.saturating_since(Timestamp::ORIGIN).into();
+        let host = Host { behind, ..Host::new(index, config(index, 1), Timestamp::ORIGIN) };
+        self.hosts.insert(addr(index), host);
+        self.handle(addr(index), Input::Seeds(seeds));
+    }
+
     /// Puts the process on host `index` back to `then`, with its memory and its clock. The world
     /// must have kept a journal since it started.
     pub(crate) fn put_back(&mut self, index: u8, config: Config, then: Timestamp) {
@@ -165,7 +190,7 @@ impl World {
         let started = journal.first().expect("the start").0;
         let mut host = Host::new(index, config, started);
         for (at, entry) in journal.iter().take_while(|(at, _)| *at <= then) {
-            let _sent_before = host.handle(entry.input(), *at);
+            let _sent_before = host.handle(entry.input(), false, *at);
         }
         host.events.clear();
         host.behind = self.now.saturating_since(then).into();
@@ -317,12 +342,19 @@ impl World {
         if let Some(on_arrival) = self.on_arrival {
             on_arrival(self, from, to, bytes);
         }
-        match self.hosts.get(&to) {
+        let in_second = || self.hosts.keys().find(|host| second(**host) == to);
+        let at = self.floating.get(&to).or_else(in_second).copied().unwrap_or(to);
+        match self.hosts.get(&at) {
             Some(host) if host.paused_until > self.now => {
                 self.flights.insert((host.paused_until, number), flight);
             }
-            Some(_) => self.handle(to, Input::Datagram { from, arrived, bytes }),
+            Some(_) => {
+                self.asked_at = self.floating.contains_key(&to).then_some(to);
+                self.handle(at, Input::Datagram { from, arrived, bytes });
+            }
+            None if self.refusable.get(&from) > Some(&self.now) => {}
             None if self.killed.contains(&to) && !self.cuts.contains(&(to, from)) => {
+                self.refusable.insert(from, self.now.saturating_add(self.refusal_spacing));
                 self.handle(from, Input::Unreachable { to, quoted: bytes });
             }
             None => {}
@@ -335,10 +367,12 @@ impl World {
             journal.extend(Entry::of(input).map(|entry| (now, entry)));
         }
         let Some(host) = self.hosts.get_mut(&at) else { return };
-        let datagrams = host.handle(input, now);
+        let asked_at = self.asked_at.take();
+        let datagrams = host.handle(input, asked_at.is_some(), now);
         let checks = std::mem::take(&mut host.checks);
         for (to, bytes) in datagrams {
-            self.transmit(at, to, bytes);
+            let from = self.source((at, to), asked_at, &bytes);
+            self.transmit(from, to, bytes);
         }
         for to in checks {
             // The kernel answers even if the process is paused or gone.
@@ -347,6 +381,23 @@ impl World {
                 self.handle(at, Input::HostAnswers(to));
             }
         }
+    }
+
+    /// Chooses the source address of a datagram, as the driver and the kernel do.
+    fn source(
+        &mut self,
+        (at, to): (SocketAddr, SocketAddr),
+        asked_at: Option<SocketAddr>,
+        bytes: &[u8],
+    ) -> SocketAddr {
+        let kind = Header::parse(bytes).expect("a node sent it").kind;
+        let route = self.routes.entry((at, to)).or_default();
+        if matches!(kind, Kind::Join | Kind::Welcome) {
+            *route = asked_at;
+        }
+        let chosen = if kind.is_handshake() { asked_at } else { *route };
+        let chosen = chosen.filter(|it| kind != Kind::Hello && self.floating.get(it) == Some(&at));
+        chosen.unwrap_or_else(|| if to.is_ipv6() { second(at) } else { at })
     }
 
     fn transmit(&mut self, from: SocketAddr, to: SocketAddr, bytes: Vec<u8>) {
@@ -376,6 +427,11 @@ impl World {
 }
 
 impl Host {
+    /// Counts the events with this name.
+    pub(crate) fn count(&self, change: &str) -> usize {
+        self.events.iter().filter(|event| event.change.as_str() == change).count()
+    }
+
     fn new(index: u8, config: Config, now: Timestamp) -> Self {
         let [start, ..] = config.identity.incarnation.start.to_le_bytes();
         let seed = std::array::from_fn(|place| if place.is_multiple_of(2) { index } else { start });
@@ -397,7 +453,12 @@ impl Host {
 
     /// Handles an input, and returns the datagrams that the node sends.
     #[expect(clippy::wildcard_enum_match_arm, reason = "only two inputs have times")]
-    fn handle(&mut self, input: Input<'_>, now: Timestamp) -> Vec<(SocketAddr, Vec<u8>)> {
+    fn handle(
+        &mut self,
+        input: Input<'_>,
+        is_secondary: bool,
+        now: Timestamp,
+    ) -> Vec<(SocketAddr, Vec<u8>)> {
         // The node has its own clock, and all times that it is given are of that clock.
         let own = |time: Timestamp| time.saturating_sub(self.behind);
         let input = match input {
@@ -407,7 +468,8 @@ impl Host {
             Input::Timer { read_until } => Input::Timer { read_until: own(read_until) },
             without_times => without_times,
         };
-        self.node.handle(input, own(now)).expect("drained");
+        let handle = if is_secondary { Node::handle_at_secondary } else { Node::handle };
+        handle(&mut self.node, input, own(now)).expect("drained");
         let mut outgoing = Vec::new();
         loop {
             match self.node.poll_output() {

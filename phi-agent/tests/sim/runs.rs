@@ -133,3 +133,20 @@ fn a_slow_start_stays_calm() {
         assert!(bytes < 250e3, "{name}: {bytes} bytes per member");
     }
 }
+
+/// Method: members expire at once, or soon, while a partition lasts.
+#[test]
+fn expiry_gives_no_minority_a_majority() {
+    for (nodes, side, after) in
+        [(5, "3, 4", "0s"), (4, "2, 3", "0s"), (9, "0, 1, 2, 3", "0s"), (5, "0, 4", "20s")]
+    {
+        let text = format!(
+            "title = 'x'\nnodes = {nodes}\nduration = '60s'\nforget-after = '{after}'\n\
+             [[fault]]\nat = '20s'\nfault = 'partition'\nnodes = [{side}]"
+        );
+        let scenario = Scenario::parse("x", &text).expect("legal");
+        for seed in 0..3 {
+            assert_eq!(run(&scenario, seed).findings, [], "{text}, seed {seed}");
+        }
+    }
+}

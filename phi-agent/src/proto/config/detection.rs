@@ -69,6 +69,7 @@ pub struct Detection {
     alarms: Alarms,
     tolerated: Tolerated,
     normal: NormalParameters,
+    trusts_refusals: bool,
 }
 
 /// The pause of a member that does not lead to a report.
@@ -105,6 +106,7 @@ impl Default for Detection {
             alarms: Alarms::Default,
             tolerated: Tolerated::Intervals(TOLERATED_INTERVALS),
             normal: NormalParameters { window: WINDOW, min_std_dev: None, acceptable_pause: None },
+            trusts_refusals: true,
         }
     }
 }
@@ -190,6 +192,18 @@ impl Detection {
         let _in_range = NormalConfig::for_interval(INTERVAL_MIN)?.with_acceptable_pause(pause)?;
         self.normal.acceptable_pause = Some(pause);
         Ok(self)
+    }
+
+    /// Sets whether ICMP "port unreachable" is a reason to accuse a member, as it is by default.
+    /// Without it, a crash takes as long to detect as the death of a host.
+    #[must_use]
+    pub const fn with_trusted_refusals(mut self, trusted: bool) -> Self {
+        self.trusts_refusals = trusted;
+        self
+    }
+
+    pub(crate) const fn trusts_refusals(&self) -> bool {
+        self.trusts_refusals
     }
 
     /// Returns the model.

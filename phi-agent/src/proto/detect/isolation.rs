@@ -8,6 +8,7 @@ use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::Table;
 use crate::proto::watch::{Probing, Watch};
+use crate::wire::Interval;
 
 /// Members that are asked at random in one round.
 const PINGS: usize = 3;
@@ -65,14 +66,17 @@ pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
     {
         return net.cx.stand_alone();
     }
-    let config = net.cx.me.config();
-    let patience = config.detection.patience(config.identity.interval);
-    let patience = patience.saturating_add(pace::DEAF_EXTRA.of(net.cx.me.interval()));
+    if members.len() == 0 && members.census().unseen() == 0 {
+        net.stand(Standing::Connected); // its only seed has turned out to be itself
+    }
+    let interval = echo_interval(members, &net.cx);
+    let patience = net.cx.me.config().detection.patience(interval);
+    let patience = patience.saturating_add(pace::DEAF_EXTRA.of(interval.get()));
     if net.cx.health.is_connected_since(net.cx.now)
         && members.met().next().is_some()
         && net.cx.has(Safeguard::Isolation)
     {
-        let one_sided = pace::ONE_SIDED.of(net.cx.me.interval());
+        let one_sided = pace::ONE_SIDED.of(interval.get());
         if net.cx.health.seems_unheard(patience, net.cx.now)
             && net.cx.health.hears_others(one_sided)
         {
@@ -81,4 +85,13 @@ pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
     } else if members.met().next().is_none() {
         net.cx.health.record_confirmed(net.cx.now); // there is no member that could
     }
+}
+
+/// Returns how often this node can expect an echo, which takes a heartbeat of each side. The lower
+/// median of the neighbours counts, so that one of them cannot stretch it.
+pub(crate) fn echo_interval(table: &Table, cx: &Context) -> Interval {
+    let own = cx.me.config().identity.interval;
+    let mut intervals: Vec<Interval> = table.neighbours().map(|member| member.interval).collect();
+    intervals.sort_unstable();
+    intervals.get(intervals.len().saturating_sub(1) / 2).map_or(own, |median| own.max(*median))
 }

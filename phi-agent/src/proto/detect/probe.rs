@@ -106,6 +106,9 @@ pub(crate) fn on_unreachable(
     for id in &there {
         cause::on_refusal(*id, members, net);
     }
+    if !net.cx.me.config().detection.trusts_refusals() {
+        return;
+    }
     let Some(id) = there.into_iter().find(|id| members.is_present(*id)) else { return };
     let Some(watch) = members.watch_mut(id) else { return };
     let is_first = watch.doubt(net.cx.now).count_refusal(net.cx.now);

@@ -1,5 +1,7 @@
 //! Why a member is down. It is for people: no verdict depends on it.
 
+use std::time::Duration;
+
 use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::Change;
@@ -15,9 +17,16 @@ use crate::wire::{Cause, Grounds, List, Reason, Rumor, Span};
 /// Questions to a dead member that may be lost.
 const UNREFUSED_MAX: u8 = 4;
 
+/// Questions that are closer together count as one. Linux refuses only about one datagram a second
+/// from each host (`icmp_ratelimit` in `icmp(7)`).
+const REFUSAL_SPACING: Duration = Duration::from_millis(800);
+
 /// Records one more question whether the member, which is down, is back. If its host does not
 /// refuse any of them, it does not live any more.
 pub(crate) fn note_asked(member: &mut Member, cx: &mut Context) {
+    if !pace::may_again(&mut member.refusable_from, REFUSAL_SPACING, cx.now) {
+        return;
+    }
     member.unrefused = member.unrefused.saturating_add(1);
     if member.unrefused <= UNREFUSED_MAX {
         return;

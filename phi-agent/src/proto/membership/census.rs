@@ -12,11 +12,14 @@ use crate::wire::{Finding, Presence};
 
 /// What a node knows about the size of its cluster, next to its table.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Census {
     /// Members from before this start that are not in the table yet.
     missing: BTreeMap<NodeId, Presence>,
     /// A seed counts as one member until any is known.
     has_seeds: bool,
+    /// So does one without an address, until it turns out to be this node itself.
+    pub(super) has_unresolved_seeds: bool,
     /// When the first member came into the table, …
     known: Option<Timestamp>,
     /// … and when the first living one did.
@@ -32,7 +35,8 @@ pub(crate) struct Census {
 impl Census {
     /// Returns how many members are missing in the table.
     pub(crate) fn unseen(&self) -> usize {
-        self.missing.len().max(usize::from(self.has_seeds && self.known.is_none()))
+        let has_seeds = self.has_seeds || self.has_unresolved_seeds;
+        self.missing.len().max(usize::from(has_seeds && self.known.is_none()))
     }
 
     /// Returns the members that are missing in the table, as far as this node knows them.
@@ -72,8 +76,10 @@ impl Census {
     /// either: the operator knows what became of them.
     pub(crate) fn forget(&mut self, name: &str) {
         let before = self.missing.len();
-        self.missing.retain(|_, member| member.name.as_str() != name);
-        self.has_seeds &= self.missing.len() == before || !self.missing.is_empty();
+        self.missing.retain(|_, member| !member.name.is(name));
+        if before > 0 && self.missing.is_empty() {
+            self.trust_table();
+        }
     }
 
     /// Records that the others have forgotten `id` in this incarnation. Returns whether it was one
@@ -86,7 +92,7 @@ impl Census {
     /// Counts only the members in the table from now on.
     pub(crate) fn trust_table(&mut self) {
         self.missing.clear();
-        self.has_seeds = false;
+        (self.has_seeds, self.has_unresolved_seeds) = (false, false);
     }
 
     /// Returns the members that did not come back within `wait` although others did. If any other

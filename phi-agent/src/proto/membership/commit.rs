@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::ops::Deref;
+use std::time::Duration;
 
 use phi_core::Timestamp;
 
@@ -18,6 +19,9 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Origin, Passes, Table, Transition};
 use crate::proto::watch::Watch;
 use crate::wire::{Presence, Rumor};
+
+/// How long an ephemeral member that is down or left stays in the list, at most.
+const FORGET_EPHEMERAL: Duration = Duration::from_secs(300);
 
 /// The table, and the members that are not in it yet. Other layers can read the table through it.
 #[derive(Debug)]
@@ -63,7 +67,7 @@ impl Membership {
             Origin { now: net.cx.now, waited: net.cx.waited, is_reported: source.is_some() };
         let Some(change) = self.table.apply(id, claim, origin) else { return false };
         self.commit(id, change, source, net);
-        if let Some(heir) = self.heir(id) {
+        if let Some(heir) = self.heir(id, net.cx.now) {
             self.replace_namesakes(heir, &mut net.cx);
         }
         true
@@ -138,7 +142,7 @@ impl Membership {
         }
         self.has_news = true;
         self.check_name(id, &mut net.cx);
-        self.replace_namesakes(self.heir(id).unwrap_or(id), &mut net.cx);
+        self.replace_namesakes(self.heir(id, net.cx.now).unwrap_or(id), &mut net.cx);
         Ok(())
     }
 
@@ -181,14 +185,14 @@ impl Membership {
         true
     }
 
-    /// Removes the members that were at the address of `id` before, with the same name. Their host
-    /// was installed again.
+    /// Removes the members whose place `id` has taken.
     fn replace_namesakes(&mut self, id: NodeId, cx: &mut Context) {
         let Some(member) = self.get(id).filter(|member| member.is_present()) else { return };
-        let namesakes = self.table.named(&member.name).filter(|other| other.addr == member.addr);
-        let gone = namesakes.filter(|other| !other.is_present()).map(|other| other.id);
-        for id in gone.collect::<Vec<_>>() {
+        let gone = self.table.named(&member.name).filter(|other| member.replaces(other, cx.now));
+        for id in gone.map(|other| other.id).collect::<Vec<_>>() {
             self.dismiss(id, Change::Replaced, cx);
+            // Members that have missed the stop get an order to forget it.
+            cx.timers.set(Timer::Gone(id), cx.after(pace::ORDER_AGAIN));
         }
     }
 
@@ -256,6 +260,17 @@ impl Membership {
         self.table.meet(id, passes, now)
     }
 
+    /// Removes the namesakes that still seem to be where `id` has just proved itself. A clone
+    /// leaves one behind when it takes a new identity, and too few members may know it for a
+    /// verdict.
+    pub(crate) fn supersede(&mut self, id: NodeId, cx: &mut Context) {
+        let Some(member) = self.get(id) else { return };
+        let others = self.namesakes_at(member.source, (id, &member.name));
+        for other in others.map(|other| other.id).collect::<Vec<_>>() {
+            self.release(other, Change::Replaced, cx);
+        }
+    }
+
     /// Records that this node has a new id.
     pub(crate) fn replace_own(&mut self, new: NodeId) {
         self.table.replace_own(new);
@@ -278,6 +293,11 @@ impl Membership {
     /// Records that there is at least one other member.
     pub(crate) const fn expect_any(&mut self) {
         self.census.expect_any();
+    }
+
+    /// Records whether a seed has no usable address yet.
+    pub(crate) const fn set_unresolved_seeds(&mut self, any: bool) {
+        self.census.has_unresolved_seeds = any;
     }
 
     /// Records that a member has known this node before its start.
@@ -313,12 +333,26 @@ fn broadcast(
 
 /// Sets when a member must be back, if it is away, or when it is forgotten, if it is gone.
 fn plan_end(member: &Member, cx: &mut Context) {
-    let forget_at = member.since.saturating_add(cx.me.config().forget_after);
     if member.is_present() {
         cx.timers.cancel(Timer::Gone(member.id));
     } else {
+        let forget_at = member.since.saturating_add(kept_for(member, cx));
         cx.timers.set(Timer::Gone(member.id), member.state.back_by.unwrap_or(forget_at));
     }
+}
+
+/// Returns how long a member that is down or left stays in the list.
+fn kept_for(member: &Member, cx: &Context) -> Duration {
+    let config = cx.me.config();
+    let most = if member.labels.is_ephemeral() { FORGET_EPHEMERAL } else { Duration::MAX };
+    let wanted = config.forget_after.min(most);
+    if member.state.liveness != Liveness::Down {
+        return wanted;
+    }
+    // The verdicts after a partition come one by one. A minority that forgot each member at once
+    // would keep its majority throughout.
+    let patience = config.detection.patience(member.interval);
+    wanted.max(patience.saturating_add(pace::SETTLED.of(cx.me.interval())))
 }
 
 fn cancel_timers(id: NodeId, cx: &mut Context) {

@@ -115,7 +115,9 @@ fn on_new_process(
     };
     let support = members.witnesses.confirm(presence, from.id, net.cx.now);
     let is_confirmed = matches!(support, Support::Second { .. });
-    if (is_confirmed || is_believed) && incarnation.start - known_start <= STARTS_MAX {
+    // Only a handshake shows which of two namesakes has the address.
+    let is_taken = is_alive && members.namesakes_at(addr, (id, &presence.name)).any(Member::is_met);
+    if (is_confirmed || is_believed) && !is_taken && incarnation.start - known_start <= STARTS_MAX {
         members.admit(presence, addr, Some(from.id), net)?;
         if let Support::Second { first, is_same: true } = support
             && is_alive
@@ -147,6 +149,7 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
     if presence.placed <= member.placed {
         return;
     }
+    member.may_have_moved |= member.source != presence.addr;
     if from.id == id {
         member.placed = presence.placed;
         let from = std::mem::replace(&mut member.addr, presence.addr);

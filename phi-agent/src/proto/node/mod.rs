@@ -83,6 +83,32 @@ impl Node {
         Ok(())
     }
 
+    /// Like [`handle`](Self::handle), for a datagram that was sent to another address than the one
+    /// that this host would answer from, such as a floating address.
+    ///
+    /// The node may respond with a Hello, which must leave from the primary address. Other answers
+    /// of the handshake must leave from the address that was asked.
+    ///
+    /// # Errors
+    ///
+    /// [`NotDrained`] when outputs of the last input are left.
+    pub fn handle_at_secondary(
+        &mut self,
+        input: Input<'_>,
+        now: Timestamp,
+    ) -> Result<(), NotDrained> {
+        self.sessions.paths.is_secondary = true;
+        let handled = self.handle(input, now);
+        self.sessions.paths.is_secondary = false;
+        handled
+    }
+
+    /// Says whether any seed is missing in [`Input::Seeds`] because it has no usable address yet.
+    /// If so, this node holds no majority before it has met a member.
+    pub const fn set_unresolved_seeds(&mut self, any: bool) {
+        self.members.set_unresolved_seeds(any);
+    }
+
     fn route(&mut self, input: Input<'_>) {
         let Self { sessions, questions, members, net, .. } = self;
         match input {

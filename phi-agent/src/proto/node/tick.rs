@@ -57,7 +57,8 @@ impl Node {
         heartbeat::begin_beat(due, members, &mut net.cx);
         isolation::check_unheard(members, net);
         sync::read_another(members, net);
-        sealing::renew_if_put_back(sessions, net);
+        sessions.paths.expire(net.cx.now);
+        sealing::renew_if_put_back(sessions, members, net);
         sealing::try_newest(sessions, members, net);
         memory::miss(members, net);
         majority::review(members, &mut net.cx);

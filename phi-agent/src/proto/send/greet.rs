@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use super::budget::Request;
-use super::contacts::Purpose;
+use super::contacts::{BACKOFF_MAX, Purpose};
 use super::transport::Transport;
 use crate::proto::context::Timer;
 use crate::proto::io::{Output, SEEDS_MAX, SeedState};
@@ -87,6 +87,14 @@ pub(crate) fn on_established(addr: SocketAddr, table: &Table, net: &mut Transpor
         net.cx.timers.cancel(Timer::Contact(addr));
     }
     report(addr, table, net);
+}
+
+/// Records that `addr` leads to a member that this node reaches elsewhere. A seed is asked again
+/// later, because it may lead to another one then.
+pub(crate) fn on_alias(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    on_established(addr, table, net);
+    net.refusals.remove(addr);
+    net.cx.timers.reset(Timer::Contact(addr), net.cx.now.saturating_add(BACKOFF_MAX));
 }
 
 /// Says hello at `addr` if this node has met no member there, and sets when to look again.

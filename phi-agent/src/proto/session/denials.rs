@@ -9,12 +9,15 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long a denial counts.
-const COUNTS_FOR: Duration = Duration::from_secs(5);
+/// How long a denial counts. Hellos to a seed are up to 5.75 s apart.
+const COUNTS_FOR: Duration = Duration::from_secs(7);
 
 /// How long a single host must say so to be believed if no member accepts this node. It is also
 /// reported only then.
 const ALONE_FOR: Duration = Duration::from_secs(1);
+
+/// The head start of the lower session: the other process has this long to give way first.
+const HEAD_START: Duration = Duration::from_secs(3);
 
 /// The most hosts that are remembered.
 const DENIALS_MAX: usize = 64;
@@ -23,6 +26,10 @@ const DENIALS_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub(crate) struct Denials {
     by: BTreeMap<SocketAddr, Denial>,
+    /// Since when this node waits for the other process to give way.
+    waits_since: Option<Timestamp>,
+    /// Earlier denials are about the identity that this node had before.
+    counts_from: Timestamp,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,13 +47,26 @@ impl Denial {
 }
 
 impl Denials {
+    /// Returns none, for a node that takes a new identity now.
+    pub(crate) fn after_renewal(now: Timestamp) -> Self {
+        Self { counts_from: now.saturating_add(ALONE_FOR), ..Self::default() }
+    }
+
     /// Records that the member at `addr` denies this node its identity.
     pub(crate) fn add(&mut self, addr: SocketAddr, is_first: bool, now: Timestamp) {
+        if now < self.counts_from {
+            return;
+        }
         self.by.retain(|_, denial| now < denial.last.saturating_add(COUNTS_FOR));
         if self.by.len() < DENIALS_MAX || self.by.contains_key(&addr) {
             let first = self.by.get(&addr).map_or(now, |denial| denial.first);
             self.by.insert(addr, Denial { first, last: now, is_first });
         }
+    }
+
+    /// Returns whether the process with the higher session has had its time to give way.
+    pub(crate) fn has_waited(&mut self, now: Timestamp) -> bool {
+        now >= self.waits_since.get_or_insert(now).saturating_add(HEAD_START)
     }
 
     /// Records that the member at `addr` accepts this node.

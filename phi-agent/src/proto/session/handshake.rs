@@ -20,9 +20,9 @@
 
 use std::net::SocketAddr;
 
-use super::identity;
 use super::peer::Stranger;
 use super::sessions::Sessions;
+use super::{identity, paths};
 use crate::ident::NodeId;
 use crate::proto::detect::heartbeat;
 use crate::proto::membership::{Membership, claims, refute};
@@ -48,6 +48,7 @@ pub(crate) fn challenge(
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     net.cx.health.record_asked(net.cx.now);
+    sessions.paths.on_hello(from);
     let seal = if from.header.key.is_key() { SEAL_BYTES } else { 0 };
     if from.bytes < CHALLENGE_BYTES + seal {
         return Ok(());
@@ -73,6 +74,14 @@ pub(crate) fn on_challenge(
         return Err(DropReason::Unsolicited);
     }
     greet::report(from.addr, table, net);
+    if paths::is_alias(from, table) {
+        greet::on_alias(from.addr, table, net);
+        return Ok(());
+    }
+    if sessions.paths.is_joining_elsewhere(from, net.cx.now) {
+        return Ok(());
+    }
+    sessions.paths.on_join_sent(from, net.timeout());
     let config = net.cx.me.config();
     let join = Join {
         proof: challenge.proof,
@@ -95,6 +104,9 @@ pub(crate) fn on_join(
 ) -> Result<(), DropReason> {
     if !sessions.secret.accepts(join.proof, from.addr, from.header.session, net.cx.now) {
         return Err(DropReason::Proof);
+    }
+    if takes_another_path(from, join, sessions, members, net) {
+        return Ok(());
     }
     let id = join.identity.id;
     let before = members.get(id).and_then(Member::accused);
@@ -131,6 +143,25 @@ pub(crate) fn on_join(
     Ok(())
 }
 
+/// Returns whether a proven Join stays unanswered, because the two shall meet at other addresses.
+fn takes_another_path(
+    from: Stranger,
+    join: &Join,
+    sessions: &mut Sessions,
+    table: &Table,
+    net: &mut Transport,
+) -> bool {
+    let config = net.cx.me.config();
+    let calls_back = config.identity.advertise.is_none()
+        && join.cluster == config.cluster
+        && join.identity.id != config.identity.id
+        && sessions.paths.calls_back(from, net.cx.now);
+    if calls_back && !paths::is_alias(from, table) {
+        net.greet(from.addr);
+    }
+    calls_back || sessions.paths.loses(from, &net.cx)
+}
+
 /// Makes a newcomer a member, unless there is a reason against it. Returns whether it is new here.
 fn accept(
     from: Stranger,
@@ -165,7 +196,8 @@ pub(crate) fn on_welcome(
     if id == net.cx.me.id() {
         return Err(DropReason::SameIdentity);
     }
-    if net.cx.me.see_at(welcome.seen_at, net.cx.now) {
+    let counts = net.cx.me.addr().is_none() || paths::can_see_move(from, members, &net.cx);
+    if counts && net.cx.me.see_at(welcome.seen_at, net.cx.now) {
         net.announce_self();
     }
     let is_seed = net.contacts().is_named_by_user(from.addr);
@@ -228,7 +260,7 @@ fn establish(
     }
     identity::contest(from, identity, members, net)?;
     let presence = identity.presence(from.addr, from.header.session);
-    let presence = Presence { lasted: runs_for, ..presence };
+    let mut presence = Presence { lasted: runs_for, ..presence };
     if let Some(member) = members.get_mut(id) {
         let known = member.state.incarnation;
         let is_same_start = known.start == identity.incarnation.start;
@@ -239,8 +271,13 @@ fn establish(
             // A message of the known process was only late. Another process must step over.
             return Err(if is_same_process { DropReason::Overtaken } else { DropReason::Stale });
         }
+        let is_placed_later = identity.placed > member.placed;
+        if is_same_process && !is_placed_later && !member.is_met() {
+            presence.addr = member.addr; // others reach it there, and this node by another path
+        }
         // It has only proved again where it is: nothing else changes.
-        if member.source == from.addr && is_same_start {
+        let has_moved = is_placed_later && presence.addr != member.addr;
+        if member.source == from.addr && is_same_start && !has_moved {
             member.placed = member.placed.max(identity.placed);
             member.learn_details(&presence, Some(id), net.cx.now);
             members.apply(id, State::up(identity.incarnation), None, net);
@@ -277,6 +314,7 @@ fn meet(
         member.seals.meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }
     if is_new {
+        members.supersede(id, &mut net.cx);
         if !was_announced {
             net.announce(id, None);
         }

@@ -15,7 +15,7 @@ use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::{Change, Output};
 use crate::proto::membership::{Membership, evidence};
-use crate::proto::send::{Transport, greet, messages};
+use crate::proto::send::{Transport, greet, messages, sync};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Holder, Member, Table};
@@ -50,6 +50,10 @@ pub(crate) fn contest(
     match members.get_mut(id).map(|member| member.contest(net.cx.now)) {
         None | Some(Holder::Gone) => Ok(()),
         Some(Holder::Present) => Err(DropReason::SameIdentity),
+        Some(Holder::Recent) => {
+            messages::send_probe(id, members, net);
+            Err(DropReason::SameIdentity)
+        }
         Some(Holder::Asked) => Err(DropReason::Busy),
         Some(Holder::Unasked) => {
             messages::send_probe(id, members, net);
@@ -73,10 +77,18 @@ pub(crate) fn on_denied(
     net: &mut Transport,
 ) {
     // A liar could name any number of addresses where it denies.
-    if !members.is_met_at(by) && !net.contacts().is_named_by_user(by) {
+    let is_trusted = members.is_met_at(by) || net.contacts().is_named_by_user(by);
+    // A member that has chosen the other process never meets this one, so it is enough to know it.
+    let is_known = members.all_at(by).any(Member::is_present);
+    if !(is_trusted || is_known && (!is_first || sessions.denials.has_waited(net.cx.now))) {
         return;
     }
     sessions.denials.add(by, is_first, net.cx.now);
+    // Few members send heartbeats to this node, so it must ask for the others that would deny it.
+    let may_answer = |it: &Member| it.is_met() && !sessions.denials.contains(it.source);
+    for id in members.draw(2, &mut net.cx.rng, may_answer) {
+        sync::pull(id, net);
+    }
     let accepts = |member: &&Member| member.is_met() && !sessions.denials.contains(member.source);
     let accepting = members.neighbours().filter(accepts).count();
     if sessions.denials.decide(accepting, net.cx.now) {
@@ -93,7 +105,7 @@ fn become_new(sessions: &mut Sessions, members: &mut Membership, net: &mut Trans
     net.cx.me.rename(id);
     net.cx.begin_session(farewell);
     net.on_new_identity();
-    sessions.denials = Denials::default();
+    sessions.denials = Denials::after_renewal(net.cx.now);
     tracing::warn!(
         %old, new = %id,
         "Another agent has the identity of this one, because a state directory was copied: this \

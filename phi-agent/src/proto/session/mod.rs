@@ -4,6 +4,7 @@ mod cookie;
 mod denials;
 pub(crate) mod handshake;
 pub(crate) mod identity;
+mod paths;
 mod peer;
 pub(crate) mod sealing;
 mod sessions;

@@ -19,6 +19,7 @@ use super::peer::Stranger;
 use super::sessions::Sessions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
+use crate::proto::detect::isolation;
 use crate::proto::io::Standing;
 use crate::proto::membership::{Membership, refute};
 use crate::proto::pace;
@@ -150,9 +151,9 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
 ///
 /// A virtual machine can be restored from a snapshot. Then this node uses old sequences again, and
 /// all others take its datagrams for copies. It hears them, but no member shows that it is heard.
-pub(crate) fn renew_if_put_back(sessions: &mut Sessions, net: &mut Transport) {
+pub(crate) fn renew_if_put_back(sessions: &mut Sessions, table: &Table, net: &mut Transport) {
     let is_sealed = net.cx.outbox.sealer().ring().sealing().is_key();
-    let patience = pace::PUT_BACK.of(net.cx.me.interval());
+    let patience = pace::PUT_BACK.of(isolation::echo_interval(table, &net.cx).get());
     if !is_sealed
         || net.cx.health.standing().0 != Standing::NotHeard
         || !net.cx.health.seems_unheard(patience, net.cx.now)

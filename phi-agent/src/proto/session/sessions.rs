@@ -6,6 +6,7 @@ use phi_core::Timestamp;
 
 use super::cookie::ProofSecret;
 use super::denials::Denials;
+use super::paths::Paths;
 use crate::proto::farewell::keyed;
 
 /// The most challenges in a second. A large cluster that starts at once needs about as many.
@@ -16,6 +17,7 @@ const CHALLENGES_MAX: u32 = 1_000;
 pub(crate) struct Sessions {
     pub(super) secret: ProofSecret,
     pub(super) denials: Denials,
+    pub(crate) paths: Paths,
     /// This node begins no new session before that.
     pub(super) renew_from: Timestamp,
     /// Whether a member may use another key than the newest one.
@@ -29,6 +31,7 @@ impl Sessions {
         Self {
             secret: ProofSecret::new(keyed(seed, &[b"proofs"])),
             denials: Denials::default(),
+            paths: Paths::default(),
             renew_from: now,
             keys_may_differ: false,
             challenges: (now, 0),

@@ -13,6 +13,10 @@ const QUESTIONS: u32 = 2;
 /// How long an answer counts. After that, the process may have ended.
 const COUNTS_FOR: Duration = Duration::from_secs(2);
 
+/// How long an answer counts for one more Join. A newcomer that has backed off asks only each 5 s,
+/// and would otherwise never be refused.
+const COUNTS_ONCE_FOR: Duration = Duration::from_secs(7);
+
 /// A contest for the identity of one member.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Contest {
@@ -30,6 +34,8 @@ pub(crate) enum Holder {
     Asked,
     /// It is there.
     Present,
+    /// It was there at the last Join, and must be asked again.
+    Recent,
     /// It has not answered.
     Gone,
 }
@@ -38,8 +44,10 @@ impl Contest {
     /// Begins a contest, or goes on with it. Returns what is known about the holder.
     pub(super) fn proceed(contest: &mut Option<Self>, now: Timestamp) -> Holder {
         let is_old = |at: Timestamp| now >= at.saturating_add(COUNTS_FOR);
-        if contest.and_then(|contest| contest.answered).is_some_and(is_old) {
-            *contest = None;
+        if let Some(at) = contest.and_then(|contest| contest.answered).filter(|at| is_old(*at)) {
+            *contest = Some(Self { since: now, questions: 1, answered: None });
+            let is_recent = now < at.saturating_add(COUNTS_ONCE_FOR);
+            return if is_recent { Holder::Recent } else { Holder::Unasked };
         }
         let new = Self { since: now, questions: 0, answered: None };
         let contest = contest.get_or_insert(new);
@@ -83,7 +91,7 @@ mod tests {
         assert_eq!(seen, [Holder::Unasked, Holder::Unasked, Holder::Asked, Holder::Gone]);
     }
 
-    /// Goal: one answer is enough, and counts for two seconds. Older answers say nothing.
+    /// Goal: one answer is enough, and counts for two seconds and one more Join.
     #[test]
     fn a_holder_that_answers_stays() {
         let mut contest = None;
@@ -92,6 +100,7 @@ mod tests {
         assert_eq!(Contest::proceed(&mut contest, at(1_200)), Holder::Unasked);
         answer(&mut contest, 1_200, 1_201);
         assert_eq!(Contest::proceed(&mut contest, at(3_200)), Holder::Present);
-        assert_eq!(Contest::proceed(&mut contest, at(3_201)), Holder::Unasked);
+        assert_eq!(Contest::proceed(&mut contest, at(3_201)), Holder::Recent);
+        assert_eq!(Contest::proceed(&mut contest, at(3_202)), Holder::Unasked);
     }
 }

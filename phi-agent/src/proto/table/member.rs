@@ -11,9 +11,13 @@ use super::jury::Jury;
 use super::seals::{Passes, Seals};
 use super::transition::{Origin, Transition};
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
+use crate::proto::farewell::is_own_word;
 use crate::proto::state::{Liveness, State};
 use crate::proto::watch::Watch;
-use crate::wire::{Cause, Interval, Labels, Presence};
+use crate::wire::{Cause, Finding, Interval, Labels, Presence};
+
+/// How much later than the start of its successor the news of a stop may arrive.
+const STOP_NEWS: Duration = Duration::from_secs(1);
 
 /// Another member of the cluster, as this node sees it.
 #[derive(Clone, Debug)]
@@ -35,8 +39,8 @@ pub struct Member {
     pub since: Timestamp,
     /// How long it had been gone before that, as others say. It is for people.
     pub before: Duration,
-    /// In which start its process began to run, and when. It is for people.
-    pub(super) launch: Option<(u64, Timestamp)>,
+    /// In which start its process began to run, and when.
+    pub(super) launch: Option<(u64, Age)>,
     /// Who said so.
     pub(super) account: Account,
     /// Whether it is down but no other member could confirm that.
@@ -45,6 +49,10 @@ pub struct Member {
     pub cause: Option<Cause>,
     /// The watch over it, if this node is one of its observers, or was one before.
     pub watch: Option<Box<Watch>>,
+    /// Whether it has announced its stop, also if it is overdue by now.
+    has_said_good_bye: bool,
+    /// Whether others have reported a later address since the last handshake.
+    pub(crate) may_have_moved: bool,
     /// Whether its operator names its address, as with mapped ports.
     pub(crate) advertises: bool,
     /// The session of its process.
@@ -66,9 +74,11 @@ pub struct Member {
     /// What others say about it, while it can still answer.
     pub(crate) hearsay: Option<Hearsay>,
     /// Since when it is in this other state, according to others.
-    pub(super) told_since: Option<(Incarnation, Liveness, Timestamp)>,
+    pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
     /// Questions that its host has not refused, since the member is down.
     pub(crate) unrefused: u8,
+    /// The next of these questions counts from this time on.
+    pub(crate) refusable_from: Timestamp,
     /// Another process wants to take its place.
     pub(super) contest: Option<Contest>,
     /// What the last other member said about it.
@@ -93,6 +103,8 @@ impl Member {
             cause: None,
             watch: None,
             seals: Seals::default(),
+            has_said_good_bye: is_good_bye(presence.finding, presence.session),
+            may_have_moved: false,
             advertises: false,
             session: presence.session,
             passes: None,
@@ -104,6 +116,7 @@ impl Member {
             hearsay: None,
             told_since: None,
             unrefused: 0,
+            refusable_from: now,
             contest: None,
             word: None,
         }
@@ -138,7 +151,17 @@ impl Member {
     pub fn runs_for(&self, now: Timestamp) -> Option<Duration> {
         let (start, since) = self.launch?;
         let is_this = start == self.state.incarnation.start && self.is_present();
-        is_this.then(|| now.saturating_since(since).into())
+        is_this.then(|| since.at(now))
+    }
+
+    /// Returns whether it takes the place of a namesake: at the same address, or as a new member
+    /// that started after the other announced its stop. So a clone hides no death.
+    pub(crate) fn replaces(&self, other: &Self, now: Timestamp) -> bool {
+        let stopped_for = other.lasted(now).saturating_add(STOP_NEWS);
+        let is_successor = other.has_said_good_bye
+            && self.state.incarnation.start == 1
+            && self.runs_for(now).is_some_and(|runs_for| runs_for <= stopped_for);
+        self.is_present() && !other.is_present() && (self.addr == other.addr || is_successor)
     }
 
     /// Returns whether the member did not come back after a power cut, as others did.
@@ -187,9 +210,12 @@ impl Member {
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
         self.state = new;
+        if new.liveness != Liveness::Down || change.is_renewed() {
+            self.has_said_good_bye = is_good_bye(new.finding(now), self.session);
+        }
         // A refutation in the same state does not change since when it is there.
         if old.liveness != new.liveness || change.has_restarted() {
-            let before = self.told_since(new).map(|since| now.saturating_since(since).into());
+            let before = self.told_since(new).map(|since| since.at(now));
             self.told_since = None;
             self.account = if before.is_some() { Account::Others } else { Account::Own };
             // After a pause of this process, the news is as old as the datagram that brought it.
@@ -241,13 +267,14 @@ impl Member {
     /// Keeps what others have said about the member since `arrived`, while it can answer.
     pub(crate) fn hold_claim(&mut self, hearsay: Hearsay, arrived: Timestamp) {
         let State { incarnation, liveness, .. } = hearsay.state;
-        let since = self.told_since(hearsay.state).unwrap_or(arrived);
+        let since =
+            self.told_since(hearsay.state).unwrap_or(Age { was: Duration::ZERO, then: arrived });
         self.told_since = Some((incarnation, liveness, since));
         self.hearsay = Some(hearsay);
     }
 
     /// Returns since when the member is in `state`, if others have said so.
-    pub(super) fn told_since(&self, state: State) -> Option<Timestamp> {
+    pub(super) fn told_since(&self, state: State) -> Option<Age> {
         let (incarnation, liveness, since) = self.told_since?;
         ((incarnation, liveness) == (state.incarnation, state.liveness)).then_some(since)
     }
@@ -260,4 +287,21 @@ pub(super) enum Account {
     Others,
     /// This node has seen the change.
     Own,
+}
+
+/// The age of something that may be older than this host's clock, which starts at boot.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Age {
+    pub(super) was: Duration,
+    pub(super) then: Timestamp,
+}
+
+impl Age {
+    fn at(self, now: Timestamp) -> Duration {
+        self.was.saturating_add(now.saturating_since(self.then).into())
+    }
+}
+
+fn is_good_bye(finding: Finding, session: SessionId) -> bool {
+    matches!(finding, Finding::Away { .. } | Finding::Left { .. }) && is_own_word(finding, session)
 }

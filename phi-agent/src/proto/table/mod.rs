@@ -214,6 +214,7 @@ impl Table {
     pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
         let Some(member) = self.get_mut(id) else { return false };
         let is_new = member.passes.replace(passes).is_none();
+        member.may_have_moved = false;
         if is_new {
             member.introduced = now;
         }
@@ -250,6 +251,15 @@ impl Table {
     pub(crate) fn all_at(&self, addr: SocketAddr) -> impl Iterator<Item = &Member> {
         let there = self.entries.by_source(addr).take_while(move |(source, _)| *source == addr);
         there.filter_map(|(_, id)| self.get(id))
+    }
+
+    /// Returns the other members with this name that are present at `addr`.
+    pub(crate) fn namesakes_at(
+        &self,
+        addr: SocketAddr,
+        (id, name): (NodeId, &Name),
+    ) -> impl Iterator<Item = &Member> {
+        self.all_at(addr).filter(move |it| it.id != id && it.name == *name && it.is_present())
     }
 
     /// Returns whether a member that is present has proved that it is at `addr`.
@@ -413,12 +423,10 @@ impl Table {
         self.returned.keys(now).collect()
     }
 
-    /// Returns the member that has the name and the address of `id`, which is gone.
-    pub(crate) fn heir(&self, id: NodeId) -> Option<NodeId> {
+    /// Returns the member that has taken the place of `id`, which is gone.
+    pub(crate) fn heir(&self, id: NodeId, now: Timestamp) -> Option<NodeId> {
         let gone = self.get(id).filter(|member| !member.is_present())?;
-        let mut namesakes = self.entries.named(&gone.name);
-        let is_heir = |other: &&Member| other.is_present() && other.addr == gone.addr;
-        namesakes.find(is_heir).map(|other| other.id)
+        self.entries.named(&gone.name).find(|other| other.replaces(gone, now)).map(|other| other.id)
     }
 
     /// Returns whether there are as many members behind this address as there may be.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::member::{Account, Member};
+use super::member::{Account, Age, Member};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::io::{Change, Event};
 use crate::proto::state::{Liveness, State};
@@ -64,7 +64,7 @@ impl Member {
         }
         if !is_same {
             // This node may ask the member first. If it believes it later, this is what happened.
-            let since = now.saturating_sub(told.lasted.get());
+            let since = Age { was: told.lasted.get(), then: now };
             self.told_since = Some((told.incarnation, told_state.liveness, since));
             if told.finding == Finding::Down && self.state.incarnation == told.incarnation {
                 self.cause = told.cause.clone().or_else(|| self.cause.take());
@@ -84,7 +84,7 @@ impl Member {
         let start = told.incarnation.start;
         let known = self.launch.map(|(start, _)| start);
         if known < Some(start) || known == Some(start) && teller == Some(self.id) {
-            self.launch = Some((start, now.saturating_sub(told.lasted.get())));
+            self.launch = Some((start, Age { was: told.lasted.get(), then: now }));
         }
     }
 

@@ -61,6 +61,7 @@ impl Checker for Incarnations {
             | Observation::Table { .. }
             | Observation::Turn { .. }
             | Observation::WrongRecord { .. }
+            | Observation::Majorities(_)
             | Observation::Tick => {}
         }
     }

@@ -13,6 +13,7 @@ mod resurrection;
 #[cfg(test)]
 mod settled;
 mod sizes;
+mod split_brain;
 mod traffic;
 
 use std::fmt::Debug;
@@ -55,6 +56,7 @@ impl Checkers {
             Box::new(accuracy::Accuracy::new(bounds.calm_for)),
             Box::new(resurrection::Resurrection),
             Box::new(agreement::Agreement::new(bounds.agree_within)),
+            Box::new(split_brain::SplitBrain::new(bounds)),
             Box::new(incarnation::Incarnations::new(hosts)),
             Box::new(records::Records::new(hosts, normal_within)),
             Box::new(sizes::Sizes::new(hosts)),

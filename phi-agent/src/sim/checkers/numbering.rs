@@ -73,6 +73,7 @@ impl Checker for Events {
             Observation::Incarnation { .. }
             | Observation::Turn { .. }
             | Observation::WrongRecord { .. }
+            | Observation::Majorities(_)
             | Observation::Tick => {}
         }
     }

@@ -54,6 +54,7 @@ impl Checker for Sizes {
             | Observation::Incarnation { .. }
             | Observation::Turn { .. }
             | Observation::WrongRecord { .. }
+            | Observation::Majorities(_)
             | Observation::Tick => {}
         }
     }

@@ -15,7 +15,7 @@ use super::network::delay::Delay;
 use super::network::recorded::{LinkSample, RecordedLink};
 use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
-use crate::proto::Profile;
+use crate::proto::{FORGET_AFTER, Profile};
 pub use mixed::random_faults;
 pub use named::{NAMED, Named};
 pub use scenario_error::{SizeError, UnknownSafeguard, UnknownScenario};
@@ -51,6 +51,7 @@ pub struct Scenario {
     pub(super) safeguards: Safeguards,
     /// The numbers of the keys that all hosts have at first. 0 is plaintext.
     pub(super) keys: BTreeSet<u8>,
+    pub(super) forget_after: Duration,
     pub(super) delay: Delay,
     pub(super) loss: f64,
     pub(super) recorded: RecordedLink,
@@ -131,6 +132,7 @@ impl Scenario {
             measure_from: Duration::ZERO,
             safeguards: Safeguards::default(),
             keys: BTreeSet::from([0]),
+            forget_after: FORGET_AFTER,
             delay: Delay::default(),
             loss: 0.0,
             recorded: RecordedLink::default(),

@@ -36,6 +36,7 @@ struct RawScenario {
     interval: Option<Spanned<Length>>,
     keys: Option<Spanned<BTreeSet<u8>>>,
     measure_from: Option<Length>,
+    forget_after: Option<Length>,
     #[serde(default)]
     without: Vec<Spanned<String>>,
     #[serde(default)]
@@ -104,6 +105,7 @@ fn scenario(name: &str, raw: RawScenario) -> Result<Scenario, Problem> {
         keys: keys.unwrap_or_else(|| quiet.keys.clone()),
         interval: or(interval.transpose()?, quiet.interval),
         measure_from: or(raw.measure_from, Duration::ZERO),
+        forget_after: or(raw.forget_after, quiet.forget_after),
         bounds: Bounds {
             down_within: or(raw.bounds.down_within, bounds.down_within),
             calm_for: or(raw.bounds.calm_for, bounds.calm_for),

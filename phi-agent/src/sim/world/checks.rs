@@ -46,7 +46,7 @@ impl World {
         if self.checkers.is_empty() {
             return;
         }
-        let mut rows = Vec::new();
+        let (mut rows, mut holders) = (Vec::new(), Vec::new());
         for observer in 0..self.hosts.len() {
             let host = self.hosts.get(observer);
             let Some(process) = host.and_then(|host| host.process.as_ref()) else { continue };
@@ -56,10 +56,12 @@ impl World {
                 state: row.state,
                 incarnation: row.incarnation,
             }));
+            holders.extend(process.holds_majority().then_some(observer));
             let last_event = process.last_event();
             self.check(Observation::Table { observer, rows: &rows, last_event });
         }
         self.compare_records();
+        self.check(Observation::Majorities(&holders));
         self.check(Observation::Tick);
     }
 

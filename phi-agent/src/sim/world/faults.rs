@@ -8,6 +8,7 @@ use crate::sim::facts::Phase;
 use crate::sim::fault::{Action, HostFault};
 use crate::sim::host::Lateness;
 use crate::sim::liar::Liar;
+use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
 use crate::sim::place::HostId;
 use crate::sim::process::Process;
@@ -142,7 +143,7 @@ impl World {
     /// Adds or removes the rule of a network fault.
     fn switch_rule(&mut self, number: usize, rule: Rule, begins: bool) {
         if rule.effect.disconnects() {
-            self.close(&rule.ways, begins);
+            self.close(&rule.ways, rule.effect, begins);
         }
         if begins {
             self.network.add(rule);
@@ -151,13 +152,16 @@ impl World {
         }
     }
 
-    fn close(&mut self, ways: &Ways, begins: bool) {
+    fn close(&mut self, ways: &Ways, effect: Effect, begins: bool) {
         let all = || 0..self.hosts.len();
         let pairs = all().flat_map(|from| all().map(move |to| (from, to)));
         let concerned = pairs
             .filter(|(from, to)| from != to && ways.contain(HostId::new(*from), HostId::new(*to)));
         for (from, to) in concerned {
             self.truth.close(from, to, begins);
+            if effect == Effect::Cut {
+                self.truth.cut(from, to, begins);
+            }
         }
     }
 

@@ -32,6 +32,7 @@ impl World {
             interval: self.scenario.interval,
             profile: self.scenario.profile,
             tolerate_pause: self.scenario.tolerate_pause,
+            forget_after: self.scenario.forget_after,
             seed: self.dice.seed(),
         };
         let now = host.clock.shown(self.now);

@@ -1,0 +1,119 @@
+//! Two processes may reach each other at several addresses. They settle on one pair, and keep it
+//! while it works.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::peer::Stranger;
+use crate::ident::SessionId;
+use crate::proto::context::Context;
+use crate::proto::io::Standing;
+use crate::proto::state::Liveness;
+use crate::proto::table::{Member, Table};
+use crate::proto::watch::Watch;
+
+/// How long Joins at a secondary address are answered by a call back. A newcomer sends two.
+const CALL_BACK_FOR: Duration = Duration::from_millis(450);
+
+/// How long an attempt is remembered after its end. Meanwhile the session gets no other one, so
+/// neither a broken path nor a liar can hold up a handshake again and again.
+const KEPT_FOR: Duration = Duration::from_secs(15);
+
+/// The most attempts of each kind. Further handshakes take the path that they come by.
+const ATTEMPTS_MAX: usize = 64;
+
+/// For this long after a handshake, a Welcome may belong to one that crossed it.
+const JUST_MET: Duration = Duration::from_millis(500);
+
+/// Unanswered probes after which another path to a member is welcome.
+const PROBES_BROKEN: u32 = 2;
+
+/// The handshakes that are under way, by the session of the other side.
+#[derive(Debug, Default)]
+pub(crate) struct Paths {
+    /// Whether the current datagram was sent to a secondary address of this host.
+    pub(crate) is_secondary: bool,
+    joins: BTreeMap<SessionId, SentJoin>,
+    /// Until when this node calls back.
+    calls: BTreeMap<SessionId, Timestamp>,
+}
+
+/// The first Join to a process.
+#[derive(Debug)]
+struct SentJoin {
+    to: SocketAddr,
+    /// Until then, it excludes other paths.
+    until: Timestamp,
+    /// Whether a Hello of the process came after it.
+    is_called_back: bool,
+}
+
+impl Paths {
+    /// Records a Join to `to`, whose answer is due by `until`.
+    pub(super) fn on_join_sent(&mut self, to: Stranger, until: Timestamp) {
+        if self.joins.len() < ATTEMPTS_MAX {
+            let join = SentJoin { to: to.addr, until, is_called_back: false };
+            self.joins.entry(to.header.session).or_insert(join);
+        }
+    }
+
+    /// Returns whether this node has just sent a Join to another address of the same process.
+    pub(super) fn is_joining_elsewhere(&self, from: Stranger, now: Timestamp) -> bool {
+        let join = self.joins.get(&from.header.session);
+        join.is_some_and(|join| join.to != from.addr && now < join.until)
+    }
+
+    pub(super) fn on_hello(&mut self, from: Stranger) {
+        self.joins.entry(from.header.session).and_modify(|join| join.is_called_back = true);
+    }
+
+    /// Returns whether this Join has crossed one of this node on another path, and must yield to
+    /// it. That of the lower session wins.
+    pub(super) fn loses(&self, from: Stranger, cx: &Context) -> bool {
+        self.is_joining_elsewhere(from, cx.now)
+            && cx.outbox.session() < from.header.session
+            && self.joins.get(&from.header.session).is_some_and(|join| !join.is_called_back)
+    }
+
+    /// Returns whether this Join is answered by a Hello from this host's primary address. A
+    /// secondary one may float to another host. If NAT drops the Hello, a later Join is accepted.
+    pub(super) fn calls_back(&mut self, from: Stranger, now: Timestamp) -> bool {
+        let until = now.saturating_add(CALL_BACK_FOR);
+        self.is_secondary
+            && self.calls.len() < ATTEMPTS_MAX
+            && now < *self.calls.entry(from.header.session).or_insert(until)
+    }
+
+    pub(crate) fn expire(&mut self, now: Timestamp) {
+        self.joins.retain(|_, join| now < join.until.saturating_add(KEPT_FOR));
+        self.calls.retain(|_, until| now < until.saturating_add(KEPT_FOR));
+    }
+}
+
+/// Returns the member whose process this is, if this node has met it at any address.
+fn met(from: Stranger, table: &Table) -> Option<&Member> {
+    table.get(table.owner(from.header.session)?).filter(|member| member.is_met())
+}
+
+/// Returns whether this is just another address of a member whose known one works.
+pub(super) fn is_alias(from: Stranger, table: &Table) -> bool {
+    met(from, table).is_some_and(|member| {
+        let probing = member.active_watch().and_then(Watch::probing);
+        member.source != from.addr
+            && member.state.liveness == Liveness::Up
+            && !member.may_have_moved
+            && probing.is_none_or(|probing| probing.since_answer() < PROBES_BROKEN)
+    })
+}
+
+/// Returns whether the sender of a Welcome can tell that this node has moved. A new acquaintance
+/// may only see it on another network than the neighbours do.
+pub(super) fn can_see_move(from: Stranger, table: &Table, cx: &Context) -> bool {
+    let is_other = |member: &Member| member.is_met() && member.source != from.addr;
+    met(from, table).is_some_and(|member| cx.since(member.introduced) >= JUST_MET)
+        || cx.health.standing().0 != Standing::Connected
+        || !table.neighbours().any(is_other)
+}

@@ -1,0 +1,170 @@
+//! Goal: real agents cope with hosts that come, go and move.
+
+use std::os::unix::fs::{MetadataExt, chown, symlink};
+use std::process::Command;
+use std::{env, fs, thread};
+
+use nix::sys::signal::Signal;
+
+use super::{Running, outcome, program, send};
+
+/// Runs this test again in a network namespace of its own, if the host allows one. Returns true
+/// only in there.
+fn is_in_namespace() -> bool {
+    if env::var_os("IN_NAMESPACE").is_some() {
+        ip("link set lo up");
+        return true;
+    }
+    let mut again = Command::new("unshare");
+    again.args(["-rn", "sh", "-c", r#"ip -V && exec "$0" --exact "$1""#]).env("IN_NAMESPACE", "1");
+    again.arg(env::current_exe().expect("a path")).arg(thread::current().name().expect("a test"));
+    if let Some(out) = again.output().ok().filter(|out| !out.stdout.is_empty()) {
+        let text = String::from_utf8_lossy(&out.stdout);
+        assert!(text.contains(" 1 passed"), "{text}");
+    }
+    false
+}
+
+fn ip(args: &str) {
+    assert!(Command::new("ip").args(args.split(' ')).status().expect("it runs").success());
+}
+
+impl Running {
+    /// Returns the `field` of the next event of this kind.
+    fn until(&self, event: &str, field: &str) -> String {
+        let found = std::iter::repeat_with(|| self.next_event()).find(|it| it["event"] == event);
+        found.and_then(|it| Some(it.get(field)?.as_str()?.to_owned())).expect("a text")
+    }
+
+    fn ask(&self, args: &[&str]) -> String {
+        outcome(&[args, &["--socket", &self.socket()]].concat()).1
+    }
+
+    fn soon_says(&self, text: &str, expected: bool) {
+        assert!((0..100).any(|_| self.ask(&["status"]).contains(text) == expected), "{text}");
+    }
+}
+
+#[test]
+fn an_agent_waits_for_its_address_and_follows_it() {
+    if !is_in_namespace() {
+        return;
+    }
+    let start = |name, bind| {
+        Running::start(name, &["--bind", bind, "--seed", "10.1.0.1", "--insecure-plaintext"])
+    };
+    let (one, two, mut never) =
+        (start("one", "10.1.0.1"), start("two", "10.2.0.0/24"), start("never", "eth9"));
+    for agent in [&one, &two, &never] {
+        agent.logged(&["Waiting until this host has an address"]);
+    }
+    send(&never.child, Signal::SIGTERM);
+    assert!(never.child.wait().expect("it ends").success());
+    ip("addr add 10.1.0.1/32 dev lo");
+    ip("addr add 10.2.0.1/32 dev lo");
+    assert_eq!(one.until("up", "addr"), "10.2.0.1:16180");
+    ip("addr del 10.2.0.1/32 dev lo");
+    ip("addr add 10.2.0.2/32 dev lo");
+    assert_eq!(one.until("address-changed", "addr"), "10.2.0.2:16180");
+}
+
+/// Method: one peer has only IPv6. The other has only IPv4, and its seed is a secondary address.
+#[test]
+fn by_default_an_agent_serves_both_families_at_its_own_addresses() {
+    if !is_in_namespace() {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().display().to_string();
+    assert_eq!(outcome(&["key", "new", "--keys", &path]).0, 0);
+    let args = ["--keys", &path, "--state-dir", &path, "--socket", &format!("{path}/phi.sock")];
+    let both = Running::spawn(program(&["run", "--name", "both"]), dir, &args);
+    assert_eq!(both.addr(), "0.0.0.0:16180");
+    for (name, ip, seed) in [("six", "[::1]", "::1"), ("four", "127.0.0.1", "127.0.0.9")] {
+        let bind = format!("{ip}:7000");
+        let peer = Running::start(name, &["--keys", &path, "--bind", &bind, "--seed", seed]);
+        assert_eq!(both.until("up", "addr"), bind);
+        assert_eq!(peer.until("up", "addr"), format!("{ip}:16180"));
+        drop(peer);
+        assert_eq!(both.until("down", "reason"), "refused");
+    }
+}
+
+#[test]
+fn a_seed_that_does_not_resolve_leaves_no_majority() {
+    if is_in_namespace() {
+        let one = Running::start("one", &["--seed", "no-host.invalid"]);
+        one.addr();
+        assert!(one.ask(&["members", "--json"]).contains("\"held\": false"));
+    }
+}
+
+#[test]
+fn absent_members_cause_a_warning_and_ephemeral_ones_leave() {
+    let one = Running::start("one", &[]);
+    let seed = one.addr();
+    let _two = Running::start("two", &["--seed", &seed]);
+    one.until("up", "name");
+    for (flag, event, warns) in [("--ephemeral", "left", false), ("--log=info", "away", true)] {
+        let other = Running::start(event, &["--seed", &seed, flag]);
+        other.until("up", "name");
+        send(&other.child, Signal::SIGTERM);
+        one.until(event, "name");
+        assert_eq!(one.ask(&["status"]).contains("ephemeral = true"), warns);
+    }
+}
+
+#[test]
+fn long_host_names_work_and_are_not_cut_in_a_pipe() {
+    let name = "a".repeat(253);
+    let one = Running::start(&name, &[]);
+    let (addr, short) = (one.addr(), format!("{name:.50}--32859a3ab65a"));
+    let table = one.ask(&["members"]);
+    assert!(table.contains(&short) && table.contains(&addr), "{table}");
+    assert!(one.ask(&["status", &name]).contains(&short));
+    let file = one.dir.path().join("phi.toml").display().to_string();
+    fs::write(&file, format!("name = '{name}'")).expect("writable");
+    assert!(outcome(&["check-config", &file]).1.contains(&short));
+    assert_eq!(outcome(&["check-config", "--name", &(name + "a")]).0, 2);
+}
+
+/// Method: the file is a link to itself, which not even root can read.
+#[test]
+fn an_unreadable_file_is_never_replaced() {
+    let one = Running::start("one", &[]);
+    let seed = one.addr();
+    for name in ["state.json", "members"] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join(name);
+        symlink(name, &file).expect("writable");
+        let two = Running::start_in(dir, name, &["--seed", &seed]);
+        two.until("up", "name");
+        two.soon_says(&format!("cannot read {name}"), true);
+        assert!(file.is_symlink());
+    }
+}
+
+#[test]
+fn as_root_the_state_stays_with_the_owner_of_its_directory() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let state = dir.path().join("state");
+    fs::create_dir(&state).expect("writable");
+    if chown(&state, Some(65_534), None).is_ok() {
+        let one = Running::start("one", &["--state-dir", &state.display().to_string()]);
+        one.addr();
+        assert_eq!(fs::metadata(state.join("state.json")).expect("written").uid(), 65_534);
+    }
+}
+
+#[test]
+fn a_failed_reload_is_a_problem_until_one_succeeds() {
+    let keys = tempfile::tempdir().expect("a directory");
+    let one = Running::start("one", &["--keys", &keys.path().display().to_string()]);
+    one.addr();
+    symlink("new.key", keys.path().join("new.key")).expect("writable");
+    send(&one.child, Signal::SIGHUP);
+    one.soon_says("new.key", true);
+    fs::remove_file(keys.path().join("new.key")).expect("writable");
+    send(&one.child, Signal::SIGHUP);
+    one.soon_says("new.key", false);
+}

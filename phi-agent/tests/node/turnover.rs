@@ -1,0 +1,135 @@
+//! Goal: hosts can be replaced and cloned, and the majority stays true.
+
+use std::time::Duration;
+
+use crate::identity::assert_all_are_members;
+use crate::world::{World, addr, config};
+use phi_agent::proto::{Config, Liveness, Standing};
+use phi_agent::wire::Labels;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn counted(world: &World, index: u8) -> (usize, usize) {
+    let majority = world.host(index).node.majority();
+    (majority.present, majority.known)
+}
+
+/// Returns the first start of member `index`, with the name of member `like`.
+fn namesake(index: u8, like: u8) -> Config {
+    let mut new = config(index, 1);
+    new.identity.name = config(like, 1).identity.name;
+    new
+}
+
+/// Method: of three hosts, one is replaced every two minutes. Each third one dies without a word.
+#[test]
+fn ten_turnovers_of_ephemeral_members_keep_the_majority() {
+    let mut world = World::new();
+    let labels = Labels::default().ephemeral().expect("room");
+    for new in 1..=33 {
+        world.start(new, config(new, 1).with_labels(labels.clone()), &[addr(new - 1)]);
+        world.run(5 * SECOND);
+        if new <= 3 {
+            continue;
+        }
+        if new % 3 == 0 {
+            world.power_off(new - 3);
+        } else {
+            world.leave(new - 3);
+        }
+        world.run(115 * SECOND);
+        for index in new - 2..=new {
+            assert!(matches!(counted(&world, index), (3, 3 | 4)), "{index} after {new}");
+            assert_eq!(world.host(index).count("majority-lost"), 0);
+        }
+    }
+}
+
+#[test]
+fn only_ephemeral_members_expire_early_and_only_with_a_majority() {
+    let mut world = World::cluster(5);
+    let labels = Labels::default().ephemeral().expect("room");
+    for index in [6, 7, 8] {
+        world.start(index, config(index, 1).with_labels(labels.clone()), &[addr(1)]);
+    }
+    world.run(10 * SECOND);
+    world.partition(&[1, 2, 3, 4, 6], &[5, 7, 8], true);
+    world.run(320 * SECOND);
+    assert_eq!([counted(&world, 1), counted(&world, 7)], [(5, 6), (3, 8)]);
+    world.cuts.clear();
+    world.run(20 * SECOND);
+    assert_all_are_members(&world, &[1, 2, 3, 4, 5, 6, 7, 8]);
+}
+
+/// Method: the successor comes at once, later, or when its namesake is overdue.
+#[test]
+fn a_newcomer_replaces_a_namesake_that_announced_its_stop() {
+    let mut world = World::cluster(3);
+    for (old, pause, seed) in [(1, 0, 2), (2, 5, 3), (3, 30, 11)] {
+        world.restart(old, 20 * SECOND);
+        world.run(pause * SECOND);
+        world.start(10 + old, namesake(10 + old, old), &[addr(seed)]);
+        world.run(2 * SECOND);
+        assert_eq!([counted(&world, seed), counted(&world, 10 + old)], [(3, 3); 2], "{old}");
+    }
+}
+
+#[test]
+fn a_clone_hides_no_death() {
+    let mut world = World::cluster(5);
+    world.start(14, namesake(14, 4), &[addr(1)]);
+    world.run(5 * SECOND);
+    world.restart(4, 10 * SECOND);
+    world.power_off(5);
+    world.run(5 * SECOND);
+    world.start(15, namesake(15, 5), &[addr(1)]);
+    world.run(20 * SECOND);
+    assert_eq!([world.holds(1, 4), world.holds(1, 5)], [Some(Liveness::Down); 2]);
+}
+
+/// Boots hosts with one identity, next to up to three other members. The number of the boot chooses
+/// sessions, seeds, delays and names. Returns whether each host sees each one once.
+fn clones_part(clones: u8, boot: u8) -> bool {
+    let mut state = u64::from(boot);
+    let mut roll = |sides: u8| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        state.to_be_bytes()[1] % sides
+    };
+    let others = roll(6).saturating_sub(2);
+    let mut world = World::cluster(others);
+    let hosts: Vec<u8> = (1..=others).chain((boot + 4..).take(clones.into())).collect();
+    let (seeds, has_one_name) = (usize::from(1 + roll(6)), roll(4) == 0);
+    for index in hosts.iter().skip(others.into()) {
+        let mut seeds: Vec<_> = hosts.iter().take(seeds).map(|seed| addr(*seed)).collect();
+        seeds.retain(|seed| *seed != addr(*index));
+        for seed in &seeds {
+            world.cuts.extend((roll(3) == 0).then_some((addr(*index), *seed)));
+        }
+        world.start(*index, namesake(250, if has_one_name { 250 } else { *index }), &seeds);
+        world.run(SECOND / 5_000 * u32::from(roll(3)));
+    }
+    world.cuts.clear();
+    let all = (hosts.len(), hosts.len());
+    (0..3).any(|_| {
+        world.run(10 * SECOND);
+        hosts.iter().all(|index| counted(&world, *index) == all)
+    })
+}
+
+#[test]
+fn six_hosts_from_one_image_become_six_members() {
+    assert_eq!((0..100).filter(|boot| !clones_part(6, *boot)).collect::<Vec<_>>(), [0; 0]);
+    assert!(clones_part(2, 133), "a clone that has backed off is still refused");
+}
+
+#[test]
+fn an_unresolved_seed_counts_until_it_is_this_host() {
+    let mut world = World::new();
+    world.start(1, config(1, 1), &[]);
+    for (any, standing) in [(true, Standing::CutOff), (false, Standing::Connected)] {
+        world.host_mut(1).node.set_unresolved_seeds(any);
+        world.run(20 * SECOND);
+        let node = &world.host(1).node;
+        assert_eq!((node.majority().is_held(), node.standing().0), (!any, standing));
+    }
+}
