@@ -20,7 +20,11 @@ const card = (title, ...children) =>
 /** @type {(detail: Detail, host: string) => View} */
 function observers({ member }, host) {
   const own = member.observed ? [{ ...member, by: host }] : [];
-  const rows = [...own, ...(member.told_by ?? [])].map(
+  const heard = [...own, ...(member.told_by ?? [])];
+  const otherAccusers = (member.accused_by ?? [])
+    .filter((by) => !heard.some((it) => it.by === by))
+    .map((by) => ({ by, phi: null, last_heartbeat_age_s: null, patience: null }));
+  const rows = [...heard, ...otherAccusers].map(
     ({ by, phi, last_heartbeat_age_s: age, patience }) =>
       h(
         "tr",

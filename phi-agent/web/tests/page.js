@@ -164,9 +164,15 @@ test("the buttons of the demo work", async (t) => {
   await press("Pause agent-2");
   await shows(page, "#member h2", "DOWN");
   await shows(page, "figure.wide", /highest [1-9]/);
+  const accusers = (await page.textContent("dt:text('Who') + dd")).match(/agent-\d/g);
+  for (const name of accusers) await shows(page, "tbody th", `${name} accuses`);
   await audit(page, "member");
   await press("Resume agent-2");
   await shows(page, "h1", "5 up");
+  await press("Kill agent-1");
+  await shows(page, "#old", "NO AGENT");
+  await press("Restart agent-1");
+  await shows(page, "#answer.good", "5 up");
   assert.deepEqual(errors, []);
   demo.kill("SIGINT");
   assert.deepEqual(await demo.ended, [0, null]);

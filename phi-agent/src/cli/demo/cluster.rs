@@ -79,9 +79,15 @@ impl Stage {
         if index != SERVICE {
             return self.start_agent(index).await;
         }
-        let child = program()?.args(["beat", SERVICE_NAME, "--every", &self.interval.to_string(), "--socket"]).arg(self.path(SERVICE_HOST, "sock"))
-.args(["--", "cat"]) // it ends with its input, even if the demo is killed
-.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        // `cat` ends with its input, even if the demo is killed.
+        let child = program()?
+            .args(["beat", SERVICE_NAME, "--every", &self.interval.to_string(), "--socket"])
+            .arg(self.path(SERVICE_HOST, "sock"))
+            .args(["--", "cat"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()?;
         self.agents.push(Running { index, child });
         Ok(())
     }
