@@ -1,4 +1,4 @@
-"""Runs each trial three times side by side, and fails if a run misses a goal. Needs root.
+"""Runs each trial three times, and fails if a run misses a goal. Needs root.
 
 python3 .ci/trials/main.py PROGRAM TRIAL…
 """
@@ -20,7 +20,8 @@ def main() -> None:
         sys.exit(f"usage: main.py PROGRAM TRIAL…, where TRIAL is one of {', '.join(TRIALS)}")
     missed = []
     for trial in sys.argv[2:]:
-        with ThreadPoolExecutor(RUNS) as pool:
+        # Small clusters run side by side. Large ones would delay each other.
+        with ThreadPoolExecutor(1 if trial == "speed" else RUNS) as pool:
             for figures in pool.map(TRIALS[trial], [Path(sys.argv[1])] * RUNS):
                 words = [f"{name}={value:.3g}" for name, (value, _) in figures.items()]
                 print(f"trial={trial}", *words, f"load={os.getloadavg()[0]:.1f}", flush=True)

@@ -50,13 +50,14 @@ def speed(program: Path) -> Figures:
 
 def traffic(program: Path) -> Figures:
     with testbed(program, 32) as bed:
-        time.sleep(15)
+        time.sleep(90)  # after a busy start, the versions travel when the stalls are forgotten
         idle = bed.traffic(30)
         for host in bed.hosts:
             for number in range(16):
                 # Heartbeats never leave the host, so their interval does not matter here.
                 host.ask(f"PUT /v1/services/service-{number}", '{"every_s": 3600}')
-        time.sleep(15)
+            time.sleep(1)
+        time.sleep(10)
         busy = bed.traffic(60)
         listed = min(len(host.ask("GET /v1/services")["services"]) for host in bed.hosts)
     return {

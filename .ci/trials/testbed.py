@@ -74,6 +74,9 @@ class Host:
     def verdict(self, who: str) -> str:
         return str(self.ask(f"GET /v1/verdict?who={who}").get("state"))
 
+    def present(self) -> int:
+        return int(self.ask("GET /v1/status").get("majority", {}).get("present", 0))
+
     def pids(self) -> list[int]:
         return [int(pid) for pid in run("ip", "netns", "pids", self.namespace).split()]
 
@@ -146,7 +149,6 @@ def testbed(program: Path, count: int) -> Iterator[Testbed]:
         bed.hosts[0].start("phi.log", "phi key new").wait()
         for host in bed.hosts:
             host.start_agent()
-        for host in bed.hosts:
-            bed.until_all(host.name, "up")
+        until(lambda: all(host.present() == count for host in bed.hosts), "the agents meet")
         yield bed
     shutil.rmtree(folder)
