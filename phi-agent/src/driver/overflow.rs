@@ -2,8 +2,8 @@
 //!
 //! Linux holds a datagram for an absent host of the subnet for three seconds, while it waits for
 //! ARP or neighbour discovery. It counts against the send buffer meanwhile, so about 250 of them
-//! block all other traffic. With the usual `wmem_max`, an unprivileged process can only double that.
-//! Nor can the agent tell in advance which hosts are absent.
+//! block all other traffic. With the usual `wmem_max`, an unprivileged process can only double
+//! that. Nor can the agent tell in advance which hosts are absent.
 //!
 //! Such a datagram leaves through a short-lived second socket on the same port, which has a buffer
 //! of its own. A filter steers all arriving datagrams to the first socket. The port is open for

@@ -95,7 +95,7 @@ impl State {
         let failed = |what| move |source| StateError::Io { what, dir: path.to_owned(), source };
         let mut dir = StateDir::lock(path)?;
         if let Err(error) = dir.adopt_predecessor() {
-            tracing::warn!(dir = %path.display(), %error, "Cannot take over the state of phi-agent");
+            tracing::warn!(dir = %path.display(), %error, "Cannot take over the old state");
         }
         let file = path.join(STATE_FILE);
         let known = match read(&file) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use phi_agent::sim::{FaultKind, Moment, Outcome, Scenario, State, faults, run_with_story};
+use phi_agent::sim::{Change, FaultKind, Moment, Outcome, Scenario, State, faults, run_with_story};
 
 /// Runs five members for 60 s. The fault with these keys begins after 20 s.
 fn with(fault: &str) -> (Outcome, Vec<Moment>) {
@@ -136,8 +136,8 @@ fn a_step_of_the_wall_clock_changes_nothing() {
     assert_eq!(stepped.occurred.get("clock-step"), Some(&1));
 }
 
-/// Method: after a power cut, the five hosts that are back must report the missing one down. The one
-/// that was forgotten is never down, and is known again when it returns.
+/// Method: after a power cut, the five hosts that are back must report the missing one down. The
+/// one that was forgotten is never down, and is known again when it returns.
 #[test]
 fn saved_members_are_missed_until_they_are_forgotten() {
     let scenario = Scenario::named("power-cut").expect("shipped");
@@ -145,7 +145,8 @@ fn saved_members_are_missed_until_they_are_forgotten() {
         let (outcome, story) = run_with_story(&scenario, seed);
         assert_eq!(outcome.findings, [], "seed {seed}");
         let reports = |subject, state| {
-            story.iter().filter(|moment| matches!(moment, Moment::Change(it) if (it.subject, it.state) == (subject, state) && it.observer < 5)).count()
+            let is_it = |it: &Change| (it.subject, it.state) == (subject, state) && it.observer < 5;
+            story.iter().filter(|moment| matches!(moment, Moment::Change(it) if is_it(it))).count()
         };
         assert_eq!(
             [reports(5, State::Down), reports(6, State::Down), reports(6, State::Alive)],

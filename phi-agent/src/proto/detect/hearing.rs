@@ -168,7 +168,7 @@ pub(crate) fn on_ack(
         let asked = sent.saturating_add(TICK);
         member.on_answer(asked, net.cx.now);
         if member.hearsay.is_some_and(|hearsay| asked >= hearsay.since) {
-            claims::drop_claim(member, &mut net.cx); // it was asked whether it is gone, and it is not
+            claims::drop_claim(member, &mut net.cx); // it was asked, and is not gone
         }
     }
     if let Some(watch) = members.watch_mut(id) {

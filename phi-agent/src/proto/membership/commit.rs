@@ -54,8 +54,8 @@ impl Membership {
         }
     }
 
-    /// Applies `claim` to the member `id` if it takes precedence, and announces the change. The claim
-    /// came from `source`. Returns whether it was applied.
+    /// Applies `claim` to the member `id` if it takes precedence, and announces the change. The
+    /// claim came from `source`. Returns whether it was applied.
     pub(crate) fn apply(
         &mut self,
         id: NodeId,

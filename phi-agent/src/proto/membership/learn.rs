@@ -160,7 +160,8 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
     } else if !member.is_observed() {
         visit(presence.addr, members, net); // if it is there, it will prove it
     } else if net.may(Limit::Hello, id, pace::NOTICE_SPACING) {
-        // If this node has moved as well, the neighbour cannot tell it. So it must not wait for silence.
+        // If this node has moved as well, the neighbour cannot tell it. So it must not wait for
+        // silence.
         greet::contact(presence.addr, Purpose::Introduced, members, net);
     }
 }

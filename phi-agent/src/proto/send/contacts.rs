@@ -140,7 +140,8 @@ impl Contacts {
         }
     }
 
-    /// Returns whether no member has named `addr` for a while. If it has got no hello, it is forgotten.
+    /// Returns whether no member has named `addr` for a while. If it has got no hello, it is
+    /// forgotten.
     pub(crate) fn expire(&mut self, addr: SocketAddr, now: Timestamp) -> bool {
         let is_old = |it: &&Contact| {
             it.reason == Purpose::Introduced && now >= it.named.saturating_add(INTRODUCED_FOR)
@@ -156,8 +157,8 @@ impl Contacts {
         self.waiting.iter().any(|waiting| !waiting.is_empty())
     }
 
-    /// Removes one waiting address, and returns it if it still needs a hello. The order is random, so
-    /// that nodes with the same list do not all greet the same member.
+    /// Removes one waiting address, and returns it if it still needs a hello. The order is random,
+    /// so that nodes with the same list do not all greet the same member.
     pub(crate) fn dequeue(&mut self, rng: &mut Rng) -> Option<SocketAddr> {
         let waiting = self.waiting.iter_mut().find(|waiting| !waiting.is_empty())?;
         let addr = waiting.swap_remove(rng.below(waiting.len()));

@@ -82,7 +82,8 @@ impl Broadcasts {
         self.now.push(news);
     }
 
-    /// Adds `id` to the next announcement. Returns its earliest time, if `id` is the first one in it.
+    /// Adds `id` to the next announcement. Returns its earliest time, if `id` is the first one in
+    /// it.
     pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) -> Option<Timestamp> {
         let is_first = self.newcomers.is_empty();
         self.newcomers.insert(id, source.into_iter().collect());

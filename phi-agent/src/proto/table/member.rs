@@ -180,7 +180,8 @@ impl Member {
         self.passes.is_some()
     }
 
-    /// Returns whether others are told about it. What one liar says must not come back as a second word.
+    /// Returns whether others are told about it. What one liar says must not come back as a second
+    /// word.
     pub(crate) const fn is_reported(&self) -> bool {
         self.is_met() || self.is_confirmed || !self.is_present()
     }
@@ -198,15 +199,15 @@ impl Member {
         self.watch.as_deref_mut().filter(|watch| watch.duty.is_active())
     }
 
-    /// Ends the fault of the link, because the watch ends or starts again. Returns whether that is news:
-    /// the link to a member that is gone has not healed.
+    /// Ends the fault of the link, because the watch ends or starts again. Returns whether that is
+    /// news: the link to a member that is gone has not healed.
     pub(crate) fn forget_fault(&mut self) -> bool {
         let fault = self.watch.as_mut().and_then(|watch| watch.fault.take());
         fault.is_some() && self.is_present()
     }
 
-    /// Enters a new state, with everything that follows for this member alone. `is_alone` says that no
-    /// other member is present that could confirm it.
+    /// Enters a new state, with everything that follows for this member alone. `is_alone` says that
+    /// no other member is present that could confirm it.
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
         self.state = new;

@@ -41,8 +41,8 @@ impl Transition {
         self.new.incarnation.start > self.old.incarnation.start
     }
 
-    /// Returns whether all accusations are void. They are about an incarnation, and no member accuses
-    /// one that is gone.
+    /// Returns whether all accusations are void. They are about an incarnation, and no member
+    /// accuses one that is gone.
     pub(crate) fn ends_accusations(self) -> bool {
         self.is_renewed() || !self.new.liveness.is_present()
     }
