@@ -120,7 +120,7 @@ impl Overlay {
         // A pull walks the store, so rounds are rarer in a large cluster. Their batches are fuller.
         let members = u32::try_from(table.len()).unwrap_or(u32::MAX).clamp(250, 1_000);
         self.round_at = now.saturating_add((interval * members / 1_000).max(net.slack()));
-        let is_busy = now < self.calm_at || net.slack() > interval / 2;
+        let is_busy = now < self.calm_at;
         let latest = now.saturating_add(interval * DEFERRED_MAX);
         if is_busy && !self.is_urgent && now < *self.deferred_until.get_or_insert(latest) {
             return;

@@ -24,7 +24,7 @@ const TABLES: usize = 3;
 const WAITING_MAX: usize = 8;
 
 /// How often the pause doubles.
-const DOUBLINGS_MAX: u32 = 5;
+const DOUBLINGS_MAX: u32 = 6;
 
 /// Parts of a digest, one bit for each, that are wanted even if their hashes are equal.
 pub(crate) type Parts = u16;
@@ -104,10 +104,11 @@ impl Pulls {
         }
     }
 
-    /// Records that a neighbour has the same table, so the next difference is a new one.
-    pub(crate) fn on_agreement(&mut self) {
-        if self.waiting.is_empty() {
-            self.fruitless = self.fruitless.saturating_sub(1);
+    /// Records that a neighbour has the same table. If no pull was needed since `calm_from`, the
+    /// next difference is a new one.
+    pub(crate) fn on_agreement(&mut self, calm_from: Timestamp) {
+        if self.waiting.is_empty() && self.last.is_none_or(|last| last.end < calm_from) {
+            self.fruitless = 0;
         }
     }
 

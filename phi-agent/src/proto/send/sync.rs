@@ -138,7 +138,8 @@ pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut 
 
 /// Records that a neighbour has the same table.
 pub(crate) fn on_agreement(net: &mut Transport) {
-    net.pulls.on_agreement();
+    // A difference that lasts shows in each interval.
+    net.pulls.on_agreement(net.cx.now.saturating_sub(net.cx.me.interval() * 2));
 }
 
 /// Lets a newcomer learn the whole table now, not one heartbeat later.
