@@ -4,6 +4,8 @@
 
 #[path = "cli/hosts.rs"]
 mod hosts;
+#[path = "cli/pods.rs"]
+mod pods;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -844,23 +846,6 @@ fn names_of_members_stay_text() {
     while one.next_event()["event"] != "down" {}
     let (_, text, _) = ask(&["status", "--", "-V"]);
     assert!(text.contains("ssh 127.0.0.1 ") && !text.contains("forget -V"), "{text}");
-}
-
-/// Goal: a folder with mode 1777, as Kubernetes mounts it, is accepted only if it is read-only.
-#[test]
-fn a_read_only_key_folder_may_have_any_mode() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let keys = dir.path().display().to_string();
-    assert_eq!(outcome(&["key", "new", "--keys", &keys]).0, 0);
-    fs::set_permissions(&keys, fs::Permissions::from_mode(0o1777)).expect("own folder");
-    assert_eq!(outcome(&["check-config", "--keys", &keys]).0, 78);
-    let script = r#"mount -o bind,ro "$1" "$1" && echo && "$0" check-config /dev/null --keys "$1""#;
-    let args = ["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_phi"), &keys];
-    // Without output, this host allows no mount namespace.
-    let out = Command::new("unshare").args(args).output().ok().filter(|it| !it.stdout.is_empty());
-    if let Some(out) = out {
-        assert!(String::from_utf8_lossy(&out.stdout).contains("0.0.0.0:16180"), "{out:?}");
-    }
 }
 
 #[test]

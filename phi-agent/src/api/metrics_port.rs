@@ -1,9 +1,13 @@
 //! Serves `GET /metrics` over TCP, because Prometheus cannot read a Unix socket.
+//!
+//! `/healthz` and `/readyz` are for probes. They ignore all other members, so that a dead neighbour
+//! neither restarts a pod nor blocks a rollout.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use axum::extract::State;
 use axum::routing::get;
 use hyper::server::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -11,6 +15,7 @@ use hyper_util::service::TowerToHyperService;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
+use super::problem::Problem;
 use super::server::metrics;
 use crate::driver::Handle;
 
@@ -25,7 +30,11 @@ const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
 
 /// Serves the figures of `agent` at `listener` until the future is dropped.
 pub async fn serve(listener: TcpListener, agent: Handle) {
-    let routes = Router::new().route("/metrics", get(metrics)).with_state(agent);
+    let routes = Router::new()
+        .route("/metrics", get(metrics))
+        .route("/healthz", get(health))
+        .route("/readyz", get(readiness))
+        .with_state(agent);
     let routes = TowerToHyperService::new(routes);
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     while let Ok(place) = Arc::clone(&places).acquire_owned().await {
@@ -40,5 +49,32 @@ pub async fn serve(listener: TcpListener, agent: Handle) {
             let _read_or_too_slow = tokio::time::timeout(CONNECTION_TIME_MAX, connection).await;
             drop(place);
         });
+    }
+}
+
+/// Succeeds if the loop that sends heartbeats answers.
+async fn health(State(agent): State<Handle>) -> Result<&'static str, Problem> {
+    agent.is_leaving().await?;
+    Ok("ok\n")
+}
+
+/// The same, but fails as soon as the agent begins to stop.
+async fn readiness(State(agent): State<Handle>) -> Result<&'static str, Problem> {
+    if agent.is_leaving().await? { Err(Problem::Stopping) } else { Ok("ok\n") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::driver::{Agent, Options};
+
+    #[tokio::test]
+    async fn readiness_ends_with_the_good_bye_and_health_with_the_loop() {
+        let options = Options::new("one".parse().unwrap(), "test".parse().unwrap());
+        let agent = Agent::start(Options { bind: "127.0.0.1:0".parse().unwrap(), ..options });
+        let agent = State(agent.unwrap().handle());
+        assert!(health(agent.clone()).await.is_ok() && readiness(agent.clone()).await.is_ok());
+        let (left, ready) = tokio::join!(biased; agent.leave(None), readiness(agent.clone()));
+        assert!(left.is_ok() && ready.is_err() && health(agent).await.is_err());
     }
 }

@@ -17,6 +17,7 @@ mod logging;
 mod members;
 mod reload;
 mod run;
+mod secret;
 mod services;
 mod signal;
 #[cfg(feature = "sim")]

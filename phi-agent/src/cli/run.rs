@@ -9,7 +9,7 @@ use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::runtime::Builder;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tracing::field::display;
 
@@ -17,7 +17,7 @@ use super::exit::Exit;
 use super::logging;
 use super::reload::Reloader;
 use super::signal::Signals;
-use super::{address, named, path_or_nothing, systemd};
+use super::{address, named, path_or_nothing, secret, systemd};
 use crate::api::events::Changes;
 use crate::api::listener::ApiListener;
 use crate::api::{metrics_port, server};
@@ -118,9 +118,10 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
     let api = serve(sockets, agent.handle(), until_stopped);
     let systemd = tokio::spawn(systemd::report(agent.handle()));
 
-    let Settings { values: current, away_on_stop, .. } = settings;
+    let Settings { values: current, away_on_stop, options, .. } = settings;
+    let new_keys = secret::changes(current.keys.clone(), options.keys);
     let mut reloader = Reloader { config: args.config, flags: args.flags, current, logging };
-    let ended = run_until_end(&mut agent, signals, &mut reloader, away_on_stop).await;
+    let ended = run_until_end(&mut agent, signals, new_keys, &mut reloader, away_on_stop).await;
     systemd.abort();
     let closing = tokio::time::timeout(CLOSING_MAX, async {
         let _server_is_gone = stop.send(());
@@ -139,12 +140,14 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
 async fn run_until_end(
     agent: &mut Agent,
     mut signals: Signals,
+    mut new_keys: mpsc::Receiver<()>,
     reloader: &mut Reloader,
     away_on_stop: Option<Duration>,
 ) -> Result<(), Broken> {
     loop {
         let signal = tokio::select! {
             signal = signals.next() => signal,
+            Some(()) = new_keys.recv() => Signal::SIGHUP,
             ended = agent.ended() => {
                 let why = "Stopped through its socket, as by `phi leave`";
                 return ended.inspect(|()| tracing::info!("{why}"));

@@ -272,6 +272,11 @@ impl Handle {
         Ok(())
     }
 
+    /// Returns whether the agent was told to leave. Any answer shows that its loop runs.
+    pub(crate) async fn is_leaving(&self) -> Result<bool, Stopped> {
+        self.ask(Command::IsLeaving).await
+    }
+
     /// Records why the last reload has failed, or that it has not.
     pub(crate) async fn set_reload_error(&self, error: Option<String>) {
         let _agent_has_ended = self.commands.send(Command::SetReloadError(error)).await;

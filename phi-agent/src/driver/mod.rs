@@ -27,6 +27,7 @@ pub(crate) mod private;
 mod resolver;
 mod routes;
 mod runner;
+mod seed_sample;
 mod seed_watch;
 mod seeds;
 mod service_handle;

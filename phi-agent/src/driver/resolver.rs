@@ -2,6 +2,7 @@
 //!
 //! Host names are resolved again and again, because their addresses may change.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -9,7 +10,9 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
+use super::entropy;
 use super::interfaces::{Reach, is_self, local_addrs, source_for};
+use super::seed_sample::SAMPLE_MAX;
 use super::seeds::{Seed, reaches};
 use crate::proto::SEEDS_MAX;
 
@@ -39,7 +42,7 @@ pub(super) enum LookupProblem {
 }
 
 /// Resolves `seeds` for a socket bound to `local`. The channel gets all seeds each time that one of
-/// them changes.
+/// them changes, and after each look-up if the addresses are too many to ask at once.
 pub(super) fn start(seeds: Vec<Seed>, local: Reach) -> mpsc::Receiver<Vec<Resolved>> {
     let (sender, receiver) = mpsc::channel(1);
     if !seeds.is_empty() {
@@ -64,8 +67,12 @@ async fn keep_resolving(seeds: Vec<Seed>, local: Reach, resolved: mpsc::Sender<V
         seeds.into_iter().map(|seed| Resolved::new(seed, local)).collect();
     let mut sent = None;
     loop {
+        let take_turns = found.iter().any(|seed| seed.addrs.len() > SAMPLE_MAX)
+            || found.iter().map(|seed| seed.addrs.len()).sum::<usize>() > SEEDS_MAX;
         // A name that is still looked up is not known to be wrong.
-        if sent.as_ref() != Some(&found) && resolved.send(found.clone()).await.is_err() {
+        if (take_turns || sent.as_ref() != Some(&found))
+            && resolved.send(found.clone()).await.is_err()
+        {
             return;
         }
         sent = Some(found.clone());
@@ -86,9 +93,15 @@ type Answer = (usize, io::Result<Vec<SocketAddr>>);
 
 /// Resolves one name repeatedly until the receiver of `answers` is dropped.
 async fn keep_looking_up(index: usize, host: String, port: u16, answers: mpsc::Sender<Answer>) {
+    // Each agent has its own order, so that a large cluster does not ask the same few hosts.
+    let salt = entropy::bits().unwrap_or_default();
+    let shuffled = |mut addrs: Vec<SocketAddr>| {
+        addrs.sort_by_key(|addr| BuildHasherDefault::<DefaultHasher>::new().hash_one((salt, addr)));
+        addrs
+    };
     loop {
         let found = tokio::net::lookup_host((host.as_str(), port)).await;
-        if answers.send((index, found.map(Iterator::collect))).await.is_err() {
+        if answers.send((index, found.map(Iterator::collect).map(shuffled))).await.is_err() {
             return;
         }
         tokio::time::sleep(LOOKUP_INTERVAL).await;

@@ -45,6 +45,7 @@ pub(super) enum Command {
     /// Asks the observers of a member. The reply has their number and their answers.
     Ask(NodeId, oneshot::Sender<(usize, mpsc::Receiver<Testimony>)>),
     Recent(oneshot::Sender<Recent>),
+    IsLeaving(oneshot::Sender<bool>),
     SetKeys(Ring),
     SetReloadError(Option<String>),
     Rebind(Arc<Socket>),
@@ -244,6 +245,10 @@ impl Runner {
             }
             Command::Recent(reply) => {
                 let _asker_left = reply.send(self.outputs.recent(clock::now()));
+            }
+            Command::IsLeaving(reply) => {
+                let is_leaving = self.good_bye.is_some() || self.leave_by < Timestamp::MAX;
+                let _asker_left = reply.send(is_leaving);
             }
             Command::SetKeys(keys) => self.handle(Input::Keys(&keys), clock::now()),
             Command::Forget { id, without_majority, reply } => {

@@ -7,8 +7,9 @@ use std::net::SocketAddr;
 use phi_core::Timestamp;
 
 use super::resolver::{LookupProblem, Resolved};
+use super::seed_sample::{SAMPLE_MAX, Sample};
 use super::seeds::Seed;
-use crate::proto::{SEEDS_MAX, SeedState};
+use crate::proto::SeedState;
 
 /// A seed, as the settings name it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +69,7 @@ impl fmt::Display for SeedProblem {
 #[derive(Debug, Default)]
 pub(super) struct SeedWatch {
     seeds: Vec<(Resolved, SeedObservation)>,
+    sample: Sample,
     states: BTreeMap<SocketAddr, SeedState>,
     /// Where the last datagram could not be sent.
     no_route: BTreeSet<SocketAddr>,
@@ -76,12 +78,12 @@ pub(super) struct SeedWatch {
 impl SeedWatch {
     /// Records all seeds and their addresses. Returns the addresses to ask.
     pub(super) fn resolve(&mut self, seeds: Vec<Resolved>, now: Timestamp) -> Vec<SocketAddr> {
-        let mut addrs: Vec<SocketAddr> = seeds.iter().flat_map(|seed| seed.addrs.clone()).collect();
-        addrs.sort_unstable();
-        addrs.dedup();
-        addrs.truncate(SEEDS_MAX);
-        self.states.retain(|addr, _| addrs.contains(addr));
-        self.no_route.retain(|addr| addrs.contains(addr));
+        let all: BTreeSet<SocketAddr> = seeds.iter().flat_map(|seed| seed.addrs.clone()).collect();
+        self.states.retain(|addr, _| all.contains(addr));
+        self.no_route.retain(|addr| all.contains(addr));
+        let has_failed =
+            |addr: &_| self.states.get(addr).is_some_and(|it| *it != SeedState::Answers);
+        let addrs = self.sample.choose(seeds.iter().map(|seed| &*seed.addrs), has_failed);
         let before = std::mem::take(&mut self.seeds);
         self.seeds = seeds
             .into_iter()
@@ -165,8 +167,10 @@ fn problem(
         SeedState::Silent if no_route.contains(addr) => Some(SeedProblem::NoRoute),
         SeedState::Silent => Some(SeedProblem::Silent),
     };
-    let problems: Option<Vec<SeedProblem>> = seed.addrs.iter().map(problem).collect();
-    problems?.into_iter().min()
+    let asked = seed.addrs.iter().filter(|addr| states.contains_key(addr));
+    let problems: Vec<SeedProblem> = asked.map(problem).collect::<Option<_>>()?;
+    let is_complete = problems.len() >= seed.addrs.len().min(SAMPLE_MAX);
+    problems.into_iter().min().filter(|_| is_complete)
 }
 
 #[cfg(test)]

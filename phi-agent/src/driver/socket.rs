@@ -24,6 +24,10 @@ use super::interfaces::{Reach, unmapped};
 /// while this process is paused. The kernel's default holds 250.
 const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
 
+/// The send buffer to request (bytes). Datagrams to dead hosts on the same link wait in it until
+/// ARP gives up. With its default limits, Linux grants twice the usual size.
+const SEND_BUFFER_BYTES: usize = 1 << 20;
+
 /// How many slots are read with one system call. More would only take memory during a flood.
 const SLOTS: usize = 8;
 
@@ -121,6 +125,7 @@ impl Socket {
         if setsockopt(&socket, sockopt::RcvBufForce, &RECEIVE_BUFFER_BYTES).is_err() {
             state.set_recv_buffer_size(UdpSockRef::from(&socket), RECEIVE_BUFFER_BYTES)?;
         }
+        state.set_send_buffer_size(UdpSockRef::from(&socket), SEND_BUFFER_BYTES)?;
         let receive_buffer_bytes = state.recv_buffer_size(UdpSockRef::from(&socket))?;
         let drops = DropCounter::of(&socket)?;
         let io = UdpSocket::from_std(socket)?;

@@ -79,7 +79,8 @@ impl FromStr for Key {
             _ => return Err(ParseKeyError::Format),
         }
         let key = Self::from_bytes(bytes).ok_or(ParseKeyError::Id)?;
-        if id == key.id.to_string() { Ok(key) } else { Err(ParseKeyError::Id) }
+        // Tools such as Helm can draw random bytes, but cannot compute the id.
+        if id.is_empty() || id == key.id.to_string() { Ok(key) } else { Err(ParseKeyError::Id) }
     }
 }
 

@@ -91,8 +91,7 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, KeyFolderError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(failed(error)),
     };
-    // Kubernetes mounts a Secret with mode 1777, but read-only.
-    if fs::metadata(folder).map_err(failed)?.mode() & 0o002 != 0 && !is_read_only(folder) {
+    if fs::metadata(folder).map_err(failed)?.mode() & 0o002 != 0 && !is_secret_volume(folder) {
         return Err(KeyFolderError::Open { folder: folder.to_owned() });
     }
     let paths = entries.map(|entry| entry.map(|entry| entry.path()));
@@ -112,8 +111,14 @@ fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
 }
 
-fn is_read_only(path: &Path) -> bool {
-    statvfs(path).is_ok_and(|mount| mount.flags().contains(FsFlags::ST_RDONLY))
+/// Returns whether Kubernetes has mounted `folder`. Its modes, 1777 and 0644, then mean nothing:
+/// only this container sees it, and cannot write.
+///
+/// A read-only mount alone proves nothing, because systemd shows all of `/etc` like that.
+pub(crate) fn is_secret_volume(folder: &Path) -> bool {
+    let link = fs::symlink_metadata(folder.join("..data"));
+    link.is_ok_and(|link| link.is_symlink() && link.uid() == 0)
+        && statvfs(folder).is_ok_and(|mount| mount.flags().contains(FsFlags::ST_RDONLY))
 }
 
 fn read_key(path: &Path) -> Result<Key, KeyFolderError> {
@@ -129,7 +134,7 @@ fn read_key(path: &Path) -> Result<Key, KeyFolderError> {
     }
     let key =
         parse(bytes).map_err(|source| KeyFolderError::Key { path: path.to_owned(), source })?;
-    if metadata.mode() & 0o026 != 0 {
+    if metadata.mode() & 0o026 != 0 && !path.parent().is_some_and(is_secret_volume) {
         return Err(KeyFolderError::Exposed { path: path.to_owned() });
     }
     Ok(key)
@@ -181,7 +186,7 @@ pub enum KeyFolderError {
     /// Others than the owner and the group know the key, or can change it.
     #[error(
         "{path}: other users can read or change this key; run `chmod 640 {path}`, or \
-         mount a Kubernetes Secret with `defaultMode: 0440`"
+         mount a Kubernetes Secret without `subPath`"
     )]
     Exposed {
         /// The file.

@@ -35,6 +35,7 @@ pub use bind::Bind;
 pub use effective::Settings;
 pub use environment::{EnvError, unknown_variables};
 pub use error::SettingsError;
+pub(crate) use key_folder::is_secret_volume;
 pub use key_folder::{KEYS_DEFAULT, KeyFolderError, add_key, read_keys};
 pub use labels::{CollectLabelsError, Label, ParseLabelError};
 pub use layer::Layer;

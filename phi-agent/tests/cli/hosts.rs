@@ -8,15 +8,16 @@ use nix::sys::signal::Signal;
 
 use super::{Running, outcome, program, send};
 
-/// Runs this test again in a network namespace of its own, if the host allows one. Returns true
-/// only in there.
-fn is_in_namespace() -> bool {
+/// Runs this test again in network and mount namespaces of its own, if the host allows that.
+/// Returns true only in there.
+pub(super) fn is_in_namespace() -> bool {
     if env::var_os("IN_NAMESPACE").is_some() {
         ip("link set lo up");
         return true;
     }
     let mut again = Command::new("unshare");
-    again.args(["-rn", "sh", "-c", r#"ip -V && exec "$0" --exact "$1""#]).env("IN_NAMESPACE", "1");
+    again.args(["-rnm", "sh", "-c", r#"ip -V && exec "$0" --exact "$1""#]).env("IN_NAMESPACE", "1");
+    again.env("RESOLV_MULTI", "on"); // a name in /etc/hosts may have several addresses
     again.arg(env::current_exe().expect("a path")).arg(thread::current().name().expect("a test"));
     if let Some(out) = again.output().ok().filter(|out| !out.stdout.is_empty()) {
         let text = String::from_utf8_lossy(&out.stdout);
@@ -25,13 +26,13 @@ fn is_in_namespace() -> bool {
     false
 }
 
-fn ip(args: &str) {
+pub(super) fn ip(args: &str) {
     assert!(Command::new("ip").args(args.split(' ')).status().expect("it runs").success());
 }
 
 impl Running {
     /// Returns the `field` of the next event of this kind.
-    fn until(&self, event: &str, field: &str) -> String {
+    pub(super) fn until(&self, event: &str, field: &str) -> String {
         let found = std::iter::repeat_with(|| self.next_event()).find(|it| it["event"] == event);
         found.and_then(|it| Some(it.get(field)?.as_str()?.to_owned())).expect("a text")
     }
