@@ -33,6 +33,8 @@ struct Database {
     number: u8,
     node: Node,
     is_primary: bool,
+    /// Since when it could have taken over, without a break.
+    ready_since: Option<Timestamp>,
 }
 
 fn main() -> anyhow::Result<()> {
@@ -94,7 +96,7 @@ impl Database {
         let (id, name) = (NodeId::from_bits(number.into()), format!("n{number}").parse()?);
         let config = Config::new(id, name, Incarnation::of_start(1), Duration::from_secs(1))?;
         let node = Node::new(config, &[number; 32], Timestamp::ORIGIN);
-        Ok(Self { number, node, is_primary: number == 1 })
+        Ok(Self { number, node, is_primary: number == 1, ready_since: None })
     }
 
     /// Hands an input to the node, and sends its datagrams.
@@ -116,13 +118,16 @@ impl Database {
 
     /// Takes over from n1, steps down, or stays what it is.
     fn choose_role(&mut self, now: Timestamp, needs_majority: bool) {
-        let is_gone = self.node.member(NodeId::from_bits(1)).is_some_and(|n1| {
-            n1.state.liveness == Liveness::Down && now >= n1.since.saturating_add(WAIT)
-        });
+        let n1 = self.node.member(NodeId::from_bits(1));
+        let is_down = n1.is_some_and(|n1| n1.state.liveness == Liveness::Down);
         let majority = self.node.majority();
         // A database that has just started may not know all others yet. It must not lead.
         let knows_all = majority.known >= DATABASES.into();
         let may_lead = knows_all && majority.is_held() || !needs_majority;
+        // Time in a minority does not count. When the network heals, the majority can be back a
+        // moment before n1 is.
+        self.ready_since = (may_lead && is_down).then(|| self.ready_since.unwrap_or(now));
+        let is_gone = self.ready_since.is_some_and(|since| now >= since.saturating_add(WAIT));
         let is_primary = may_lead && (self.is_primary || self.number == 2 && is_gone);
         if is_primary != self.is_primary {
             let Majority { present, known, .. } = majority;

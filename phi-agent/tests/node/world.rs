@@ -390,7 +390,8 @@ impl World {
         asked_at: Option<SocketAddr>,
         bytes: &[u8],
     ) -> SocketAddr {
-        let kind = Header::parse(bytes).expect("a node sent it").kind;
+        // Records have no public kind. They take the same route as gossip.
+        let kind = Header::parse(bytes).map_or(Kind::Gossip, |header| header.kind);
         let route = self.routes.entry((at, to)).or_default();
         if matches!(kind, Kind::Join | Kind::Welcome) {
             *route = asked_at;
