@@ -16,7 +16,7 @@ use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
 const STALL: Duration = Duration::from_millis(500);
 /// … and needs this time to learn what it missed.
 const CATCH_UP: Duration = Duration::from_secs(1);
-/// The intervals in which a minority notices all members that it has lost.
+/// The intervals in which a minority notices all members that it has lost, or finds them again.
 const PARTITION: u32 = 5;
 
 /// `host`, `host/service`, or `/service` on any host.
@@ -88,23 +88,40 @@ impl Trust {
                 unknown(Ground::CatchingUp)
             }
             Some(who) => match who.look_up(node, board) {
+                Some(found) if self.may_be_stale(found, node, now) => unknown(Ground::CatchingUp),
                 Some(found) if may_be_partition(found, node, now) => unknown(Ground::Unsettled),
                 found => found.unwrap_or_else(|| unknown(Ground::NeverSeen)),
             },
         };
         Verdict { since: found.since.max(since).min(now), ..found }
     }
+
+    /// Returns whether a host was lost before this view could be trusted. When a partition heals,
+    /// the majority is back before the last members are.
+    fn may_be_stale(self, found: Verdict, node: &Node, now: Timestamp) -> bool {
+        found.is_lost_host() && found.since <= self.since && now < settled(self.since, node)
+    }
+}
+
+impl Verdict {
+    const fn is_lost_host(self) -> bool {
+        matches!(
+            self.ground,
+            Ground::Member(Liveness::Down) | Ground::Service(ServiceReason::HostUnreachable, _)
+        )
+    }
+}
+
+fn settled(since: Timestamp, node: &Node) -> Timestamp {
+    since.saturating_add(node.config().identity.interval.get() * PARTITION)
 }
 
 /// Returns whether a host was lost just now, and others are suspect. A new minority sees that
 /// before it knows that it is one.
 fn may_be_partition(found: Verdict, node: &Node, now: Timestamp) -> bool {
-    let settled = found.since.saturating_add(node.config().identity.interval.get() * PARTITION);
-    let is_lost = matches!(
-        found.ground,
-        Ground::Member(Liveness::Down) | Ground::Service(ServiceReason::HostUnreachable, _)
-    );
-    is_lost && now < settled && node.members().any(|it| it.state.liveness == Liveness::Suspect)
+    found.is_lost_host()
+        && now < settled(found.since, node)
+        && node.members().any(|it| it.state.liveness == Liveness::Suspect)
 }
 
 impl Who {
@@ -191,6 +208,12 @@ mod tests {
         Timestamp::from_nanos(seconds * 1_000_000_000)
     }
 
+    fn node() -> Node {
+        let (id, first) = (NodeId::from_bits(1), Incarnation::of_start(1));
+        let config = Config::new(id, "a".parse().unwrap(), first, CATCH_UP).unwrap();
+        Node::new(config, &[0; 32], at(0))
+    }
+
     #[test]
     fn one_instance_decides_up_and_all_decide_down() {
         let of = |(since, state)| Verdict { state, ground: Ground::NeverSeen, since: at(since) };
@@ -205,9 +228,7 @@ mod tests {
 
     #[test]
     fn a_minority_and_a_stall_are_doubts() {
-        let (id, first) = (NodeId::from_bits(1), Incarnation::of_start(1));
-        let config = Config::new(id, "a".parse().unwrap(), first, CATCH_UP).unwrap();
-        let (node, who) = (Node::new(config, &[0; 32], at(0)), "a".parse::<Who>().unwrap());
+        let (node, who) = (node(), "a".parse::<Who>().unwrap());
         let ask = |trust: Trust, now| {
             let verdict = trust.verdict(Some(&who), &node, &Board::default(), at(now));
             (verdict.state, verdict.since)
@@ -218,5 +239,16 @@ mod tests {
         assert_eq!(ask(trust, 5), (Up, at(2)));
         trust.on_wake(at(6), at(9));
         assert_eq!([ask(trust, 9), ask(trust, 20)], [(Unknown, at(9)), (Up, at(10))]);
+    }
+
+    #[test]
+    fn a_verdict_from_the_time_in_a_minority_is_a_doubt_until_the_partition_has_healed() {
+        let mut trust = Trust::default();
+        trust.on_majority(true, at(60));
+        let is_stale = |(since, now)| {
+            let ground = Ground::Member(Liveness::Down);
+            trust.may_be_stale(Verdict { state: Down, ground, since: at(since) }, &node(), at(now))
+        };
+        assert_eq!([(20, 60), (20, 65), (61, 61)].map(is_stale), [true, false, false]);
     }
 }

@@ -156,7 +156,7 @@ impl Link {
     }
 }
 
-/// Returns a packet with nothing but the digest.
+/// Returns a packet that has only the digest.
 pub(super) fn summary(store: &Store) -> Packet {
     Packet { digest: store.digest(), ..Packet::default() }
 }
