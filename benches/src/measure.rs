@@ -8,6 +8,7 @@ use anyhow::{Result, ensure};
 use phi_core::Timestamp;
 use phi_core::model::Nanos;
 
+use crate::detector::Running;
 use crate::detectors::Entry;
 use crate::longest::Longest;
 use crate::schedule::delays_ns;
@@ -16,6 +17,9 @@ use crate::trace::{Arrival, Trace};
 /// The detector learns from this many heartbeats at the start of a recording, but they are not
 /// scored.
 const WARM_UP_BEATS: u64 = 50;
+
+/// The least number of arrivals in the sample of [`sampled`].
+const SAMPLE: usize = 10_000;
 
 /// A recording that is ready to be replayed.
 pub(crate) struct Course {
@@ -151,9 +155,33 @@ pub(crate) fn means(entry: &Entry, course: &Course, thresholds: &[f64]) -> Resul
     replays(entry, course, thresholds, false)
 }
 
+/// Measures like [`means`] at ascending `thresholds`, but takes the detection times of a long
+/// recording from a stratified sample. False alarms are exact.
+pub(crate) fn sampled(entry: &Entry, course: &Course, thresholds: &[f64]) -> Result<Vec<Measured>> {
+    let stride = course.trace.arrivals.len() / SAMPLE;
+    if stride < 2 || entry.learns_from_verdicts {
+        return means(entry, course, thresholds);
+    }
+    let mut tallies: Vec<_> = thresholds.iter().map(|it| Tally::new(*it, course, false)).collect();
+    let mut detector = (entry.start)(&course.trace)?;
+    for (place, step) in course.steps().enumerate() {
+        detector.on_heartbeat(step.arrival, false);
+        let exceeded = count_exceeded(&mut *detector, &step, thresholds);
+        for tally in tallies.iter_mut().take(exceeded) {
+            tally.false_alarms += u64::from(step.is_scored());
+        }
+        // A fixed place in each stretch could be in step with a rhythm of the recording.
+        if place % stride == fastrand::Rng::with_seed((place / stride) as u64).usize(..stride) {
+            for tally in &mut tallies {
+                tally.on_crashes(course, &step, detector.timeout_at(tally.threshold));
+            }
+        }
+    }
+    let scaled = |it: Tally| Tally { detection_sum_ns: it.detection_sum_ns * stride as f64, ..it };
+    Ok(tallies.into_iter().map(scaled).map(Tally::close).collect())
+}
+
 /// Counts only the false alarms at ascending `thresholds`.
-///
-/// Timeouts never fall as thresholds rise. So most silences need only the lowest threshold.
 pub(crate) fn false_alarms(entry: &Entry, course: &Course, thresholds: &[f64]) -> Result<Vec<u64>> {
     let mut counts = vec![0; thresholds.len()];
     let at_once = at_once(entry, thresholds);
@@ -162,12 +190,23 @@ pub(crate) fn false_alarms(entry: &Entry, course: &Course, thresholds: &[f64]) -
         let mut exceeded = 0;
         for step in course.steps() {
             detector.on_heartbeat(step.arrival, exceeded > 0 && entry.learns_from_verdicts);
-            let is_exceeded = |threshold: &&f64| step.gap > Some(detector.timeout_at(**threshold));
-            exceeded = thresholds.iter().take_while(is_exceeded).count();
+            exceeded = count_exceeded(&mut *detector, &step, thresholds);
             counts.iter_mut().take(exceeded).for_each(|it| *it += u64::from(step.is_scored()));
         }
     }
     Ok(counts)
+}
+
+/// Returns at how many ascending `thresholds` the silence after `step` is suspected.
+///
+/// Timeouts never fall as thresholds rise, and most silences exceed only the lowest few.
+fn count_exceeded(detector: &mut dyn Running, step: &Step, thresholds: &[f64]) -> usize {
+    let mut is_exceeded = |threshold: &f64| step.gap > Some(detector.timeout_at(*threshold));
+    let (mut low, mut high) = (0, 0);
+    while thresholds.get(high).is_some_and(&mut is_exceeded) {
+        (low, high) = (high + 1, (high + 5).min(thresholds.len()));
+    }
+    low + thresholds.get(low..high).unwrap_or_default().partition_point(is_exceeded)
 }
 
 /// Returns how many thresholds one replay can serve.
@@ -320,6 +359,18 @@ mod tests {
         let course = Course::every_10_ns(&[]);
         assert_eq!(measured(&course, 1.0).false_alarms, 0);
         assert_eq!(measured(&course, 0.9).false_alarms, 99);
+    }
+
+    #[test]
+    fn a_sample_gives_exact_false_alarms_and_detection_times_within_a_percent() {
+        let (course, entry) = (Course::of_world("lossburst", 60_000), by_name("tcp"));
+        let full = means(&entry, &course, &entry.thresholds).expect("legal");
+        let sample = sampled(&entry, &course, &entry.thresholds).expect("legal");
+        for (full, sample) in full.iter().zip(&sample) {
+            let error = sample.detection_mean_ns / full.detection_mean_ns - 1.0;
+            assert_eq!(sample.false_alarms, full.false_alarms);
+            assert!(error != 0.0 && error.abs() < 0.01, "{error}");
+        }
     }
 
     #[test]

@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 use rayon::prelude::*;
 
 use crate::detectors::Entry;
-use crate::measure::{Course, Measured, false_alarms, means, measure};
+use crate::measure::{Course, Measured, false_alarms, means, measure, sampled};
 use crate::networks::Set;
 
 /// The search for a threshold divides the distance between two thresholds by `PARTS`, and does that
@@ -71,7 +71,9 @@ impl<'a> Sweep<'a> {
     /// 99th percentile.
     pub(crate) fn new(entry: &'a Entry, set: &'a Set) -> Result<Self> {
         let mut sweep = Self { entry, set, networks: BTreeMap::new(), rates: BTreeMap::new() };
-        sweep.add_by(means, &entry.thresholds)?;
+        // For one network, these detection times only draw its curve.
+        let method = if set.networks.len() > 1 { means } else { sampled };
+        sweep.add_by(method, &entry.thresholds)?;
         Ok(sweep)
     }
 

@@ -24,7 +24,7 @@ fn documents_show_the_committed_results() {
     let mut files = vec![
         ("docs/headline.svg", headline(&report.results).expect("drawable")),
         ("docs/tradeoff.svg", chart(&report.results, false).expect("drawable")),
-        ("docs/age.svg", by_age(&report).expect("drawable")),
+        ("docs/age.svg", by_age(&report, false).expect("drawable")),
         ("docs/phi.svg", wave::draw().expect("legal")),
     ];
     for (name, known) in DOCUMENTS {

@@ -23,9 +23,10 @@ const TEMPLATES: [(&str, &str); 5] = [
 /// The data for the template `page.html`.
 #[derive(Serialize)]
 struct Page<'a> {
-    /// Pictures as SVG, the last one for wide and narrow screens.
+    /// Pictures as SVG, the last two for wide and narrow screens.
     bars: String,
     age: String,
+    age_narrow: String,
     wide: String,
     narrow: String,
     advice: Option<&'a str>,
@@ -38,7 +39,8 @@ pub(super) fn page(report: &Report, advice: Option<&str>) -> Result<String> {
     let results = &report.results;
     let page = Page {
         bars: headline(results)?,
-        age: by_age(report)?,
+        age: by_age(report, false)?,
+        age_narrow: by_age(report, true)?,
         wide: chart(results, false)?,
         narrow: chart(results, true)?,
         advice,
@@ -59,8 +61,8 @@ pub(crate) fn chart(results: &Results, narrow: bool) -> Result<String> {
 }
 
 /// Returns the picture of detection time against the age of a peer as SVG.
-pub(crate) fn by_age(report: &Report) -> Result<String> {
-    render("chart.svg", &age(&report.defaults))
+pub(crate) fn by_age(report: &Report, narrow: bool) -> Result<String> {
+    render("chart.svg", &age(&report.defaults, narrow))
 }
 
 /// Fills a template with data.
