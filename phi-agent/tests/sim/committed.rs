@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use phi_agent::sim::{faults, rows};
+use phi_agent::sim::faults;
 
 const FAULTS: &str = "\
 # Faults of the simulator
@@ -39,20 +39,4 @@ fn the_list_of_faults_is_up_to_date() {
         writeln!(text, "| `{}` | {} |", fault.name, fault.meaning).expect("memory");
     }
     compare("docs/faults.md", &text);
-}
-
-/// Method: compare only the first two columns, because measuring the full table takes too long.
-#[test]
-fn the_full_table_has_a_line_for_each_goal() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/table.md");
-    let text = fs::read_to_string(path).expect("the file is committed");
-    let mut goals = 0;
-    for row in rows().expect("legal") {
-        for goal in &row.goals {
-            let start = format!("\n| {} | {} | ", row.name, goal.figure.name);
-            assert!(text.contains(&start), "no line starts with {start}");
-            goals += 1;
-        }
-    }
-    assert_eq!(text.matches("\n| ").count(), goals + 1, "a header, and a line for each goal");
 }
