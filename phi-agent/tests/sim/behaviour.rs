@@ -15,6 +15,7 @@ use phi_agent::proto::Profile;
 use phi_agent::sim::{Moment, NAMED, Scenario, run_with_story, safeguard_names};
 
 use super::committed::compare;
+use super::{is_full, sweep};
 
 /// A run and its label in the file.
 struct Case {
@@ -61,7 +62,7 @@ fn digest(case: &Case) -> u64 {
 fn cases() -> Vec<Case> {
     let mut cases = Vec::new();
     let mut add = |label: &str, scenario: &Scenario, seeds: u64| {
-        cases.extend((0..seeds).map(|seed| Case {
+        cases.extend(sweep(seeds).map(|seed| Case {
             label: format!("{label} seed {seed}"),
             scenario: scenario.clone(),
             seed,
@@ -113,5 +114,12 @@ fn digests(cases: &[Case]) -> String {
 
 #[test]
 fn behaviour_is_as_recorded() {
-    compare("tests/sim/behaviour.txt", &digests(&cases()));
+    let mut cases = cases();
+    if is_full() {
+        return compare("tests/sim/behaviour.txt", &digests(&cases));
+    }
+    cases.retain(|case| case.scenario.nodes < 100);
+    for line in digests(&cases).lines() {
+        assert!(include_str!("behaviour.txt").lines().any(|it| it == line), "changed: {line}");
+    }
 }

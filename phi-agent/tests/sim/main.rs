@@ -7,3 +7,13 @@ mod effects;
 mod program;
 mod runs;
 mod safeguards;
+
+/// Returns whether sweeps run all their seeds, as in `.ci/full safeguards`.
+fn is_full() -> bool {
+    ["PHI_ALL_SEEDS", "PHI_ACCEPT_BEHAVIOUR"].iter().any(|name| std::env::var_os(name).is_some())
+}
+
+/// Returns the seeds of a sweep: all, or the first tenth.
+fn sweep(seeds: u64) -> std::ops::Range<u64> {
+    0..if is_full() { seeds } else { seeds.div_ceil(10) }
+}

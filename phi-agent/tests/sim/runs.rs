@@ -6,6 +6,8 @@ use std::time::Duration;
 use phi_agent::proto::Profile;
 use phi_agent::sim::{Death, NAMED, Scenario, check_determinism, faults, run, run_with_story};
 
+use super::sweep;
+
 /// Method: run a seed twice, once more with its story, and then another seed.
 #[test]
 fn the_same_seed_gives_the_same_run() {
@@ -81,7 +83,7 @@ fn a_liar_breaks_no_promise() {
     for nodes in [8, 32] {
         let scenario = Scenario::named("lying-member").expect("shipped");
         let scenario = scenario.resized(Some(nodes), None).expect("legal");
-        for seed in 0..5 {
+        for seed in sweep(5) {
             let outcome = run(&scenario, seed);
             assert_eq!(outcome.findings, [], "{nodes} members, seed {seed}");
         }
@@ -105,7 +107,7 @@ fn a_broken_promise_is_found() {
 fn keys_change_without_a_suspicion() {
     for name in ["key-rotation", "begin-sealing"] {
         let scenario = Scenario::named(name).expect("shipped");
-        for seed in 0..3 {
+        for seed in sweep(3) {
             let outcome = run(&scenario, seed);
             assert_eq!(outcome.findings, [], "{name}, seed {seed}");
             assert_eq!(outcome.false_suspects, 0, "{name}, seed {seed}");
@@ -117,7 +119,7 @@ fn keys_change_without_a_suspicion() {
 #[test]
 fn sealed_members_keep_all_promises() {
     let scenario = Scenario::mixed(5, Duration::from_secs(360)).sealed();
-    for seed in 0..20 {
+    for seed in sweep(20) {
         let outcome = run(&scenario, seed);
         assert_eq!(outcome.findings, [], "seed {seed}");
     }
