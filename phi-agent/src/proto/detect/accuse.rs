@@ -28,7 +28,7 @@ use crate::proto::watch::{Accusing, Probing};
 use crate::wire::{Accusation, Finding, Grounds, Rumor, Span};
 
 /// How long a process that one member reports can answer hellos. Seeds get one each 5 s.
-const UNMET: Duration = Duration::from_secs(10);
+pub(super) const UNMET: Duration = Duration::from_secs(10);
 
 /// Accuses `id`, or repeats the accusation. Returns when to look again.
 pub(crate) fn accuse(

@@ -15,6 +15,9 @@ use crate::proto::table::Table;
 use crate::proto::watch::{Case, Schedule};
 use crate::wire::Grounds;
 
+/// A node that has heard of so many members may be in a large cluster.
+const CROWD: usize = 5;
+
 /// Does what is due for `id`, and sets when to look at it again.
 pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     if members
@@ -90,8 +93,8 @@ fn take_word_of_others(id: NodeId, members: &mut Membership, net: &mut Transport
 }
 
 /// Returns what the watch over `id` cannot know by itself.
-fn case(id: NodeId, table: &Table, net: &Transport) -> Option<Case> {
-    let member = table.get(id)?;
+fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
+    let member = members.get(id)?;
     let watch = member.active_watch()?;
     let charges = member.jury.against(member.state.incarnation, net.cx.now);
     // This node's own accusation must not confirm itself.
@@ -101,6 +104,8 @@ fn case(id: NodeId, table: &Table, net: &Transport) -> Option<Case> {
     // A member that many others greet may have no address left for this node.
     let reachable_from = if member.is_met() {
         member.introduced
+    } else if members.len() + members.witnesses().len() < CROWD {
+        watch.signs.since()
     } else {
         watch.signs.since().saturating_add(addresses::WINDOW)
     };

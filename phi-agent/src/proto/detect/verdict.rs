@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::duties;
+use super::{accuse, duties};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
@@ -60,6 +60,12 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
 
 fn verdict(id: NodeId, table: &Table, cx: &Context) -> Verdict {
     let Some(member) = table.get(id) else { return Verdict::Open(None) };
+    // This node tells no other member of a process that it knows from one source. That source may
+    // have restarted since, and then no voter is left.
+    let own = member.active_watch().and_then(|watch| watch.accusing);
+    if !member.is_reported() && own.is_some_and(|it| cx.since(it.since()) >= accuse::UNMET) {
+        return Verdict::Down;
+    }
     let procedure = Procedure {
         needs_majority: cx.has(Safeguard::Majority),
         sole_elector_wait: sole_elector_wait(member, cx),

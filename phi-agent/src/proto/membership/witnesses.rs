@@ -74,6 +74,10 @@ impl Witnesses {
         told.filter(|told| told.since <= then).map(|told| told.presence.addr)
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.by_subject.len()
+    }
+
     /// Forgets who reported `id`, because this node has met it.
     pub(crate) fn forget(&mut self, id: NodeId) {
         self.by_subject.remove(&id);
