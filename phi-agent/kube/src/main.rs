@@ -1,0 +1,45 @@
+//! `phi-kube`: tells Kubernetes which Nodes phi has found dead.
+
+mod agent;
+mod api;
+mod controller;
+mod election;
+mod evidence;
+#[cfg(test)]
+mod mock;
+mod nodes;
+mod options;
+mod workloads;
+mod writes;
+
+use anyhow::{Context, Result};
+use clap::Parser;
+use tokio::signal::unix::{SignalKind, signal};
+use tracing::Level;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::prelude::*;
+
+use controller::Controller;
+use options::Options;
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<()> {
+    let options = Options::parse();
+    // kube-rs logs each failed request, and also returns the error.
+    let own = Targets::new().with_target(module_path!(), Level::INFO);
+    let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_target(false);
+    log.finish().with(own).init();
+    let (mut terminate, mut interrupt) =
+        (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let config = kube::Config::infer().await;
+    let config = config.context("cannot find the API server; run in a pod, or set KUBECONFIG")?;
+    tracing::info!(server = %config.cluster_url, options.dry_run, options.mark_pods, "Started");
+    let mut controller = Controller::new(config, options)?;
+    tokio::select! {
+        () = Box::pin(controller.run()) => {}
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+    }
+    controller.resign().await;
+    Ok(())
+}

@@ -1,0 +1,33 @@
+//! The command line.
+
+use std::path::PathBuf;
+
+/// Tells Kubernetes which Nodes phi has found dead. Run it next to an agent, as the same user.
+#[derive(Debug, clap::Parser)]
+#[command(version)]
+pub(crate) struct Options {
+    /// Socket of the agent on this Node
+    #[arg(long, value_name = "PATH", default_value = "/run/phi/phi.sock")]
+    pub(crate) socket: PathBuf,
+
+    /// Name of this Node. Each replica needs another one
+    #[arg(long, value_name = "NAME")]
+    pub(crate) node: String,
+
+    /// Lease that elects the leader. It must exist in the namespace of this pod
+    #[arg(long, value_name = "NAME")]
+    pub(crate) lease: String,
+
+    /// Labels of the Nodes that run an agent [default: all Nodes]
+    #[arg(long, value_name = "SELECTOR")]
+    pub(crate) node_selector: Option<String>,
+
+    /// Experimental: mark the pods of a dead Node as not ready, in namespaces with the label
+    /// phi/mark-pods=true
+    #[arg(long)]
+    pub(crate) mark_pods: bool,
+
+    /// Log what would be done, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+}
