@@ -1,0 +1,1 @@
+../prometheus/phi.rules.yml

@@ -1,0 +1,25 @@
+{{- if .Values.prometheus.enabled }}
+{{- $rules := .Files.Get "phi.rules.yml" | fromYaml }}
+{{- range (first $rules.groups).rules }}
+{{- if eq .alert "PhiMemberDown" }}{{ $_ := set . "for" $.Values.prometheus.downFor }}{{ end }}
+{{- end }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ .Release.Name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{ toJson .Values.prometheus.labels }}
+spec:
+  jobLabel: app.kubernetes.io/name # the rules expect the job `phi`
+  selector:
+    matchLabels: {{ include "phi.labels" (list . "agent") }}
+  podMetricsEndpoints: [{ port: metrics }]
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ .Release.Name }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{ toJson .Values.prometheus.labels }}
+spec: {{- toYaml $rules | nindent 2 }}
+{{- end }}
