@@ -19,12 +19,12 @@ RECIPES = Path(__file__).resolve().parents[2] / "phi-agent/recipes"
 Figures = dict[str, tuple[float, float]]
 
 
-def until(holds: Callable[[], object], what: str, limit_s: float = 60) -> None:
+def until(holds: Callable[[], object], what: str, limit_s: float = 60, step_s: float = 0.1) -> None:
     end = time.monotonic() + limit_s
     while not holds():
         if time.monotonic() > end:
             raise TimeoutError(f"not within {limit_s} s: {what}")
-        time.sleep(0.1)
+        time.sleep(step_s)
 
 
 def run(*words: str, text: str = "") -> str:
@@ -94,7 +94,7 @@ class Host:
 
 class Testbed:
     def __init__(self, folder: Path, count: int) -> None:
-        self.hub = f"{folder.name}-hub"
+        self.folder, self.hub = folder, f"{folder.name}-hub"
         self.hosts = [Host(folder, number + 1) for number in range(count)]
 
     def connect(self, host: Host) -> None:
@@ -132,11 +132,10 @@ class Testbed:
 
 
 @contextlib.contextmanager
-def testbed(program: Path, count: int) -> Iterator[Testbed]:
-    """Yields hosts whose agents have met. After an error, their folder stays for its logs."""
+def network(count: int) -> Iterator[Testbed]:
+    """Yields hosts without processes. After an error, their folder stays for its logs."""
     folder = Path(tempfile.mkdtemp(prefix="phi-trial-"))
     folder.chmod(0o755)
-    (folder / "phi").symlink_to(program.resolve())
     bed = Testbed(folder, count)
     with contextlib.ExitStack() as cleanup:
         run("ip", "netns", "add", bed.hub)
@@ -146,9 +145,17 @@ def testbed(program: Path, count: int) -> Iterator[Testbed]:
             run("ip", "netns", "add", host.namespace)
             cleanup.callback(host.end)
             bed.connect(host)
+        yield bed
+    shutil.rmtree(folder)
+
+
+@contextlib.contextmanager
+def testbed(program: Path, count: int) -> Iterator[Testbed]:
+    """Yields hosts whose agents have met."""
+    with network(count) as bed:
+        (bed.folder / "phi").symlink_to(program.resolve())
         bed.hosts[0].start("phi.log", "phi key new").wait()
         for host in bed.hosts:
             host.start_agent()
         until(lambda: all(host.present() == count for host in bed.hosts), "the agents meet")
         yield bed
-    shutil.rmtree(folder)
