@@ -10,7 +10,6 @@
 //! of one accuser are numbered, so that an accusation never overtakes its own retraction.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use phi_core::Timestamp;
 
@@ -26,9 +25,6 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
 use crate::proto::watch::{Accusing, Probing};
 use crate::wire::{Accusation, Finding, Grounds, Rumor, Span};
-
-/// How long a process that one member reports can answer hellos. Seeds get one each 5 s.
-pub(super) const UNMET: Duration = Duration::from_secs(10);
 
 /// Accuses `id`, or repeats the accusation. Returns when to look again.
 pub(crate) fn accuse(
@@ -171,7 +167,7 @@ fn is_unmet_and_silent(
 ) -> bool {
     let Accusation { subject, incarnation, .. } = *accusation;
     let is_later = members.last_incarnation(subject).is_none_or(|it| it.start < incarnation.start);
-    let then = net.cx.now.saturating_sub(UNMET);
+    let then = net.cx.now.saturating_sub(verdict::UNMET);
     let place = members.witnesses().place(subject, from.id, then);
     let is_silent = place.is_some_and(|addr| net.contacts().is_silent(addr));
     !members.is_present(subject) && is_later && is_silent

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::{accuse, duties};
+use super::duties;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
@@ -23,6 +23,9 @@ use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Procedure, Table, Verdict};
+
+/// How long a process that one member reports can answer hellos. Seeds get one each 5 s.
+pub(super) const UNMET: Duration = Duration::from_secs(10);
 
 /// Counts the accusations of `id`, and applies what follows from them.
 pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
@@ -63,7 +66,7 @@ fn verdict(id: NodeId, table: &Table, cx: &Context) -> Verdict {
     // This node tells no other member of a process that it knows from one source. That source may
     // have restarted since, and then no voter is left.
     let own = member.active_watch().and_then(|watch| watch.accusing);
-    if !member.is_reported() && own.is_some_and(|it| cx.since(it.since()) >= accuse::UNMET) {
+    if !member.is_reported() && own.is_some_and(|it| cx.since(it.since()) >= UNMET) {
         return Verdict::Down;
     }
     let procedure = Procedure {
