@@ -152,6 +152,8 @@ mod tests {
 
     fn check_absent_hosts(bind: &str, live: &str) {
         let socket = Socket::bind(bind.parse().expect("legal")).expect("free");
+        // The usual `wmem_max`. Some hosts allow more than this test can fill.
+        setsockopt(&socket, sockopt::SndBuf, &212_992).expect("legal");
         let peer = UdpSocket::bind(live).expect("free");
         peer.set_read_timeout(Some(Duration::from_secs(30))).expect("legal");
         let live = peer.local_addr().expect("bound");
