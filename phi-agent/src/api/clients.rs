@@ -115,6 +115,17 @@ impl Client {
         }
         result
     }
+
+    /// Returns whether the client has closed its connection during the response. Wakes the task
+    /// when it does.
+    ///
+    /// A client that has closed only its own side still reads. Only a write tells the two apart.
+    fn has_left(&self, cx: &mut Context<'_>) -> bool {
+        let is_broken = |error: io::Error| error.kind() == io::ErrorKind::BrokenPipe;
+        self.timeout.is_none()
+            && self.stream.poll_read_ready(cx).is_ready()
+            && self.stream.try_write(&[]).is_err_and(is_broken)
+    }
 }
 
 impl AsyncRead for Client {
@@ -144,6 +155,10 @@ impl AsyncWrite for Client {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // The server flushes whenever its task wakes, also if a stream has no new line.
+        if self.has_left(cx) {
+            return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+        }
         Pin::new(&mut self.stream).poll_flush(cx)
     }
 
