@@ -82,11 +82,10 @@ impl Handler<'_> {
         };
         loop {
             while let Some(line) = streams.next().await {
-                let Some(line) = self.feed.select(line) else { continue };
-                self.handle(&line).await?;
+                self.handle(line).await?;
             }
             drop(streams);
-            self.handle(&json!({ "event": "gap", "missed": null })).await?;
+            self.handle(json!({ "event": "gap", "missed": null })).await?;
             streams = self.reopen().await;
         }
     }
@@ -107,7 +106,8 @@ impl Handler<'_> {
     }
 
     /// Runs the handler for one event. Returns [`Exit::Done`] if that was the last one.
-    async fn handle(&self, line: &Value) -> Result<(), Exit> {
+    async fn handle(&self, line: Value) -> Result<(), Exit> {
+        let Some(line) = &self.feed.select(line) else { return Ok(()) };
         let (event, shown) = (text(line, "event"), self.program.display());
         if event == "gap" {
             self.warn("events may be missing here; a snapshot follows when the agent answers");
