@@ -1054,7 +1054,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__wait)
-            opts="-h --majority --for --timeout --socket --help up down"
+            opts="-h --majority --for --timeout --socket --help up down failed"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -100,7 +100,8 @@ impl Client {
 
     /// Returns the user of the client.
     pub(super) fn peer(&self) -> Peer {
-        Peer { uid: self.uid, streams: Arc::clone(&self.place.streams) }
+        let pid = self.stream.peer_cred().ok().and_then(|it| it.pid()).filter(|pid| *pid > 0);
+        Peer { uid: self.uid, pid, streams: Arc::clone(&self.place.streams) }
     }
 
     /// Returns `result`, or an error if it is pending and the timeout has expired.

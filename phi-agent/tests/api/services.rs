@@ -160,7 +160,7 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
     let db = with_state("db", &other, dir.path()).await;
     let _served = serve(&db, dir.path());
     assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
-    until_service(&other.handle(), "pg", Reason::AgentRestarted).await;
+    until_service(&other.handle(), "pg", Reason::Alive).await; // its next heartbeat is not due
     db.handle().end_service(&pg).await.expect("accepted");
     assert_eq!(next().await.as_deref(), Some("service-ended:pg"));
     let pid = Pid::from_raw(handler.id().expect("it runs").cast_signed());

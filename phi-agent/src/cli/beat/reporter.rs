@@ -33,7 +33,12 @@ impl Reporter {
         every: Duration,
     ) -> Result<Self, Exit> {
         let every_s = Some(every.as_secs_f64());
-        let first = BeatRequest { every_s, reason: ServiceReason::Starting, code: 0 };
+        let first = BeatRequest {
+            every_s,
+            reason: ServiceReason::Starting,
+            code: Some(0),
+            ..BeatRequest::default()
+        };
         if let Err(
             error @ (AskError::Refused { status: 403 | 409, .. } | AskError::NotPermitted { .. }),
         ) = client.beat(&name, &first).await
@@ -53,7 +58,7 @@ impl Reporter {
 
     /// Sends one heartbeat.
     pub(super) fn send(&self, reason: ServiceReason, code: u8) {
-        self.newest.send_modify(|newest| (newest.reason, newest.code) = (reason, code));
+        self.newest.send_modify(|newest| (newest.reason, newest.code) = (reason, Some(code)));
     }
 
     /// Sends the last report, and waits a moment for its delivery.
@@ -69,7 +74,7 @@ impl Reporter {
 async fn deliver(client: ApiClient, name: Name, mut reports: watch::Receiver<BeatRequest>) {
     let mut is_failing = false;
     while is_failing || reports.changed().await.is_ok() {
-        let report = *reports.borrow_and_update();
+        let report = reports.borrow_and_update().clone();
         let sent = client.beat(&name, &report).await;
         if let (Err(error), false) = (&sent, is_failing) {
             warn(&format!("cannot report {name}, and will keep trying: {error}"));

@@ -42,6 +42,11 @@ impl Overlay {
         self.links.get_mut(&id)
     }
 
+    /// Returns whether a neighbour has all news of `owner`, or there is none.
+    pub(super) fn has_delivered(&self, owner: NodeId) -> bool {
+        self.links.is_empty() || self.links.values().any(|link| link.has(owner))
+    }
+
     /// Records that a member has changed.
     pub(super) fn on_change(&mut self, cx: &Context) {
         (self.is_review_due, self.calm_at) = (true, cx.now.saturating_add(cx.me.interval()));

@@ -52,7 +52,7 @@ impl Net {
     /// Gives node 1 so many services, with the longest names.
     fn report(&mut self, count: usize, reason: Reason) {
         let name = |number| format!("{number:064}").parse().unwrap();
-        let all = (0..count).map(|it| Service { name: name(it), reason, code: 0, changes: 0 });
+        let all = (0..count).map(|it| Service::new(name(it), reason));
         self.nodes.get_mut(&1).unwrap().set_services(all.collect(), self.now);
     }
 
