@@ -182,6 +182,11 @@ impl Process {
         Some(Self { node, services, deadline: now })
     }
 
+    /// Notes that the process runs now, perhaps too late.
+    pub(super) fn on_wake(&mut self, now: Timestamp) {
+        self.services.iter_mut().for_each(|layer| layer.trust.on_wake(self.deadline, now));
+    }
+
     /// Reads a report about a service. Its last reporter has always ended.
     pub(super) fn beat(&mut self, beat: &Beat, now: Timestamp) {
         let _has_room = self.services.as_mut().map(|it| it.registry.beat(beat, |_| false, now));
@@ -195,7 +200,6 @@ impl Process {
         outputs: &mut Outputs,
     ) {
         let Some(layer) = &mut self.services else { return };
-        layer.trust.on_wake(self.deadline, now);
         if layer.judge(&mut self.node, now) {
             outputs.saved = Some(layer.registry.save(calendar(now)));
         }

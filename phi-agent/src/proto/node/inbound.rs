@@ -28,7 +28,7 @@ impl Node {
             tracing::trace!(%from, ?reason, "Dropped a datagram");
         }
         if let Some(records) = &mut self.records {
-            records.on_datagram(from, &self.members, &mut self.net.cx);
+            records.on_datagram(from, bytes, &self.members, &mut self.net.cx);
         }
         self.net.cx.waited = Duration::ZERO;
     }

@@ -14,6 +14,7 @@ use crate::proto::io::Output;
 use crate::proto::membership::{Membership, majority};
 use crate::proto::send::{Transport, records};
 use crate::proto::table::Table;
+use crate::wire::Header;
 use crate::wire::record::{CHECKED_MAX, Packet};
 
 /// For so long after a question about an absent host without services, the witnesses check it.
@@ -37,10 +38,19 @@ impl Records {
         std::mem::take(&mut self.connects)
     }
 
-    /// Records any datagram from `addr`. It can only prevent a verdict, so it needs no proof.
-    pub(crate) fn on_datagram(&mut self, addr: SocketAddr, table: &Table, cx: &mut Context) {
+    /// Records any datagram. It can only prevent a verdict, so it needs no proof.
+    pub(crate) fn on_datagram(
+        &mut self,
+        from: SocketAddr,
+        bytes: &[u8],
+        table: &Table,
+        cx: &mut Context,
+    ) {
         let records = Reading { store: &self.store, table, cx };
-        if self.author.draft().is_witness && self.witness.on_datagram(addr, records) {
+        if self.author.draft().is_witness
+            && let Ok(header) = Header::parse_any(bytes)
+            && self.witness.on_datagram((from, header.session), records)
+        {
             wake(cx);
         }
     }

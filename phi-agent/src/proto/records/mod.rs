@@ -157,6 +157,8 @@ impl Records {
         // The record was in no digest while the member was absent.
         if member.is_present() && self.store.get(id).is_none_or(|it| !it.body.content.is_bare()) {
             self.overlay.doubt();
+        } else if !member.is_present() && self.store.get(id).is_none() {
+            self.overlay.pull_once(&self.store); // so no digest shows that it is missing
         }
     }
 

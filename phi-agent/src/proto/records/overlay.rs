@@ -70,6 +70,14 @@ impl Overlay {
         self.links.values_mut().for_each(Link::doubt);
     }
 
+    /// Pulls although the digests may agree, if the cluster has services.
+    pub(super) fn pull_once(&mut self, store: &Store) {
+        let link = self.links.values_mut().find(|link| self.is_urgent && link.is_capable());
+        if let Some(link) = link {
+            link.on_digest(!store.digest(), store.digest());
+        }
+    }
+
     /// Compares the digests with one neighbour, and drops members that the table has dropped.
     pub(super) fn audit(&mut self, table: &Table, cx: &mut Context) {
         self.old.retain(|id, _| table.get(*id).is_some());

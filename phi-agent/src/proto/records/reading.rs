@@ -63,7 +63,7 @@ impl<'a> Reading<'a> {
         if self.is_in_maintenance(member.id) || testimony.has_sign_of_life() {
             return Some(false);
         }
-        testimony.is_host_lost().then_some(true)
+        testimony.is_lost(None).then_some(true)
     }
 
     /// Returns whether `id` is away for maintenance, and not overdue.

@@ -84,8 +84,15 @@ impl Target {
         let _was_open = port.and_then(|port| self.ports.get_mut(&port)).map(Series::on_answer);
     }
 
-    pub(super) fn on_heard(&mut self, member: &Member, now: Timestamp) {
-        self.heard_until = Some(now.saturating_add(HEARD_FOR.max(member.interval.get() * 4)));
+    /// Records a datagram of the agent. Returns whether that is news.
+    pub(super) fn on_heard(&mut self, member: &Member, now: Timestamp) -> bool {
+        let until = now.saturating_add(HEARD_FOR.max(member.interval.get() * 4));
+        self.heard_until.replace(until).is_none()
+    }
+
+    /// Returns whether the agent is missed, and its host has not answered the first checks.
+    pub(super) fn is_failing(&self) -> bool {
+        self.is_missed() && self.host.outcome(false) >= Outcome::Tried
     }
 
     pub(super) const fn is_missed(&self) -> bool {
@@ -128,9 +135,9 @@ impl Target {
         if std::mem::replace(&mut self.missed, missed).is_some_and(|old| Some(old) != missed) {
             self.excuse(); // the outage explains these failures
         }
-        self.heard_until.take_if(|until| now >= *until || member.is_present());
+        self.heard_until.take_if(|until| now >= *until || !is_missed);
         let interval = member.interval.get().max(STEADY);
-        let answer = net.answer_wait(member.watch.as_deref());
+        let answer = net.answer_wait(member.active_watch());
         let pace = |series: &Series| {
             if !member.is_present() || is_missed && has_services && series.has_worked() {
                 let open = QUICK.max(interval / 4).max(net.slack()).max(answer);

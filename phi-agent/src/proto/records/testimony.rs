@@ -31,21 +31,17 @@ impl Testimony<'_> {
             && self.have_outsiders(None, Outcome::Tried)
     }
 
-    /// Returns whether the host is lost for all that was tried.
-    pub(super) fn is_host_lost(&self) -> bool {
-        !self.is_heard && self.is_lost(None)
-    }
-
     /// Returns whether the host is lost for a service with this port.
     pub(super) fn is_lost_with_host(&self, port: Option<NonZeroU16>) -> bool {
-        self.is_host_lost()
+        self.is_lost(None)
             && self.is_settled(port)
             && self.count(port, Outcome::Exhausted) >= WITNESSES_MIN
     }
 
-    /// Returns whether connects to a port, or to the host, fail although they worked before.
+    /// Returns whether connects to a port, or to the host, fail although they worked before, and
+    /// nobody hears the agent.
     pub(super) fn is_lost(&self, port: Option<NonZeroU16>) -> bool {
-        self.count(port, Outcome::Lost) >= WITNESSES_MIN && self.is_settled(port)
+        !self.is_heard && self.count(port, Outcome::Lost) >= WITNESSES_MIN && self.is_settled(port)
     }
 
     /// Returns whether anything on the host shows that it runs.

@@ -13,7 +13,7 @@ use phi_core::Timestamp;
 use super::reading::Reading;
 use super::store::Store;
 use super::target::{Connects, Role, Target};
-use crate::ident::NodeId;
+use crate::ident::{NodeId, SessionId};
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
@@ -104,14 +104,23 @@ impl Witness {
         }
     }
 
-    /// Records a datagram from `addr`. Returns whether it is of an absent member that matters.
-    pub(super) fn on_datagram(&mut self, addr: SocketAddr, records: Reading<'_>) -> bool {
-        let id = if self.absent.is_empty() { None } else { records.table.at(addr) };
-        let now = records.cx.now;
-        let member = id.and_then(|id| records.table.get(id)).filter(|it| {
-            is_absent(it) && now > it.since.saturating_add(LAST_WORDS) && records.is_wanted(it.id)
+    /// Records a datagram that names its sender by `session`. Returns whether that is news.
+    pub(super) fn on_datagram(
+        &mut self,
+        (addr, session): (SocketAddr, SessionId),
+        records: Reading<'_>,
+    ) -> bool {
+        if self.absent.is_empty() && !self.targets.values().any(Target::is_failing) {
+            return false;
+        }
+        let (table, now) = (records.table, records.cx.now);
+        let id = table.owner(session).or_else(|| table.at(addr));
+        let member = id.and_then(|id| table.get(id)).filter(|it| {
+            let is_gone = is_absent(it) && now > it.since.saturating_add(LAST_WORDS);
+            records.is_wanted(it.id)
+                && (is_gone || self.targets.get(&it.id).is_some_and(Target::is_failing))
         });
-        member.map(|member| self.take_on(member, Role::Helper).on_heard(member, now)).is_some()
+        member.is_some_and(|member| self.take_on(member, Role::Helper).on_heard(member, now))
     }
 
     /// Records that the host at `addr` answers. Returns whether a check of it was open.

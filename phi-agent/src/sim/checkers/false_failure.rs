@@ -14,16 +14,34 @@ pub(super) struct FalseFailure {
     calm_for: Duration,
     /// Since when each program works, and has no excuse.
     works_since: BTreeMap<(usize, usize), Timestamp>,
+    /// When each host was last suspended. Its clock does not show that it has missed news.
+    suspended: BTreeMap<usize, Timestamp>,
+    /// The address of each host that its agent has had time to announce, and since when it has
+    /// another one.
+    addresses: BTreeMap<usize, (u8, Timestamp)>,
 }
 
 impl FalseFailure {
     pub(super) const fn new(calm_for: Duration) -> Self {
-        Self { calm_for, works_since: BTreeMap::new() }
+        Self {
+            calm_for,
+            works_since: BTreeMap::new(),
+            suspended: BTreeMap::new(),
+            addresses: BTreeMap::new(),
+        }
     }
 
     fn on_program(&mut self, it: ProgramFact, truth: &Truth) {
-        // Behind a new firewall, a host whose agent is silent too looks dead.
-        let is_hidden = it.is_firewalled && !it.has_port && !truth.runs(it.host);
+        self.suspended.extend(it.is_suspended.then_some((it.host, truth.now)));
+        let (known, since) = self.addresses.entry(it.host).or_insert((it.moves, truth.now));
+        if *known == it.moves
+            || truth.has_lasted(*since, self.calm_for) && truth.is_calm(it.host, self.calm_for)
+        {
+            (*known, *since) = (it.moves, truth.now);
+        }
+        // Behind a new firewall or at a new address, a host whose agent is silent looks dead.
+        let is_hidden =
+            (it.is_firewalled && !it.has_port || *known != it.moves) && !truth.runs(it.host);
         if it.works && !is_hidden {
             self.works_since.entry((it.host, it.number)).or_insert(truth.now);
         } else {
@@ -35,6 +53,10 @@ impl FalseFailure {
         let since = self.works_since.get(&(answer.host, answer.number));
         let reaches = |other: &usize| truth.is_connected(answer.host, *other, self.calm_for);
         (answer.failed || answer.host_failed)
+            && self
+                .suspended
+                .get(&answer.observer)
+                .is_none_or(|at| truth.has_lasted(*at, self.calm_for))
             && since.is_some_and(|since| truth.has_lasted(*since, self.calm_for))
             && 2 * (0..truth.hosts()).filter(|it| *it != answer.host).filter(reaches).count()
                 > truth.hosts()

@@ -47,6 +47,8 @@ impl World {
             is_reported: it.is_reported(),
             has_port: it.port.is_some(),
             is_firewalled: host.firewalls > 0,
+            is_suspended: host.suspended > 0,
+            moves: host.place.moves,
         };
         for fact in host.programs.iter().enumerate().map(of).collect::<Vec<_>>() {
             self.check(Observation::Program(fact));
@@ -69,6 +71,7 @@ impl World {
         };
         let (now, mut answers) = (asked.clock.shown(self.now), Vec::new());
         let Some(process) = &mut asked.process else { return };
+        process.on_wake(now);
         let has_majority = process.holds_majority();
         for (host, services) in hosts.iter().enumerate() {
             let Ok(member) = format!("n{host}").parse() else { continue };

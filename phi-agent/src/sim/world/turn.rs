@@ -117,6 +117,7 @@ impl World {
         // While a busy process handles one datagram, the others wait in its socket.
         let read = if cost.is_zero() { host.socket.len() } else { host.socket.len().min(1) };
         if let Some(process) = &mut host.process {
+            process.on_wake(now);
             for Arrival { at, from, packet } in host.socket.drain(..read) {
                 process.read(from.addr(), &packet, (at, now), outputs);
             }
