@@ -3,6 +3,7 @@
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -64,12 +65,14 @@ async fn each_source_reports_its_reason() {
     let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
     let ((socket, _stop), db) = (serve(&db, dir.path()), db.handle());
     for (script, status, reason) in [
-        ("exit 3", 3, Reason::Exited),
-        ("true", 0, Reason::Ended),
-        ("kill -9 $$", 137, Reason::Killed),
-        ("kill $PPID; exec sleep 99", 143, Reason::Ended),
+        ("exit 3", (Some(3), None), Reason::Exited),
+        ("true", (Some(0), None), Reason::Ended),
+        ("kill -9 $$", (None, Some(9)), Reason::Killed),
+        ("kill $PPID; exec sleep 99", (None, Some(15)), Reason::Ended),
     ] {
-        assert_eq!(code(phi(&socket, "beat job -- sh -c").arg(script)).await, status);
+        let end = timeout(LIMIT, phi(&socket, "beat job -- sh -c").arg(script).status()).await;
+        let end = end.expect("in time").expect("it runs");
+        assert_eq!((end.code(), end.signal()), status);
         until_service(&db, "job", reason).await;
     }
     let mut nohup = Command::new("nohup");
