@@ -49,7 +49,6 @@ const AGENT: &[&[&str]] = &[
 
 /// Imports that close a cycle and are tolerated. Remove entries; add none.
 const BACK_EDGES: &[(&str, &str)] = &[
-    ("benches/speed::accrual", "benches/speed::linked"),
     ("phi-agent::api::peer", "phi-agent::api::places"),
     ("phi-agent::cli::reload", "phi-agent::cli::run"),
     ("phi-agent::settings::sources", "phi-agent::settings::environment"),
