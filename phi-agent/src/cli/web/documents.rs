@@ -246,14 +246,21 @@ impl From<ServiceState> for Tone {
 
 impl<'a> Service<'a> {
     fn new(it: &'a ServiceView) -> Self {
-        let why = (it.state != ServiceState::Up).then(|| it.why.clone());
-        Self { name: &it.service, tone: it.state.into(), state: it.state.as_str(), why }
+        let (tone, state) = match it.state {
+            ServiceState::Down | ServiceState::Unknown if it.maintenance => {
+                (Tone::Idle, "in maintenance")
+            }
+            ServiceState::Down if it.failed => (Tone::Bad, "down, failed"),
+            state => (state.into(), state.as_str()),
+        };
+        let why = (it.state != ServiceState::Up).then(|| it.story());
+        Self { name: &it.service, tone, state, why }
     }
 }
 
 fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
-    let Service { tone, state, why, .. } = Service::new(service);
-    let text = format!("{state}: {}", why.as_ref().unwrap_or(&service.why));
+    let Service { tone, state, .. } = Service::new(service);
+    let text = format!("{state}: {}", service.story());
     Entry { time, id: &service.id, name: service.path(), tone, text }
 }
 
