@@ -15,6 +15,11 @@ from typing import Any
 
 RECIPES = Path(__file__).resolve().parents[2] / "phi-agent/recipes"
 
+SERVER = (
+    "$it = IO::Socket::INET->new(LocalPort => shift, Listen => 128, ReuseAddr => 1) or die;"
+    '$| = 1; print "pid=$$\\n"; $it->accept while 1'
+)
+
 # For each figure: its value, and the most that meets its goal.
 Figures = dict[str, tuple[float, float]]
 
@@ -37,6 +42,7 @@ class Host:
         self.mac = f"02:70:68:69:00:{number:02x}"
         self.folder, self.namespace = bed / self.name, f"{bed.name}-{self.name}"
         self.folder.mkdir()
+        self.reporters: list[subprocess.Popen[bytes]] = []
         self.env = {
             "PATH": f"{bed}:{os.environ['PATH']}",
             "PHI_CONFIG": "/dev/null",
@@ -58,6 +64,15 @@ class Host:
         self.agent.send_signal(how)
         self.agent.wait()
 
+    def start_server(self, name: str, port: int, flags: str = "", script: str = "") -> int:
+        """Starts one process that accepts connections, under `phi beat`. Returns its pid."""
+        log = self.folder / f"{name}.pid"
+        log.write_text("")
+        server = f"{script} perl -MIO::Socket -e '{SERVER}' {port}"
+        self.reporters.append(self.start(log.name, f"phi beat {name} {flags} -- {server}"))
+        until(lambda: "pid=" in log.read_text(), f"{name} listens")
+        return int(log.read_text().partition("pid=")[2].split()[0])
+
     def tell(self, name: str, text: str) -> str:
         """Returns the answer of a Unix socket in this host's folder, or nothing."""
         with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as stream:
@@ -73,6 +88,11 @@ class Host:
 
     def verdict(self, who: str) -> str:
         return str(self.ask(f"GET /v1/verdict?who={who}").get("state"))
+
+    def changes(self, field: str, value: object) -> list[tuple[str, float]]:
+        """Returns the service and the time of each event of this agent that has this value."""
+        events = self.ask("GET /v1/services?history=true")["events"]
+        return [(it["service"], int(it["mono_ns"]) / 1e9) for it in events if it[field] == value]
 
     def present(self) -> int:
         return int(self.ask("GET /v1/status").get("majority", {}).get("present", 0))
@@ -113,8 +133,14 @@ class Testbed:
         text = f"flush ruleset\ntable bridge phi {{\n{chain}\n}}\n"
         run("ip", "netns", "exec", self.hub, "nft", "-f", "-", text=text)
 
-    def cut_off(self, host: Host) -> None:
-        self.drop(f'iifname "{host.name}"', f'oifname "{host.name}"')
+    def cut_off(self, *hosts: Host) -> None:
+        self.drop(*(f'{way} "{host.name}"' for host in hosts for way in ("iifname", "oifname")))
+
+    def power_off(self, *hosts: Host) -> None:
+        """The links go first, because a host without power sends no last word."""
+        self.cut_off(*hosts)
+        for host in hosts:
+            host.signal_all(signal.SIGKILL)
 
     def traffic(self, seconds: float) -> float:
         """Returns the mean Ethernet bytes that a host sends per second."""
