@@ -51,15 +51,17 @@ function faults() {
       .map((c) => c / 255)
       .map((c) => (c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4))
       .reduce((sum, c, i) => sum + c * [0.2126, 0.7152, 0.0722][i], 0);
+  const canvas = document.head.appendChild(document.createElement("meta"));
+  canvas.style.backgroundColor = "Canvas"; // what the browser paints behind the page
   const ground = (node) => {
     for (; node; node = node.parentElement) {
       const color = rgb(getComputedStyle(node).backgroundColor);
       if (color.length === 3) return color;
     }
-    return [255, 255, 255];
+    return rgb(getComputedStyle(canvas).backgroundColor);
   };
   const pale = new Set();
-  for (const node of document.querySelectorAll("main *")) {
+  for (const node of document.querySelectorAll("body *")) {
     const own = [...node.childNodes].some((n) => n.nodeType === 3 && n.textContent.trim());
     if (!own || !seen(node)) continue;
     const style = getComputedStyle(node);
