@@ -92,9 +92,9 @@ def dead_agent(program: Path) -> Figures:
         killed, hung, idle, *_ = bed.hosts[2:]
         asking = bed.hosts[:2]
         pid, _ = serve(bed, killed, hung)
-        killed.stop_agent(signal.SIGKILL)
-        idle.stop_agent(signal.SIGKILL)
-        hung.agent.send_signal(signal.SIGSTOP)
+        killed.stop(signal.SIGKILL)
+        idle.stop(signal.SIGKILL)
+        hung.process.send_signal(signal.SIGSTOP)
         questions = [f"{it.name} failed" for it in (killed, hung, idle)]
         questions += [f"{it.name}/{name} down" for it in (killed, hung) for name in NAMES]
         blamed = wrong(asking, *questions)
@@ -140,7 +140,7 @@ def cut_from_neighbours(program: Path) -> Figures:
             ends = [(it.name, host.name) for it in near] + [(host.name, it.name) for it in near]
             bed.drop(*(f'iifname "{a}" oifname "{b}"' for a, b in ends))
             time.sleep(5)
-            host.stop_agent(how)
+            host.stop(how)
             questions = [f"{host.name}/{name} down" for name in NAMES]
             blamed += wrong([near[0], far[0]], f"{host.name} failed", *questions)
             bed.drop()

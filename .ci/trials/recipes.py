@@ -105,7 +105,7 @@ def patroni(program: Path) -> Figures:
         # Neither a frozen Patroni nor a dead agent may cause a failover.
         leader.send_signal(signal.SIGSTOP)
         time.sleep(25)
-        old.stop_agent(signal.SIGKILL)
+        old.stop(signal.SIGKILL)
         time.sleep(25)
         old.start_agent()
         time.sleep(10)
@@ -160,7 +160,7 @@ def keepalived(program: Path) -> Figures:
         time.sleep(10)
         until(lambda: len(holders()) == 1, "one host has the address")
         first = holders()[0]
-        first.stop_agent(signal.SIGTERM)
+        first.stop(signal.SIGTERM)
         first.start_agent()
         restart = time_with(range(1))
         first = holders()[0]
@@ -211,7 +211,7 @@ def haproxy(program: Path) -> Figures:
         pid = web.start_server("web", 80)
         proxy = Proxy(bed.hosts[0], web)
         bed.until_all("/web", "up")
-        web.stop_agent(signal.SIGKILL)
+        web.stop(signal.SIGKILL)
         needless = proxy.leaves("UP", 8)
         web.start_agent()
         bed.until_all("/web", "up")
@@ -221,7 +221,7 @@ def haproxy(program: Path) -> Figures:
         os.kill(pid, signal.SIGKILL)
         proxy.until("DOWN", "the server is taken out")
         taken_out = time.monotonic() - since
-        proxy.host.stop_agent(signal.SIGTERM)
+        proxy.host.stop(signal.SIGTERM)
         pid = web.start_server("web", 80)
         time.sleep(2)
         proxy.host.start_agent()
@@ -237,7 +237,7 @@ def haproxy(program: Path) -> Figures:
 
         os.kill(pid, signal.SIGSTOP)
         proxy.until("DOWN", "a hung server is taken out")
-        web.stop_agent(signal.SIGKILL)
+        web.stop(signal.SIGKILL)
         proxy.until("UP", "HAProxy's own check decides while phi cannot tell")
     return {
         "needless_removals": (needless, 0),
@@ -252,7 +252,7 @@ def overrules_others(bed: Testbed, proxy: Proxy) -> int:
     def restarts_change(status: str) -> bool:
         proxy.until(status, f"the server is {status}")
         for host in bed.hosts[:2]:
-            host.stop_agent(signal.SIGTERM)
+            host.stop(signal.SIGTERM)
             host.start_agent()
             if proxy.leaves(status, 5):
                 return True

@@ -83,7 +83,7 @@ def starved(program: Path) -> Figures:
         burn = f"taskset -c {cpu} timeout 40 sh -c 'while :; do :; done'"
         for burner in [host.start("burn", burn) for _ in range(4)]:
             burner.wait()
-        waited = Path(f"/proc/{host.agent.pid}/schedstat").read_text().split()[1]
+        waited = Path(f"/proc/{host.process.pid}/schedstat").read_text().split()[1]
         for how in (signal.SIGSTOP, signal.SIGCONT):
             host.signal_all(how)
             time.sleep(10)
