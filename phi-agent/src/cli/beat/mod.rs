@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use super::exit::Exit;
 use super::{SocketArg, connect, limited};
-use crate::ident::Name;
+use crate::ident::{Name, ParseNameError};
 use crate::services::{EVERY, ServiceError};
 use crate::settings::HumanDuration;
 use crate::views::services::BeatRequest;
@@ -35,6 +35,7 @@ use reporter::Reporter;
 #[expect(clippy::struct_excessive_bools, reason = "these are flags")]
 pub(super) struct BeatArgs {
     /// The name of the service on this host
+    #[arg(value_parser = name)]
     name: Name,
 
     /// The service is up while this program runs
@@ -120,6 +121,11 @@ Examples:
 
 Signals and the exit status of a program pass through. Exit status 0, SIGTERM and SIGINT are a
 planned end, which raises no alarm. The program and the check also run while the agent is absent.";
+
+/// Also takes `/NAME`, so that a name may look like a flag.
+fn name(text: &str) -> Result<Name, ParseNameError> {
+    text.strip_prefix('/').unwrap_or(text).parse()
+}
 
 fn every(text: &str) -> Result<Duration, String> {
     let HumanDuration(every) = text.parse::<HumanDuration>().map_err(|error| error.to_string())?;
