@@ -125,7 +125,10 @@ fn the_loss_of_phi_beat_is_no_failure() {
 #[test]
 fn a_crash_after_a_handled_sigint_is_a_failure() {
     let host = Host::start();
-    let mut beat = host.beat(SH, "trap 'echo int' INT; echo $$; while :; do read _; done");
+    // A background job inherits an ignored SIGINT, and a shell cannot trap that.
+    let mut env = host.command("env");
+    env.args(["--default-signal=INT", PHI, "beat", "job", "--", "sh", "-c"]);
+    let mut beat = Run::start(env.arg("trap 'echo int' INT; echo $$; while :; do read _; done"));
     let main = beat.printed_pid();
     send(beat.pid(), SIGINT);
     assert_eq!(beat.line(), "int");

@@ -251,7 +251,9 @@ impl<'a> Service<'a> {
                 (Tone::Idle, "in maintenance")
             }
             ServiceState::Down if it.failed => (Tone::Bad, "down, failed"),
-            state => (state.into(), state.as_str()),
+            ServiceState::Up | ServiceState::Down | ServiceState::Ended | ServiceState::Unknown => {
+                (it.state.into(), it.state.as_str())
+            }
         };
         let why = (it.state != ServiceState::Up).then(|| it.story());
         Self { name: &it.service, tone, state, why }

@@ -74,7 +74,7 @@ impl Node {
 
     /// Returns whether this node has caught up with the records of the others.
     pub(crate) fn has_current_records(&self) -> bool {
-        self.records.as_ref().is_some_and(Records::is_synced)
+        self.records.as_ref().is_some_and(|it| it.is_synced(&self.members, &self.net.cx))
     }
 
     /// Returns a number that changes when a member or a record does.

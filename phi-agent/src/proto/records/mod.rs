@@ -31,7 +31,7 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::membership::{Membership, refute};
 use crate::proto::send::{Transport, records};
 use crate::proto::stats::DropReason;
-use crate::proto::table::Table;
+use crate::proto::table::{Member, Table};
 use crate::wire::record::{Chunk, Content, Filter, Packet, Version};
 use crate::wire::service::Service;
 use author::Author;
@@ -44,6 +44,8 @@ use witness::Witness;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
 const AUDIT: u32 = 256;
+/// After so many intervals without a heartbeat, a neighbour brings no news either.
+const UNHEARD_MAX: u32 = 6;
 /// The most acknowledgements that fit into a datagram.
 const ACKS_MAX: usize = 30;
 
@@ -111,8 +113,13 @@ impl Records {
         Reading { store: &self.store, table, cx }
     }
 
-    pub(crate) fn is_synced(&self) -> bool {
-        self.has_agreed || self.overlay.is_empty()
+    /// Returns whether this node has caught up, and a neighbour can still bring it news.
+    pub(crate) fn is_synced(&self, table: &Table, cx: &Context) -> bool {
+        let is_heard = |id| {
+            let watch = table.get(id).and_then(Member::active_watch);
+            watch.is_none_or(|it| it.detector.elapsed(cx.now) < it.interval.get() * UNHEARD_MAX)
+        };
+        self.overlay.is_empty() || self.has_agreed && self.overlay.ids().any(is_heard)
     }
 
     /// Returns whether a neighbour has all that this node has to say.

@@ -14,6 +14,7 @@ use super::reading::Reading;
 use super::store::Store;
 use super::target::{Connects, Role, Target};
 use crate::ident::{NodeId, SessionId};
+use crate::proto::config::Safeguard;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
@@ -98,7 +99,7 @@ impl Witness {
             let outsiders = records.outsiders(member.id, OUTSIDERS);
             if outsiders.contains(&own) {
                 self.take_on(member, Role::Outsider).role = Role::Outsider;
-            } else if outsiders.len() < OUTSIDERS {
+            } else if outsiders.len() < OUTSIDERS && records.cx.has(Safeguard::Outsiders) {
                 self.take_on(member, Role::Helper);
             }
         }
