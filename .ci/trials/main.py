@@ -8,13 +8,10 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from failover import FAILOVER
-from recipes import failsafe, haproxy, keepalived, patroni
+from recipes import haproxy, keepalived, patroni
 from services import speed, starved, traffic
 
-SERVICES = (speed, traffic, starved)
-RECIPES = (patroni, failsafe, keepalived, haproxy)
-TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES)}
+TRIALS = {it.__name__: it for it in (speed, traffic, starved, patroni, keepalived, haproxy)}
 RUNS = 3
 
 

@@ -5,7 +5,8 @@
 use core::fmt;
 use core::time::Duration;
 
-use crate::time::{CAPACITY_MAX, INTERVAL_MAX};
+use crate::ported::CAPACITY_MAX;
+use crate::time::INTERVAL_MAX;
 
 /// A parameter that is out of its range. Nothing was created.
 #[derive(Clone, Copy, Debug, PartialEq)]

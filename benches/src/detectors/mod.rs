@@ -30,7 +30,7 @@ pub(crate) use self::preset::presets;
 
 use self::model::WithModel;
 use crate::detector::{Running, ThresholdDetector};
-use crate::recording::Trace;
+use crate::trace::Trace;
 
 /// Returns all detectors, in the order of tables. They are compared with the first one, the fixed
 /// timeout.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use phi_core::model::Nanos;
 
-use crate::recording::Arrival;
+use crate::trace::Arrival;
 
 /// The last `WINDOW` arrivals with exact sums.
 ///

@@ -19,7 +19,7 @@ use phi_core::Timestamp;
 use phi_core::model::Nanos;
 
 use super::{ThresholdDetector, decades, to_nanos};
-use crate::recording::Arrival;
+use crate::trace::Arrival;
 
 /// The detector.
 pub(crate) struct Tcp {

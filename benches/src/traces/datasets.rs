@@ -3,9 +3,9 @@
 
 use serde::Serialize;
 
-use crate::recording::Options;
-use crate::recording::decimal::Unit;
-use crate::recording::fields::Delimiter;
+use crate::trace::Options;
+use crate::trace::decimal::Unit;
+use crate::trace::fields::Delimiter;
 
 /// One published data set.
 #[derive(Serialize)]

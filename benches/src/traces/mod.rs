@@ -1,6 +1,6 @@
 //! The command `traces`: lists, shows and imports recordings.
 //!
-//! [`recording`](crate::recording) reads and writes the format.
+//! [`trace`](crate::trace) reads and writes the format.
 
 mod datasets;
 mod facts;

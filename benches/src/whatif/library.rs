@@ -11,7 +11,7 @@ use super::words::span;
 use crate::detectors::all;
 use crate::measure::{Course, measure};
 use crate::output::six_digits;
-use crate::recording::Trace;
+use crate::trace::Trace;
 
 /// The wanted time is at most this many times as long as the shortest recording.
 const BEYOND_MAX: f64 = 100.0;

@@ -3,7 +3,6 @@
 mod agents;
 mod clients;
 mod documents;
-mod handlers;
 mod openapi;
 mod released;
 mod services;

@@ -46,8 +46,6 @@ fn random_scenarios_cover_most_faults() {
         missing,
         [
             "death-of-a-ring",
-            "cut-from-its-ring",
-            "firewall",
             "forget",
             "copy-identity",
             "lie",

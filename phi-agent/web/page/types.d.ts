@@ -36,15 +36,7 @@ interface Tile {
   tone: Tone;
   state: string;
   labels: Record<string, string>;
-  has_left: boolean;
-  services: Service[];
-}
-
-interface Service {
-  name: string;
-  tone: Tone;
-  state: string;
-  why?: string;
+  services: [name: string, tone: Tone, state: string][];
 }
 
 interface Entry {

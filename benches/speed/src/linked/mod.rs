@@ -13,7 +13,7 @@ pub use self::phi_accrual_failure_detector::{
     PhiAccrualFailureDetector, PhiAccrualFailureDetectors,
 };
 
-use crate::interface::Visitor;
+use crate::accrual::Visitor;
 
 /// Calls `visitor` with the detector of each crate, in the order of tables.
 pub fn visit(visitor: &mut impl Visitor) {

@@ -40,7 +40,6 @@ shipped!(
     "quiet",
     "rack-power-loss",
     "restart-storm",
-    "services",
     "slow-start",
     "two-sites",
     "vm-migration",
