@@ -8,10 +8,13 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from recipes import haproxy, keepalived, patroni
+from failover import FAILOVER
+from recipes import failsafe, haproxy, keepalived, patroni
 from services import speed, starved, traffic
 
-TRIALS = {it.__name__: it for it in (speed, traffic, starved, patroni, keepalived, haproxy)}
+SERVICES = (speed, traffic, starved)
+RECIPES = (patroni, failsafe, keepalived, haproxy)
+TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES)}
 RUNS = 3
 
 

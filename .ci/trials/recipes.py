@@ -10,7 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from testbed import RECIPES, Figures, Host, testbed, until
+from testbed import RECIPES, Figures, Host, Testbed, testbed, until
 
 # Tries five local writes a second, and prints the time of each one that succeeds.
 WRITER = """while sleep 0.2; do
@@ -19,17 +19,20 @@ WRITER = """while sleep 0.2; do
 done"""
 
 
-def start_patroni(host: Host) -> subprocess.Popen[bytes]:
+def start_patroni(
+    host: Host, namespace: str, settings: dict[str, object]
+) -> subprocess.Popen[bytes]:
     home = host.folder / "pg"
     home.mkdir()
     shutil.chown(home, "postgres")
     binaries = max(Path("/usr/lib/postgresql").glob("*/bin"))
     config = {
         "scope": "db",
+        "namespace": namespace,
         "name": host.name,
         "etcd3": {"host": "127.0.0.1:2379"},
         "restapi": {"listen": f"{host.ip}:8008", "connect_address": f"{host.ip}:8008"},
-        "bootstrap": {"dcs": {"ttl": 120, "loop_wait": 5, "retry_timeout": 5}},
+        "bootstrap": {"dcs": {"ttl": 120, "loop_wait": 5, "retry_timeout": 5, **settings}},
         "watchdog": {"mode": "off"},  # it would reset this machine
         "postgresql": {
             "listen": "0.0.0.0:5432",
@@ -59,46 +62,76 @@ def writes(host: Host) -> list[float]:
     return [float(it) for it in re.findall(r"(\d+\.\d+)\n", (host.folder / "writes").read_text())]
 
 
+def start_database(bed: Testbed, namespace: str, **settings: object) -> subprocess.Popen[bytes]:
+    """Starts a primary on the first host, and a replica on the second. Returns the leader."""
+    old, new, _ = bed.hosts
+    peers = ",".join(f"{host.name}=http://{host.ip}:2380" for host in bed.hosts)
+    for host in bed.hosts:
+        url = f"http://{host.ip}:2380"
+        flags = f"--listen-peer-urls {url} --initial-advertise-peer-urls {url}"
+        host.start("etcd.log", f"etcd --name {host.name} --initial-cluster {peers} {flags}")
+    leader = start_patroni(old, namespace, settings)
+    until(lambda: new.verdict("n1/primary") == "up", "n1 is the primary", 180)
+    old.start("psql.log", "psql -c 'create table writes ()'").wait()
+    start_patroni(new, namespace, settings)
+    until(lambda: "ended" in str(old.ask("GET /v1/services")), "n2 is a replica", 180)
+    for host in (old, new):
+        named = "" if namespace == "/service/" else namespace
+        host.start("revoke.log", f"{RECIPES}/patroni/revoke-lease db {named}")
+        host.start("writes", "sh writer")
+    time.sleep(5)
+    return leader
+
+
+def fail_over(bed: Testbed, most_s: float) -> Figures:
+    """The old primary keeps running behind the cut, so two primaries would show."""
+    old, new, _ = bed.hosts
+    needless = bool(writes(new)) or time.time() - writes(old)[-1] > 5
+    cut = time.time()
+    bed.cut_off(old)
+    until(lambda: writes(new), "n2 takes writes", 150)
+    time.sleep(5)
+    return {
+        "needless_failovers": (needless, 0),
+        "without_writes_s": (writes(new)[0] - cut, most_s),
+        "two_primaries_s": (max(0, writes(old)[-1] - writes(new)[0]), 0),
+        "old_primary_wrote_s": (writes(old)[-1] - cut, math.inf),
+    }
+
+
 def patroni(program: Path) -> Figures:
     with testbed(program, 3) as bed:
-        old, new, _ = bed.hosts
-        peers = ",".join(f"{host.name}=http://{host.ip}:2380" for host in bed.hosts)
-        for host in bed.hosts:
-            url = f"http://{host.ip}:2380"
-            flags = f"--listen-peer-urls {url} --initial-advertise-peer-urls {url}"
-            host.start("etcd.log", f"etcd --name {host.name} --initial-cluster {peers} {flags}")
-        leader = start_patroni(old)
-        until(lambda: new.verdict("n1/primary") == "up", "n1 is the primary", 180)
-        old.start("psql.log", "psql -c 'create table writes ()'").wait()
-        start_patroni(new)
-        until(lambda: "ended" in str(old.ask("GET /v1/services")), "n2 is a replica", 180)
-        for host in (old, new):
-            host.start("revoke.log", f"{RECIPES}/patroni/revoke-lease db")
-            host.start("writes", "sh writer")
-        time.sleep(5)
-
+        leader, old = start_database(bed, "/service/"), bed.hosts[0]
         # Neither a frozen Patroni nor a dead agent may cause a failover.
         leader.send_signal(signal.SIGSTOP)
         time.sleep(25)
-        old.stop_agent(signal.SIGKILL)
+        old.stop(signal.SIGKILL)
         time.sleep(25)
         old.start_agent()
         time.sleep(10)
         leader.send_signal(signal.SIGCONT)
         time.sleep(15)
-        needless = bool(writes(new)) or time.time() - writes(old)[-1] > 5
+        return fail_over(bed, 19)
 
-        # The old primary keeps running behind the cut, so two primaries would show.
-        cut = time.time()
+
+def failsafe(program: Path) -> Figures:
+    """Patroni with Debian's namespace and `failsafe_mode`. It is paused at first."""
+    with testbed(program, 3) as bed:
+        start_database(bed, "/postgresql-common/", failsafe_mode=True)
+        old, new, _ = bed.hosts
+        control = "/usr/bin/python3 -c 'from patroni.ctl import ctl; ctl()' -c pg/patroni.yml"
+        new.start("control.log", f"{control} pause --wait").wait()
         bed.cut_off(old)
-        until(lambda: writes(new), "n2 takes writes", 150)
-        time.sleep(5)
-        return {
-            "needless_failovers": (needless, 0),
-            "without_writes_s": (writes(new)[0] - cut, 19),
-            "two_primaries_s": (max(0, writes(old)[-1] - writes(new)[0]), 0),
-            "old_primary_wrote_s": (writes(old)[-1] - cut, math.inf),
-        }
+        log = new.folder / "revoke.log"
+        until(lambda: re.search("paused|revoked", log.read_text()), "the script decides")
+        time.sleep(10)
+        revoked = "revoked" in log.read_text()
+        bed.drop()
+        bed.until_all("n1/primary", "up")
+        new.start("control.log", f"{control} resume --wait").wait()
+        time.sleep(15)
+        # The primary may ask its replicas for 4 s, so the script waits 5 s longer.
+        return {"revoked_while_paused": (revoked, 0), **fail_over(bed, 25)}
 
 
 def keepalived(program: Path) -> Figures:
@@ -127,7 +160,7 @@ def keepalived(program: Path) -> Figures:
         time.sleep(10)
         until(lambda: len(holders()) == 1, "one host has the address")
         first = holders()[0]
-        first.stop_agent(signal.SIGTERM)
+        first.stop(signal.SIGTERM)
         first.start_agent()
         restart = time_with(range(1))
         first = holders()[0]
@@ -137,35 +170,101 @@ def keepalived(program: Path) -> Figures:
     return {"two_holders_s": (both, 3), "no_holder_at_restart_s": (restart, math.inf)}
 
 
+class Proxy:
+    """HAProxy with one server and the recipe's handler."""
+
+    def __init__(self, host: Host, web: Host) -> None:
+        self.host, self.server = host, f"web/{web.name}"
+        admin = host.env["HAPROXY_SOCKET"] = f"{host.folder}/admin"
+        readme = (RECIPES / "haproxy/README.md").read_text()
+        defaults = re.findall(r"(?m)^ +default-server .*\n", readme)[0]
+        config = f"global\n maxconn 16\n stats socket {admin} level admin\n"
+        config += f"listen web\n bind {host.ip}:80\n{defaults} server {web.name} {web.ip}:80\n"
+        (host.folder / "conf").write_text(config)
+        host.start("haproxy.log", "haproxy -f conf")
+        until(self.status, "HAProxy answers")
+        host.start("follow.log", f"phi events /web -f --exec {RECIPES}/haproxy/follow")
+
+    def status(self) -> str:
+        """Returns UP, DOWN, MAINT or DRAIN."""
+        stat = self.host.tell("admin", "show stat web 4 -1 typed\n")
+        return "".join(re.findall(r"\.status\.\d+:\w+:str:([A-Z]+)", stat))
+
+    def set(self, words: str) -> None:
+        self.host.tell("admin", f"set server {self.server} {words}\n")
+
+    def leaves(self, status: str, seconds: float) -> bool:
+        """Returns whether the server has another status at some moment of this time."""
+        try:
+            until(lambda: self.status() != status, "", seconds)
+        except TimeoutError:
+            return False
+        return True
+
+    def until(self, status: str, what: str) -> None:
+        until(lambda: self.status() == status, what)
+
+
 def haproxy(program: Path) -> Figures:
     with testbed(program, 3) as bed:
-        proxy, web, _ = bed.hosts
-        admin = proxy.env["HAPROXY_SOCKET"] = f"{proxy.folder}/admin"
-        config = f"global\n maxconn 16\n stats socket {admin} level admin\n"
-        config += f"listen web\n bind {proxy.ip}:80\n server {web.name} {web.ip}:80 disabled\n"
-        (proxy.folder / "conf").write_text(config)
-
-        def is_ready() -> bool:
-            return ",no check," in proxy.tell("admin", "show stat\n")
-
-        proxy.start("haproxy.log", "haproxy -f conf")
-        until(lambda: ",MAINT," in proxy.tell("admin", "show stat\n"), "HAProxy answers")
-        proxy.start("follow.log", f"phi events /web -f --exec {RECIPES}/haproxy/follow")
-        web.start("pid", "phi beat web -- sh -c 'echo $$; exec sleep 999'")
-        until(is_ready, "the server is used")
-        web.stop_agent(signal.SIGKILL)
-        time.sleep(8)
-        needless = not is_ready()
+        web = bed.hosts[1]
+        pid = web.start_server("web", 80)
+        proxy = Proxy(bed.hosts[0], web)
+        bed.until_all("/web", "up")
+        web.stop(signal.SIGKILL)
+        needless = proxy.leaves("UP", 8)
         web.start_agent()
         bed.until_all("/web", "up")
         time.sleep(3)  # for the handlers of the restart
+
         since = time.monotonic()
-        os.kill(int((web.folder / "pid").read_text().split()[0]), signal.SIGKILL)
-        until(lambda: not is_ready(), "the server is taken out")
+        os.kill(pid, signal.SIGKILL)
+        proxy.until("DOWN", "the server is taken out")
         taken_out = time.monotonic() - since
-        proxy.stop_agent(signal.SIGTERM)
-        web.start("web.log", "phi beat web -- sleep 999")
+        proxy.host.stop(signal.SIGTERM)
+        pid = web.start_server("web", 80)
         time.sleep(2)
-        proxy.start_agent()
-        until(is_ready, "the handler learns what it missed")
-    return {"needless_removals": (needless, 0), "taken_out_s": (taken_out, math.inf)}
+        proxy.host.start_agent()
+        proxy.until("UP", "the handler learns what it missed")
+
+        # The kernel accepts connections for a stopped server, so HAProxy's own check passes.
+        os.kill(pid, signal.SIGSTOP)
+        proxy.until("DOWN", "a hung server is taken out")
+        overruled = int(proxy.leaves("DOWN", 8))
+        os.kill(pid, signal.SIGCONT)
+        proxy.until("UP", "the server is back")
+        overruled += overrules_others(bed, proxy)
+
+        os.kill(pid, signal.SIGSTOP)
+        proxy.until("DOWN", "a hung server is taken out")
+        web.stop(signal.SIGKILL)
+        proxy.until("UP", "HAProxy's own check decides while phi cannot tell")
+    return {
+        "needless_removals": (needless, 0),
+        "overruled": (overruled, 0),
+        "taken_out_s": (taken_out, 1),
+    }
+
+
+def overrules_others(bed: Testbed, proxy: Proxy) -> int:
+    """Returns how often restarts of agents undo the operator's state or HAProxy's own verdict."""
+
+    def restarts_change(status: str) -> bool:
+        proxy.until(status, f"the server is {status}")
+        for host in bed.hosts[:2]:
+            host.stop(signal.SIGTERM)
+            host.start_agent()
+            if proxy.leaves(status, 5):
+                return True
+        return False
+
+    count = 0
+    for state in ("maint", "drain"):
+        proxy.set(f"state {state}")
+        count += restarts_change(state.upper())
+    proxy.set("state ready")
+    bed.drop("tcp dport 80")
+    count += restarts_change("DOWN")
+    bed.drop()
+    proxy.until("UP", "the path is back")
+    return count

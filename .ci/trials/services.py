@@ -10,12 +10,6 @@ from pathlib import Path
 from testbed import Figures, Host, Testbed, testbed, until
 
 
-def downs(host: Host) -> list[tuple[str, float]]:
-    """Returns each service that this agent reported down, and when."""
-    events = host.ask("GET /v1/services?history=true")["events"]
-    return [(it["service"], int(it["mono_ns"]) / 1e9) for it in events if it["state"] == "down"]
-
-
 def start(bed: Testbed, host: Host, name: str) -> int:
     host.start(name, f"phi beat {name} -- sh -c 'echo $$; exec sleep 999'")
     bed.until_all(f"/{name}", "up")
@@ -23,28 +17,38 @@ def start(bed: Testbed, host: Host, name: str) -> int:
     return int((host.folder / name).read_text())
 
 
-def fail(bed: Testbed, name: str, pid: int, how: signal.Signals) -> float:
-    """Returns the time from the signal to the event of the last agent."""
+def fail(bed: Testbed, name: str, pid: int, how: signal.Signals) -> tuple[float, float]:
+    """Returns the times from the signal to the last agent's events: down, and failed."""
     since = time.monotonic()
     os.kill(pid, how)
     time.sleep(3)  # questions would take processor time from the agents
-    bed.until_all(f"/{name}", "down")
-    return max(min(at for it, at in downs(host) if it == name) for host in bed.hosts) - since
+
+    def last(field: str, value: object) -> float:
+        def first(host: Host) -> float:
+            times = [at for it, at in host.changes(field, value) if it == name]
+            return min(times, default=math.inf)
+
+        until(lambda: math.isfinite(max(map(first, bed.hosts))), f"{name}: {field} is {value}")
+        return max(map(first, bed.hosts)) - since
+
+    return last("state", "down"), last("failed", True)
 
 
 def speed(program: Path) -> Figures:
     with testbed(program, 32) as bed:
         all_of = [(f"s{n}", start(bed, bed.hosts[n], f"s{n}")) for n in range(11)]
         calm = [fail(bed, *it, signal.SIGKILL) for it in all_of[:5]]
-        hang = fail(bed, *all_of[5], signal.SIGSTOP)
+        hang, hang_failed = fail(bed, *all_of[5], signal.SIGSTOP)
         bed.drop("numgen random mod 100 < 30")
         time.sleep(10)
-        lossy = [fail(bed, *it, signal.SIGKILL) for it in all_of[6:]]
+        lossy = [fail(bed, *it, signal.SIGKILL)[0] for it in all_of[6:]]
     return {
-        "kill_median_s": (statistics.median(calm), 0.1),
+        "kill_median_s": (statistics.median(down for down, _ in calm), 0.1),
+        "kill_failed_median_s": (statistics.median(failed for _, failed in calm), 0.5),
         "kill_loss_median_s": (statistics.median(lossy), 1.5),
         "kill_loss_max_s": (max(lossy), math.inf),
         "hang_s": (hang, 5),
+        "hang_failed_s": (hang_failed, 5),
     }
 
 
@@ -79,10 +83,10 @@ def starved(program: Path) -> Figures:
         burn = f"taskset -c {cpu} timeout 40 sh -c 'while :; do :; done'"
         for burner in [host.start("burn", burn) for _ in range(4)]:
             burner.wait()
-        waited = Path(f"/proc/{host.agent.pid}/schedstat").read_text().split()[1]
+        waited = Path(f"/proc/{host.process.pid}/schedstat").read_text().split()[1]
         for how in (signal.SIGSTOP, signal.SIGCONT):
             host.signal_all(how)
             time.sleep(10)
         bed.until_all("/s0", "up")
-        blamed = {name for it in bed.hosts for name, _ in downs(it)}
+        blamed = {name for it in bed.hosts for name, _ in it.changes("state", "down")}
     return {"blamed": (len(blamed), 0), "agent_waited_s": (int(waited) / 1e9, math.inf)}

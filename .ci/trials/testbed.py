@@ -5,74 +5,65 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
+import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from agents import Agent
+from agents import until as until  # noqa: PLC0414 (the trials import it from here)
 
 RECIPES = Path(__file__).resolve().parents[2] / "phi-agent/recipes"
 
+SERVER = (
+    "$it = IO::Socket::INET->new(LocalPort => shift, Listen => 128, ReuseAddr => 1) or die;"
+    '$| = 1; print "pid=$$\\n"; $it->accept while 1'
+)
+
 # For each figure: its value, and the most that meets its goal.
 Figures = dict[str, tuple[float, float]]
-
-
-def until(holds: Callable[[], object], what: str, limit_s: float = 60, step_s: float = 0.1) -> None:
-    end = time.monotonic() + limit_s
-    while not holds():
-        if time.monotonic() > end:
-            raise TimeoutError(f"not within {limit_s} s: {what}")
-        time.sleep(step_s)
 
 
 def run(*words: str, text: str = "") -> str:
     return subprocess.run(words, input=text, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
-class Host:
+class Host(Agent):
     def __init__(self, bed: Path, number: int) -> None:
-        self.name, self.ip = f"n{number}", f"10.77.0.{number}"
-        self.mac = f"02:70:68:69:00:{number:02x}"
-        self.folder, self.namespace = bed / self.name, f"{bed.name}-{self.name}"
-        self.folder.mkdir()
-        self.env = {
-            "PATH": f"{bed}:{os.environ['PATH']}",
-            "PHI_CONFIG": "/dev/null",
-            "PHI_KEYS": f"{bed}/keys",
-            "PHI_SOCKET": f"{self.folder}/sock",
-        }
+        self.ip, self.mac = f"10.77.0.{number}", f"02:70:68:69:00:{number:02x}"
+        self.namespace = f"{bed.name}-n{number}"
+        self.reporters: list[subprocess.Popen[bytes]] = []
+        super().__init__(bed / f"n{number}", self.ip, f"ip netns exec {self.namespace}")
 
     def start(self, log: str, command: str) -> subprocess.Popen[bytes]:
         """Starts a shell command on this host, with its output in the file `log`."""
-        words = ["ip", "netns", "exec", self.namespace, "sh", "-c", f"exec {command}"]
+        words = [*self.prefix, "sh", "-c", f"exec {command}"]
         with (self.folder / log).open("a") as out:
             return subprocess.Popen(words, stdout=out, stderr=out, env=self.env, cwd=self.folder)
 
     def start_agent(self) -> None:
-        flags = f"--name {self.name} --bind {self.ip} --seed 10.77.0.1 --seed 10.77.0.2"
-        self.agent = self.start("phi.log", f"phi run {flags} --state-dir {self.folder}/state")
+        with (self.folder / "phi.log").open("a") as log:
+            self.launch("phi", "--seed", "10.77.0.1", "--seed", "10.77.0.2", log=log)
 
-    def stop_agent(self, how: signal.Signals) -> None:
-        self.agent.send_signal(how)
-        self.agent.wait()
-
-    def tell(self, name: str, text: str) -> str:
-        """Returns the answer of a Unix socket in this host's folder, or nothing."""
-        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as stream:
-            stream.settimeout(30)
-            stream.connect(str(self.folder / name))
-            stream.sendall(text.encode())
-            return stream.makefile(newline="").read()
-        return ""
-
-    def ask(self, request: str, body: str = "") -> Any:
-        text = f"{request} HTTP/1.0\r\ncontent-length: {len(body)}\r\n\r\n{body}"
-        return json.loads(self.tell("sock", text).partition("\r\n\r\n")[2] or "{}")
+    def start_server(self, name: str, port: int, flags: str = "", script: str = "") -> int:
+        """Starts one process that accepts connections, under `phi beat`. Returns its pid."""
+        log = self.folder / f"{name}.pid"
+        log.write_text("")
+        server = f"{script} perl -MIO::Socket -e '{SERVER}' {port}"
+        self.reporters.append(self.start(log.name, f"phi beat {name} {flags} -- {server}"))
+        until(lambda: "pid=" in log.read_text(), f"{name} listens")
+        return int(log.read_text().partition("pid=")[2].split()[0])
 
     def verdict(self, who: str) -> str:
         return str(self.ask(f"GET /v1/verdict?who={who}").get("state"))
+
+    def changes(self, field: str, value: object) -> list[tuple[str, float]]:
+        """Returns the service and the time of each event of this agent that has this value."""
+        events = self.ask("GET /v1/services?history=true")["events"]
+        return [(it["service"], int(it["mono_ns"]) / 1e9) for it in events if it[field] == value]
 
     def present(self) -> int:
         return int(self.ask("GET /v1/status").get("majority", {}).get("present", 0))
@@ -113,8 +104,14 @@ class Testbed:
         text = f"flush ruleset\ntable bridge phi {{\n{chain}\n}}\n"
         run("ip", "netns", "exec", self.hub, "nft", "-f", "-", text=text)
 
-    def cut_off(self, host: Host) -> None:
-        self.drop(f'iifname "{host.name}"', f'oifname "{host.name}"')
+    def cut_off(self, *hosts: Host) -> None:
+        self.drop(*(f'{way} "{host.name}"' for host in hosts for way in ("iifname", "oifname")))
+
+    def power_off(self, *hosts: Host) -> None:
+        """The links go first, because a host without power sends no last word."""
+        self.cut_off(*hosts)
+        for host in hosts:
+            host.signal_all(signal.SIGKILL)
 
     def traffic(self, seconds: float) -> float:
         """Returns the mean Ethernet bytes that a host sends per second."""
@@ -154,7 +151,7 @@ def testbed(program: Path, count: int) -> Iterator[Testbed]:
     """Yields hosts whose agents have met."""
     with network(count) as bed:
         (bed.folder / "phi").symlink_to(program.resolve())
-        bed.hosts[0].start("phi.log", "phi key new").wait()
+        bed.hosts[0].new_key(program)
         for host in bed.hosts:
             host.start_agent()
         until(lambda: all(host.present() == count for host in bed.hosts), "the agents meet")

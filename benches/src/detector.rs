@@ -5,7 +5,7 @@
 use anyhow::Result;
 use phi_core::model::Nanos;
 
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// A failure detector with one setting: a threshold.
 pub(crate) trait ThresholdDetector: Sized {

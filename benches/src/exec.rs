@@ -24,7 +24,7 @@ use phi_core::model::Nanos;
 
 use crate::detector::Running;
 use crate::detectors::Entry;
-use crate::trace::{Arrival, Trace};
+use crate::recording::{Arrival, Trace};
 
 /// The most thresholds of a program.
 const THRESHOLDS_MAX: usize = 1_000;

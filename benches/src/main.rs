@@ -8,11 +8,11 @@ mod longest;
 mod measure;
 mod networks;
 mod output;
+mod recording;
 mod replay;
 mod report;
 mod schedule;
 mod sweep;
-mod trace;
 mod traces;
 mod whatif;
 #[cfg(test)]

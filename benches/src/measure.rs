@@ -11,8 +11,8 @@ use phi_core::model::Nanos;
 use crate::detector::Running;
 use crate::detectors::Entry;
 use crate::longest::Longest;
+use crate::recording::{Arrival, Trace};
 use crate::schedule::delays_ns;
-use crate::trace::{Arrival, Trace};
 
 /// The detector learns from this many heartbeats at the start of a recording, but they are not
 /// scored.

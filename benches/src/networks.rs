@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use phi_bench::results::Recording;
 
 use crate::measure::Course;
-use crate::trace::Trace;
+use crate::recording::Trace;
 
 /// Recordings whose names start with the network, followed by several other parts.
 const KNOWN: [&str; 2] = ["cicv5g", "starlink"];

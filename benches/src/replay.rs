@@ -6,7 +6,7 @@ use phi_core::Timestamp;
 use phi_core::model::Nanos;
 
 use crate::detectors::Entry;
-use crate::trace::Trace;
+use crate::recording::Trace;
 
 /// Returns the timeout after each arrival (periods), and the number of false alarms.
 pub(crate) fn replay(entry: &Entry, threshold: f64, trace: &Trace) -> Result<(Vec<f64>, u64)> {

@@ -3,7 +3,7 @@
 //! A recording has only the observer's clock. So a delay here is the part that varies: the time
 //! beyond the fastest transit.
 
-use crate::trace::Trace;
+use crate::recording::Trace;
 
 /// How many arrivals before and after a heartbeat determine the offset of the schedule.
 const NEIGHBOURS: usize = 50;
@@ -56,7 +56,7 @@ mod tests {
     use phi_core::model::Nanos;
 
     use super::*;
-    use crate::trace::Arrival;
+    use crate::recording::Arrival;
 
     fn delays_of(sent: impl Iterator<Item = (u64, u64)>) -> Vec<f64> {
         let arrivals = sent

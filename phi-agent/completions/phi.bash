@@ -158,7 +158,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__beat)
-            opts="-h --watchdog --while --every --limit --ended-on --forget --child-of --socket --help"
+            opts="-h --watchdog --forking --while --every --grace --port --limit --ended-on --forget --back-within --child-of --child-pipe --child-blocks --child-ignores-pipe --socket --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -172,6 +172,14 @@ _phi() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --grace)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --port)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --limit)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -180,7 +188,19 @@ _phi() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --back-within)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --child-of)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --child-pipe)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --child-blocks)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1054,7 +1074,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__wait)
-            opts="-h --majority --for --timeout --socket --help up down"
+            opts="-h --majority --for --timeout --socket --help up down failed"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -62,12 +62,19 @@ complete -c phi -n "__fish_phi_using_subcommand services" -l json -d 'Print JSON
 complete -c phi -n "__fish_phi_using_subcommand services" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand beat" -l while -d 'The service is up while this shell command succeeds' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l every -d 'Time between two heartbeats or checks [default: 1s]' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l grace -d 'The service is down if it is still starting, ended or late after its interval plus this time' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l port -d 'The TCP port of the service, which other hosts try if this host or `phi beat` is lost' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l limit -d 'A check that takes longer is killed, and fails' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l ended-on -d 'This exit status of the check means "ended", as for a role that another host has now' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l back-within -d 'Maintenance: the service is unknown and raises no alarm for so long; 0s ends that' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l child-of -d 'Become the program, and die with this parent' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l child-pipe -d 'A pipe that gets a byte if the program cannot start' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l child-blocks -d 'A signal that the program starts with blocked' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand beat" -l watchdog -d 'The program must also send WATCHDOG=1, as for systemd'
+complete -c phi -n "__fish_phi_using_subcommand beat" -l forking -d 'The program puts itself in the background: follow its processes to their end'
 complete -c phi -n "__fish_phi_using_subcommand beat" -l forget -d 'Remove the service from the lists of all hosts'
+complete -c phi -n "__fish_phi_using_subcommand beat" -l child-ignores-pipe -d 'The program starts with SIGPIPE ignored'
 complete -c phi -n "__fish_phi_using_subcommand beat" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand wait" -l for -d 'The state must last so long, without any doubt, while this command runs' -r
 complete -c phi -n "__fish_phi_using_subcommand wait" -l timeout -d 'Give up after this time; 0s asks once [default: never]' -r

@@ -46,22 +46,15 @@ const AGENT: &[&[&str]] = &[
     &["settings"],
     &["cli"],
 ];
-/// Imports from a higher floor that are allowed. `error` names a limit, and `model` only lists what
-/// the tests need.
-const ALLOWED_UP: [(&str, &str); 2] =
-    [("phi-core/src/error.rs", "ported"), ("phi-core/src/model/mod.rs", "snapshot")];
 
 /// Imports that close a cycle and are tolerated. Remove entries; add none.
 const BACK_EDGES: &[(&str, &str)] = &[
-    ("benches/speed::accrual", "benches/speed::linked"),
     ("phi-agent::api::peer", "phi-agent::api::places"),
     ("phi-agent::cli::reload", "phi-agent::cli::run"),
     ("phi-agent::settings::sources", "phi-agent::settings::environment"),
     ("phi-agent::settings::sources", "phi-agent::settings::settings_file"),
     ("phi-agent::sim::network::effect", "phi-agent::sim::network::rule"),
     ("phi-agent::wire::rumor", "phi-agent::wire::message"),
-    ("phi-core::error", "phi-core::ported"),
-    ("phi-core::model", "phi-core::snapshot"),
 ];
 
 fn root() -> PathBuf {
@@ -151,9 +144,8 @@ fn upward_imports(
         let Some(mine) = floor(floors, own) else { continue };
         for other in imports(production(text), prefix) {
             let path = path.display().to_string();
-            let allowed = ALLOWED_UP.contains(&(path.as_str(), other.as_str()));
             let up = floor(floors, &other).is_some_and(|other| other > mine);
-            if up && !allowed {
+            if up {
                 found.push(format!("{path} imports {other} from a higher floor"));
             }
         }

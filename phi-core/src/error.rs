@@ -5,8 +5,7 @@
 use core::fmt;
 use core::time::Duration;
 
-use crate::ported::CAPACITY_MAX;
-use crate::time::INTERVAL_MAX;
+use crate::time::{CAPACITY_MAX, INTERVAL_MAX};
 
 /// A parameter that is out of its range. Nothing was created.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -63,6 +63,11 @@ impl fmt::Display for Timestamp {
 /// interval counts as this one.
 pub const INTERVAL_MAX: Nanos = Nanos::new(1 << 50);
 
+/// The highest number of intervals in a window.
+///
+/// With this limit and [`INTERVAL_MAX`] no sum overflows: Σx ≤ 2⁶³, n·Σx² ≤ 2¹²⁶.
+pub const CAPACITY_MAX: usize = 8_192;
+
 /// A length of time in nanoseconds (ns, 0 to 2⁶⁴ − 1).
 ///
 /// Models use it instead of [`Duration`], because it needs no conversion for calculations. Longer

@@ -1,16 +1,16 @@
 //! Fuzz target: any bytes give an error, or arrivals in order of time with distinct numbers.
 #![no_main]
 
-#[path = "../../src/trace/mod.rs"]
+#[path = "../../src/recording/mod.rs"]
 #[expect(unused, reason = "only the readers are fuzzed")]
-mod trace;
+mod recording;
 
 use std::collections::BTreeSet;
 
 use phi_core::model::Nanos;
-use trace::Options;
-use trace::lines::Lines;
-use trace::reader::Reader;
+use recording::Options;
+use recording::lines::Lines;
+use recording::reader::Reader;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let column = |name: &str| Some(name.to_owned());

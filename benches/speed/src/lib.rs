@@ -7,6 +7,7 @@
 
 pub mod accrual;
 pub mod cases;
+mod interface;
 #[cfg(feature = "rivals")]
 pub mod linked;
 pub mod models;

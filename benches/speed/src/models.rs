@@ -10,7 +10,7 @@ use phi_core::model::Model;
 use phi_core::ported::{Normal, NormalConfig};
 use phi_core::{Calibrated, Detector, Heartbeat, Responsive, Timestamp};
 
-use crate::accrual::{AccrualDetector, Measure, Plan, Setup, Visitor, WINDOW};
+use crate::interface::{AccrualDetector, Measure, Plan, Setup, Visitor, WINDOW};
 
 /// Calls `visitor` with each model, in the order of tables.
 pub fn visit(visitor: &mut impl Visitor) {

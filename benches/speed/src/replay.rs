@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Result;
 use phi_core::Timestamp;
 
-use crate::accrual::{AccrualDetector, Setup, WINDOW};
+use crate::interface::{AccrualDetector, Setup, WINDOW};
 
 /// The sender promises one heartbeat per second.
 pub const SETUP: Setup =
@@ -142,7 +142,7 @@ pub fn full<D: AccrualDetector>(mut detector: D, sender: u64) -> D {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::accrual::Plan;
+    use crate::interface::Plan;
 
     /// Goal: the sender has the documented interval and deviation, and silences are plausible.
     #[test]

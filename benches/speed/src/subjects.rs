@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use phi_core::{Config, Peers, Threshold, Timestamp};
 
-use crate::accrual::{AccrualDetector, EmptyLoop, Setup};
+use crate::interface::{AccrualDetector, EmptyLoop, Setup};
 use crate::replay::{Operation, SETUP};
 
 /// The number of subjects.

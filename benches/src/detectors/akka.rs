@@ -22,7 +22,7 @@ use phi_core::model::Nanos;
 use phi_core::ported::Window;
 
 use super::{ThresholdDetector, decades, float_ns, levels_of_phi, to_nanos};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 const WINDOW: usize = 1_000;
 

@@ -23,7 +23,7 @@ use phi_core::model::Nanos;
 
 use super::recent::Recent;
 use super::{ThresholdDetector, decades, to_nanos};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 const GAMMA: f64 = 0.1;
 

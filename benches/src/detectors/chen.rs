@@ -20,7 +20,7 @@ use phi_core::model::Nanos;
 
 use super::recent::Recent;
 use super::{ThresholdDetector, decades, to_nanos};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The detector with `WINDOW` arrivals. The period is estimated if `ESTIMATED` is set, else
 /// nominal.

@@ -24,7 +24,7 @@ use phi_core::ported::{Exponential, ExponentialConfig};
 use phi_core::{Detector, Timestamp};
 
 use super::{ThresholdDetector, model, periods};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 const WINDOW: usize = 1_000;
 

@@ -12,7 +12,7 @@ use anyhow::Result;
 use phi_core::model::Nanos;
 
 use super::{ThresholdDetector, periods, to_nanos};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The detector. It stores the nominal period (ns).
 pub(crate) struct Constant(f64);

@@ -20,7 +20,7 @@ use phi_core::ported::Window;
 use phi_core::ported::tail::normal_phi_inverse;
 
 use super::{ThresholdDetector, float_ns, levels_of_phi, to_nanos};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The detector with a window of `WINDOW` intervals.
 pub(crate) struct Hayashibara<const WINDOW: usize> {

@@ -18,7 +18,7 @@ use phi_core::model::Nanos;
 use phi_speed::accrual::{AccrualDetector, Setup, Visitor, visit_linked};
 
 use super::{Entry, ThresholdDetector, levels_of_phi};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The search for a timeout stops at 2⁻¹² of it.
 const PRECISION_BITS: u32 = 12;

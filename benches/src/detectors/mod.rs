@@ -30,7 +30,7 @@ pub(crate) use self::preset::presets;
 
 use self::model::WithModel;
 use crate::detector::{Running, ThresholdDetector};
-use crate::trace::Trace;
+use crate::recording::Trace;
 
 /// Returns all detectors, in the order of tables. They are compared with the first one, the fixed
 /// timeout.

@@ -7,7 +7,7 @@ use phi_core::model::{Model, Nanos};
 use phi_core::{Detector, Threshold, Timestamp};
 
 use super::ThresholdDetector;
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// A model of `phi-core` with its parameters.
 pub(crate) trait ModelChoice {

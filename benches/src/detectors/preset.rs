@@ -16,7 +16,7 @@ use phi_core::model::{Model, Nanos};
 use phi_core::{Calibrated, Detector, Responsive, Timestamp};
 
 use super::{Entry, ThresholdDetector, constant, model};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The threshold of both presets.
 pub(super) const THRESHOLD: f64 = 4.0;

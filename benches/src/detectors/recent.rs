@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use phi_core::model::Nanos;
 
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The last `WINDOW` arrivals with exact sums.
 ///

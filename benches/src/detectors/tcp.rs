@@ -19,7 +19,7 @@ use phi_core::Timestamp;
 use phi_core::model::Nanos;
 
 use super::{ThresholdDetector, decades, to_nanos};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The detector.
 pub(crate) struct Tcp {

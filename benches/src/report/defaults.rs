@@ -11,8 +11,8 @@ use rayon::prelude::*;
 use crate::detectors::{Entry, presets};
 use crate::networks::Set;
 use crate::output::six_digits;
+use crate::recording::{Arrival, Trace};
 use crate::replay::replay;
-use crate::trace::{Arrival, Trace};
 
 /// The age of the oldest peer in the picture (heartbeats).
 pub(super) const AGE_MAX: u64 = 100_000;

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
     use crate::compare::compare;
     use crate::detectors::all;
-    use crate::trace::Trace;
+    use crate::recording::Trace;
     use crate::worlds::World;
 
     fn trace(world: &str, name: &str, kind: &str) -> Trace {

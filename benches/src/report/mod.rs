@@ -31,7 +31,7 @@ use crate::compare::compare;
 use crate::detectors::{Entry, all};
 use crate::networks::Set;
 use crate::output::{keep_inputs, write_file};
-use crate::trace::{Input, Options, Trace};
+use crate::recording::{Input, Options, Trace};
 use crate::{exec, whatif};
 
 /// The results in the documents: thresholds chosen on the known recordings, and tried on others.

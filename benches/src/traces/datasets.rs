@@ -3,9 +3,9 @@
 
 use serde::Serialize;
 
-use crate::trace::Options;
-use crate::trace::decimal::Unit;
-use crate::trace::fields::Delimiter;
+use crate::recording::Options;
+use crate::recording::decimal::Unit;
+use crate::recording::fields::Delimiter;
 
 /// One published data set.
 #[derive(Serialize)]

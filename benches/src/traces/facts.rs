@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::histogram::Histogram;
-use crate::trace::reader::Reader;
+use crate::recording::reader::Reader;
 
 /// The contents of one recording.
 #[derive(Debug, Serialize)]

@@ -10,12 +10,12 @@ use serde::Serialize;
 
 use super::datasets::{DATA_SETS, DataSet};
 use crate::output::{keep_inputs, print_json};
-use crate::trace::lines::Lines;
-use crate::trace::log::{Kind, Log};
-use crate::trace::reader::Reader;
-use crate::trace::series::Counts;
-use crate::trace::writer::Writer;
-use crate::trace::{Header, Options, ping, table};
+use crate::recording::lines::Lines;
+use crate::recording::log::{Kind, Log};
+use crate::recording::reader::Reader;
+use crate::recording::series::Counts;
+use crate::recording::writer::Writer;
+use crate::recording::{Header, Options, ping, table};
 
 const EXAMPLES: &str = "Examples:
   # columns by name; without sequence numbers, the lines are numbered
@@ -177,7 +177,7 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::trace::Trace;
+    use crate::recording::Trace;
 
     #[derive(Parser)]
     struct Line {

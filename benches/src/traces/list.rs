@@ -14,7 +14,7 @@ use super::datasets::{DATA_SETS, DataSet};
 use super::facts::Facts;
 use super::show::span;
 use crate::output::{print_json, three_digits};
-use crate::trace::included_readers;
+use crate::recording::included_readers;
 
 /// List the included recordings and published data sets
 #[derive(clap::Args)]

@@ -1,6 +1,6 @@
 //! The command `traces`: lists, shows and imports recordings.
 //!
-//! [`trace`](crate::trace) reads and writes the format.
+//! [`recording`](crate::recording) reads and writes the format.
 
 mod datasets;
 mod facts;

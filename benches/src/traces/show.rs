@@ -11,8 +11,8 @@ use serde::Serialize;
 use super::facts::Facts;
 use super::histogram::Row;
 use crate::output::{print_json, three_digits};
-use crate::trace::reader::Reader;
-use crate::trace::{Options, included_readers};
+use crate::recording::reader::Reader;
+use crate::recording::{Options, included_readers};
 
 /// The number of rows in the histogram.
 const ROWS: usize = 24;

@@ -11,7 +11,7 @@ use super::words::span;
 use crate::detectors::all;
 use crate::measure::{Course, measure};
 use crate::output::six_digits;
-use crate::trace::Trace;
+use crate::recording::Trace;
 
 /// The wanted time is at most this many times as long as the shortest recording.
 const BEYOND_MAX: f64 = 100.0;

@@ -22,7 +22,7 @@ use self::outages::Outage;
 pub(crate) use self::words::in_words;
 use crate::measure::Course;
 use crate::output::{print_json, six_digits};
-use crate::trace::{Input, Options};
+use crate::recording::{Input, Options};
 
 /// The default of `--outage`.
 const OUTAGE: Duration = Duration::from_secs(10);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 use serde::Serialize;
 
-use crate::trace::{Arrival, Trace};
+use crate::recording::{Arrival, Trace};
 
 /// The rate of random losses is estimated for this many arrivals at a time.
 const BLOCK: usize = 100;

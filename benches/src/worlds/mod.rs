@@ -10,7 +10,7 @@ use phi_core::model::Nanos;
 
 use self::draw::Delay;
 use self::sender::{Loss, Sender};
-use crate::trace::Trace;
+use crate::recording::Trace;
 
 /// The nominal time between two heartbeats.
 const PERIOD: Nanos = Nanos::new(100_000_000);

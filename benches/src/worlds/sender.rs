@@ -6,7 +6,7 @@ use phi_core::Timestamp;
 use phi_core::model::Nanos;
 
 use super::draw::{Delay, Rng};
-use crate::trace::Arrival;
+use crate::recording::Arrival;
 
 /// The faults. Lengths are in periods, probabilities are per heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq)]

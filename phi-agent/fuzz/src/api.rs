@@ -127,7 +127,7 @@ pub(crate) fn run(input: Input) {
             *served = None;
             return;
         }
-        // Streams of earlier requests keep their places for some seconds, so 503 is legal.
+        // Streams of half-closed requests keep their places for some seconds, so 503 is legal.
         let has_status = [&b"HTTP/1.1 "[..], b"HTTP/1.0 "].iter().any(|it| answer.starts_with(it));
         let is_fault = answer.get(9) == Some(&b'5') && answer.get(9..12) != Some(b"503");
         let is_legal = has_status && !is_fault;

@@ -7,6 +7,7 @@ mod datagram;
 mod lies;
 mod node;
 mod records;
+mod services;
 #[path = "../../tests/node/world.rs"]
 #[expect(dead_code, reason = "the tests of the node use all of it")]
 mod world;
@@ -20,11 +21,12 @@ use phi_agent::wire::Kind;
 pub type Target = fn(&[u8]);
 
 /// All targets, by name.
-pub const TARGETS: [(&str, Target); 4] = [
+pub const TARGETS: [(&str, Target); 5] = [
     ("fuzz_datagram", datagram),
     ("fuzz_node", node),
     ("fuzz_api", api),
     ("fuzz_records", records),
+    ("fuzz_services", services),
 ];
 
 /// Runs one input of the target `fuzz_datagram`.
@@ -45,6 +47,16 @@ pub fn api(data: &[u8]) {
 /// Sends damaged and made-up records between members.
 pub fn records(data: &[u8]) {
     run(data, records::run);
+}
+
+/// Runs an agent with made-up saved services and reports.
+pub fn services(data: &[u8]) {
+    run(data, services::run);
+}
+
+/// Returns whether members understand the record that `fuzz_records` damages.
+pub fn is_record_understood() -> bool {
+    records::is_understood()
 }
 
 /// Returns a real datagram of each kind.

@@ -1,5 +1,6 @@
 //! Damaged and made-up records from a member: nothing panics, and the owners correct them all.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
@@ -8,9 +9,9 @@ use phi_agent::wire::{HEADER_LEN, Labels, Pass};
 use crate::world::{World, addr, config, id};
 
 const MEMBERS: [u8; 3] = [1, 2, 3];
+/// A dead member, so that the records of witnesses have a subject.
+const ABSENT: u8 = 4;
 const KIND: u8 = 17;
-/// A record with one service and one result of a host check.
-const RECORD: [u8; 16] = [2, 3, 7, 1, 2, b'p', b'g', 5, 9, 2, 4, 4, 1, 7, 1, 1];
 
 #[derive(Arbitrary, Debug)]
 pub(crate) struct Input(#[arbitrary(with = crate::rest)] Vec<(u8, Body)>);
@@ -30,28 +31,69 @@ enum Body {
     },
 }
 
+/// A cluster, and the datagrams with records that its members have sent.
+struct Scene {
+    world: World,
+    real: Vec<(SocketAddr, u8, Vec<u8>)>,
+}
+
 pub(crate) fn run(Input(events): Input) {
-    let labels = Labels::new([("a".parse().expect("a name"), "b".into())].into()).expect("legal");
-    let mut world = World::new();
-    let now = world.now;
-    for host in MEMBERS {
-        world.start(host, config(host, 1), &[addr(1)]);
-        world.host_mut(host).node.set_labels(labels.clone(), now);
-    }
-    world.run(Duration::from_secs(3));
-    let real: Vec<_> = world.transmissions.iter().filter(|it| it.2[1] == KIND).cloned().collect();
+    let mut scene = Scene::new();
     for (which, body) in events {
-        let (from, to, bytes) = &real[usize::from(which) % real.len()];
+        scene.send(which, body);
+    }
+    scene.world.run(Duration::from_secs(10));
+    assert!(scene.has_true_labels());
+}
+
+/// Returns whether the intact record changes what a member knows.
+pub(crate) fn is_understood() -> bool {
+    let mut scene = Scene::new();
+    (0..3).any(|owner| {
+        scene.deliver(0, Body::Chunk { owner, counter: u32::MAX / 2, part: 0, damage: Vec::new() });
+        !scene.has_true_labels()
+    })
+}
+
+impl Scene {
+    fn new() -> Self {
+        let mut world = World::new();
+        let now = world.now;
+        for host in MEMBERS.into_iter().chain([ABSENT]) {
+            world.start(host, config(host, 1), &[addr(1)]);
+            world.host_mut(host).node.set_labels(labels(), now);
+        }
+        world.run(Duration::from_secs(3));
+        world.kill(ABSENT);
+        world.run(Duration::from_secs(3));
+        let real = world.transmissions.iter().filter(|it| it.2[1] == KIND && it.0 != addr(ABSENT));
+        let real = real.filter_map(|(from, to, bytes)| {
+            Some((*from, MEMBERS.into_iter().find(|host| addr(*host) == *to)?, bytes.clone()))
+        });
+        Self { real: real.collect(), world }
+    }
+
+    fn send(&mut self, which: u8, body: Body) {
+        self.deliver(which, body);
+        self.world.run(Duration::from_millis(10));
+    }
+
+    fn deliver(&mut self, which: u8, body: Body) {
+        let (from, to, bytes) = &self.real[usize::from(which) % self.real.len()];
         let (header, rest) = bytes.split_at(HEADER_LEN);
         let (old, pass) = rest.split_at(rest.len() - Pass::LEN);
-        let to = MEMBERS.into_iter().find(|host| addr(*host) == *to).expect("a member");
-        world.deliver(to, *from, &[header, &body.bytes(old), pass].concat());
-        world.run(Duration::from_millis(10));
+        self.world.deliver(*to, *from, &[header, &body.bytes(old), pass].concat());
     }
-    world.run(Duration::from_secs(10));
-    for member in MEMBERS.into_iter().flat_map(|host| world.host(host).node.members()) {
-        assert_eq!(member.labels, labels, "of {}", member.name);
+
+    /// A dead member cannot correct its record.
+    fn has_true_labels(&self) -> bool {
+        let known = MEMBERS.into_iter().flat_map(|host| self.world.host(host).node.members());
+        known.filter(|it| it.id != id(ABSENT)).all(|it| it.labels == labels())
     }
+}
+
+fn labels() -> Labels {
+    Labels::new([("a".parse().expect("a name"), "b".into())].into()).expect("legal")
 }
 
 impl Body {
@@ -60,15 +102,38 @@ impl Body {
             Self::Any(bytes) => bytes,
             Self::Damaged(damage) => damaged(real, &damage),
             Self::Chunk { owner, counter, part, damage } => {
-                let owner = id(1 + owner % 3).to_bits().to_le_bytes();
-                let place = [part & 1, 1 + (part >> 1 & 1), RECORD.len() as u8];
-                let (counter, record) = (counter.to_le_bytes(), damaged(&RECORD, &damage));
-                let list =
-                    [&[1, 1, 254][..], &owner, &[1, 0, 252], &counter, &place, &record].concat();
-                [&[0, 2, 2, 0, 4, list.len() as u8][..], &list].concat()
+                let (counter, record) = (counter.to_le_bytes(), damaged(&record(), &damage));
+                let place = [part & 1, 1 + (part >> 1 & 1), record.len() as u8];
+                let owner = encoded_id(1 + owner % 3);
+                let list = [&[1, 1][..], &owner, &[1, 0, 252], &counter, &place, &record].concat();
+                // The last field says that the receiver's host answers the host check.
+                [&[0, 3, 2, 0, 4, list.len() as u8][..], &list, &[6, 0]].concat()
             }
         }
     }
+}
+
+/// Returns a record with a service, and with all that a witness says about the absent member.
+fn record() -> Vec<u8> {
+    let about_absent = |rest: &[u8]| [&[1][..], &encoded_id(ABSENT), rest].concat();
+    let fields = [
+        (2, vec![1, 1, b'a', 1, b'z']),
+        (3, vec![1, 2, b'p', b'g', 5, 9, 2]),
+        (4, about_absent(&[1, 1])),
+        (5, vec![1, 3, 1, 1, 81, 60, 2, b'h', b'i']),
+        (6, about_absent(&[1, 0, 1, 0, 4, 1, 81, 4])),
+        (7, about_absent(&[])),
+        (8, Vec::new()),
+        (9, Vec::new()),
+        (10, Vec::new()),
+    ];
+    let count = fields.len() as u8;
+    let fields = fields.map(|(kind, value)| [vec![kind, value.len() as u8], value].concat());
+    [vec![count], fields.concat()].concat()
+}
+
+fn encoded_id(host: u8) -> Vec<u8> {
+    [&[254][..], &id(host).to_bits().to_le_bytes()].concat()
 }
 
 fn damaged(bytes: &[u8], damage: &[(u8, u8)]) -> Vec<u8> {

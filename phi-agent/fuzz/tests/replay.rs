@@ -25,3 +25,9 @@ fn agents_keep_their_promises() {
         replay(target, run);
     }
 }
+
+/// Goal: damage reaches the fields of a record, because the intact one is legal.
+#[test]
+fn the_record_for_damage_is_legal() {
+    assert!(phi_agent_fuzz::is_record_understood());
+}

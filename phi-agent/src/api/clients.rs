@@ -100,7 +100,8 @@ impl Client {
 
     /// Returns the user of the client.
     pub(super) fn peer(&self) -> Peer {
-        Peer { uid: self.uid, streams: Arc::clone(&self.place.streams) }
+        let pid = self.stream.peer_cred().ok().and_then(|it| it.pid()).filter(|pid| *pid > 0);
+        Peer { uid: self.uid, pid, streams: Arc::clone(&self.place.streams) }
     }
 
     /// Returns `result`, or an error if it is pending and the timeout has expired.
@@ -114,6 +115,17 @@ impl Client {
             return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
         }
         result
+    }
+
+    /// Returns whether the client has closed its connection during the response. Wakes the task
+    /// when it does.
+    ///
+    /// A client that has closed only its own side still reads. Only a write tells the two apart.
+    fn has_left(&self, cx: &mut Context<'_>) -> bool {
+        let is_broken = |error: io::Error| error.kind() == io::ErrorKind::BrokenPipe;
+        self.timeout.is_none()
+            && self.stream.poll_read_ready(cx).is_ready()
+            && self.stream.try_write(&[]).is_err_and(is_broken)
     }
 }
 
@@ -144,6 +156,10 @@ impl AsyncWrite for Client {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // The server flushes whenever its task wakes, also if a stream has no new line.
+        if self.has_left(cx) {
+            return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+        }
         Pin::new(&mut self.stream).poll_flush(cx)
     }
 

@@ -14,7 +14,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::visible::visible;
 
 /// After this time without another line, the client gets [`KEEP_ALIVE`]. Only a failed write shows
-/// that a client has left.
+/// that a client has left after it closed its own side.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
 const KEEP_ALIVE: &[u8] = b"{\"event\":\"keep-alive\"}\n";

@@ -15,7 +15,7 @@ use prometheus_client::registry::{Registry, Unit};
 use super::exposition::Format;
 use crate::driver::{MemberObservation, Observation, finite};
 use crate::proto::{DropReason, Liveness, Standing};
-use crate::services::ServiceState;
+use crate::services::{ServiceObservation, ServiceState};
 
 /// The most members that are down with a series of their own.
 const DOWN_MAX: usize = 256;
@@ -90,10 +90,14 @@ impl Metrics {
             [ServiceState::Up, ServiceState::Down, ServiceState::Ended, ServiceState::Unknown];
         let counts = states.map(|it| ([("state", it.as_str())], count_as_f64(with(it).count())));
         out.gauges("services", "Services of all members, by state", None, counts)?;
-        let down = with(ServiceState::Down).take(DOWN_MAX);
-        let down =
-            down.map(|it| ([("member", it.member.as_str()), ("name", it.name.as_str())], 1.0));
-        out.gauges("service_down", "Services that are down, until they return", None, down)
+        let series = |is_wanted: fn(&&ServiceObservation) -> bool| {
+            let all = self.seen.services.iter().filter(is_wanted).take(DOWN_MAX);
+            all.map(|it| ([("member", it.member.as_str()), ("name", it.name.as_str())], 1.0))
+        };
+        let down = series(|it| it.is_alarm());
+        out.gauges("service_down", "Services that are down, until they return", None, down)?;
+        let help = "Services with evidence of a failure, until they return";
+        out.gauges("service_failed", help, None, series(|it| it.failed))
     }
 
     fn write_neighbours(&self, out: &mut Writer<'_>) -> fmt::Result {

@@ -14,6 +14,8 @@ use super::problem::Problem;
 #[derive(Clone, Debug)]
 pub(super) struct Peer {
     pub(super) uid: u32,
+    /// Its process, if the agent can see that.
+    pub(super) pid: Option<i32>,
     /// Places for streams of this user.
     pub(super) streams: Arc<Semaphore>,
 }
@@ -47,8 +49,9 @@ mod tests {
     #[test]
     fn only_root_and_the_agents_user_may_control_it() {
         let streams = Arc::new(Semaphore::new(0));
-        let permits =
-            |uid| Peer { uid, streams: Arc::clone(&streams) }.check_may_control(990).is_ok();
+        let permits = |uid| {
+            Peer { uid, pid: None, streams: Arc::clone(&streams) }.check_may_control(990).is_ok()
+        };
         assert_eq!([0, 990, 1_000].map(permits), [true, true, false]);
     }
 }

@@ -110,6 +110,9 @@ impl Problem {
             Self::Service(ServiceError::TooMany) => {
                 (StatusCode::CONFLICT, "too-many-services", "Too many services")
             }
+            Self::Service(ServiceError::Reported) => {
+                (StatusCode::CONFLICT, "already-reported", "Service has another reporter")
+            }
             Self::Service(ServiceError::Unknown) => {
                 (StatusCode::NOT_FOUND, "no-such-service", "Service not found")
             }

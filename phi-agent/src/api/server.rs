@@ -271,7 +271,10 @@ async fn leave(
     peer.check_may_control(nix::unistd::geteuid().as_raw())?;
     let request = LeaveRequest::parse(&body?).map_err(Problem::BadBody)?;
     let back_within = request.back_within().map_err(Problem::BadBody)?;
-    agent.leave(back_within).await?;
+    match back_within {
+        Some(time) => agent.leave_for_maintenance(time).await?,
+        None => agent.leave(None).await?,
+    }
     Ok(Json(LeaveResponse::new(back_within)))
 }
 

@@ -6,7 +6,7 @@ use serde::de::IgnoredAny;
 use super::ask_error::AskError;
 use super::client::{ApiClient, Lines};
 use crate::ident::Name;
-use crate::services::verdict::Who;
+use crate::services::verdict::{Question, Who};
 use crate::views::services::{BeatRequest, ServicesView, VerdictView};
 
 impl ApiClient {
@@ -33,9 +33,19 @@ impl ApiClient {
         self.fetch(request, Vec::new()).await.map(|IgnoredAny| ())
     }
 
-    pub(crate) async fn verdict(&self, who: Option<&Who>) -> Result<VerdictView, AskError> {
-        let query = who.map(|who| format!("?who={who}")).unwrap_or_default();
-        self.get(&format!("/v1/verdict{query}")).await.map_err(too_old)
+    pub(crate) async fn verdict(
+        &self,
+        who: Option<&Who>,
+        question: Question,
+    ) -> Result<VerdictView, AskError> {
+        let failed = if question == Question::Failure { "&failed=true" } else { "" };
+        let query = who.map(|who| format!("?who={who}{failed}")).unwrap_or_default();
+        self.get(&format!("/v1/verdict{query}")).await.map_err(|mut error| {
+            if let AskError::Refused { status: status @ 400, .. } = &mut error {
+                *status = 404; // it does not know the question
+            }
+            too_old(error)
+        })
     }
 }
 

@@ -1,5 +1,6 @@
 //! The routes for services and verdicts.
 
+use std::num::NonZeroU16;
 use std::time::Duration;
 
 use axum::Router;
@@ -18,7 +19,8 @@ use super::peer::Peer;
 use super::problem::Problem;
 use crate::driver::{Handle, ServiceEvents, Stopped};
 use crate::ident::Name;
-use crate::services::{Beat, ServiceError};
+use crate::services::verdict::Question;
+use crate::services::{Beat, Reporter, ServiceError, ServiceReason, Source, TIME_MAX};
 use crate::views::services::{BeatRequest, ServiceEventView, ServicesView, VerdictView};
 
 #[derive(Debug, Default, Deserialize)]
@@ -31,6 +33,8 @@ struct ListQuery {
 #[serde(deny_unknown_fields)]
 struct VerdictQuery {
     who: Option<String>,
+    #[serde(default)]
+    failed: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -67,17 +71,55 @@ async fn beat(
 ) -> Result<Json<Done>, Problem> {
     let (name, body) = (name(&path?)?, body?);
     let request = serde_json::from_slice(if body.is_empty() { b"{}" } else { &body });
-    let BeatRequest { every_s, reason, code } = request.map_err(|error| {
+    let request: BeatRequest = request.map_err(|error| {
         Problem::BadBody(format!("{error}; send {{\"every_s\": 1}}, or an empty body"))
     })?;
-    if !reason.is_reportable() {
+    match time("back_within_s", request.back_within_s)? {
+        Some(_)
+            if (BeatRequest { back_within_s: None, ..request.clone() })
+                != BeatRequest::default() =>
+        {
+            return Err(Problem::BadBody("back_within_s must be the only field".to_owned()));
+        }
+        Some(time) => agent.maintain_service((name, peer.uid), time).await?,
+        None => agent.report_service(report(name, request, &peer)?).await?,
+    }
+    Ok(Json(Done {}))
+}
+
+fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem> {
+    let BeatRequest { every_s, reason, code, grace_s, port, reporter, evidence, .. } = request;
+    let is_hung = reason == ServiceReason::Silent && reporter.is_some();
+    if !reason.is_reportable() && !is_hung {
         let legal = "alive, starting, ended, failed, exited, killed, check-failed or check-timeout";
         return Err(Problem::BadBody(format!("the reason must be {legal}")));
     }
+    // `phi beat` of version 0.2.0 sends an interval and a code in each report, and nothing newer.
+    let is_old = BeatRequest { every_s, reason, code, ..BeatRequest::default() } == request;
+    let source = match reporter {
+        Some(token) => Source::Reporter(Reporter { token, pid: peer.pid }),
+        None if is_old && every_s.is_some() && code.is_some() => Source::Unknown,
+        None => Source::Own,
+    };
     let every = every_s.map(Duration::try_from_secs_f64).transpose();
-    let every = every.map_err(|_| ServiceError::Interval)?;
-    agent.report_service(Beat { name, uid: peer.uid, every, reason, code }).await?;
-    Ok(Json(Done {}))
+    let no_port = || Problem::BadBody("the port must be 1 to 65535".to_owned());
+    Ok(Beat {
+        source,
+        every: every.map_err(|_| ServiceError::Interval)?,
+        grace: time("grace_s", grace_s)?,
+        port: port.map(|port| NonZeroU16::new(port).ok_or_else(no_port)).transpose()?,
+        code: code.unwrap_or(0),
+        message: request.message.unwrap_or_default(),
+        is_evidence: evidence.unwrap_or(source == Source::Own),
+        is_last: request.last,
+        ..Beat::own(name, peer.uid, reason)
+    })
+}
+
+fn time(field: &str, seconds: Option<f64>) -> Result<Option<Duration>, Problem> {
+    let legal = |seconds| Duration::try_from_secs_f64(seconds).ok().filter(|it| *it <= TIME_MAX);
+    let wrong = || Problem::BadBody(format!("{field} must be 0 to 32 days, in seconds"));
+    seconds.map(|seconds| legal(seconds).ok_or_else(wrong)).transpose()
 }
 
 async fn remove(
@@ -97,9 +139,14 @@ async fn verdict(
     State(agent): State<Handle>,
     query: Result<Query<VerdictQuery>, QueryRejection>,
 ) -> Result<Json<VerdictView>, Problem> {
-    let who = query?.who.as_deref().map(str::parse).transpose().map_err(Problem::BadQuery)?;
-    let (verdict, now) = agent.verdict(who).await?;
-    Ok(Json(VerdictView::new(verdict, now)))
+    let Query(VerdictQuery { who, failed }) = query?;
+    let who = who.as_deref().map(str::parse).transpose().map_err(Problem::BadQuery)?;
+    if failed && who.is_none() {
+        return Err(Problem::BadQuery("`failed` needs `who`".to_owned()));
+    }
+    let question = if failed { Question::Failure } else { Question::State };
+    let (verdict, now) = agent.verdict(who, question).await?;
+    Ok(Json(VerdictView::new(verdict, question, now)))
 }
 
 async fn follow(

@@ -54,8 +54,10 @@ Examples:
   phi events -f --services --exec ./on-change
 
 A program of --exec gets the event as JSON on standard input, and in the variables PHI_EVENT,
-PHI_EVENT_MEMBER, PHI_EVENT_SERVICE, PHI_EVENT_REASON and PHI_EVENT_ADDR. It gets a `snapshot` and,
-with services, a `service-snapshot` at the start and after each `gap`.
+PHI_EVENT_MEMBER, PHI_EVENT_SERVICE, PHI_EVENT_REASON, PHI_EVENT_ADDR and PHI_EVENT_FAILED (1 or 0).
+It gets a `snapshot` and, with services, a `service-snapshot` at the start and after each `gap`.
+With --exec, the command waits for an absent agent, and ignores SIGHUP. After SIGTERM or SIGINT, a
+running program may finish; a second signal kills it.
 
 The agent keeps the newest events in memory, a few hundred. The first line says how far back they
 reach. Its log has the older ones, also those from before its start: journalctl -u phi. Programs

@@ -37,17 +37,18 @@ const FLUSH_MAX: Duration = Duration::from_millis(100);
 /// Keeps logging active. The last lines are written when this is dropped.
 #[derive(Debug)]
 pub(super) struct Logging {
-    writer: LogWriter,
+    _queue: Queue,
     levels: reload::Handle<Targets, Registry>,
 }
 
+/// Standard error behind a queue. The last lines are written when this is dropped.
+#[derive(Debug)]
+pub(super) struct Queue(LogWriter);
+
 /// Starts to log.
 pub(super) fn start(kind: LogFormat, levels: &LogLevels) -> Logging {
-    let (sender, receiver) = mpsc::sync_channel(LINES_MAX);
-    let dropped = Arc::new(AtomicU64::new(0));
-    let writer = LogWriter { queue: sender, dropped: Arc::clone(&dropped) };
-    thread::spawn(move || write_all(&receiver, &dropped));
-    let shared = writer.clone();
+    let queue = Queue::start();
+    let shared = queue.0.clone();
     let lines = layer()
         .with_writer(move || shared.clone())
         .with_ansi(io::stderr().is_terminal())
@@ -65,7 +66,7 @@ pub(super) fn start(kind: LogFormat, levels: &LogLevels) -> Logging {
     if let Err(error) = started {
         tracing::debug!(%error, "Logging was already started");
     }
-    Logging { writer, levels }
+    Logging { _queue: queue, levels }
 }
 
 /// Returns whether systemd reads standard error. Then `JOURNAL_STREAM` has its device and inode.
@@ -109,10 +110,25 @@ impl Logging {
     }
 }
 
-impl Drop for Logging {
+impl Queue {
+    pub(super) fn start() -> Self {
+        let (sender, receiver) = mpsc::sync_channel(LINES_MAX);
+        let dropped = Arc::new(AtomicU64::new(0));
+        let writer = LogWriter { queue: sender, dropped: Arc::clone(&dropped) };
+        thread::spawn(move || write_all(&receiver, &dropped));
+        Self(writer)
+    }
+
+    /// Prints a warning of a command, and never blocks.
+    pub(super) fn warn(&self, text: &str) {
+        let _never_fails = self.0.clone().write_all(format!("phi: {text}\n").as_bytes());
+    }
+}
+
+impl Drop for Queue {
     fn drop(&mut self) {
         let (done, written) = mpsc::channel();
-        if self.writer.queue.try_send(Entry::Flush(done)).is_ok() {
+        if self.0.queue.try_send(Entry::Flush(done)).is_ok() {
             let _in_time = written.recv_timeout(FLUSH_MAX);
         }
     }

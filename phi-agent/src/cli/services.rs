@@ -50,7 +50,10 @@ pub(super) async fn status(
     if view.services.is_empty() {
         return Err(Exit::Failed(format!("no service is called {who}; see `phi services`")));
     }
-    let end = match (is_cut_off(&view), view.services.iter().any(is_troubled)) {
+    let end = match (
+        is_cut_off(&view),
+        view.services.iter().any(|it| is_troubled(it) && !it.maintenance),
+    ) {
         (true, _) => Exit::CutOff,
         (false, true) => Exit::Troubled,
         (false, false) => Exit::Done,
@@ -77,7 +80,11 @@ const fn is_troubled(it: &ServiceView) -> bool {
 }
 
 fn state(it: &ServiceView) -> String {
-    if is_troubled(it) { it.state.as_str().to_uppercase() } else { it.state.as_str().to_owned() }
+    match it.state.as_str() {
+        state if it.failed => format!("{}, FAILED", state.to_uppercase()),
+        state if is_troubled(it) => state.to_uppercase(),
+        state => state.to_owned(),
+    }
 }
 
 fn table(mut all: Vec<ServiceView>) -> String {
@@ -89,7 +96,7 @@ fn table(mut all: Vec<ServiceView>) -> String {
     table.load_style(presets::NOTHING);
     table.set_header(["SERVICE", "STATE", "SEEN FOR", "WHY"]);
     for it in &all {
-        let why = if it.state == ServiceState::Up { String::new() } else { it.why.clone() };
+        let why = if it.state == ServiceState::Up { String::new() } else { it.story() };
         table.add_row([it.path(), state(it), coarse(it.state_age_s), why]);
     }
     table.lines().chain(unchecked(&all)).map(|line| line.trim().to_owned() + "\n").collect()
@@ -100,7 +107,7 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
     let phi = it.phi.map(|phi| format!(" (φ {})", level(phi))).unwrap_or_default();
     let mut lines = vec![
         format!("{}  {} since {since} ({age})\n", it.path(), state(it)),
-        format!("Why   {}{phi}", it.why),
+        format!("Why   {}{phi}", it.story()),
     ];
     let events: Vec<_> = view.events.iter().filter(|event| event.service.id == it.id).collect();
     let words = std::iter::once("Then").chain(std::iter::repeat(""));
@@ -119,6 +126,6 @@ pub(super) fn change(it: &ServiceView) -> String {
     match it.state {
         _ if it.reason == ServiceReason::Removed => "removed".to_owned(),
         ServiceState::Up | ServiceState::Ended => state(it),
-        ServiceState::Down | ServiceState::Unknown => format!("{}: {}", state(it), it.why),
+        ServiceState::Down | ServiceState::Unknown => format!("{}: {}", state(it), it.story()),
     }
 }

@@ -4,17 +4,20 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::exit::Exit;
+use super::exit::{Exit, warn};
 use super::{SocketArg, connect};
 use crate::api::ask_error::AskError;
+use crate::api::client::ApiClient;
 use crate::driver::clock;
 use crate::services::ServiceState;
-use crate::services::verdict::Who;
+use crate::services::verdict::{Question, Who};
 use crate::settings::HumanDuration;
 use crate::views::services::VerdictView;
 
 /// Between two questions. Each answer says since when it holds, so no doubt slips through.
 const POLL: Duration = Duration::from_millis(100);
+/// The time for an answer when `--timeout` has ended, or is shorter.
+const LAST_ANSWER: Duration = Duration::from_millis(750);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -24,8 +27,7 @@ pub(super) struct WaitArgs {
     who: Option<Who>,
 
     /// The state to wait for
-    #[arg(value_parser = ["up", "down"])]
-    state: Option<String>,
+    state: Option<Wanted>,
 
     /// Wait until this host sees more than half of the members
     #[arg(long, conflicts_with = "who")]
@@ -43,16 +45,27 @@ pub(super) struct WaitArgs {
     socket: SocketArg,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Wanted {
+    /// It can be used
+    Up,
+    /// It should not be used: for routing and alerts
+    Down,
+    /// There is evidence that it has failed: for replacing it
+    Failed,
+}
+
 const AFTER_HELP: &str = "\
 Examples:
-  phi wait db1/pg down --for 12s && ./fail-over
+  phi wait db1/pg failed --for 12s && ./fail-over
   phi wait /web up --timeout 1m
   phi wait --majority --timeout 0s
 
-/SERVICE is up if one instance is up, and down only if all are down or have ended.
+/SERVICE is up if one instance is up, and down only if all are down or have ended. It has failed if
+all are, and the one that was up last has failed.
 
-Warning: `HOST down` is also true if only the agent is dead or has left. To fail over, wait for a
-service. Down means unreachable, not fenced.
+Warning: a service is also down after a planned end, or if only `phi beat` is lost, and a host if
+only its agent is. To fail over, wait for `failed`. Failed is not fenced.
 
 Exit codes: 0 it is so, 1 it is not, 75 cannot tell (minority, suspect, unknown, never seen),
 69 no agent, 77 not permitted. Only 0 permits action. In a minority, --majority exits with 1.";
@@ -64,33 +77,69 @@ pub(super) async fn run(args: &WaitArgs) -> Exit {
 async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
     let (client, who) = (connect::client(&args.socket)?, args.who.as_ref());
     let end = args.timeout.map_or(Timestamp::MAX, |it| clock::now().saturating_add(it.0));
-    let is_down = args.state.as_deref() == Some("down");
-    let wanted = if is_down { ServiceState::Down } else { ServiceState::Up };
+    let wanted = args.state.unwrap_or(Wanted::Up);
+    let question = if wanted == Wanted::Failed { Question::Failure } else { Question::State };
     let mut streak = Streak { wanted, since: None };
     // Once the agent has answered, its absence is only a doubt. It may be restarting.
-    let mut answer = Ok(client.verdict(who).await.map_err(unanswered)?);
+    let mut answer = Ok(ask(&client, who, question, end).await?);
+    let mut has_warned = false;
     while streak.record(answer.as_ref().ok()) < Some(args.lasts.0) {
         if clock::now() >= end {
-            return Ok(give_up(&answer.map_err(unanswered)?, wanted, who));
+            return Ok(give_up(&answer?, wanted, who));
+        }
+        if let Some(who) =
+            who.filter(|_| !has_warned && answer.as_ref().is_ok_and(|it| it.never_seen))
+        {
+            warn(&format!("this agent does not know {who} yet; waiting for it"));
+            has_warned = true;
         }
         clock::sleep_until(end.min(clock::now().saturating_add(POLL))).await;
-        answer = client.verdict(who).await;
+        answer = ask(&client, who, question, end).await;
     }
     Ok(Exit::Done)
 }
 
-fn give_up(
-    VerdictView { state, why, .. }: &VerdictView,
-    wanted: ServiceState,
+/// Asks once. A frozen agent does not hold the command long after its `end`.
+async fn ask(
+    client: &ApiClient,
     who: Option<&Who>,
-) -> Exit {
-    let text = who.map_or_else(|| why.clone(), |who| format!("{who} is {}: {why}", state.as_str()));
-    if *state == wanted {
+    question: Question,
+    end: Timestamp,
+) -> Result<VerdictView, Exit> {
+    let left = Duration::from(end.saturating_since(clock::now())).max(LAST_ANSWER);
+    let answer = tokio::time::timeout(left, client.verdict(who, question)).await;
+    answer
+        .map_err(|_late| Exit::NoAgent("the agent did not answer in time".to_owned()))?
+        .map_err(unanswered)
+}
+
+fn give_up(answer: &VerdictView, wanted: Wanted, who: Option<&Who>) -> Exit {
+    let VerdictView { state, why, .. } = answer;
+    let text = match (who, wanted, answer.failed) {
+        (None, ..) => why.clone(),
+        (Some(who), Wanted::Failed, Some(true)) => format!("{who} has failed: {why}"),
+        (Some(who), Wanted::Failed, Some(false)) => {
+            format!("{who} is {}, with no evidence of a failure: {why}", state.as_str())
+        }
+        (Some(who), Wanted::Failed, None) => format!("cannot tell whether {who} has failed: {why}"),
+        (Some(who), ..) => format!("{who} is {}: {why}", state.as_str()),
+    };
+    if wanted.is_met(answer) {
         Exit::CannotTell(format!("{text}, but not yet for the time of --for"))
     } else if *state == ServiceState::Unknown {
         Exit::CannotTell(text)
     } else {
         Exit::Failed(text)
+    }
+}
+
+impl Wanted {
+    fn is_met(self, answer: &VerdictView) -> bool {
+        match self {
+            Self::Up => answer.state == ServiceState::Up,
+            Self::Down => answer.state == ServiceState::Down,
+            Self::Failed => answer.failed == Some(true),
+        }
     }
 }
 
@@ -103,7 +152,7 @@ fn unanswered(error: AskError) -> Exit {
 /// Since when this command has seen the wanted state without a doubt.
 #[derive(Debug)]
 struct Streak {
-    wanted: ServiceState,
+    wanted: Wanted,
     since: Option<Timestamp>,
 }
 
@@ -111,7 +160,7 @@ impl Streak {
     /// Records an answer, or the lack of one. Returns how long the wanted state has lasted.
     fn record(&mut self, answer: Option<&VerdictView>) -> Option<Duration> {
         let before = self.since.take();
-        let answer = answer.filter(|answer| answer.state == self.wanted)?;
+        let answer = answer.filter(|answer| self.wanted.is_met(answer))?;
         let now = answer.as_of_ns.0;
         let since = before.filter(|since| answer.since_ns.0 <= *since).unwrap_or(now);
         self.since = Some(since);
@@ -127,7 +176,7 @@ mod tests {
 
     #[test]
     fn the_time_counts_from_the_first_sight_and_again_after_any_doubt() {
-        let mut streak = Streak { wanted: Down, since: None };
+        let mut streak = Streak { wanted: Wanted::Down, since: None };
         for (state, since, now, lasted) in [
             (Down, 1, 50, Some(0)),
             (Down, 1, 60, Some(10)),
@@ -136,7 +185,14 @@ mod tests {
             (Down, 65, 90, Some(0)),
         ] {
             let [since_ns, as_of_ns] = [since, now].map(|it| MonoNs(Timestamp::from_nanos(it)));
-            let answer = VerdictView { state, why: String::new(), as_of_ns, since_ns };
+            let answer = VerdictView {
+                state,
+                why: String::new(),
+                as_of_ns,
+                since_ns,
+                failed: None,
+                never_seen: false,
+            };
             assert_eq!(streak.record(Some(&answer)), lasted.map(Duration::from_nanos));
         }
         assert_eq!((streak.record(None), streak.since), (None, None));

@@ -12,11 +12,12 @@ impl Status {
     /// Adds the services that are down as problems, and a count of all as a note.
     pub(crate) fn with_services(mut self, view: &ServicesView) -> Self {
         let all = &view.services;
-        if all.is_empty() {
+        if all.is_empty() && view.damaged_file.is_none() {
             return self;
         }
         let with = |state| all.iter().filter(move |it| it.state == state);
-        self.problems.extend(with(ServiceState::Down).map(problem));
+        self.problems.extend(all.iter().filter(|it| it.is_alarm()).map(problem));
+        self.problems.extend(view.damaged_file.as_deref().map(loss));
         (self.well, self.setup) = (self.problems.is_empty(), None);
         if !self.well {
             self.summary = self.summary.replacen("All is well: ", "", 1);
@@ -26,7 +27,8 @@ impl Status {
         let counts = states.into_iter().map(|state| (with(state).count(), state.as_str()));
         let counts: Vec<_> =
             counts.filter(|it| it.0 > 0).map(|it| format!("{} {}", it.0, it.1)).collect();
-        self.notes.push(format!("Services: {}; see `phi services`", counts.join(", ")));
+        let note = format!("Services: {}; see `phi services`", counts.join(", "));
+        self.notes.extend((!all.is_empty()).then_some(note));
         self.notes.extend(unchecked(all));
         self
     }
@@ -38,19 +40,37 @@ fn problem(it: &ServiceView) -> Problem {
         addr: Some(it.addr),
         since: Some(it.since.clone()),
         age_s: Some(it.state_age_s),
-        ..Problem::new(Kind::ServiceDown, format!("{}: {}", it.path(), it.why), advice(it))
+        ..Problem::new(Kind::ServiceDown, format!("{}: {}", it.path(), it.story()), advice(it))
     }
+}
+
+fn loss(file: &str) -> Problem {
+    let what = "the saved list of this host's services was damaged, so some may be missing";
+    let advice = format!("compare `phi services` with {file}, and then remove that file");
+    Problem::new(Kind::Disk, what.to_owned(), advice)
 }
 
 /// Returns what to do about a service that is down or unknown.
 pub(crate) fn advice(it: &ServiceView) -> String {
     let ServiceView { member, service, .. } = it;
-    if it.state == ServiceState::Unknown || it.reason == ServiceReason::HostUnreachable {
-        return format!("see `phi status {member}`");
+    // After `--`, a name is no flag. But `phi beat` takes what follows for a program.
+    let host =
+        if member.as_str().starts_with('-') { format!("-- {member}") } else { member.to_string() };
+    let name =
+        if service.as_str().starts_with('-') { format!("/{service}") } else { service.to_string() };
+    let is_of_host =
+        it.state == ServiceState::Unknown || it.reason == ServiceReason::HostUnreachable;
+    match (it.reason, is_of_host) {
+        (ServiceReason::Maintenance, _) => {
+            format!("to end it, run on {member}: phi beat {name} --back-within 0s")
+        }
+        (ServiceReason::Detached, _) => "start it with `phi beat --forking`".to_owned(),
+        (ServiceReason::Unreported, _) => format!("restart its `phi beat` on {member}"),
+        (_, true) => format!("see `phi status {host}`"),
+        (_, false) => format!(
+            "restart it on {member}; if it is gone for good, run there: phi beat {name} --forget"
+        ),
     }
-    format!(
-        "restart it on {member}; if it is gone for good, run there: phi beat {service} --forget"
-    )
 }
 
 /// Returns a note that names the hosts which cannot be checked.

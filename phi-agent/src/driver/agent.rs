@@ -93,7 +93,10 @@ impl Agent {
         let inbox = Inbox::new(Arc::clone(&socket), now);
         let remembered = std::mem::take(&mut state.remembered);
         let checks = HostChecks::new(local_addr.ip(), options.host_check);
-        let services = Services::new(services.unwrap_or_default(), local_addr, now);
+        if options.host_check {
+            node.become_witness(now);
+        }
+        let services = Services::new(services.unwrap_or_default(), &node, local_addr, now);
         let outputs = Outputs::new(socket, events, Keeper::start(state), checks, now);
         let runner = Runner::new(node, inbox, outputs, Sources { commands, seeds }, services);
         let task = tokio::spawn(runner.run(keys, remembered));

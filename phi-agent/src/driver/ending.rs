@@ -11,6 +11,8 @@ use crate::proto::Node;
 const REJOIN: Duration = Duration::from_millis(250);
 /// … and the longest that a good-bye waits for the handshakes, from the start on.
 const MEETING_MAX: Duration = Duration::from_secs(1);
+/// The longest that it waits for a neighbour to learn of the maintenance.
+const NOTICE_MAX: Duration = Duration::from_millis(1_500);
 
 /// Ends the agent without a good-bye if a panic drops this. The others then report it as down.
 #[derive(Debug)]
@@ -28,11 +30,21 @@ impl Drop for AbortOnPanic {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct GoodBye {
     pub(super) back_within: Option<Duration>,
+    /// When the node began to tell the members that this is maintenance.
+    pub(super) announced: Option<Timestamp>,
+}
+
+impl GoodBye {
+    /// Returns when it may begin. A node that leaves sends no more records.
+    pub(super) fn due_at(self, node: &Node) -> Timestamp {
+        let unheard = self.announced.filter(|_| !node.is_record_delivered());
+        good_bye_at(node).max(unheard.map_or(Timestamp::ORIGIN, |at| at.saturating_add(NOTICE_MAX)))
+    }
 }
 
 /// Returns when `node` may say good-bye. A member that knows only its last process would reject
 /// that, and a node that leaves does no more handshakes.
-pub(super) fn good_bye_at(node: &Node) -> Timestamp {
+fn good_bye_at(node: &Node) -> Timestamp {
     let is_meeting = node.members().any(|member| member.is_present() && !member.is_met());
     let has_restarted = node.incarnation().start > 1;
     let is_looking =

@@ -1,6 +1,5 @@
 //! The loop of an agent: waits for something to happen, reads the network, and drives the node.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +7,9 @@ use phi_core::Timestamp;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
 use super::alarm::Alarm;
-use super::ending::{self, GoodBye};
+use super::ending::GoodBye;
 use super::history::Recent;
+use super::host_check::Answer;
 use super::inquiries::Testimony;
 use super::keys::KeyObservation;
 use super::lateness::Lateness;
@@ -58,6 +58,8 @@ pub(super) enum Command {
     Leave {
         back_within: Option<Duration>,
     },
+    /// Says that the absence is maintenance, and then leaves for this time.
+    LeaveForMaintenance(Duration),
 }
 
 /// What other tasks send to the loop.
@@ -91,8 +93,8 @@ enum Wake {
     Timer,
     Command(Command),
     Seeds(Vec<Resolved>),
-    /// A check of a host has ended. The address is that of a host that answers.
-    HostChecked(Option<SocketAddr>),
+    /// A check of a host has ended.
+    HostChecked(Option<Answer>),
 }
 
 impl Runner {
@@ -134,8 +136,11 @@ impl Runner {
                 Wake::Network | Wake::Timer | Wake::HostChecked(None) => {}
                 Wake::Command(command) => self.on_command(command),
                 Wake::Seeds(seeds) => self.on_seeds(seeds),
-                Wake::HostChecked(Some(addr)) => {
+                Wake::HostChecked(Some(Answer::Host(addr))) => {
                     self.handle(Input::HostAnswers(addr), clock::now());
+                }
+                Wake::HostChecked(Some(answer)) => {
+                    self.services.on_connected(answer, &mut self.node, clock::now());
                 }
             }
             self.update_listeners();
@@ -146,6 +151,7 @@ impl Runner {
                 self.lateness.record(now.saturating_since(deadline).into());
                 self.handle(Input::Timer { read_until: unread_since.unwrap_or(now) }, now);
             }
+            self.services.connect(&mut self.node, &mut self.outputs.host_checks);
             self.services.report(&mut self.node, now);
             self.leave_if_due(now);
             if self.outputs.is_stopped() || now >= self.leave_by {
@@ -165,8 +171,8 @@ impl Runner {
     }
 
     fn leave_if_due(&mut self, now: Timestamp) {
-        let due = self.good_bye.take_if(|_| now >= ending::good_bye_at(&self.node));
-        let Some(GoodBye { back_within }) = due else { return };
+        let due = self.good_bye.take_if(|it| now >= it.due_at(&self.node));
+        let Some(GoodBye { back_within, .. }) = due else { return };
         self.leave_by = self.leave_by.min(now.saturating_add(LEAVE_MAX));
         if back_within.is_none() {
             self.outputs.keeper.save_left();
@@ -175,7 +181,7 @@ impl Runner {
     }
 
     async fn wait(&mut self) -> Wake {
-        let end = self.good_bye.map_or(self.leave_by, |_| ending::good_bye_at(&self.node));
+        let end = self.good_bye.map_or(self.leave_by, |it| it.due_at(&self.node));
         let deadline = self.outputs.next_timer().min(self.services.due_at()).min(end);
         tokio::select! {
             () = self.inbox.readable() => Wake::Network,
@@ -260,7 +266,13 @@ impl Runner {
                 let _asker_left = reply.send(checked);
             }
             Command::Leave { back_within } => {
-                self.good_bye.get_or_insert(GoodBye { back_within });
+                self.good_bye.get_or_insert(GoodBye { back_within, announced: None });
+            }
+            Command::LeaveForMaintenance(_) if self.good_bye.is_some() => {}
+            Command::LeaveForMaintenance(time) => {
+                let now = clock::now();
+                self.node.announce_maintenance(now);
+                self.good_bye = Some(GoodBye { back_within: Some(time), announced: Some(now) });
             }
         }
     }

@@ -10,7 +10,7 @@ use super::agent::{Handle, Stopped};
 use super::runner::Command;
 use super::services::{LiveMember, Request, ServiceEvents, ServiceSnapshot};
 use crate::ident::Name;
-use crate::services::verdict::{Verdict, Who};
+use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, ServiceError, ServiceObservation, ServiceReason};
 use crate::wire::Labels;
 
@@ -42,6 +42,24 @@ impl Handle {
     /// [`Stopped`] when the agent has ended.
     pub async fn services(&self) -> Result<Vec<ServiceObservation>, Stopped> {
         Ok(self.service_snapshot().await?.sorted())
+    }
+
+    /// Returns whether there is evidence of a failure, as `phi wait … failed` does, or `None` if
+    /// this agent cannot tell. Failed is not fenced.
+    ///
+    /// Without a `service`, the answer is about the host of `member`. Without a `member`, it is
+    /// about the instance that was up last.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn has_failed(
+        &self,
+        member: Option<&Name>,
+        service: Option<&Name>,
+    ) -> Result<Option<bool>, Stopped> {
+        let who = Who { host: member.cloned(), service: service.cloned() };
+        Ok(self.verdict(Some(who), Question::Failure).await?.0.failed())
     }
 
     /// Replaces the labels of this member. Agents without records keep those that they saw first.
@@ -94,6 +112,22 @@ impl Handle {
         removed.unwrap_or(Err(ServiceError::Stopped))
     }
 
+    pub(crate) async fn maintain_service(
+        &self,
+        (name, uid): (Name, u32),
+        back_within: Duration,
+    ) -> Result<(), ServiceError> {
+        let done = self.request(|to| Request::Maintain(name, uid, back_within, to)).await;
+        done.unwrap_or(Err(ServiceError::Stopped))
+    }
+
+    /// Leaves for some time, in which the services of this host raise no alarm.
+    pub(crate) async fn leave_for_maintenance(&self, back_within: Duration) -> Result<(), Stopped> {
+        self.commands.send(Command::LeaveForMaintenance(back_within)).await.map_err(|_| Stopped)?;
+        self.commands.closed().await;
+        Ok(())
+    }
+
     pub(crate) async fn service_snapshot(&self) -> Result<ServiceSnapshot, Stopped> {
         self.request(Request::List).await
     }
@@ -105,8 +139,12 @@ impl Handle {
     }
 
     /// Returns the answer about `who` or the majority, and its time.
-    pub(crate) async fn verdict(&self, who: Option<Who>) -> Result<(Verdict, Timestamp), Stopped> {
-        self.request(|to| Request::Verdict(who, to)).await
+    pub(crate) async fn verdict(
+        &self,
+        who: Option<Who>,
+        question: Question,
+    ) -> Result<(Verdict, Timestamp), Stopped> {
+        self.request(|to| Request::Verdict(who, question, to)).await
     }
 
     async fn request<T>(
@@ -118,5 +156,5 @@ impl Handle {
 }
 
 fn own(name: &Name, every: Option<Duration>, reason: ServiceReason) -> Beat {
-    Beat { name: name.clone(), uid: geteuid().as_raw(), every, reason, code: 0 }
+    Beat { every, ..Beat::own(name.clone(), geteuid().as_raw(), reason) }
 }

@@ -2,19 +2,26 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
+use nix::errno::Errno;
+use nix::sys::signal::kill;
+use nix::unistd::Pid;
 use phi_core::{Phi, Timestamp};
 use tokio::sync::{broadcast, oneshot, watch};
 
-use super::interfaces;
+use super::host_check::{Answer, HostChecks};
 use super::keeper::Keeper;
+use super::services_file::Loaded;
+use super::{clock, interfaces};
 use crate::ident::{Name, NodeId};
 use crate::proto::Node;
-use crate::services::verdict::{Trust, Verdict, Who};
+use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{
-    Beat, Board, Listing, Registry, Saved, ServiceError, ServiceEvent, ServiceObservation,
-    ServiceState,
+    Beat, Calendar, Layer, Listing, Registry, Reporter, Saved, ServiceError, ServiceEvent,
+    ServiceObservation,
 };
 use crate::wire::Labels;
 
@@ -28,9 +35,10 @@ pub(crate) type ServiceEvents = broadcast::Receiver<Arc<ServiceEvent>>;
 pub(super) enum Request {
     Beat(Beat, oneshot::Sender<Result<(), ServiceError>>),
     Remove(Name, u32, oneshot::Sender<Result<(), ServiceError>>),
+    Maintain(Name, u32, Duration, oneshot::Sender<Result<(), ServiceError>>),
     List(oneshot::Sender<ServiceSnapshot>),
     Subscribe(oneshot::Sender<(ServiceSnapshot, ServiceEvents)>),
-    Verdict(Option<Who>, oneshot::Sender<(Verdict, Timestamp)>),
+    Verdict(Option<Who>, Question, oneshot::Sender<(Verdict, Timestamp)>),
     Watch(oneshot::Sender<watch::Receiver<Vec<LiveMember>>>),
     SetLabels(Labels),
 }
@@ -55,6 +63,8 @@ pub(crate) struct ServiceSnapshot {
     pub(crate) as_of: Timestamp,
     /// The newest events, the oldest first.
     pub(crate) history: Vec<Arc<ServiceEvent>>,
+    /// Where a damaged file of services was set aside.
+    pub(crate) damaged: Option<PathBuf>,
     listing: Listing,
     own: (NodeId, SocketAddr),
     levels: BTreeMap<Name, Phi>,
@@ -74,12 +84,9 @@ impl ServiceSnapshot {
 
 #[derive(Debug)]
 pub(super) struct Services {
-    registry: Registry,
+    layer: Layer,
     saved: Vec<Saved>,
-    board: Board,
-    trust: Trust,
-    /// Whether a program asks for verdicts. Until then, the majority is not tracked.
-    is_asked: bool,
+    damaged: Option<PathBuf>,
     /// The first subscriber creates the channel, because it takes much memory.
     events: Option<broadcast::Sender<Arc<ServiceEvent>>>,
     live: watch::Sender<Vec<LiveMember>>,
@@ -88,13 +95,11 @@ pub(super) struct Services {
 }
 
 impl Services {
-    pub(super) fn new(saved: Vec<Saved>, local_addr: SocketAddr, now: Timestamp) -> Self {
+    pub(super) fn new(loaded: Loaded, node: &Node, local_addr: SocketAddr, now: Timestamp) -> Self {
         Self {
-            registry: Registry::restore(saved.clone(), now),
-            saved,
-            board: Board::default(),
-            trust: Trust::default(),
-            is_asked: false,
+            layer: Layer::new(Registry::restore(loaded.services.clone(), calendar(now)), node),
+            saved: loaded.services,
+            damaged: loaded.damaged,
             events: None,
             live: watch::Sender::default(),
             generation: 0,
@@ -103,32 +108,34 @@ impl Services {
     }
 
     pub(super) fn due_at(&self) -> Timestamp {
-        self.registry.due_at()
+        self.layer.registry.due_at()
     }
 
     pub(super) fn listing(&self) -> Listing {
-        self.board.listing().clone()
+        self.layer.board.listing().clone()
     }
 
     /// Records that the loop runs `now`, and that its next timer was or is `due`.
     pub(super) fn on_wake(&mut self, due: Timestamp, now: Timestamp) {
-        self.trust.on_wake(due, now);
+        self.layer.trust.on_wake(due, now);
     }
 
     pub(super) fn on_request(&mut self, request: Request, node: &mut Node, now: Timestamp) {
-        self.is_asked |= matches!(request, Request::Verdict(..));
         self.report(node, now); // datagrams were read just before
         match request {
-            Request::Beat(beat, to) => reply(to, self.registry.beat(beat, now)),
-            Request::Remove(name, uid, to) => reply(to, self.registry.remove(&name, uid)),
+            Request::Beat(beat, to) => reply(to, self.layer.registry.beat(&beat, runs, now)),
+            Request::Maintain(name, uid, time, to) => {
+                reply(to, self.layer.registry.maintain((&name, uid), time, now));
+            }
+            Request::Remove(name, uid, to) => reply(to, self.layer.registry.remove(&name, uid)),
             Request::List(to) => reply(to, self.snapshot(node, now)),
             Request::Subscribe(to) => {
                 let snapshot = self.snapshot(node, now);
                 let events = self.events.get_or_insert_with(|| broadcast::Sender::new(EVENTS_MAX));
                 reply(to, (snapshot, events.subscribe()));
             }
-            Request::Verdict(who, to) => {
-                reply(to, (self.trust.verdict(who.as_ref(), node, &self.board, now), now));
+            Request::Verdict(who, question, to) => {
+                reply(to, (self.layer.verdict(who.as_ref(), question, node, now), now));
             }
             Request::Watch(to) => {
                 self.update_live(node);
@@ -141,24 +148,40 @@ impl Services {
 
     /// Judges the services of this host, and passes changes to the node and the disk.
     pub(super) fn judge(&mut self, node: &mut Node, keeper: &Keeper, now: Timestamp) {
-        self.registry.judge(now);
-        let Some((services, saved)) = self.registry.take_news() else { return };
-        node.set_services(services, now);
+        if !self.layer.judge(node, now) {
+            return;
+        }
+        let saved = self.layer.registry.save(calendar(now));
         if saved != self.saved {
             keeper.save_services(&saved);
             self.saved = saved;
         }
     }
 
+    /// Starts the connects to the ports of services, here and on other hosts.
+    pub(super) fn connect(&mut self, node: &mut Node, checks: &mut HostChecks) {
+        for port in self.layer.registry.take_connects() {
+            checks.public = interfaces::own_addr(node, self.local_addr).map(|addr| addr.ip());
+            checks.start_own_port(port);
+        }
+        for addr in node.take_connects() {
+            checks.start_port(addr, node.host_check_wait(addr));
+        }
+    }
+
+    pub(super) fn on_connected(&mut self, answer: Answer, node: &mut Node, now: Timestamp) {
+        match answer {
+            Answer::Port(addr) => node.on_connected(addr, now),
+            Answer::OwnPort(port) => self.layer.registry.on_connected(port),
+            Answer::Host(_) => {}
+        }
+    }
+
     /// Reports what has changed in the cluster.
     pub(super) fn report(&mut self, node: &mut Node, now: Timestamp) {
-        let hosts = node.take_changed_hosts().into_iter();
-        for event in hosts.flat_map(|id| self.board.update(id, node, now)) {
+        for event in self.layer.take_events(node, now) {
             log(&event.service, node);
             let _no_subscriber = self.events.as_ref().map(|events| events.send(event));
-        }
-        if self.is_asked {
-            self.trust.on_majority(node.majority().is_held(), now);
         }
         if self.generation != node.generation() && !self.live.is_closed() {
             self.update_live(node);
@@ -168,10 +191,11 @@ impl Services {
     fn snapshot(&self, node: &Node, now: Timestamp) -> ServiceSnapshot {
         ServiceSnapshot {
             as_of: now,
-            history: self.board.history().iter().cloned().collect(),
+            history: self.layer.board.history().iter().cloned().collect(),
+            damaged: self.damaged.clone(),
             listing: self.listing(),
             own: (node.config().identity.id, self.own_addr(node)),
-            levels: self.registry.levels(now),
+            levels: self.layer.registry.levels(now),
         }
     }
 
@@ -194,15 +218,26 @@ impl Services {
     }
 }
 
+fn calendar(now: Timestamp) -> Calendar {
+    let unix = clock::wall_time(now).duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    Calendar { now, unix }
+}
+
+/// Returns whether the process of a reporter may still exist.
+fn runs(reporter: Reporter) -> bool {
+    let pid = reporter.pid.filter(|pid| *pid > 0);
+    pid.is_none_or(|pid| kill(Pid::from_raw(pid), None) != Err(Errno::ESRCH))
+}
+
 fn reply<T>(to: oneshot::Sender<T>, answer: T) {
     let _asker_left = to.send(answer);
 }
 
 /// Logs failures, and all changes on this host. A start would otherwise log the whole cluster.
 fn log(service: &ServiceObservation, node: &Node) {
-    let ServiceObservation { member, name, reason, code, .. } = service;
-    if service.state == ServiceState::Down {
-        tracing::warn!(%member, %name, ?reason, code, "Service is down");
+    let ServiceObservation { member, name, reason, code, failed, .. } = service;
+    if service.is_alarm() {
+        tracing::warn!(%member, %name, ?reason, code, failed, "Service is down");
     } else if service.id == node.config().identity.id {
         tracing::info!(%member, %name, ?reason, "Service changed");
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use phi_core::{Phi, Timestamp};
 
 use crate::ident::{Name, NodeId};
-use crate::proto::Node;
+use crate::proto::{Liveness, Node};
 use crate::wire::service::{Service, ServiceReason, ServiceState};
 
 /// The most events that are kept for later questions.
@@ -16,6 +16,7 @@ const HISTORY_MAX: usize = 512;
 /// A service, as the local agent sees it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct ServiceObservation {
     /// The name of its member.
     pub member: Name,
@@ -37,7 +38,20 @@ pub struct ServiceObservation {
     pub host_check: bool,
     /// Its level of suspicion, if it runs on this host.
     pub phi: Option<Phi>,
-    changes: u8,
+    /// Whether there is evidence that the service itself has failed. It is not fenced.
+    pub failed: bool,
+    /// Whether it or its host is in maintenance. There is no alarm then, even if it is down.
+    pub maintenance: bool,
+    /// What it or its check said last, as one line of plain text, if it is down.
+    pub message: Option<String>,
+    /// Whether the members can say if it has failed.
+    pub(super) has_evidence: bool,
+    /// Since when `failed` is what it is.
+    pub(super) failed_since: Timestamp,
+    /// When it was last up, if the local agent knows.
+    pub(super) last_up: Option<Timestamp>,
+    /// The start of its agent, and the changes of its state in that start.
+    changes: (u64, u8),
 }
 
 /// A change of a service. Their numbers are apart from those of the events about members.
@@ -68,6 +82,8 @@ impl Listing {
 pub(crate) struct Board {
     listing: Listing,
     history: VecDeque<Arc<ServiceEvent>>,
+    /// Whether the host of an absent member has failed, and since when that is known.
+    hosts: BTreeMap<NodeId, (bool, Timestamp)>,
 }
 
 impl Board {
@@ -79,26 +95,42 @@ impl Board {
         &self.history
     }
 
+    /// Returns the members about whose services or hosts it says something.
+    pub(super) fn hosts(&self) -> impl Iterator<Item = NodeId> {
+        self.listing.0.keys().chain(self.hosts.keys()).copied()
+    }
+
+    /// Returns whether the host of an absent member has failed and since when, if that is known.
+    pub(super) fn has_host_failed(&self, id: NodeId) -> Option<(bool, Timestamp)> {
+        self.hosts.get(&id).copied()
+    }
+
     /// Reads the services of the member `id` again. Returns the changes.
-    pub(crate) fn update(
+    pub(super) fn update(
         &mut self,
         id: NodeId,
         node: &Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
+        let absent = node
+            .member(id)
+            .filter(|it| matches!(it.state.liveness, Liveness::Away | Liveness::Down));
+        let known = self.hosts.remove(&id);
+        if let Some(failed) = absent.and_then(|member| node.records()?.has_host_failed(member)) {
+            self.hosts.insert(id, known.filter(|it| it.0 == failed).unwrap_or((failed, now)));
+        }
         let before = self.listing.0.remove(&id).unwrap_or_default();
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
         for new in &mut after {
-            let old = find(&before, &new.name);
-            let old = old.filter(|old| (old.state, old.changes) == (new.state, new.changes));
-            new.since = old.map_or(now, |old| old.since);
-            if old.is_none_or(|old| (old.reason, old.code) != (new.reason, new.code)) {
+            if new.follow(find(&before, &new.name), now) {
                 events.push(self.emit(new.clone(), now));
             }
         }
         for old in before.iter().filter(|old| find(&after, &old.name).is_none()) {
-            let (state, reason) = (ServiceState::Unknown, ServiceReason::Removed);
-            let gone = ServiceObservation { state, reason, code: None, since: now, ..old.clone() };
+            let mut gone = ServiceObservation { since: now, failed: false, ..old.clone() };
+            (gone.state, gone.reason) = (ServiceState::Unknown, ServiceReason::Removed);
+            (gone.code, gone.message, gone.maintenance) = (None, None, false);
+            gone.last_up = if old.state == ServiceState::Up { Some(now) } else { old.last_up };
             events.push(self.emit(gone, now));
         }
         if !after.is_empty() {
@@ -118,30 +150,67 @@ impl Board {
     }
 }
 
+impl ServiceObservation {
+    /// Returns whether it needs attention.
+    pub(crate) fn is_alarm(&self) -> bool {
+        self.state == ServiceState::Down && !self.maintenance
+    }
+
+    /// Takes over the times from what was known before. Returns whether the change is an event.
+    fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
+        let Some(old) = old else { return true };
+        let ((start, count), (old_start, old_count)) = (self.changes, old.changes);
+        let has_flapped = start == old_start && count.wrapping_sub(old_count) > 1;
+        self.last_up =
+            if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };
+        if (old.state, old_count) != (self.state, count) {
+            return true;
+        }
+        self.since = old.since;
+        if old.failed == self.failed {
+            self.failed_since = old.failed_since;
+        }
+        (old.reason, old.code, old.failed, old.maintenance)
+            != (self.reason, self.code, self.failed, self.maintenance)
+    }
+}
+
 fn find<'a>(host: &'a [ServiceObservation], name: &Name) -> Option<&'a ServiceObservation> {
     host.get(host.binary_search_by(|it| it.name.cmp(name)).ok()?)
 }
 
 fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation> {
     let (own, Some(records)) = (&node.config().identity, node.records()) else { return Vec::new() };
-    let (member, addr) = match node.member(id) {
-        Some(member) => (&member.name, member.addr),
-        None if id == own.id => (&own.name, node.addr().unwrap_or_else(|| ([0; 4], 0).into())),
+    let (member, addr, start) = match node.member(id) {
+        Some(member) => (&member.name, member.addr, member.state.incarnation.start),
+        None if id == own.id => {
+            (&own.name, node.addr().unwrap_or_else(|| ([0; 4], 0).into()), own.incarnation.start)
+        }
         None => return Vec::new(),
     };
-    let host_check = !records.is_check_blocked(id);
-    let observe = |Service { name, reason, code, changes }| ServiceObservation {
-        member: member.clone(),
-        id,
-        addr,
-        name,
-        state: reason.state(),
-        reason,
-        code: (code > 0).then_some(code),
-        since,
-        host_check,
-        phi: None,
-        changes,
+    let (host_check, is_away) = (!records.is_check_blocked(id), records.is_in_maintenance(id));
+    let has_majority = node.majority().is_held();
+    let observe = |Service { name, reason, code, changes, failed, message, .. }| {
+        let failed = failed.filter(|_| has_majority);
+        ServiceObservation {
+            member: member.clone(),
+            id,
+            addr,
+            name,
+            state: reason.state(),
+            reason,
+            code: (code > 0).then_some(code),
+            since,
+            host_check,
+            phi: None,
+            failed: failed == Some(true) && reason.state() == ServiceState::Down,
+            maintenance: is_away || reason == ServiceReason::Maintenance,
+            message: Some(message).filter(|it| !it.is_empty()),
+            has_evidence: failed.is_some(),
+            failed_since: since,
+            last_up: None,
+            changes: (start, changes),
+        }
     };
     records.services(id).into_iter().map(observe).collect()
 }

@@ -4,11 +4,19 @@
 //! program with an embedded agent, use [`Handle::beat`](crate::driver::Handle::beat).
 
 mod board;
+mod entry;
+mod layer;
+mod port;
 mod registry;
+mod report;
+mod saved;
 pub(crate) mod verdict;
 
 pub use crate::wire::service::{SERVICES_MAX, ServiceReason, ServiceState};
 pub use board::ServiceObservation;
-pub(crate) use board::{Board, Listing, ServiceEvent};
-pub use registry::ServiceError;
-pub(crate) use registry::{Beat, EVERY, Registry, Saved};
+pub(crate) use board::{Listing, ServiceEvent};
+pub(crate) use layer::Layer;
+pub(crate) use registry::Registry;
+pub use report::ServiceError;
+pub(crate) use report::{Beat, EVERY, Reporter, Source, TIME_MAX};
+pub(crate) use saved::{Calendar, Saved};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::board::Board;
+use super::board::{Board, ServiceObservation};
 use crate::ident::{Name, ParseNameError};
 use crate::proto::{Liveness, Member, Node};
 use crate::wire::service::ServiceReason;
@@ -26,10 +26,21 @@ pub(crate) struct Who {
     pub(crate) service: Option<Name>,
 }
 
+/// What a program wants to know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Question {
+    /// May it be used?
+    State,
+    /// Must it be replaced? The state of the answer is unknown if nobody can tell.
+    Failure,
+}
+
 /// An answer. Its state is never `Ended`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Verdict {
     pub(crate) state: ServiceState,
+    /// Only the answer about a failure says so.
+    pub(crate) is_failed: bool,
     pub(crate) ground: Ground,
     /// The answer has been the same, without any doubt, at least since then.
     pub(crate) since: Timestamp,
@@ -43,6 +54,13 @@ pub(crate) enum Ground {
     CatchingUp,
     Unsettled,
     NeverSeen,
+    /// It is down, but an agent or a reporter cannot say whether it has failed.
+    NoEvidence,
+    /// Some instances have failed, and it is not known which one was up last.
+    NoOrder,
+    /// The witnesses have not settled whether the host of an absent agent lives.
+    Unchecked,
+    HostFailed,
     Member(Liveness),
     Service(ServiceReason, Option<u8>),
 }
@@ -63,31 +81,35 @@ impl Trust {
         }
     }
 
-    pub(crate) fn on_majority(&mut self, is_held: bool, now: Timestamp) {
-        if std::mem::replace(&mut self.has_majority, is_held) != is_held {
+    /// Returns whether that is a change.
+    pub(super) fn on_majority(&mut self, is_held: bool, now: Timestamp) -> bool {
+        let is_change = std::mem::replace(&mut self.has_majority, is_held) != is_held;
+        if is_change {
             self.since = self.since.max(now);
         }
+        is_change
     }
 
     /// Returns the answer about `who`, or about the majority.
-    pub(crate) fn verdict(
+    pub(super) fn verdict(
         self,
-        who: Option<&Who>,
+        (who, question): (Option<&Who>, Question),
         node: &Node,
         board: &Board,
         now: Timestamp,
     ) -> Verdict {
-        let unknown = |ground| Verdict { state: Unknown, ground, since: now };
+        let unknown = |ground| Verdict::new(Unknown, ground, now);
         let Self { has_majority, since } = self;
+        let needs_records = |who: &Who| who.service.is_some() || question == Question::Failure;
         let found = match who {
-            None if !has_majority => Verdict { state: Down, ground: Ground::Minority, since },
+            None if !has_majority => Verdict::new(Down, Ground::Minority, since),
             _ if !has_majority => unknown(Ground::Minority),
             _ if now < since => unknown(Ground::CatchingUp),
-            None => Verdict { state: Up, ground: Ground::Majority, since },
-            Some(Who { service: Some(_), .. }) if !node.has_current_records() => {
+            None => Verdict::new(Up, Ground::Majority, since),
+            Some(who) if needs_records(who) && !node.has_current_records() => {
                 unknown(Ground::CatchingUp)
             }
-            Some(who) => match who.look_up(node, board) {
+            Some(who) => match who.look_up(question, node, board) {
                 Some(found) if self.may_be_stale(found, node, now) => unknown(Ground::CatchingUp),
                 Some(found) if may_be_partition(found, node, now) => unknown(Ground::Unsettled),
                 found => found.unwrap_or_else(|| unknown(Ground::NeverSeen)),
@@ -104,10 +126,21 @@ impl Trust {
 }
 
 impl Verdict {
+    const fn new(state: ServiceState, ground: Ground, since: Timestamp) -> Self {
+        Self { state, is_failed: false, ground, since }
+    }
+
+    /// Returns the answer about a failure, or `None` if nobody can tell.
+    pub(crate) fn failed(self) -> Option<bool> {
+        (self.state != Unknown).then_some(self.is_failed)
+    }
+
     const fn is_lost_host(self) -> bool {
         matches!(
             self.ground,
-            Ground::Member(Liveness::Down) | Ground::Service(ServiceReason::HostUnreachable, _)
+            Ground::Member(Liveness::Down)
+                | Ground::HostFailed
+                | Ground::Service(ServiceReason::HostUnreachable | ServiceReason::PortClosed, _)
         )
     }
 }
@@ -131,29 +164,65 @@ impl Who {
             && self.service.as_ref().is_none_or(|own| Some(own) == service)
     }
 
-    fn look_up(&self, node: &Node, board: &Board) -> Option<Verdict> {
-        let Some(name) = &self.service else {
-            let own =
-                Verdict { state: Up, ground: Ground::Member(Liveness::Up), since: node.started() };
-            let own = self.covers(&node.config().identity.name, None).then_some(own);
-            let others = node.members().filter(|member| self.covers(&member.name, None));
-            return combine(others.map(of_member).chain(own));
-        };
-        let instances =
-            board.listing().named(name).filter(|it| self.covers(&it.member, Some(name)));
-        let found = combine(instances.map(|it| Verdict {
-            state: if it.state == Ended { Down } else { it.state },
-            ground: Ground::Service(it.reason, it.code),
-            since: it.since,
-        }))?;
+    fn look_up(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
+        let Some(name) = &self.service else { return self.look_up_host(question, node, board) };
+        let all = || board.listing().named(name).filter(|it| self.covers(&it.member, Some(name)));
+        // A host that has left counts only if there is no other.
+        let staying = all().filter(|it| it.reason != ServiceReason::AgentLeft);
+        let found =
+            combine(staying.map(of_instance)).or_else(|| combine(all().map(of_instance)))?;
+        if found.state != Down {
+            return Some(found);
+        }
         // An instance that is not listed any more may have been up.
-        let removed = board.history().iter().rfind(|event| {
-            let it = &event.service;
+        let removed = board.history().iter().map(|event| &event.service).filter(|it| {
             it.reason == ServiceReason::Removed && self.covers(&it.member, Some(&it.name))
         });
-        let removed = removed.filter(|_| found.state == Down).map_or(found.since, |event| event.at);
-        Some(Verdict { since: found.since.max(removed), ..found })
+        let since = removed.clone().map(|it| it.since).fold(found.since, Timestamp::max);
+        let found = Verdict { since, ..found };
+        if question == Question::State {
+            return Some(found);
+        }
+        let is_listed = |gone: &ServiceObservation| all().any(|it| it.id == gone.id);
+        let removed = removed.filter(|it| it.last_up.is_some() && !is_listed(it));
+        Some(failure(found, &all().chain(removed).collect::<Vec<_>>()))
     }
+
+    fn look_up_host(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
+        let own = Verdict::new(Up, Ground::Member(Liveness::Up), node.started());
+        let own = self.covers(&node.config().identity.name, None).then_some(own);
+        let others = node.members().filter(|member| self.covers(&member.name, None));
+        let of = |member: &Member| match (question, member.state.liveness) {
+            (Question::Failure, Liveness::Away | Liveness::Down) => of_host(member, board),
+            _ => of_member(member),
+        };
+        combine(others.map(of).chain(own))
+    }
+}
+
+/// Returns whether the instance that was up last has failed. All instances are down.
+fn failure(down: Verdict, instances: &[&ServiceObservation]) -> Verdict {
+    let last_up = instances.iter().filter_map(|it| it.last_up).max();
+    let last = || instances.iter().filter(|it| it.last_up == last_up);
+    if let Some(it) = last().max_by_key(|it| it.failed_since).filter(|_| last().all(|it| it.failed))
+    {
+        return Verdict {
+            is_failed: true,
+            since: down.since.max(it.failed_since),
+            ..of_instance(it)
+        };
+    }
+    let doubt = |ground| Verdict { state: Unknown, ground, ..down };
+    match last().find(|it| it.state == Down && !it.has_evidence) {
+        Some(_) => doubt(Ground::NoEvidence),
+        None if last().any(|it| it.failed) => doubt(Ground::NoOrder),
+        None => last().next().map_or(down, |it| Verdict { ground: of_instance(it).ground, ..down }),
+    }
+}
+
+fn of_instance(it: &ServiceObservation) -> Verdict {
+    let state = if it.state == Ended { Down } else { it.state };
+    Verdict::new(state, Ground::Service(it.reason, it.code), it.since)
 }
 
 const fn of_member(member: &Member) -> Verdict {
@@ -162,7 +231,17 @@ const fn of_member(member: &Member) -> Verdict {
         Liveness::Suspect | Liveness::Away => Unknown,
         Liveness::Down | Liveness::Left => Down,
     };
-    Verdict { state, ground: Ground::Member(member.state.liveness), since: member.since }
+    Verdict::new(state, Ground::Member(member.state.liveness), member.since)
+}
+
+fn of_host(absent: &Member, board: &Board) -> Verdict {
+    match board.has_host_failed(absent.id) {
+        Some((true, since)) => {
+            Verdict { is_failed: true, ..Verdict::new(Down, Ground::HostFailed, since) }
+        }
+        Some((false, since)) => Verdict::new(Down, Ground::Member(absent.state.liveness), since),
+        None => Verdict::new(Unknown, Ground::Unchecked, absent.since),
+    }
 }
 
 /// One instance is enough for up. Down needs all, and began with the last one.
@@ -216,7 +295,7 @@ mod tests {
 
     #[test]
     fn one_instance_decides_up_and_all_decide_down() {
-        let of = |(since, state)| Verdict { state, ground: Ground::NeverSeen, since: at(since) };
+        let of = |(since, state)| Verdict::new(state, Ground::NeverSeen, at(since));
         for (states, expected) in [
             ([Unknown, Up, Up], (2, Up)),
             ([Down, Unknown, Down], (2, Unknown)),
@@ -230,7 +309,8 @@ mod tests {
     fn a_minority_and_a_stall_are_doubts() {
         let (node, who) = (node(), "a".parse::<Who>().unwrap());
         let ask = |trust: Trust, now| {
-            let verdict = trust.verdict(Some(&who), &node, &Board::default(), at(now));
+            let verdict =
+                trust.verdict((Some(&who), Question::State), &node, &Board::default(), at(now));
             (verdict.state, verdict.since)
         };
         let mut trust = Trust::default();
@@ -247,7 +327,7 @@ mod tests {
         trust.on_majority(true, at(60));
         let is_stale = |(since, now)| {
             let ground = Ground::Member(Liveness::Down);
-            trust.may_be_stale(Verdict { state: Down, ground, since: at(since) }, &node(), at(now))
+            trust.may_be_stale(Verdict::new(Down, ground, at(since)), &node(), at(now))
         };
         assert_eq!([(20, 60), (20, 65), (61, 61)].map(is_stale), [true, false, false]);
     }

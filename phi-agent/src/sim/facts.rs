@@ -13,6 +13,8 @@ pub(super) struct Fact {
     pub(super) since: Timestamp,
     /// The number of faults that disturb the process now.
     pub(super) disturbances: u32,
+    /// The firewalls among them.
+    pub(super) firewalls: u32,
     /// When the last disturbance began or ended.
     pub(super) calm_since: Timestamp,
     /// The highest incarnation that the member ever had.

@@ -114,8 +114,43 @@ pub(super) enum Observation<'a> {
     Turn { host: usize, outputs: usize, datagram_bytes: usize, sent_bytes: u64 },
     /// The members that say that they hold a majority.
     Majorities(&'a [usize]),
+    /// The truth about a program, once a second.
+    Program(ProgramFact),
+    /// A member was asked whether a service has failed.
+    Failure(Answer),
     /// Time passed.
     Tick,
+}
+
+/// The truth about the program with `number` on `host`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub(super) struct ProgramFact {
+    pub(super) host: usize,
+    pub(super) number: usize,
+    pub(super) works: bool,
+    /// Whether it has ended unplanned, perhaps with its host.
+    pub(super) is_dead: bool,
+    /// Whether it has a reporter that runs, or needs none.
+    pub(super) is_reported: bool,
+    pub(super) has_port: bool,
+    /// Whether a firewall drops what comes to its agent.
+    pub(super) is_firewalled: bool,
+    pub(super) is_suspended: bool,
+    /// How often its host has changed its address.
+    pub(super) moves: u8,
+}
+
+/// What `phi wait … failed` says at an observer: about one service, and about its host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub(super) struct Answer {
+    pub(super) observer: usize,
+    pub(super) has_majority: bool,
+    pub(super) host: usize,
+    pub(super) number: usize,
+    pub(super) failed: bool,
+    pub(super) host_failed: bool,
 }
 
 /// A row of a table, with the host of its member. `None` means that the member does not exist.

@@ -13,7 +13,9 @@ use super::dice::Dice;
 use super::host_clock::Clock;
 use super::place::{HostId, Place};
 use super::process::{Memory, Packet, Process};
+use super::workload::Program;
 use crate::ident::NodeId;
+use crate::services::Saved;
 
 /// The most datagrams in a socket. Linux allows 212,992 bytes by default, and counts some 850 for a
 /// small datagram.
@@ -42,6 +44,11 @@ pub(super) struct Host {
     pub(super) starts: u64,
     /// The members on the disk.
     pub(super) memory: Memory,
+    /// The services on the disk.
+    pub(super) saved: Vec<Saved>,
+    pub(super) programs: Vec<Program>,
+    /// The firewalls that drop all that comes to the agent's port.
+    pub(super) firewalls: u32,
     pub(super) paused: u32,
     pub(super) suspended: u32,
     /// The faults that make the process late. Only the last one counts.
@@ -106,6 +113,9 @@ impl Host {
             keys: BTreeSet::new(),
             starts: 0,
             memory: Memory::default(),
+            saved: Vec::new(),
+            programs: Vec::new(),
+            firewalls: 0,
             paused: 0,
             suspended: 0,
             lateness: Vec::new(),

@@ -21,7 +21,7 @@
 //! A module imports only from its own line and the lines above:
 //!
 //! 1. `dice`, `host_clock`, `place`, `history`, `run_hash`
-//! 2. `network`, `process`
+//! 2. `network`, `process`, `workload`
 //! 3. `fault`, `facts`, `truth`, `host`, `liar`
 //! 4. `scenario`
 //! 5. `checkers`, `outcome`
@@ -44,6 +44,7 @@ mod process;
 mod run_hash;
 mod scenario;
 mod truth;
+mod workload;
 mod world;
 
 pub use fault::{FaultKind, faults};

@@ -38,6 +38,11 @@ impl Place {
         SocketAddr::from(([10, self.moves, high, low], PORT))
     }
 
+    /// Returns the place with the IP address of `addr`.
+    pub(super) fn of_host(addr: SocketAddr) -> Option<Self> {
+        Self::of(SocketAddr::new(addr.ip(), PORT))
+    }
+
     /// Returns the place with this address, if it belongs to this world.
     pub(super) fn of(addr: SocketAddr) -> Option<Self> {
         let SocketAddr::V4(addr) = addr else { return None };

@@ -5,18 +5,21 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::num::NonZeroU16;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 use zeroize::Zeroizing;
 
 use super::history::{NodeEvent, State, TableRow};
-use crate::ident::{Incarnation, NodeId};
+use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
     Change, Config, Detection, Input, Liveness, MembersMax, Node, Output, Profile, Safeguard,
 };
 pub(super) use crate::proto::{Memory, Safeguards};
 use crate::seal::{Key, Ring};
+use crate::services::verdict::{Question, Who};
+use crate::services::{Beat, Calendar, Layer, Registry, Saved};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{HEADER_LEN, Header, Labels};
 
@@ -58,12 +61,16 @@ fn ring(numbers: &BTreeSet<u8>) -> Option<Ring> {
 
 /// Returns the names of all safeguards.
 pub fn safeguard_names() -> impl Iterator<Item = &'static str> {
-    Safeguard::ALL.into_iter().map(|(name, _)| name)
+    safeguards_by_name().map(|(name, _)| name)
+}
+
+fn safeguards_by_name() -> impl Iterator<Item = (&'static str, Safeguard)> {
+    Safeguard::ALL.into_iter().chain(Safeguard::OF_SERVICES)
 }
 
 /// Switches one safeguard off. Returns `None` if no safeguard has this name.
 pub(super) fn without(safeguards: Safeguards, name: &str) -> Option<Safeguards> {
-    let (_, safeguard) = Safeguard::ALL.into_iter().find(|(known, _)| *known == name)?;
+    let (_, safeguard) = safeguards_by_name().find(|(known, _)| *known == name)?;
     Some(safeguards.without(safeguard))
 }
 
@@ -81,6 +88,8 @@ pub(super) struct StartConfig {
     pub(super) tolerate_pause: Option<Duration>,
     pub(super) forget_after: Duration,
     pub(super) seed: [u8; 32],
+    /// The services on the disk, if the host runs programs.
+    pub(super) services: Option<Vec<Saved>>,
 }
 
 /// What a process finds in its socket.
@@ -93,13 +102,17 @@ pub(super) enum Packet {
     Connect,
     /// The refusal of a TCP connect.
     ConnectRefused,
+    /// A TCP connect to the port of a service.
+    Dial(u16),
+    /// The answer of that service.
+    Accepted(u16),
 }
 
 impl Packet {
     pub(super) fn bytes(&self) -> &[u8] {
         match self {
             Self::Datagram(bytes) | Self::Unreachable(bytes) => bytes,
-            Self::Connect | Self::ConnectRefused => &[],
+            Self::Connect | Self::ConnectRefused | Self::Dial(_) | Self::Accepted(_) => &[],
         }
     }
 }
@@ -110,6 +123,11 @@ pub(super) struct Outputs {
     pub(super) datagrams: Vec<(SocketAddr, Vec<u8>)>,
     /// The hosts to connect to.
     pub(super) checks: Vec<SocketAddr>,
+    /// The services of other hosts to connect to.
+    pub(super) dials: Vec<SocketAddr>,
+    /// New services for the disk.
+    pub(super) saved: Option<Vec<Saved>>,
+    pub(super) has_service_events: bool,
     pub(super) events: Vec<NodeEvent>,
     pub(super) stopped: bool,
     /// A new id and start counter for the disk.
@@ -124,6 +142,8 @@ impl Outputs {
     pub(super) fn clear(&mut self) {
         self.datagrams.clear();
         self.checks.clear();
+        self.dials.clear();
+        (self.saved, self.has_service_events) = (None, false);
         self.events.clear();
         self.remembered = None;
         (self.stopped, self.persisted, self.most) = (false, None, 0);
@@ -134,6 +154,7 @@ impl Outputs {
 #[derive(Debug)]
 pub(super) struct Process {
     node: Node,
+    services: Option<Layer>,
     deadline: Timestamp,
 }
 
@@ -155,7 +176,47 @@ impl Process {
         };
         let mut node = Node::new(config, &member.seed, now);
         node.set_services(Vec::new(), now);
-        Some(Self { node, deadline: now })
+        node.become_witness(now);
+        let registry = member.services.clone().map(|saved| Registry::restore(saved, calendar(now)));
+        let services = registry.map(|registry| Layer::new(registry, &node));
+        Some(Self { node, services, deadline: now })
+    }
+
+    /// Notes that the process runs now, perhaps too late.
+    pub(super) fn on_wake(&mut self, now: Timestamp) {
+        self.services.iter_mut().for_each(|layer| layer.trust.on_wake(self.deadline, now));
+    }
+
+    /// Reads a report about a service. Its last reporter has always ended.
+    pub(super) fn beat(&mut self, beat: &Beat, now: Timestamp) {
+        let _has_room = self.services.as_mut().map(|it| it.registry.beat(beat, |_| false, now));
+    }
+
+    /// Judges the services of this host, and connects to their ports.
+    pub(super) fn judge(
+        &mut self,
+        is_open: impl Fn(NonZeroU16) -> bool,
+        now: Timestamp,
+        outputs: &mut Outputs,
+    ) {
+        let Some(layer) = &mut self.services else { return };
+        if layer.judge(&mut self.node, now) {
+            outputs.saved = Some(layer.registry.save(calendar(now)));
+        }
+        for port in layer.registry.take_connects().into_iter().filter(|port| is_open(*port)) {
+            layer.registry.on_connected(port);
+        }
+    }
+
+    /// Returns the answer of `phi wait … failed`.
+    pub(super) fn has_failed(
+        &mut self,
+        host: &Name,
+        service: Option<&Name>,
+        now: Timestamp,
+    ) -> Option<bool> {
+        let who = Who { host: Some(host.clone()), service: service.cloned() };
+        self.services.as_ref()?.verdict(Some(&who), Question::Failure, &mut self.node, now).failed()
     }
 
     /// Gives the member the services or labels that `roll` stands for. Some fill several datagrams.
@@ -164,7 +225,7 @@ impl Process {
         let names = (0..count).filter_map(|number| format!("{number:032}").parse().ok());
         if roll < 192 {
             let reason = if roll % 8 < 4 { ServiceReason::Alive } else { ServiceReason::Failed };
-            let services = names.map(|name| Service { name, reason, code: 0, changes: 0 });
+            let services = names.map(|name| Service::new(name, reason));
             self.node.set_services(services.collect(), now);
         } else {
             let labels = Labels::new(names.map(|name| (name, roll.to_string())).collect());
@@ -194,7 +255,10 @@ impl Process {
             Packet::Datagram(bytes) => Input::Datagram { from, arrived, bytes },
             Packet::Unreachable(quoted) => Input::Unreachable { to: from, quoted },
             Packet::ConnectRefused => Input::HostAnswers(from),
-            Packet::Connect => return, // the kernel has refused it
+            Packet::Accepted(port) => {
+                return self.node.on_connected(SocketAddr::new(from.ip(), *port), now);
+            }
+            Packet::Connect | Packet::Dial(_) => return, // the kernel has answered it
         };
         self.handle(input, now, outputs);
     }
@@ -202,6 +266,10 @@ impl Process {
     /// Fires the timers that are due. All that arrived before `read_until` was read.
     pub(super) fn fire(&mut self, read_until: Timestamp, now: Timestamp, outputs: &mut Outputs) {
         self.handle(Input::Timer { read_until }, now, outputs);
+        outputs.dials.extend(self.node.take_connects());
+        if let Some(layer) = &mut self.services {
+            outputs.has_service_events |= !layer.take_events(&mut self.node, now).is_empty();
+        }
     }
 
     /// Reads the key folder again. Like the real agent, it keeps its keys if the new ones are
@@ -240,8 +308,8 @@ impl Process {
     }
 
     /// Returns when the process must run next.
-    pub(super) const fn deadline(&self) -> Timestamp {
-        self.deadline
+    pub(super) fn deadline(&self) -> Timestamp {
+        self.services.as_ref().map_or(self.deadline, |it| it.registry.due_at().min(self.deadline))
     }
 
     pub(super) const fn incarnation(&self) -> Incarnation {
@@ -305,6 +373,11 @@ impl Process {
         let after = outputs.datagrams.len() + outputs.events.len();
         outputs.most = outputs.most.max(after - before);
     }
+}
+
+/// Nothing sets the clock of a host, so it serves as its wall clock too.
+const fn calendar(now: Timestamp) -> Calendar {
+    Calendar { now, unix: Duration::from_nanos(now.as_nanos()) }
 }
 
 impl From<Liveness> for State {

@@ -46,6 +46,7 @@ impl Truth {
             phase: Phase::Absent,
             since: now,
             disturbances: 0,
+            firewalls: 0,
             calm_since: now,
             highest: Incarnation::default(),
             own: Incarnation::default(),
@@ -226,6 +227,18 @@ impl Truth {
     /// Returns true if there was no fault for this long.
     pub(super) fn is_quiet(&self, length: Duration) -> bool {
         self.faults == 0 && self.has_lasted(self.quiet_since, length)
+    }
+
+    /// Returns true if a host has a process, and nothing but a firewall disturbs that.
+    pub(super) fn runs(&self, host: usize) -> bool {
+        self.fact(host)
+            .is_some_and(|it| it.phase == Phase::Running && it.disturbances <= it.firewalls)
+    }
+
+    /// Records that a firewall in front of the agent on `host` begins or ends.
+    pub(super) fn firewall(&mut self, host: usize, begins: bool) {
+        self.disturb(host, begins);
+        self.fact_mut(host, |fact| fact.firewalls = stepped(fact.firewalls, begins));
     }
 
     /// Returns true if a process ran undisturbed for this long.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::value::{MonoNs, seconds, wall};
 use crate::driver::{ServiceSnapshot, finite};
 use crate::ident::Name;
-use crate::services::verdict::{Ground, Verdict};
+use crate::services::verdict::{Ground, Question, Verdict};
 use crate::services::{ServiceEvent, ServiceObservation, ServiceReason, ServiceState};
 
 /// `GET /v1/services`.
@@ -20,10 +20,14 @@ pub(crate) struct ServicesView {
     pub(crate) services: Vec<ServiceView>,
     /// The newest events, if the client asked for them.
     pub(crate) events: Vec<ServiceEventView>,
+    /// The copy of a damaged file of services, while it exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) damaged_file: Option<String>,
 }
 
 /// A [`ServiceObservation`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct ServiceView {
     pub(crate) member: Name,
     pub(crate) id: String,
@@ -38,6 +42,12 @@ pub(crate) struct ServiceView {
     pub(crate) state_age_s: f64,
     pub(crate) host_check: bool,
     pub(crate) phi: Option<f64>,
+    #[serde(default)]
+    pub(crate) failed: bool,
+    #[serde(default)]
+    pub(crate) maintenance: bool,
+    #[serde(default)]
+    pub(crate) message: Option<String>,
 }
 
 /// A change of a service.
@@ -51,13 +61,32 @@ pub(crate) struct ServiceEventView {
     pub(crate) service: ServiceView,
 }
 
-/// The body of `PUT /v1/services/{name}`.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+/// The body of `PUT /v1/services/{name}`. Agents of version 0.2.0 take only the first three fields.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct BeatRequest {
     pub(crate) every_s: Option<f64>,
     pub(crate) reason: ServiceReason,
-    pub(crate) code: u8,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) code: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) grace_s: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) port: Option<u16>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) message: Option<String>,
+    /// The random number of a process that reports for the service.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reporter: Option<u32>,
+    /// Whether the reason is evidence of a failure. Without a reporter, it is by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) evidence: Option<bool>,
+    /// Whether the reporter ends with this report.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) last: bool,
+    /// Begins maintenance, or ends it with 0. It is no heartbeat.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) back_within_s: Option<f64>,
 }
 
 /// `GET /v1/verdict`.
@@ -67,6 +96,12 @@ pub(crate) struct VerdictView {
     pub(crate) why: String,
     pub(crate) as_of_ns: MonoNs,
     pub(crate) since_ns: MonoNs,
+    /// Whether it has failed, if the client asked and the agent can tell.
+    #[serde(default)]
+    pub(crate) failed: Option<bool>,
+    /// Whether the agent knows nothing of that name.
+    #[serde(default)]
+    pub(crate) never_seen: bool,
 }
 
 impl ServicesView {
@@ -77,6 +112,11 @@ impl ServicesView {
             seq: seen.history.last().map_or(0, |event| event.number),
             services: seen.sorted().iter().map(|it| ServiceView::new(it, seen.as_of)).collect(),
             events: events.map(|event| ServiceEventView::new(event)).collect(),
+            damaged_file: seen
+                .damaged
+                .as_ref()
+                .filter(|it| it.exists())
+                .map(|it| it.display().to_string()),
         }
     }
 }
@@ -88,6 +128,7 @@ impl Default for ServicesView {
             seq: 0,
             services: Vec::new(),
             events: Vec::new(),
+            damaged_file: None,
         }
     }
 }
@@ -107,7 +148,23 @@ impl ServiceView {
             state_age_s: seconds(now.saturating_since(it.since).into()),
             host_check: it.host_check,
             phi: it.phi.and_then(finite),
+            failed: it.failed,
+            maintenance: it.maintenance,
+            message: it.message.clone(),
         }
+    }
+
+    /// Returns whether it needs attention.
+    pub(crate) fn is_alarm(&self) -> bool {
+        self.state == ServiceState::Down && !self.maintenance
+    }
+
+    /// Returns the reason with all that belongs to it, for people.
+    pub(crate) fn story(&self) -> String {
+        let is_away = self.maintenance && self.reason != ServiceReason::Maintenance;
+        let away = if is_away { " (maintenance)" } else { "" };
+        let message = self.message.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
+        format!("{}{away}{message}", self.why)
     }
 
     /// Returns `host/service`.
@@ -134,22 +191,46 @@ impl ServiceEventView {
 
 impl Default for BeatRequest {
     fn default() -> Self {
-        Self { every_s: None, reason: ServiceReason::Alive, code: 0 }
+        Self {
+            every_s: None,
+            reason: ServiceReason::Alive,
+            code: None,
+            grace_s: None,
+            port: None,
+            message: None,
+            reporter: None,
+            evidence: None,
+            last: false,
+            back_within_s: None,
+        }
     }
 }
 
 impl VerdictView {
-    pub(crate) fn new(Verdict { state, ground, since }: Verdict, now: Timestamp) -> Self {
+    pub(crate) fn new(verdict: Verdict, question: Question, now: Timestamp) -> Self {
+        let Verdict { state, ground, since, .. } = verdict;
         let why = match ground {
             Ground::Majority => "this host sees a majority of the members".to_owned(),
             Ground::Minority => "this host sees no majority of the members".to_owned(),
             Ground::CatchingUp => "this agent may have missed news, and is catching up".to_owned(),
             Ground::Unsettled => "more hosts are suspect; this may be a partition".to_owned(),
             Ground::NeverSeen => "this agent does not know that name".to_owned(),
+            Ground::NoEvidence => {
+                "it is down, but an older agent or `phi beat` cannot say whether it has failed"
+                    .to_owned()
+            }
+            Ground::NoOrder => "this agent does not know which instance was up last".to_owned(),
+            Ground::Unchecked => {
+                "its agent is absent, and the host check has not shown that the host is lost"
+                    .to_owned()
+            }
+            Ground::HostFailed => why(ServiceReason::HostUnreachable, None),
             Ground::Member(liveness) => format!("the state of its agent is {}", liveness.as_str()),
             Ground::Service(reason, code) => why(reason, code),
         };
-        Self { state, why, as_of_ns: MonoNs(now), since_ns: MonoNs(since) }
+        let failed = verdict.failed().filter(|_| question == Question::Failure);
+        let never_seen = ground == Ground::NeverSeen;
+        Self { state, why, as_of_ns: MonoNs(now), since_ns: MonoNs(since), failed, never_seen }
     }
 }
 
@@ -171,6 +252,11 @@ fn why(reason: ServiceReason, code: Option<u8>) -> String {
         ServiceReason::Suspect => "its agent is suspect",
         ServiceReason::CutOff => "this host is cut off",
         ServiceReason::Removed => "it was removed from the list",
+        ServiceReason::Maintenance => "it is in maintenance",
+        ServiceReason::Detached => "its program has ended, and has left processes behind",
+        ServiceReason::Unreported => "its `phi beat` is silent, but its port may still answer",
+        ServiceReason::Overdue => "it has not been up within its interval and grace time",
+        ServiceReason::PortClosed => "its agent is absent, and its port has closed",
         ServiceReason::Outdated => "its agent has not confirmed its state yet",
     };
     let unit = if reason == ServiceReason::Killed { "by signal" } else { "with status" };

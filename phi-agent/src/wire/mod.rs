@@ -23,6 +23,7 @@ pub(crate) mod record;
 mod report;
 mod rumor;
 pub(crate) mod service;
+pub(crate) mod trial;
 
 use thiserror::Error;
 

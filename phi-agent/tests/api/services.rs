@@ -3,6 +3,7 @@
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -64,12 +65,14 @@ async fn each_source_reports_its_reason() {
     let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
     let ((socket, _stop), db) = (serve(&db, dir.path()), db.handle());
     for (script, status, reason) in [
-        ("exit 3", 3, Reason::Exited),
-        ("true", 0, Reason::Ended),
-        ("kill -9 $$", 137, Reason::Killed),
-        ("kill $PPID; exec sleep 99", 143, Reason::Ended),
+        ("exit 3", (Some(3), None), Reason::Exited),
+        ("true", (Some(0), None), Reason::Ended),
+        ("kill -9 $$", (None, Some(9)), Reason::Killed),
+        ("kill $PPID; exec sleep 99", (None, Some(15)), Reason::Ended),
     ] {
-        assert_eq!(code(phi(&socket, "beat job -- sh -c").arg(script)).await, status);
+        let end = timeout(LIMIT, phi(&socket, "beat job -- sh -c").arg(script).status()).await;
+        let end = end.expect("in time").expect("it runs");
+        assert_eq!((end.code(), end.signal()), status);
         until_service(&db, "job", reason).await;
     }
     let mut nohup = Command::new("nohup");
@@ -130,6 +133,78 @@ async fn answers_and_exit_codes_follow_the_state() {
 }
 
 #[tokio::test]
+async fn only_evidence_about_the_instance_that_was_up_last_is_a_failure() {
+    let (dir, a) = (tempfile::tempdir().expect("a directory"), start("a", None));
+    let [b, c] = ["b", "c"].map(|name| start(name, Some(a.handle().local_addr())));
+    let served = [(&a, "a"), (&b, "b"), (&c, "c")].map(|(agent, name)| {
+        std::fs::create_dir(dir.path().join(name)).expect("writable");
+        serve(agent, &dir.path().join(name))
+    });
+    until_up(&a.handle(), 2).await;
+    let steps = async |steps: &[(usize, &str, i32)]| {
+        for (host, words, expected) in steps {
+            assert_eq!(code(&mut phi(&served[*host].0, words)).await, *expected, "{words}");
+        }
+    };
+    steps(&[
+        (1, "beat pg --every 1h", 0),
+        (0, "wait b/pg up", 0),
+        (0, "wait /pg failed --timeout 0s", 1),
+        (1, "beat pg -- false", 1),
+        (0, "wait /pg failed --for 200ms", 0),
+        (0, "wait b failed --timeout 0s", 1),
+        (1, "beat pg --back-within 1h", 0),
+        (1, "status", 0),
+        (1, "wait b/pg failed --timeout 0s", 75),
+        (1, "beat pg --back-within 0s", 0),
+        (2, "beat pg --every 1h", 0),
+        (0, "wait c/pg up", 0),
+        (0, "wait /pg failed --timeout 0s", 1),
+        (2, "beat pg -- true", 0),
+        (0, "wait /pg down", 0),
+        (0, "wait /pg failed --timeout 0s", 1),
+        (0, "wait b/pg failed --timeout 5s", 0),
+        (2, "beat pg --every 1h", 0),
+        (0, "wait /pg up", 0),
+        (2, "leave", 0),
+        (0, "wait /pg down", 0),
+        (0, "wait /pg failed --timeout 0s", 1),
+    ])
+    .await;
+    let (host, pg) = ("b".parse().expect("a name"), "pg".parse().expect("a name"));
+    assert_eq!(a.handle().has_failed(Some(&host), Some(&pg)).await, Ok(Some(true)));
+    let listed = ask(&served[0].0, "GET", "/v1/services", 1).await;
+    assert_eq!(listed[0]["services"][0]["failed"], true);
+}
+
+#[tokio::test]
+async fn the_advice_works_for_a_name_that_looks_like_a_flag() {
+    let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
+    let (socket, _stop) = serve(&db, dir.path());
+    assert_eq!(code(&mut phi(&socket, "beat /-rf -- false")).await, 1);
+    let status = ask(&socket, "GET", "/v1/status", 1).await;
+    let advice = status[0]["problems"][0]["advice"].as_str().expect("an advice");
+    assert_eq!(code(&mut phi(&socket, advice.split_once(": phi ").expect("a command").1)).await, 0);
+    assert!(db.handle().services().await.expect("it runs").is_empty());
+}
+
+#[tokio::test]
+async fn a_wait_names_an_unknown_service_and_does_not_hang_on_a_frozen_agent() {
+    let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
+    let (socket, _stop) = serve(&db, dir.path());
+    let mut wait =
+        phi(&socket, "wait typo/pg down").stderr(Stdio::piped()).spawn().expect("it runs");
+    let mut lines = BufReader::new(wait.stderr.take().expect("piped")).lines();
+    let line = timeout(LIMIT, lines.next_line()).await.expect("in time").expect("text");
+    assert!(line.is_some_and(|line| line.contains("does not know typo/pg")));
+    let frozen = dir.path().join("frozen");
+    let _listener = tokio::net::UnixListener::bind(&frozen).expect("a free path");
+    let output = phi(&frozen, "wait db/pg down --timeout 0s").output().await.expect("it runs");
+    assert_eq!(output.status.code(), Some(69));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("did not answer in time"));
+}
+
+#[tokio::test]
 async fn services_and_handlers_survive_a_restart_of_the_agent() {
     let (dir, other) = (tempfile::tempdir().expect("a directory"), start("other", None));
     let (db, pg) = (with_state("db", &other, dir.path()).await, "pg".parse().expect("a name"));
@@ -160,7 +235,7 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
     let db = with_state("db", &other, dir.path()).await;
     let _served = serve(&db, dir.path());
     assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
-    until_service(&other.handle(), "pg", Reason::AgentRestarted).await;
+    until_service(&other.handle(), "pg", Reason::Alive).await; // its next heartbeat is not due
     db.handle().end_service(&pg).await.expect("accepted");
     assert_eq!(next().await.as_deref(), Some("service-ended:pg"));
     let pid = Pid::from_raw(handler.id().expect("it runs").cast_signed());

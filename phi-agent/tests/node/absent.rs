@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::faults::{alarms, events_about};
+use crate::sealed::ring;
 use crate::world::{World, addr, config, id};
 use phi_agent::proto::{Change, Config, ForgetError, Input, Liveness, Standing};
 use phi_agent::wire::Reason;
@@ -361,6 +362,40 @@ fn a_death_during_a_pause_is_known_soon() {
             member.lasted(world.now).as_secs_f64()
         });
         assert!((lasted[0] - lasted[1]).abs() < 1.5, "{pause} {death}: {lasted:?}");
+    }
+}
+
+/// Method: as above, but the paused agent does not watch the host that dies.
+#[test]
+fn a_pause_does_not_delay_the_verdicts_of_others() {
+    let mut world = World::cluster(12);
+    world.run(60 * SECOND);
+    let observers = world.host(2).node.observers(id(2));
+    let dead = (3..=12).find(|index| !observers.contains(&id(*index))).expect("no neighbour");
+    world.pause(2, 10 * SECOND);
+    world.run(SECOND);
+    world.power_off(dead);
+    world.run(12 * SECOND);
+    assert_eq!(world.holds(2, dead), Some(Liveness::Down));
+}
+
+/// Method: a member is back in time, while an agent is paused. That one wakes after the time.
+#[test]
+fn a_return_during_a_pause_is_no_death() {
+    for keys in [None, Some(ring(&[1]))] {
+        let mut world = World::new();
+        world.keys = keys;
+        for index in 1..=5 {
+            world.start(index, config(index, 1), &[addr(1)]);
+        }
+        world.run(30 * SECOND);
+        world.restart(4, 5 * SECOND);
+        world.run(SECOND);
+        world.pause(2, 10 * SECOND);
+        world.run(SECOND);
+        world.start(4, config(4, 2), &[addr(1)]);
+        world.run(15 * SECOND);
+        assert_eq!((world.holds(2, 4), alarms(&world, 2).len()), (Some(Liveness::Up), 0));
     }
 }
 

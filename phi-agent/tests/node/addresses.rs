@@ -153,3 +153,21 @@ fn a_seed_behind_nat_stays_at_its_public_address() {
         assert_eq!(kinds, vec![Kind::Hello; hellos]);
     }
 }
+
+/// Method: the seed stops reading its socket right after the handshake, as if it were overloaded.
+#[test]
+fn a_busy_seed_is_rarely_asked_for_its_address() {
+    fn is(kind: Kind, bytes: &[u8]) -> bool {
+        Header::parse(bytes).is_ok_and(|header| header.kind == kind)
+    }
+    let mut world = new_world();
+    world.on_arrival = Some(|world, _, _, bytes| {
+        if is(Kind::Welcome, bytes) {
+            world.pause(1, 20 * SECOND);
+        }
+    });
+    world.start(1, config(1, 1), &[]);
+    world.start(2, config(2, 1), &[addr(1)]);
+    world.run(9 * SECOND);
+    assert_eq!(world.transmissions.iter().filter(|it| is(Kind::Query, &it.2)).count(), 2);
+}

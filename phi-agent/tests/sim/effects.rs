@@ -71,6 +71,8 @@ const EFFECTS: &[(&str, &str, Shows)] = &[
     ("crash-forgetting", "for = \"15s\"\nnodes = [1]", gone_and_back),
     ("host-death", "nodes = [1]", |o, s| gone(o, s) && o.refusals < 20),
     ("death-of-a-ring", "nodes = [1]", |o, _| o.deaths.len() == 5),
+    ("cut-from-its-ring", "nodes = [1]", |o, s| gone(o, s) && o.network.cut > 100),
+    ("firewall", "nodes = [1]", |o, s| gone(o, s) && o.network.cut == 0),
     ("restart", "nodes = [1]", |_, s| s.len() > 24),
     ("restart-storm", "for = \"10s\"\nnodes = [1]\nevery = \"2s\"", |_, s| processes(s) >= 6),
     ("move", "nodes = [1]", |o, s| o.refusals < 20 && !gone(o, s)),

@@ -46,6 +46,8 @@ fn random_scenarios_cover_most_faults() {
         missing,
         [
             "death-of-a-ring",
+            "cut-from-its-ring",
+            "firewall",
             "forget",
             "copy-identity",
             "lie",

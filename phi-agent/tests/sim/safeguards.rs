@@ -30,8 +30,14 @@ const BY_ROW: &[(&str, &str, u64)] = &[
 const BY_TIME: &[(&str, &str, u64, f64)] =
     &[("hello-pull", "join-61", 9, 8.0), ("flood", "partition-32", 21, 1.02)];
 
-/// Safeguard, then members and seeds of the scenario `handover`, which has findings without it.
-const BY_RANDOM_FAULTS: &[(&str, usize, u64)] = &[("notices", 12, 60)];
+/// Safeguard, then the scenario, its members and seeds, and the checker with a finding without it.
+const BY_RANDOM_FAULTS: &[(&str, &str, usize, u64, &str)] = &[
+    ("notices", "handover", 12, 60, "accuracy"),
+    ("outsiders", "services", 12, 40, "false-failure"),
+    ("still-heard", "services", 12, 40, "false-failure"),
+    ("lost-reporter", "services", 12, 40, "false-failure"),
+    ("host-fact", "services", 12, 200, "missed-failure"),
+];
 
 /// Returns the median of a row's first figure.
 fn median(row: &Row, seeds: u64) -> f64 {
@@ -82,11 +88,13 @@ fn rows_take_longer_without_a_safeguard() {
 #[test]
 #[ignore = "takes minutes: .ci/full safeguards"]
 fn random_scenarios_have_findings_without_a_safeguard() {
-    for (safeguard, nodes, seeds) in BY_RANDOM_FAULTS {
-        let with = Scenario::named("handover").expect("shipped");
+    for (safeguard, name, nodes, seeds, checker) in BY_RANDOM_FAULTS {
+        let with = Scenario::named(name).expect("shipped");
         let with = with.resized(Some(*nodes), None).expect("legal");
         let without = with.clone().without(safeguard).expect("a safeguard");
-        let seed = (0..*seeds).find(|seed| !run(&without, *seed).findings.is_empty());
+        let fires =
+            |seed: &u64| run(&without, *seed).findings.iter().any(|it| it.checker == *checker);
+        let seed = (0..*seeds).find(fires);
         assert_eq!(run(&with, seed.expect(safeguard)).findings, [], "with {safeguard}");
     }
 }

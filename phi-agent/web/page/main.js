@@ -5,6 +5,7 @@ import { demoView } from "./demo.js";
 import { h, patch } from "./dom.js";
 import { memberView } from "./member.js";
 import { current, link } from "./route.js";
+import { servicesView } from "./services.js";
 import { subscribe } from "./stream.js";
 import { tilesView } from "./tiles.js";
 import { latestView, timelineView } from "./timeline.js";
@@ -35,6 +36,7 @@ function whyOld() {
 /** @type {(state: State) => Child} */
 function content(state) {
   if (route.view === "timeline") return timelineView(state, route);
+  if (route.view === "services") return servicesView(state, route);
   const tile = chosen();
   if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail);
   // The name may belong to several members, or to none.
@@ -60,7 +62,13 @@ function render() {
       "header",
       {},
       h("b", {}, "φ phi"),
-      h("nav", {}, tab("Members", {}), tab("Timeline", { view: "timeline" })),
+      h(
+        "nav",
+        {},
+        tab("Members", {}),
+        tab("Services", { view: "services" }),
+        tab("Timeline", { view: "timeline" }),
+      ),
       h(
         "small",
         {},

@@ -3,7 +3,7 @@
 import { facts } from "./answer.js";
 import { chart } from "./chart.js";
 import { h, symbol } from "./dom.js";
-import { labelsOf } from "./tiles.js";
+import { labelsOf, toneOf } from "./tiles.js";
 import { entryList } from "./timeline.js";
 
 /** @type {(phi: number) => string} */
@@ -97,13 +97,17 @@ const charts = (detail, threshold) => [
 /** @type {(state: State, tile: Tile, detail: Detail) => View} */
 export function memberView({ answer }, tile, detail) {
   const { report } = detail;
+  const troubled = tile.services
+    .filter((it) => it.tone === "bad")
+    .map((it) => `${tile.name}/${it.name} ${it.state}`);
   return h(
     "section",
     { id: "member" },
     h(
       "div",
       { class: "card wide" },
-      h("h2", {}, symbol(tile.tone), report.headline),
+      h("h2", {}, symbol(toneOf(tile)), report.headline),
+      troubled.length > 0 && h("p", { class: "pattern" }, `${troubled.join(", ")}.`),
       h(
         "p",
         { class: "chips" },

@@ -3,14 +3,14 @@
 import { h, symbol } from "./dom.js";
 import { bind, link, matches, searchField } from "./route.js";
 
-const RANK = { bad: 0, doubt: 1, idle: 2, good: 3 };
+export const RANK = { bad: 0, doubt: 1, idle: 2, good: 3 };
 /** With more members, the healthy ones show only their names. */
 const ROOMY_MAX = 60;
 /** The most services on a tile. */
 const SERVICES_MAX = 4;
 /** Labels that usually name what fails together. */
 const DOMAINS = ["rack", "zone", "dc", "region"];
-const byName = new Intl.Collator("en", { numeric: true }).compare;
+export const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /** @type {(tile: Tile) => string[]} */
 export const labelsOf = (tile) => Object.entries(tile.labels).map((pair) => pair.join("="));
@@ -27,15 +27,15 @@ const groupBy = (tiles, key) => [
  * A member that is up is in trouble, too, if one of its services is down.
  * @type {(tile: Tile) => Tone}
  */
-const toneOf = ({ tone, services }) =>
-  tone !== "bad" && services.some((it) => it[1] === "bad") ? "doubt" : tone;
+export const toneOf = ({ tone, services }) =>
+  tone !== "bad" && services.some((it) => it.tone === "bad") ? "doubt" : tone;
 
 /** @type {(tile: Tile) => Child[]} */
 const serviceList = ({ services }) => [
   ...services
-    .toSorted((a, b) => RANK[a[1]] - RANK[b[1]])
+    .toSorted((a, b) => RANK[a.tone] - RANK[b.tone])
     .slice(0, SERVICES_MAX)
-    .map(([name, tone, state]) =>
+    .map(({ name, tone, state }) =>
       h("span", { class: "service" }, symbol(tone), `${name} ${state}`),
     ),
   services.length > SERVICES_MAX && h("span", {}, `and ${services.length - SERVICES_MAX} more`),
@@ -43,7 +43,7 @@ const serviceList = ({ services }) => [
 
 /** @type {(tile: Tile) => string[]} */
 const servicesOf = (tile) =>
-  tile.services.map(([name, , state]) => `${tile.name}/${name} ${state}`);
+  tile.services.map(({ name, state }) => `${tile.name}/${name} ${state}`);
 
 /** @type {(tile: Tile) => number} */
 const rank = (tile) => RANK[toneOf(tile)];

@@ -36,7 +36,15 @@ interface Tile {
   tone: Tone;
   state: string;
   labels: Record<string, string>;
-  services: [name: string, tone: Tone, state: string][];
+  has_left: boolean;
+  services: Service[];
+}
+
+interface Service {
+  name: string;
+  tone: Tone;
+  state: string;
+  why?: string;
 }
 
 interface Entry {

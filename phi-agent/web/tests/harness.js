@@ -67,8 +67,8 @@ export async function agent(t, name, bind, ...args) {
 }
 
 /** Opens a tab. `errors` collects console messages and requests to elsewhere, of all tabs. */
-export async function open(t, url) {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 } });
+export async function open(t, url, screen = { viewport: { width: 1280, height: 800 } }) {
+  const context = await browser.newContext(screen);
   t.after(() => context.close());
   context.setDefaultTimeout(LIMIT_MS);
   const errors = [];

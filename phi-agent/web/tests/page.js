@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { get } from "node:http";
+import { get, request } from "node:http";
 import { test } from "node:test";
 import { agent, ask, audit, dir, eventually, firstLine, open, shows, start } from "./harness.js";
 import { mock } from "./mock.js";
@@ -52,7 +52,7 @@ test("five real agents", async (t) => {
   });
 
   await step("the keyboard finds a member, and its link shows all observers", async () => {
-    for (const key of ["Tab", "Tab", "Tab", ..."web1", "Tab", "Tab", "Enter"])
+    for (const key of ["Tab", "Tab", "Tab", "Tab", ..."web1", "Tab", "Tab", "Enter"])
       await page.keyboard.press(key);
     await shows(page, "#member h2", "web1");
     await page.reload();
@@ -97,10 +97,38 @@ test("five real agents", async (t) => {
     await shows(page, "#answer article", "db2/pg: its heartbeats stopped");
     await shows(page, "#latest li:first-child", /db2\/pg.*down/);
     await page.click(".tile.doubt");
-    await shows(page, "#services", "down: its heartbeats stopped");
+    await shows(page, "#services", "its heartbeats stopped");
+    await shows(page, "#member h2:has(.doubt) + .pattern", "db2/pg down");
+    await audit(page, "host-with-service");
     beat.kill("SIGCONT");
     await shows(page, "#services", "up: ");
     await page.goBack();
+  });
+
+  await step("the view by service counts the instances, the troubled ones first", async () => {
+    const beat = (host, ...words) => start(t, "beat", "web", "--socket", host.socket, ...words);
+    const beats = [db1, others[0]].map((host) => beat(host, "--", "sleep", "600"));
+    const report = async (body) => {
+      const to = { socketPath: others[2].socket, method: "PUT", path: "/v1/services/web" };
+      const [response] = await once(request(to).end(JSON.stringify(body)), "response");
+      assert.equal(response.resume().statusCode, 200);
+    };
+    await report({ reason: "check-failed", message: HTML });
+    await page.click("nav >> text=Services");
+    await shows(page, ".group:first-of-type h2:has(.bad)", "web: 2 of 3 up");
+    await shows(page, "#service-web .tile.bad:first-child", /^web2down, failed: its check/);
+    await shows(page, "#service-web .tile.bad", HTML);
+    assert.equal(await page.locator("img").count(), 0);
+    await shows(page, "#service-pg h2:has(.good)", "pg: 1 of 1 up");
+    await audit(page, "services");
+    await report({ back_within_s: 3600 });
+    await shows(page, "#service-web:has(h2 .good) .tile.idle", "web2in maintenance");
+    await page.fill("input", "db1/");
+    await eventually(async () => assert.equal(await page.locator(".tile").count(), 1));
+    await shows(page, ".group h2", "web: 2 of 3 up");
+    beats.forEach((it) => it.kill());
+    await shows(page, ".group h2:has(.idle)", "web: 0 of 3 up");
+    await page.click("nav >> text=Members");
   });
 
   await step("a host that hears no other is cut off, and recovers", async () => {

@@ -7,19 +7,21 @@ mod buckets;
 pub(crate) mod calibrated;
 mod histogram;
 mod lateness;
+#[cfg(feature = "serde")]
+mod learnt;
 mod level;
 mod prior;
 pub(crate) mod responsive;
 mod robust;
 mod search;
 
+#[cfg(feature = "serde")]
+#[doc(hidden)]
+pub use learnt::{Learnt, Unlearnable};
 #[doc(hidden)] // its φ is a score without a meaning of its own; the benchmark measures it
 pub use robust::RobustScore;
 pub(crate) use search::first_reaching;
 
-#[cfg(feature = "serde")]
-#[doc(hidden)]
-pub use crate::snapshot::{Learnt, Unlearnable};
 pub use crate::time::{INTERVAL_MAX, Nanos};
 
 use crate::phi::{Phi, Threshold};

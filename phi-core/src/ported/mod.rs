@@ -46,4 +46,6 @@ pub use exponential::{Exponential, ExponentialConfig};
 pub use logistic::{from_logistic, to_logistic};
 pub use normal::Normal;
 pub use sample::Sample;
-pub use window::{CAPACITY_MAX, Storage, Window};
+pub use window::{Storage, Window};
+
+pub use crate::time::CAPACITY_MAX;

@@ -2,13 +2,7 @@
 
 use super::sample::{Sample, sealed::Units};
 use crate::error::ConfigError;
-use crate::time::{Nanos, small_to_f64, to_nanos};
-
-/// The highest number of intervals in a window.
-///
-/// With this limit and [`INTERVAL_MAX`](crate::model::INTERVAL_MAX) no sum overflows: Σx ≤ 2⁶³,
-/// n·Σx² ≤ 2¹²⁶.
-pub const CAPACITY_MAX: usize = 8_192;
+use crate::time::{CAPACITY_MAX, Nanos, small_to_f64, to_nanos};
 
 /// Memory for a window: an array, a borrowed slice, or a box (feature `alloc`).
 #[diagnostic::on_unimplemented(

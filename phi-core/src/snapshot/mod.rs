@@ -10,9 +10,8 @@ use core::fmt;
 use serde::de::{DeserializeSeed, Deserializer, Error, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeSeq, SerializeTuple, Serializer};
 
-pub use self::learnt::{Learnt, Unlearnable};
-
 use crate::detector::Detector;
+use crate::model::{Learnt, Unlearnable};
 use crate::time::Timestamp;
 
 /// The knowledge of a detector, ready for serialisation: the kind of model and its numbers.

@@ -6,7 +6,7 @@ use anyhow::Result;
 use lazily::PhiAccrual;
 use phi_core::Timestamp;
 
-use crate::accrual::{AccrualDetector, Plan, Setup, WINDOW};
+use crate::interface::{AccrualDetector, Plan, Setup, WINDOW};
 
 /// The detector.
 #[derive(Debug)]

@@ -13,7 +13,7 @@ pub use self::phi_accrual_failure_detector::{
     PhiAccrualFailureDetector, PhiAccrualFailureDetectors,
 };
 
-use crate::accrual::Visitor;
+use crate::interface::Visitor;
 
 /// Calls `visitor` with the detector of each crate, in the order of tables.
 pub fn visit(visitor: &mut impl Visitor) {

@@ -6,7 +6,7 @@ use anyhow::Result;
 use phi_accrual::PhiFailureDetector;
 use phi_core::Timestamp;
 
-use crate::accrual::{AccrualDetector, Plan, Setup, WINDOW};
+use crate::interface::{AccrualDetector, Plan, Setup, WINDOW};
 
 /// The detector. It remembers arrivals, so it needs one more than there are intervals.
 #[derive(Debug)]

@@ -17,7 +17,7 @@ use phi_accrual_failure_detector::{
 };
 use phi_core::Timestamp;
 
-use crate::accrual::{AccrualDetector, BASELINE, Plan, Setup, WINDOW};
+use crate::interface::{AccrualDetector, BASELINE, Plan, Setup, WINDOW};
 use crate::subjects::Subjects;
 
 type Inner = FailureDetector<UnsyncState<VirtualClock>>;

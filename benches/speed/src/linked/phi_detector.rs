@@ -9,7 +9,7 @@ use anyhow::Result;
 use phi_core::Timestamp;
 use phi_detector::PingWindow;
 
-use crate::accrual::{AccrualDetector, Plan, Setup};
+use crate::interface::{AccrualDetector, Plan, Setup};
 
 /// The detector.
 pub(super) struct PhiDetector {

@@ -1,25 +1,41 @@
 //! `phi beat`: reports a service to the local agent. The agent itself runs no commands.
 
+mod arrival;
 mod check;
+mod ending;
+mod forward;
+mod launch;
+mod link;
+mod linux;
+mod notify;
+mod output;
 mod process;
+mod pulse;
+mod report;
 mod reporter;
-mod watchdog;
+mod streak;
+mod tree;
+mod witness;
 
 use std::ffi::OsString;
 use std::time::Duration;
 
 use super::exit::Exit;
 use super::{SocketArg, connect, limited};
-use crate::ident::Name;
+use crate::ident::{Name, ParseNameError};
 use crate::services::{EVERY, ServiceError};
 use crate::settings::HumanDuration;
 use crate::views::services::BeatRequest;
+use launch::ChildArgs;
+use link::Link;
 use reporter::Reporter;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
+#[expect(clippy::struct_excessive_bools, reason = "these are flags")]
 pub(super) struct BeatArgs {
     /// The name of the service on this host
+    #[arg(value_parser = name)]
     name: Name,
 
     /// The service is up while this program runs
@@ -27,8 +43,12 @@ pub(super) struct BeatArgs {
     program: Vec<OsString>,
 
     /// The program must also send WATCHDOG=1, as for systemd
-    #[arg(long, requires = "program", conflicts_with_all = ["check", "forget"])]
+    #[arg(long, requires = "program", conflicts_with_all = ["check", "forget", "back_within"])]
     watchdog: bool,
+
+    /// The program puts itself in the background: follow its processes to their end
+    #[arg(long, requires = "program", conflicts_with_all = ["check", "forget", "back_within"])]
+    forking: bool,
 
     /// The service is up while this shell command succeeds
     #[arg(long = "while", value_name = "CHECK", group = "source", value_parser = super::nonempty())]
@@ -37,6 +57,14 @@ pub(super) struct BeatArgs {
     /// Time between two heartbeats or checks [default: 1s]
     #[arg(long, value_name = "TIME", value_parser = every)]
     every: Option<Duration>,
+
+    /// The service is down if it is still starting, ended or late after its interval plus this time
+    #[arg(long, value_name = "TIME", value_parser = span, conflicts_with = "forget")]
+    grace: Option<Duration>,
+
+    /// The TCP port of the service, which other hosts try if this host or `phi beat` is lost
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..), conflicts_with = "forget")]
+    port: Option<u16>,
 
     /// A check that takes longer is killed, and fails
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = limited::limit,
@@ -51,50 +79,87 @@ pub(super) struct BeatArgs {
     #[arg(long, group = "source")]
     forget: bool,
 
-    /// Become the program, and die with this parent
-    #[arg(long, hide = true)]
-    child_of: Option<i32>,
+    /// Maintenance: the service is unknown and raises no alarm for so long; 0s ends that
+    #[arg(long, value_name = "TIME", value_parser = span, group = "source",
+        conflicts_with_all = ["every", "grace", "port", "limit", "ended_on"])]
+    back_within: Option<Duration>,
+
+    #[command(flatten)]
+    child: ChildArgs,
 
     #[command(flatten)]
     socket: SocketArg,
+}
+
+impl BeatArgs {
+    /// Returns the interval of a `phi beat` that stays.
+    fn interval(&self) -> Duration {
+        self.every.unwrap_or(Duration::from_secs(1))
+    }
+
+    /// Returns the request that the flags stand for.
+    fn request(&self) -> BeatRequest {
+        let seconds = |time: Option<Duration>| time.map(|time| time.as_secs_f64());
+        BeatRequest {
+            every_s: seconds(self.every),
+            grace_s: seconds(self.grace),
+            port: self.port,
+            back_within_s: seconds(self.back_within),
+            ..BeatRequest::default()
+        }
+    }
 }
 
 const AFTER_HELP: &str = "\
 Examples:
   phi beat web -- ./server                  up while this process runs
   phi beat web --watchdog -- ./server       … and sends WATCHDOG=1
+  phi beat web --forking -- nginx           up while the processes that it leaves run
   phi beat pg --while 'pg_isready -q'       up while this check succeeds
-  phi beat backup --every 1h                one heartbeat; the next is due in an hour
+  phi beat backup --every 24h --grace 1h    one heartbeat; down if the next is an hour late
+  phi beat pg --back-within 30m             maintenance: no alarm for half an hour
 
 Signals and the exit status of a program pass through. Exit status 0, SIGTERM and SIGINT are a
 planned end, which raises no alarm. The program and the check also run while the agent is absent.";
+
+/// Also takes `/NAME`, so that a name may look like a flag.
+fn name(text: &str) -> Result<Name, ParseNameError> {
+    text.strip_prefix('/').unwrap_or(text).parse()
+}
 
 fn every(text: &str) -> Result<Duration, String> {
     let HumanDuration(every) = text.parse::<HumanDuration>().map_err(|error| error.to_string())?;
     if EVERY.contains(&every) { Ok(every) } else { Err(ServiceError::Interval.to_string()) }
 }
 
+fn span(text: &str) -> Result<Duration, String> {
+    let HumanDuration(span) = text.parse::<HumanDuration>().map_err(|error| error.to_string())?;
+    if span <= *EVERY.end() { Ok(span) } else { Err("the time must be 32 days at most".to_owned()) }
+}
+
 pub(super) async fn run(args: &BeatArgs) -> Exit {
-    match args.child_of {
-        Some(parent) => process::become_program(parent, &args.program),
-        None => report(args).await.unwrap_or_else(|exit| exit),
+    if args.child.parent.is_some() {
+        args.child.become_program(&args.program)
+    } else if args.program.is_empty() {
+        report(args).await.err().unwrap_or(Exit::Done)
+    } else {
+        process::run(args).await
     }
 }
 
-async fn report(args: &BeatArgs) -> Result<Exit, Exit> {
-    let client = connect::client(&args.socket)?;
-    let every = args.every.unwrap_or(Duration::from_secs(1));
-    let reporter = || Reporter::start(client.clone(), args.name.clone(), every);
-    if !args.program.is_empty() {
-        return process::run(args, reporter().await?).await;
-    }
+async fn report(args: &BeatArgs) -> Result<(), Exit> {
+    let (client, mut link) = (connect::client(&args.socket)?, Link::new(args));
     if let Some(command) = &args.check {
-        check::run(command, args, reporter().await?).await?;
+        // No program waits here, so a missing permission ends the command.
+        let first = Reporter::first(args);
+        if let Err(exit @ Exit::NotPermitted(_)) = link.send(&first).await.map_err(|it| it.exit) {
+            return Err(exit);
+        }
+        check::run(command, args, Reporter::start(args, link, first)).await
     } else if args.forget {
         client.remove_service(&args.name).await?;
+        Ok(())
     } else {
-        let every_s = args.every.map(|every| every.as_secs_f64());
-        client.beat(&args.name, &BeatRequest { every_s, ..BeatRequest::default() }).await?;
+        link.send(&args.request()).await.map_err(|failure| failure.exit)
     }
-    Ok(Exit::Done)
 }

@@ -1,128 +1,260 @@
-//! A service that is up while a child process runs.
+//! A service that is up while a program runs.
 
-use std::ffi::OsString;
 use std::io;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::ExitStatus;
-use std::task::Poll;
+use std::time::Duration;
 
-use nix::sys::prctl;
-use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGKILL, SIGQUIT, SIGTERM};
-use nix::sys::signal::kill;
-use nix::unistd::{Pid, getpid, getppid};
-use tokio::process::Command;
+use phi_core::Timestamp;
+use tokio::io::AsyncReadExt;
+use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{self, SignalKind};
+use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use super::BeatArgs;
+use super::ending::{Ending, Requests};
+use super::forward::Forwarder;
+use super::launch::{self, ChildArgs};
+use super::link::Link;
+use super::notify::{Notifications, Said};
+use super::pulse::Pulse;
+use super::report::Report;
 use super::reporter::Reporter;
-use super::watchdog::Watchdog;
+use super::tree::{Change, Tree};
+use super::{BeatArgs, linux};
 use crate::cli::exit::{Exit, warn};
-use crate::cli::limited;
+use crate::driver::clock;
 use crate::services::ServiceReason;
 
-const FORWARDED: [Signal; 8] = [
-    SIGTERM,
-    SIGINT,
-    SIGHUP,
-    SIGQUIT,
-    Signal::SIGUSR1,
-    Signal::SIGUSR2,
-    Signal::SIGALRM,
-    Signal::SIGWINCH,
-];
+/// Between two looks at the program. In a longer gap, this process did not run.
+const LOOK: Duration = Duration::from_millis(250);
+/// The longest wait for the other processes after a crash or a stop.
+const LEFT_MAX: Duration = Duration::from_secs(5);
+/// The same after exit status 0. Some helpers end when they notice that the program has ended.
+const LEFT_FINISHED_MAX: Duration = Duration::from_millis(100);
 
-/// Runs the program, and returns its exit status as a shell would.
-pub(super) async fn run(args: &BeatArgs, reporter: Reporter) -> Result<Exit, Exit> {
-    let (status, was_asked) = match supervise(args, &reporter).await {
-        Ok(end) => end,
+/// Runs the program, and ends as it did.
+pub(super) async fn run(args: &BeatArgs) -> Exit {
+    let child = ChildArgs::inherited();
+    let mut program = match Program::start(args, &child) {
+        Ok(program) => program,
         Err(error) => {
-            reporter.finish(ServiceReason::Failed, 0).await;
-            return Err(Exit::Failed(format!("cannot run the program: {error}")));
+            warn(&format!("cannot watch the program, so it runs without reports: {error}"));
+            let _was_off = linux::adopt_orphans(false);
+            return child.become_program(&args.program);
         }
     };
-    let signal = status.signal();
-    let code =
-        signal.or_else(|| status.code()).and_then(|it| it.try_into().ok()).unwrap_or(u8::MAX);
-    let is_asked_for = signal.is_some_and(|it| matches!(it.try_into(), Ok(SIGTERM | SIGINT)));
-    match signal {
-        _ if status.success() || was_asked || is_asked_for => {
-            reporter.finish(ServiceReason::Ended, 0)
-        }
-        Some(_) => reporter.finish(ServiceReason::Killed, code),
-        None => reporter.finish(ServiceReason::Exited, code),
-    }
-    .await;
-    Ok(Exit::Status(if signal.is_some() { code.saturating_add(128) } else { code }))
+    let status = program.watch().await;
+    let report = program.wind_up(status).await;
+    program.into_reporter().finish(report).await;
+    launch::end_like(status)
 }
 
-/// Returns how the program ended, and whether it had been asked to.
-async fn supervise(args: &BeatArgs, reporter: &Reporter) -> io::Result<(ExitStatus, bool)> {
-    let catch = |signal| Ok((signal, unix::signal(SignalKind::from_raw(signal as i32))?));
-    let forwarded = FORWARDED.into_iter().filter(|signal| !is_ignored(*signal));
-    let mut signals = forwarded.map(catch).collect::<io::Result<Vec<_>>>()?;
-    let mut command = Command::new("/proc/self/exe");
-    command.args(["beat", "child", "--child-of", &getpid().to_string(), "--"]).args(&args.program);
-    let watchdog = args.watchdog.then(|| Watchdog::offer(&mut command, reporter.every));
-    let watchdog = watchdog.transpose()?;
-    let mut child = command.spawn()?;
-    let pid = limited::pid(&child).ok_or(io::ErrorKind::NotFound)?;
-    // What to report at each tick. `None` while the program sends its own heartbeats.
-    let mut usual =
-        Some(if args.watchdog { ServiceReason::Starting } else { ServiceReason::Alive });
-    let (mut ticks, mut was_asked) = (reporter.ticks(), false);
-    loop {
-        let heartbeat = tokio::select! {
-            biased;
-            signal = next(&mut signals) => {
-                was_asked |= matches!(signal, SIGTERM | SIGINT);
-                let _has_ended = kill(pid, signal);
-                None
+#[derive(Debug)]
+struct Program<'a> {
+    args: &'a BeatArgs,
+    tree: Tree,
+    forwarder: Forwarder,
+    notifications: Option<Notifications>,
+    children: unix::Signal,
+    /// Ends without a byte when the program has started.
+    launch: Option<Receiver>,
+    pulse: Pulse,
+    /// Whether a heartbeat of the program waits to be reported.
+    has_beaten: bool,
+    requests: Requests,
+    reporter: Reporter,
+    ticks: Interval,
+}
+
+impl<'a> Program<'a> {
+    /// Nothing can fail after the program has started.
+    fn start(args: &'a BeatArgs, child: &ChildArgs) -> io::Result<Self> {
+        let children = unix::signal(SignalKind::child())?;
+        let mut tree = Tree::new();
+        linux::adopt_orphans(true)?;
+        let mut forwarder = Forwarder::new()?;
+        let notifications = Notifications::open(args.watchdog)?;
+        let watchdog = args.watchdog.then(|| args.interval());
+        let variables = notifications.iter().flat_map(|it| it.variables(watchdog)).collect();
+        let (pid, launch) = child.spawn(&args.program, variables)?;
+        tree.follow([pid]);
+        forwarder.look(&tree);
+        let reporter = Reporter::start(args, Link::new(args), Reporter::first(args));
+        Ok(Self {
+            args,
+            tree,
+            forwarder,
+            notifications,
+            children,
+            launch: Some(launch),
+            pulse: Pulse::new(args.interval()),
+            has_beaten: false,
+            requests: Requests::default(),
+            ticks: reporter.ticks(),
+            reporter,
+        })
+    }
+
+    /// Reports until the last main process has ended, and returns its status.
+    async fn watch(&mut self) -> ExitStatus {
+        let mut looks = interval(LOOK);
+        looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut then, mut last) = (clock::now(), None);
+        loop {
+            let is_tick = self.wake(&mut looks).await;
+            let now = clock::now();
+            self.pulse.pass(LOOK.min(now.saturating_since(then).into()));
+            then = now;
+            self.listen(now);
+            if let Some(status) = self.reap(now) {
+                return status;
             }
-            status = child.wait() => return Ok((status?, was_asked)),
-            _ = ticks.tick() => usual.filter(|_| !is_stopped(pid)),
-            Some(said) = async { watchdog.as_ref()?.next().await } => {
-                usual = None;
-                Some(said)
+            self.forwarder.pause_with_program(now);
+            let report = self.pulse.report(self.requests.is_stopping(now));
+            let is_new = std::mem::replace(&mut last, report) != report;
+            let has_beaten = std::mem::take(&mut self.has_beaten) && self.pulse.is_running();
+            let heartbeat = has_beaten.then_some(Report::of(ServiceReason::Alive));
+            if let Some(report) = heartbeat.or_else(|| report.filter(|_| is_tick || is_new)) {
+                self.reporter.send(report);
             }
+        }
+    }
+
+    /// Waits until anything happens. Returns whether a report is due.
+    async fn wake(&mut self, looks: &mut Interval) -> bool {
+        tokio::select! {
+            _ = self.ticks.tick() => return true,
+            _ = self.children.recv() => {}
+            () = self.forwarder.changed() => {}
+            Some(()) = changed(self.notifications.as_ref()) => {}
+            _ = looks.tick() => {
+                self.forwarder.look(&self.tree);
+                self.pulse.set_held(self.tree.is_held());
+            }
+            Some(byte) = async { Some(self.launch.as_mut()?.read_u8().await) } => {
+                self.launch = None;
+                if byte.is_err() && !self.args.watchdog {
+                    self.pulse.vouch();
+                }
+            }
+        }
+        false
+    }
+
+    /// Handles signals and notifications.
+    fn listen(&mut self, now: Timestamp) {
+        for signal in self.forwarder.forward(&self.tree, now) {
+            self.requests.record(signal, now);
+        }
+        self.read_notifications();
+    }
+
+    fn read_notifications(&mut self) {
+        let said = self.notifications.as_mut().map(|it| it.receive(&mut self.tree));
+        for said in said.into_iter().flatten() {
+            match said {
+                Said::Status(text) => self.reporter.set_message(&text),
+                Said::Notice(notice) if self.args.watchdog => {
+                    self.has_beaten |= self.pulse.hear(notice);
+                }
+                Said::Notice(_) => {}
+            }
+        }
+    }
+
+    /// Returns the status of the last main process, if it has ended.
+    fn reap(&mut self, now: Timestamp) -> Option<ExitStatus> {
+        while let Some(change) = self.tree.next_change() {
+            let is_followed = match change {
+                Change::Stopped(signal) => {
+                    self.forwarder.set_paused(Some(signal));
+                    self.pulse.set_held(self.tree.is_held());
+                    continue;
+                }
+                Change::Continued => {
+                    self.forwarder.set_paused(None);
+                    self.pulse.set_held(false);
+                    continue;
+                }
+                Change::Ended(pid, status) => {
+                    // It may have named its successor, or got a signal, just before its end.
+                    self.listen(now);
+                    self.tree.forget(pid);
+                    self.args.forking && self.requests.judge(status, now) == Ending::Finished
+                }
+                Change::Vanished => true,
+            };
+            if is_followed {
+                self.forwarder.dismiss_witness();
+                self.tree.follow_children();
+            }
+            if self.tree.mains().is_empty() {
+                return Some(self.tree.last);
+            }
+        }
+        None
+    }
+
+    /// Deals with the processes that are left, and returns the last report.
+    async fn wind_up(&mut self, status: ExitStatus) -> Report {
+        let ending = self.requests.judge(status, clock::now());
+        if ending == Ending::Stopped {
+            self.forwarder.wait_for_term().await;
+        }
+        self.forwarder.dismiss_witness();
+        if !self.is_gone() {
+            if matches!(ending, Ending::Crashed(..)) {
+                self.reporter.send(ending.report(false));
+            }
+            let limit = if ending == Ending::Finished { LEFT_FINISHED_MAX } else { LEFT_MAX };
+            if ending != Ending::Finished {
+                self.tree
+                    .terminate(|pid| ending == Ending::Stopped && self.forwarder.has_got_term(pid));
+            }
+            let _some_remain = tokio::time::timeout(limit, self.until_gone(ending)).await;
+        }
+        let is_gone = self.is_gone();
+        if !is_gone {
+            self.warn_of_processes(ending);
+        }
+        ending.report(is_gone)
+    }
+
+    async fn until_gone(&mut self, ending: Ending) {
+        self.ticks.reset();
+        while !self.is_gone() {
+            tokio::select! {
+                _ = self.ticks.tick() => self.reporter.send(ending.report(false)),
+                _ = self.children.recv() => {}
+                Some(()) = changed(self.notifications.as_ref()) => {}
+            }
+        }
+    }
+
+    fn is_gone(&mut self) -> bool {
+        self.read_notifications();
+        while self.tree.next_change().is_some() {}
+        self.tree.is_empty()
+    }
+
+    fn warn_of_processes(&self, ending: Ending) {
+        let processes = self.tree.processes();
+        let pids: Vec<_> = processes.iter().take(8).map(|it| it.pid.to_string()).collect();
+        let (name, pids) = (&self.args.name, pids.join(", "));
+        let result = if ending == Ending::Finished {
+            format!("so the state of {name} is unknown; to follow them, use --forking")
+        } else {
+            format!("so {name} has neither ended nor failed; stop them yourself")
         };
-        if let Some(reason) = heartbeat {
-            reporter.send(reason, 0);
-        }
+        warn(&format!("the program has left processes behind ({pids}), {result}"));
+    }
+
+    /// Removes the socket, which a death by a signal would leave behind.
+    fn into_reporter(self) -> Reporter {
+        self.reporter
     }
 }
 
-async fn next(signals: &mut [(Signal, unix::Signal)]) -> Signal {
-    std::future::poll_fn(|cx| {
-        let caught =
-            signals.iter_mut().find_map(|it| it.1.poll_recv(cx).is_ready().then_some(it.0));
-        caught.map_or(Poll::Pending, Poll::Ready)
-    })
-    .await
-}
-
-/// Returns whether this process ignores a signal, as under `nohup`. The program inherits that,
-/// unless the signal is caught here.
-fn is_ignored(signal: Signal) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|digits| u64::from_str_radix(digits.trim(), 16).ok());
-    mask.is_some_and(|mask| mask >> (signal as u32 - 1) & 1 == 1)
-}
-
-/// Returns whether a signal has stopped the process.
-fn is_stopped(pid: Pid) -> bool {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    stat.rsplit_once(") ").is_some_and(|(_name, rest)| rest.starts_with('T'))
-}
-
-/// Replaces this process with the program. It dies with its parent, which cannot forward SIGKILL.
-/// Otherwise a service that is reported as down would still run.
-pub(super) fn become_program(parent: i32, words: &[OsString]) -> Exit {
-    let is_tied = prctl::set_pdeathsig(SIGKILL).is_ok() && getppid().as_raw() == parent;
-    let Some((program, args)) = words.split_first().filter(|_| is_tied) else {
-        return Exit::Failed("cannot tie the program to `phi beat`".to_owned());
-    };
-    let error = std::process::Command::new(program).args(args).exec();
-    warn(&format!("cannot run {}: {error}", program.display()));
-    Exit::Status(if error.kind() == io::ErrorKind::NotFound { 127 } else { 126 })
+async fn changed(notifications: Option<&Notifications>) -> Option<()> {
+    notifications?.arrival.next().await;
+    Some(())
 }

@@ -1,4 +1,4 @@
-//! Sends heartbeats in the background, so that an absent or frozen agent delays nothing.
+//! Sends reports in the background, so that trouble with the agent delays nothing.
 
 use std::time::Duration;
 
@@ -6,42 +6,47 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Interval, MissedTickBehavior, sleep, timeout};
 
-use crate::api::ask_error::AskError;
-use crate::api::client::ApiClient;
-use crate::cli::exit::{Exit, warn};
-use crate::ident::Name;
-use crate::services::ServiceReason;
+use super::BeatArgs;
+use super::link::{Failure, Link};
+use super::report::Report;
+use crate::cli::exit::warn;
+use crate::driver::random_bits;
+use crate::services::{EVERY, ServiceReason};
 use crate::views::services::BeatRequest;
 
+/// The longest message (bytes).
+pub(super) const MESSAGE_MAX: usize = 400;
 /// Between two attempts to reach the agent.
 const RETRY: Duration = Duration::from_millis(250);
+/// Between two attempts that the agent refuses.
+const RETRY_REFUSED: Duration = Duration::from_secs(1);
 /// How long the last report waits for an agent that restarts.
 const LAST_MAX: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]
 pub(super) struct Reporter {
-    pub(super) every: Duration,
+    every: Duration,
+    grace: Option<Duration>,
     newest: watch::Sender<BeatRequest>,
     task: JoinHandle<()>,
 }
 
 impl Reporter {
-    /// Registers the service. Fails only if it is rejected for good.
-    pub(super) async fn start(
-        client: ApiClient,
-        name: Name,
-        every: Duration,
-    ) -> Result<Self, Exit> {
-        let every_s = Some(every.as_secs_f64());
-        let first = BeatRequest { every_s, reason: ServiceReason::Starting, code: 0 };
-        if let Err(
-            error @ (AskError::Refused { status: 403 | 409, .. } | AskError::NotPermitted { .. }),
-        ) = client.beat(&name, &first).await
-        {
-            return Err(error.into());
+    /// Returns the first request of a `phi beat` that stays.
+    pub(super) fn first(args: &BeatArgs) -> BeatRequest {
+        let random = random_bits().ok().and_then(|bits| u32::try_from(bits >> 96).ok());
+        BeatRequest {
+            every_s: Some(args.interval().as_secs_f64()),
+            reason: ServiceReason::Starting,
+            reporter: Some(random.unwrap_or_else(std::process::id)),
+            ..args.request()
         }
+    }
+
+    pub(super) fn start(args: &BeatArgs, link: Link, first: BeatRequest) -> Self {
         let (newest, reports) = watch::channel(first);
-        Ok(Self { every, newest, task: tokio::spawn(deliver(client, name, reports)) })
+        let task = tokio::spawn(deliver(link, reports));
+        Self { every: args.interval(), grace: args.grace, newest, task }
     }
 
     /// Returns a timer for the heartbeats. Its first tick is at once.
@@ -51,32 +56,57 @@ impl Reporter {
         ticks
     }
 
-    /// Sends one heartbeat.
-    pub(super) fn send(&self, reason: ServiceReason, code: u8) {
-        self.newest.send_modify(|newest| (newest.reason, newest.code) = (reason, code));
+    /// Sets the text of the next reports. This sends nothing, because a text is no heartbeat.
+    pub(super) fn set_message(&self, text: &str) {
+        let short = (0..=MESSAGE_MAX).rev().find_map(|end| text.get(..end));
+        self.newest.send_if_modified(|newest| {
+            newest.message = short.filter(|text| !text.is_empty()).map(str::to_owned);
+            false
+        });
+    }
+
+    pub(super) fn send(&self, report: Report) {
+        let grace = self.grace.map(|it| it.saturating_add(report.extension).min(*EVERY.end()));
+        self.newest.send_modify(|newest| {
+            newest.reason = report.reason;
+            newest.code = (report.code != 0).then_some(report.code);
+            newest.evidence = report.is_evidence.then_some(true);
+            newest.grace_s = grace.map(|grace| grace.as_secs_f64());
+        });
     }
 
     /// Sends the last report, and waits a moment for its delivery.
-    pub(super) async fn finish(self, reason: ServiceReason, code: u8) {
-        self.send(reason, code);
-        drop(self.newest);
+    pub(super) async fn finish(self, report: Report) {
+        self.send(report);
+        self.newest.send_modify(|newest| newest.last = true);
         if timeout(LAST_MAX, self.task).await.is_err() {
             warn("the agent did not learn of this end, and will report the service as down");
         }
     }
 }
 
-async fn deliver(client: ApiClient, name: Name, mut reports: watch::Receiver<BeatRequest>) {
-    let mut is_failing = false;
-    while is_failing || reports.changed().await.is_ok() {
-        let report = *reports.borrow_and_update();
-        let sent = client.beat(&name, &report).await;
-        if let (Err(error), false) = (&sent, is_failing) {
-            warn(&format!("cannot report {name}, and will keep trying: {error}"));
+/// Delivers the newest report, until the last one has arrived or was refused.
+async fn deliver(mut link: Link, mut reports: watch::Receiver<BeatRequest>) {
+    let mut warned_of = None;
+    loop {
+        let report = reports.borrow_and_update().clone();
+        let Err(Failure { exit, is_refusal }) = link.send(&report).await else {
+            if report.last || reports.changed().await.is_err() {
+                return;
+            }
+            warned_of = None;
+            continue;
+        };
+        if warned_of.replace(is_refusal) != Some(is_refusal) {
+            let plan = if report.last { "" } else { ", and will keep trying" };
+            let why = exit.parts().1.unwrap_or_default();
+            warn(&format!("cannot report {}{plan}: {why}", link.name));
         }
-        is_failing = sent.is_err();
-        if is_failing {
+        // The name may belong to another program, and this end says nothing about that one.
+        if !is_refusal {
             sleep(RETRY).await;
+        } else if timeout(RETRY_REFUSED, reports.wait_for(|it| it.last)).await.is_ok() {
+            return;
         }
     }
 }

@@ -62,7 +62,18 @@ struct Tile<'a> {
     tone: Tone,
     state: String,
     labels: &'a BTreeMap<Name, String>,
-    services: Vec<(&'a Name, Tone, &'static str)>,
+    has_left: bool,
+    services: Vec<Service<'a>>,
+}
+
+#[derive(Serialize)]
+struct Service<'a> {
+    name: &'a Name,
+    tone: Tone,
+    state: &'static str,
+    /// Only for a service that is not up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    why: Option<String>,
 }
 
 /// Chooses a colour, a symbol and a place in the order.
@@ -233,9 +244,26 @@ impl From<ServiceState> for Tone {
     }
 }
 
+impl<'a> Service<'a> {
+    fn new(it: &'a ServiceView) -> Self {
+        let (tone, state) = match it.state {
+            ServiceState::Down | ServiceState::Unknown if it.maintenance => {
+                (Tone::Idle, "in maintenance")
+            }
+            ServiceState::Down if it.failed => (Tone::Bad, "down, failed"),
+            ServiceState::Up | ServiceState::Down | ServiceState::Ended | ServiceState::Unknown => {
+                (it.state.into(), it.state.as_str())
+            }
+        };
+        let why = (it.state != ServiceState::Up).then(|| it.story());
+        Self { name: &it.service, tone, state, why }
+    }
+}
+
 fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
-    let text = format!("{}: {}", service.state.as_str(), service.why);
-    Entry { time, id: &service.id, name: service.path(), tone: service.state.into(), text }
+    let Service { tone, state, .. } = Service::new(service);
+    let text = format!("{state}: {}", service.story());
+    Entry { time, id: &service.id, name: service.path(), tone, text }
 }
 
 fn finding(problem: &Problem) -> Finding<'_> {
@@ -252,10 +280,8 @@ fn tile<'a>(member: &'a MemberView, services: &[&'a ServiceView]) -> Tile<'a> {
         tone: Tone::of(member.state, member.why.is_some() || member.link_fault.is_some()),
         state: crate::cli::members::state(member),
         labels: &member.labels,
-        services: services
-            .iter()
-            .map(|it| (&it.service, it.state.into(), it.state.as_str()))
-            .collect(),
+        has_left: member.state == Liveness::Left,
+        services: services.iter().map(|it| Service::new(it)).collect(),
     }
 }
 

@@ -49,7 +49,7 @@ const FILES: &[(&str, &str, &str)] = files! {
     "text/css": "style.css",
     "image/svg+xml": "icon.svg",
     "text/javascript": "answer.js" "chart.js" "demo.js" "dom.js" "main.js" "member.js" "route.js"
-        "stream.js" "tiles.js" "timeline.js",
+        "services.js" "stream.js" "tiles.js" "timeline.js",
 };
 
 pub(super) struct Site {

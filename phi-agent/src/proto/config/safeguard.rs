@@ -45,10 +45,18 @@ pub enum Safeguard {
     ReturnedAbstain,
     /// Neighbours get their heartbeats one after another, not all at once.
     Turns,
+    /// Members that are no neighbours check an absent member's host, too.
+    Outsiders,
+    /// A host whose agent is still heard has not failed.
+    StillHeard,
+    /// That the host check works is written into the host's own record.
+    HostFact,
+    /// The silence of `phi beat` is no evidence about its service.
+    LostReporter,
 }
 
 impl Safeguard {
-    /// All safeguards with their names.
+    /// All safeguards of the membership, with their names.
     pub const ALL: [(&'static str, Self); 19] = [
         ("majority", Self::Majority),
         ("refutation", Self::Refutation),
@@ -69,6 +77,15 @@ impl Safeguard {
         ("sequence", Self::Sequence),
         ("returned-abstain", Self::ReturnedAbstain),
         ("turns", Self::Turns),
+    ];
+
+    /// The safeguards of services, with their names.
+    #[cfg(feature = "sim")]
+    pub(crate) const OF_SERVICES: [(&'static str, Self); 4] = [
+        ("outsiders", Self::Outsiders),
+        ("still-heard", Self::StillHeard),
+        ("host-fact", Self::HostFact),
+        ("lost-reporter", Self::LostReporter),
     ];
 
     #[cfg(feature = "sim")]

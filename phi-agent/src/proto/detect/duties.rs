@@ -1,6 +1,8 @@
 //! Which members this node watches: its neighbours on the rings, and for a while those whose
 //! observers are suspected.
 
+use std::time::Duration;
+
 use phi_core::Timestamp;
 
 use super::heartbeat;
@@ -46,6 +48,21 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     }
 }
 
+/// Records how long `id` took to answer a Join, as its first round trip. Newcomers know few
+/// members, so all watch the seeds. At the usual pace, their probes would overload a busy one.
+pub(crate) fn on_handshake(
+    id: NodeId,
+    round_trip: Duration,
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    review(members, net); // it may be a neighbour from now on
+    if let Some(watch) = members.watch_mut(id) {
+        watch.rtt = Some(round_trip);
+        net.measure_round_trip(members);
+    }
+}
+
 /// Watches `id` from now on, if this node does not do so already.
 fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
     if members.watch(id).is_some() {
@@ -57,6 +74,7 @@ fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let (interval, detection) = (member.interval, &net.cx.me.config().detection);
     let watch = member.watch.get_or_insert_with(|| Box::new(Watch::new(interval, detection)));
     watch.resume(net.cx.now);
+    watch.rtt = None; // an earlier watch may have ended at a busy time
     watch.duty.turn = turn;
     members.index_watch(id);
     if net.cx.me.is_running() {
@@ -66,9 +84,9 @@ fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
 }
 
 /// Returns when in each beat a new neighbour gets its heartbeat.
-fn turn(table: &Table, cx: &Context) -> std::time::Duration {
+fn turn(table: &Table, cx: &Context) -> Duration {
     if !cx.has(Safeguard::Turns) {
-        return std::time::Duration::ZERO;
+        return Duration::ZERO;
     }
     let taken = table.neighbours().filter_map(|member| Some(member.active_watch()?.duty.turn));
     free_turn(taken.collect(), cx.me.interval())

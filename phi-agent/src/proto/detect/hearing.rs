@@ -177,18 +177,11 @@ pub(crate) fn on_ack(
     is_heard(members, net);
     // Its answer shows both: it is alive, and it heard the probe.
     let ages = [arrived, sent].map(|mark| Span::of(net.cx.since(mark)));
-    let mut askers = relays.take(id);
+    let askers = relays.take(id);
     for asker in &askers {
         net.detours.on_helped(*asker, net.cx.me.interval(), net.cx.now);
     }
-    // A request that was passed on is meant for the observers.
-    let observers = if askers.is_empty() { BTreeSet::new() } else { members.observers(id) };
-    if askers.iter().any(|asker| !observers.contains(asker)) {
-        let own = net.cx.me.id();
-        askers.retain(|asker| !observers.contains(asker));
-        askers.extend(observers.into_iter().filter(|observer| *observer != own));
-    }
-    for asker in askers {
+    for asker in vouch_receivers(id, askers, members, net.cx.me.id()) {
         messages::send_vouch(id, asker, (ages[0], Some(ages[1])), members, net);
     }
     if let Some(claim) = ack.accused {
@@ -197,6 +190,25 @@ pub(crate) fn on_ack(
     accuse::retract_if_answered(id, members, net);
     net.cx.timers.reset(Timer::Judge(id), net.cx.now);
     Ok(())
+}
+
+/// Returns who is told that `subject` has answered: the `askers`, and all its observers if any
+/// asker is not one of them. Such an asker has passed a request on.
+fn vouch_receivers(
+    subject: NodeId,
+    askers: Vec<NodeId>,
+    table: &Table,
+    own: NodeId,
+) -> BTreeSet<NodeId> {
+    let mut receivers = BTreeSet::from_iter(askers);
+    if receivers.is_empty() {
+        return receivers; // most answers: the rings need not be read
+    }
+    let observers = table.observers(subject);
+    if !receivers.is_subset(&observers) {
+        receivers.extend(observers.into_iter().filter(|observer| *observer != own));
+    }
+    receivers
 }
 
 pub(crate) fn on_relay(

@@ -102,7 +102,7 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     Some(Case {
         patience,
         reachable_from,
-        slack: net.slack(),
+        slack: net.slack_of(watch),
         threshold: net.cx.me.config().detection.threshold(watch.interval),
         is_suspected: !others.is_empty(),
         is_refused_to_others: others.contains(&Grounds::Refused),

@@ -26,7 +26,7 @@ const DEAD_ASKED_BY: u32 = 8;
 /// Asks `id` whether it is there, if a probe is due. Returns when the next one is.
 pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> Timestamp {
     let Some(watch) = members.watch_mut(id) else { return Timestamp::MAX };
-    let has_no_sign = watch.signs.has_no_sign();
+    let (has_no_sign, slack) = (watch.signs.has_no_sign(), net.slack_of(watch));
     let probing = watch.doubt(net.cx.now);
     if net.cx.now < probing.next_at() {
         return probing.next_at();
@@ -34,7 +34,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     let spacing = probing.count_probe(has_no_sign);
     // More probes than two in a round trip would only add to the load that makes it long.
     let interval = net.cx.me.interval();
-    let spacing = spacing.of(interval).max(net.slack() / 6).min(interval);
+    let spacing = spacing.of(interval).max(slack / 6).min(interval);
     // Without jitter, all observers would ask at the same time.
     let wait = net.cx.rng.jittered(spacing);
     probing.wait(wait, net.cx.now);

@@ -44,6 +44,11 @@ impl Census {
         self.missing.values()
     }
 
+    /// Returns whether an earlier process of this node knew `member` at the same address.
+    pub(crate) fn remembers(&self, member: &Presence) -> bool {
+        self.missing.get(&member.id).is_some_and(|it| it.addr == member.addr)
+    }
+
     /// Records that there is at least one other member.
     pub(crate) const fn expect_any(&mut self) {
         self.has_seeds = true;

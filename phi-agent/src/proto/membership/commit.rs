@@ -152,6 +152,8 @@ impl Membership {
         } else {
             let mut member = Member::new(presence, source, now);
             member.learn_details(presence, teller, now);
+            // One that is gone cannot prove its address. The own disk is the second source.
+            member.is_confirmed = !member.is_present() && self.census.remembers(presence);
             if let Some(evicted) = self.table.insert(member)? {
                 cancel_timers(evicted, &mut net.cx);
             }

@@ -16,22 +16,16 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::commit::Membership;
-use super::evidence;
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
 use crate::proto::pace;
-use crate::proto::send::{Limit, Transport, messages};
+use crate::proto::send::{BACKOFF_MAX, Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Hearsay, Member, Urgency};
+use crate::proto::watch::PROBES_MIN;
 
 /// The shortest wait after a verdict of this side. Each hop of true news takes as long.
 const WORD_WAIT: Duration = Duration::from_millis(20);
-
-/// The longest wait while the refutations of other members arrive.
-const WAIT_MAX: Duration = Duration::from_secs(5);
-
-/// The questions about an old verdict. An observer asks as often before it accuses.
-const QUESTIONS_OLD: u8 = 4;
 
 /// Begins to check whether `id` is in the state `claim`. Returns whether no claim was open.
 ///
@@ -92,11 +86,10 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
         return end(member, &mut net.cx);
     }
     let is_old = hearsay.urgency == Urgency::Old;
-    let mut due = due_at(member, hearsay, net); // answers may have become slower
     if is_old && hearsay.asked == 0 {
-        hearsay.waits_from = refuted_at;
-        due = due.max(due_at(member, hearsay, net).min(hearsay.since.saturating_add(WAIT_MAX)));
+        hearsay.waits_from = hearsay.waits_from.max(refuted_at);
     }
+    let due = due_at(member, hearsay, net); // answers may have become slower
     if due > net.cx.now {
         return net.cx.timers.set(Timer::Answer(id), due);
     }
@@ -104,7 +97,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
         member.hearsay = None;
         return messages::send_probe(id, members, net);
     }
-    if hearsay.asked < if is_old { QUESTIONS_OLD } else { 1 } {
+    if hearsay.asked < if is_old { PROBES_MIN } else { 1 } {
         return ask(id, members, net);
     }
     member.hearsay = None;
@@ -125,7 +118,7 @@ fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let due = due_at(member, hearsay, net);
     net.cx.timers.set(Timer::Answer(id), due);
     if hearsay.urgency == Urgency::Verdict {
-        messages::send_probe(id, members, net);
+        messages::send_search(id, members, net);
     }
     if !hearsay.state.liveness.is_present() {
         messages::send_notice(id, hearsay.state.incarnation, members, net);
@@ -140,10 +133,9 @@ fn due_at(member: &Member, hearsay: Hearsay, net: &Transport) -> Timestamp {
         Urgency::Verdict => WORD_WAIT,
         Urgency::Recent | Urgency::Old => pace::CHALLENGE.of(net.cx.me.interval()),
     };
-    // After a pause, the backlog is long. A member that fell silent has had its time.
-    let is_silent = evidence::has_fallen_silent(member, &net.cx);
-    let wait = if is_silent { least } else { net.answer_wait(member.active_watch()).max(least) };
-    hearsay.waits_from.saturating_add(wait)
+    let due = hearsay.waits_from.saturating_add(net.answer_wait(member.active_watch()).max(least));
+    let is_first = hearsay.asked == 0;
+    if is_first { due.min(hearsay.since.saturating_add(BACKOFF_MAX.max(least))) } else { due }
 }
 
 /// Records that the host of `id` has refused a datagram. So a verdict is true, however old it is.
@@ -194,7 +186,7 @@ mod tests {
         assert_eq!(unanswered(Urgency::Recent, 0), (1, ms(1_000)));
         assert_eq!(unanswered(Urgency::Old, 0), (4, ms(2_500)));
         assert_eq!(unanswered(Urgency::Verdict, 400), (1, ms(1_200)));
-        assert_eq!(unanswered(Urgency::Verdict, 60_000), (1, ms(5_000)));
+        assert_eq!(unanswered(Urgency::Verdict, 1_900), (1, ms(5_000)));
     }
 
     #[test]

@@ -9,11 +9,12 @@ use std::net::SocketAddr;
 use super::commit::Membership;
 use super::witnesses::Support;
 use super::{claims, evidence, forget, refute};
+use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::io::Change;
 use crate::proto::pace;
-use crate::proto::send::{Limit, Purpose, Transport, greet, sync};
-use crate::proto::state::{STARTS_MAX, State};
+use crate::proto::send::{Limit, Purpose, Transport, greet, messages, sync};
+use crate::proto::state::{Liveness, STARTS_MAX, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, Urgency};
 use crate::wire::{Finding, Page, Presence};
@@ -87,8 +88,25 @@ pub(crate) fn learn(
         }
         Finding::Alive | Finding::Down | Finding::Left { .. } | Finding::Away { .. } => {
             on_move(from, presence, members, net);
+            ask_if_stuck(from.id, (id, claim), members, net);
             claims::on_found(from, id, claim, members, net)
         }
+    }
+}
+
+/// Asks a member for its incarnation if `teller` repeats a later one. That needs a second source,
+/// and this node may have no other neighbour that knows it.
+fn ask_if_stuck(teller: NodeId, (id, claim): (NodeId, State), table: &Table, net: &mut Transport) {
+    let is_stuck = |it: &Member| {
+        it.state.liveness == Liveness::Up
+            && claim.incarnation > it.state.incarnation
+            && it.was_said(claim, teller)
+    };
+    if table.get(id).is_some_and(is_stuck)
+        && net.may(Limit::Later, id, pace::NOTICE_SPACING)
+        && net.may_question()
+    {
+        messages::send_probe(id, table, net);
     }
 }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::commit::Membership;
-use super::memory;
+use super::{hearsay, memory};
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Leaving, Timer};
 use crate::proto::farewell::is_own_word;
@@ -18,7 +18,7 @@ use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Sender, Table};
+use crate::proto::table::{Sender, Table, Urgency};
 use crate::wire::{Cause, Finding, Leave, LeaveAck, Message};
 
 /// Members next to the neighbours that are told.
@@ -96,21 +96,23 @@ pub(crate) fn on_leave_ack(id: NodeId, ack: LeaveAck, cx: &mut Context) -> Resul
     Ok(())
 }
 
-/// Declares `id` down, which is not back in time.
+/// Declares `id` down, which is not back in time, unless it answers. This node may have missed its
+/// return.
 pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    // A node that is cut off may have missed the return.
+    net.cx.timers.set(Timer::Gone(id), net.cx.now.saturating_add(net.cx.me.interval()));
     if !net.cx.health.may_accuse(net.cx.now) {
-        let later = net.cx.now.saturating_add(net.cx.me.interval());
-        return net.cx.timers.set(Timer::Gone(id), later);
+        return; // a node that is cut off would get no answer
     }
     let Some(member) = members.get_mut(id) else { return };
     let incarnation = member.state.incarnation;
     // One that is away without a word has a cause already.
     let known = member.known_cause().cloned();
     member.cause = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
-    let (source, is_met) = (member.source, member.is_met());
-    members.apply(id, State::down(incarnation), None, net);
-    if !is_met {
+    let source = member.source;
+    if member.is_met() {
+        hearsay::check(id, State::down(incarnation), Urgency::Verdict, members, net);
+    } else {
+        members.apply(id, State::down(incarnation), None, net);
         net.greet(source); // if its host lives, it refuses this
     }
 }

@@ -27,6 +27,9 @@ impl Node {
             self.net.cx.outbox.count_drop(reason);
             tracing::trace!(%from, ?reason, "Dropped a datagram");
         }
+        if let Some(records) = &mut self.records {
+            records.on_datagram(from, bytes, &self.members, &mut self.net.cx);
+        }
         self.net.cx.waited = Duration::ZERO;
     }
 

@@ -203,7 +203,7 @@ impl Node {
     /// Returns how long the host at `addr` may take to answer an [`Output::CheckHost`].
     pub(crate) fn host_check_wait(&self, addr: SocketAddr) -> Duration {
         let member = self.members.on_host(addr).and_then(|id| self.members.get(id));
-        self.net.answer_wait(member.and_then(|it| it.watch.as_deref())).max(HOST_ANSWER_MIN)
+        self.net.answer_wait(member.and_then(Member::active_watch)).max(HOST_ANSWER_MIN)
     }
 
     /// Returns the address where others reach this node, once one of them has said so.

@@ -7,6 +7,7 @@ use phi_core::Timestamp;
 
 use super::Node;
 use crate::ident::NodeId;
+use crate::proto::context::Context;
 use crate::proto::diagnose::host_check;
 use crate::proto::records::{Reading, Records};
 use crate::proto::session::sealing::{Body, Opened};
@@ -30,13 +31,50 @@ impl Node {
         self.own_record(now).services = services;
     }
 
+    /// Says that the driver checks hosts, and serves [`take_connects`](Self::take_connects).
+    pub(crate) fn become_witness(&mut self, now: Timestamp) {
+        self.own_record(now).is_witness = true;
+    }
+
+    /// Says that the next absence of this node is maintenance.
+    pub(crate) fn announce_maintenance(&mut self, now: Timestamp) {
+        self.own_record(now).in_maintenance = true;
+    }
+
+    /// Returns whether a neighbour has the newest record of this node.
+    pub(crate) fn is_record_delivered(&self) -> bool {
+        self.records.as_ref().is_none_or(Records::is_delivered)
+    }
+
+    /// Returns the addresses of services on other hosts to make a TCP connection to.
+    pub(crate) fn take_connects(&mut self) -> Vec<SocketAddr> {
+        self.records.as_mut().map(Records::take_connects).unwrap_or_default()
+    }
+
+    /// Records that such a connection was made.
+    pub(crate) fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
+        let (records, cx) = self.layer(now);
+        records.on_connected(addr, cx);
+    }
+
+    /// Asks the witnesses to check the host of the absent member `id`, also without services.
+    pub(crate) fn ask_for_check(&mut self, id: NodeId, now: Timestamp) {
+        let (records, cx) = self.layer(now);
+        records.ask_for(id, cx);
+    }
+
+    /// Returns the services that others knew of an earlier process, if they have just said so.
+    pub(crate) fn take_inherited(&mut self) -> Vec<Service> {
+        self.records.as_mut().map(Records::take_inherited).unwrap_or_default()
+    }
+
     pub(crate) fn records(&self) -> Option<Reading<'_>> {
         Some(self.records.as_ref()?.read(&self.members, &self.net.cx))
     }
 
     /// Returns whether this node has caught up with the records of the others.
     pub(crate) fn has_current_records(&self) -> bool {
-        self.records.as_ref().is_some_and(Records::is_synced)
+        self.records.as_ref().is_some_and(|it| it.is_synced(&self.members, &self.net.cx))
     }
 
     /// Returns a number that changes when a member or a record does.
@@ -50,9 +88,14 @@ impl Node {
     }
 
     fn own_record(&mut self, now: Timestamp) -> &mut Content {
+        let (records, cx) = self.layer(now);
+        records.edit(cx)
+    }
+
+    fn layer(&mut self, now: Timestamp) -> (&mut Records, &mut Context) {
         let cx = &mut self.net.cx;
         cx.now = cx.now.max(now);
-        self.records.get_or_insert_with(|| Records::new(cx)).edit(cx)
+        (self.records.get_or_insert_with(|| Records::new(cx)), cx)
     }
 
     /// Passes on the events of this input. Only a timer lets the layer send.
@@ -80,7 +123,7 @@ impl Node {
             }
             // Only an offer asks a member about itself.
             (Body::Message(Message::Report(it)), Some((records, by))) if it.subject == by.id => {
-                records.on_declined(by.id, members);
+                records.on_declined(by.id, members, net.cx.now);
             }
             (Body::Message(message), _) => self.on_message(Opened { from, member, message })?,
         }

@@ -28,6 +28,11 @@ impl Author {
         &self.draft
     }
 
+    /// Returns whether the draft is written.
+    pub(super) const fn is_done(&self) -> bool {
+        !self.is_changed
+    }
+
     pub(super) const fn edit(&mut self) -> &mut Content {
         self.is_changed = true;
         &mut self.draft

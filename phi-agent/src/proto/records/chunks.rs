@@ -19,8 +19,7 @@ const INCOMPLETE_MAX: usize = 16;
 pub(super) fn pack(ids: impl IntoIterator<Item = NodeId>, store: &Store) -> Vec<Vec<Chunk>> {
     let (mut full, mut open, mut used) = (Vec::new(), Vec::<Chunk>::new(), 0);
     for (id, held) in ids.into_iter().filter_map(|id| Some((id, store.get(id)?))) {
-        let (owner, parts) = ((id, held.version), held.body.bytes.chunks(CHUNK_BYTES));
-        let count = u8::try_from(parts.len()).unwrap_or(u8::MAX);
+        let owner = (id, held.version);
         let owner_len = record::bytes(&owner).len();
         let equal = open.iter_mut().find(|it| it.count == 1 && it.bytes == held.body.bytes);
         if let Some(equal) = equal.filter(|_| used + owner_len <= ROOM) {
@@ -28,13 +27,13 @@ pub(super) fn pack(ids: impl IntoIterator<Item = NodeId>, store: &Store) -> Vec<
             used += owner_len;
             continue;
         }
-        for (index, bytes) in (0..).zip(parts) {
-            let len = OVERHEAD + owner_len + bytes.len();
+        for chunk in split(owner, &held.body.bytes) {
+            let len = OVERHEAD + owner_len + chunk.bytes.len();
             if used + len > ROOM {
                 full.push(std::mem::take(&mut open));
                 used = 0;
             }
-            open.push(Chunk { owners: vec![owner], index, count, bytes: bytes.to_vec() });
+            open.push(chunk);
             used += len;
         }
         if full.len() + 1 >= DATAGRAMS_MAX {
@@ -43,6 +42,19 @@ pub(super) fn pack(ids: impl IntoIterator<Item = NodeId>, store: &Store) -> Vec<
     }
     full.extend((!open.is_empty()).then_some(open));
     full
+}
+
+/// Returns the chunks of one record.
+pub(super) fn split(owner: (NodeId, Version), bytes: &[u8]) -> impl Iterator<Item = Chunk> {
+    let parts = bytes.chunks(CHUNK_BYTES);
+    let count = u8::try_from(parts.len()).unwrap_or(u8::MAX);
+    let chunk = move |(index, it): (u8, &[u8])| Chunk {
+        owners: vec![owner],
+        index,
+        count,
+        bytes: it.to_vec(),
+    };
+    (0..).zip(parts).map(chunk)
 }
 
 /// Long records of which some chunks have arrived.

@@ -99,6 +99,11 @@ impl Link {
         self.unacked.remove(&owner);
     }
 
+    /// Returns whether the neighbour has acknowledged all news of `owner`.
+    pub(super) fn has(&self, owner: NodeId) -> bool {
+        self.is_capable && !self.unsent.contains(&owner) && !self.unacked.contains(&owner)
+    }
+
     /// Sends the news that is due. Returns when to repeat it.
     pub(super) fn flush(&mut self, store: &Store, table: &Table, net: &mut Transport) -> Timestamp {
         if !self.is_capable {

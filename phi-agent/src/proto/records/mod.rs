@@ -10,39 +10,48 @@
 
 mod author;
 mod chunks;
+mod hosts;
 mod link;
 mod overlay;
 mod reading;
+mod series;
 mod store;
+mod target;
+mod testimony;
 mod witness;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::{Membership, majority, refute};
+use crate::proto::membership::{Membership, refute};
 use crate::proto::send::{Transport, records};
 use crate::proto::stats::DropReason;
-use crate::proto::table::Table;
+use crate::proto::table::{Member, Table};
 use crate::wire::record::{Chunk, Content, Filter, Packet, Version};
+use crate::wire::service::Service;
 use author::Author;
 use chunks::Incomplete;
 use link::summary;
 use overlay::Overlay;
 pub(crate) use reading::Reading;
-use store::Store;
+use store::{Body, Store};
 use witness::Witness;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
 const AUDIT: u32 = 256;
+/// After so many intervals without a heartbeat, a neighbour brings no news either.
+const UNHEARD_MAX: u32 = 6;
 /// The most acknowledgements that fit into a datagram.
 const ACKS_MAX: usize = 30;
 
 /// The state of this layer.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Records {
     store: Store,
     author: Author,
@@ -53,9 +62,21 @@ pub(crate) struct Records {
     own: NodeId,
     /// Whether a neighbour had the same digest since this node could last have missed news.
     has_agreed: bool,
+    /// Whether a member has changed since the services were last read.
+    have_witnesses_changed: bool,
     /// Counts the changes of members and records.
     generation: u64,
     audit_at: Timestamp,
+    /// Whether a neighbour said that this host answers its check, and none has denied it since.
+    is_reached: bool,
+    /// The absent members that a program has asked about, and until when that counts.
+    asks: BTreeMap<NodeId, Timestamp>,
+    /// The ports of services to connect to.
+    connects: Vec<SocketAddr>,
+    /// When the maintenance of a service ends, with its member.
+    maintenance: BTreeSet<(Timestamp, NodeId)>,
+    /// The services that others knew of an earlier process of this member.
+    inherited: Vec<Service>,
 }
 
 impl Records {
@@ -71,8 +92,14 @@ impl Records {
             incomplete: Incomplete::default(),
             own: cx.me.id(),
             has_agreed: false,
+            have_witnesses_changed: false,
             generation: 0,
             audit_at: cx.now.saturating_add(cx.me.interval() * AUDIT),
+            is_reached: false,
+            asks: BTreeMap::new(),
+            connects: Vec::new(),
+            maintenance: BTreeSet::new(),
+            inherited: Vec::new(),
         }
     }
 
@@ -86,8 +113,23 @@ impl Records {
         Reading { store: &self.store, table, cx }
     }
 
-    pub(crate) fn is_synced(&self) -> bool {
-        self.has_agreed || self.overlay.is_empty()
+    /// Returns whether this node has caught up, and a neighbour can still bring it news.
+    pub(crate) fn is_synced(&self, table: &Table, cx: &Context) -> bool {
+        let is_heard = |id| {
+            let watch = table.get(id).and_then(Member::active_watch);
+            watch.is_none_or(|it| it.detector.elapsed(cx.now) < it.interval.get() * UNHEARD_MAX)
+        };
+        self.overlay.is_empty() || self.has_agreed && self.overlay.ids().any(is_heard)
+    }
+
+    /// Returns whether a neighbour has all that this node has to say.
+    pub(crate) fn is_delivered(&self) -> bool {
+        self.author.is_done() && self.overlay.has_delivered(self.own)
+    }
+
+    /// Returns the services that others knew of an earlier process, if they have just said so.
+    pub(crate) fn take_inherited(&mut self) -> Vec<Service> {
+        std::mem::take(&mut self.inherited)
     }
 
     pub(crate) const fn generation(&self) -> u64 {
@@ -96,6 +138,9 @@ impl Records {
 
     /// Returns the members whose services may have changed since the last call.
     pub(crate) fn take_changed(&mut self) -> BTreeSet<NodeId> {
+        if std::mem::take(&mut self.have_witnesses_changed) {
+            self.store.mark(self.witness.absent());
+        }
         self.store.take_changed()
     }
 
@@ -103,6 +148,9 @@ impl Records {
     pub(crate) fn on_event(&mut self, id: NodeId, table: &Table, cx: &Context) {
         self.generation += 1;
         self.overlay.on_change(cx);
+        self.witness.on_change(id, table);
+        self.have_witnesses_changed = true;
+        self.store.mark([id]);
         if self.own != cx.me.id() {
             self.store.remove(std::mem::replace(&mut self.own, cx.me.id()));
         }
@@ -116,13 +164,9 @@ impl Records {
         // The record was in no digest while the member was absent.
         if member.is_present() && self.store.get(id).is_none_or(|it| !it.body.content.is_bare()) {
             self.overlay.doubt();
+        } else if !member.is_present() && self.store.get(id).is_none() {
+            self.overlay.pull_once(&self.store); // so no digest shows that it is missing
         }
-    }
-
-    /// Records that a host answers. Returns whether this layer had asked.
-    pub(crate) fn on_host_answer(&mut self, addr: SocketAddr, cx: &mut Context) -> bool {
-        wake(cx);
-        self.witness.on_answer(addr)
     }
 
     pub(crate) fn on_offer(&mut self, from: NodeId, table: &Table, net: &mut Transport) {
@@ -132,7 +176,7 @@ impl Records {
     }
 
     /// Handles the `Report` with which an older agent answers an offer.
-    pub(crate) fn on_declined(&mut self, from: NodeId, members: &mut Membership) {
+    pub(crate) fn on_declined(&mut self, from: NodeId, members: &mut Membership, now: Timestamp) {
         let held = self.store.get(from).map(|record| &record.body.content);
         // After a rollback, the member cannot withdraw the version of its last agent.
         if self.overlay.on_declined(from)
@@ -140,7 +184,7 @@ impl Records {
             && let Some(member) = members.get(from)
         {
             let version = Version { incarnation: member.state.incarnation, counter: 0 };
-            let _is_legal = self.put((from, version), &Content::default().encode(), members);
+            let _is_legal = self.put((from, version), &Content::default().encode(), members, now);
         }
     }
 
@@ -156,8 +200,9 @@ impl Records {
         wake(&mut net.cx);
         let mut acks = Vec::new();
         for chunk in &packet.chunks {
-            acks.extend(self.on_chunk(chunk, packet.is_news, members, &net.cx)?);
+            acks.extend(self.on_chunk(chunk, packet.is_news, members, net)?);
         }
+        self.is_reached |= packet.is_reached;
         self.has_agreed |= packet.digest == self.store.digest();
         if let Some(link) = self.overlay.link(from) {
             link.on_digest(packet.digest, self.store.digest());
@@ -210,25 +255,54 @@ impl Records {
         chunk: &Chunk,
         is_news: bool,
         members: &mut Membership,
-        cx: &Context,
+        net: &mut Transport,
     ) -> Result<Vec<(NodeId, Version)>, DropReason> {
         let mut done = Vec::new();
         for &(id, version) in &chunk.owners {
             // The owner must be able to overwrite any record, so none may be ahead of the table.
-            let own = (id == self.own).then(|| cx.me.incarnation());
+            let own = (id == self.own).then(|| net.cx.me.incarnation());
             if members.get(id).map(|it| it.state.incarnation).or(own) < Some(version.incarnation) {
                 continue;
             }
             let Some(bytes) = self.incomplete.add((id, version), chunk) else { continue };
             done.push((id, version));
             let is_newer = self.store.is_newer(id, version, &bytes);
+            if own.is_some_and(|own| version.incarnation.start < own.start) {
+                self.inherited = Content::decode(&bytes)?.services;
+            }
             if is_newer && own.is_some() && bytes != self.author.draft().encode() {
-                self.author.on_rival(version, &cx.me.config().identity);
-            } else if self.put((id, version), &bytes, members)? && is_news {
+                self.author.on_rival(version, &net.cx.me.config().identity);
+                continue;
+            }
+            let before = self.store.get(id).map(|it| (it.version, Arc::clone(&it.body)));
+            if !self.put((id, version), &bytes, members, net.cx.now)? {
+                continue;
+            }
+            if is_news {
                 self.overlay.flood(id);
+            }
+            if let Some((old, body)) =
+                before.filter(|it| it.0.incarnation.start < version.incarnation.start)
+            {
+                self.remind((id, old), &body, members, net);
             }
         }
         Ok(done)
+    }
+
+    /// Sends a restarted neighbour its last record, if it has lost services with its disk.
+    fn remind(&self, owner: (NodeId, Version), last: &Body, table: &Table, net: &mut Transport) {
+        let is_kept =
+            |old: &Service| self.store.services(owner.0).iter().any(|it| it.name == old.name);
+        if last.content.services.iter().all(is_kept)
+            || !table.observers(owner.0).contains(&self.own)
+        {
+            return;
+        }
+        for chunk in chunks::split(owner, &last.bytes) {
+            let packet = Packet { chunks: vec![chunk], ..summary(&self.store) };
+            records::send_within_budget(owner.0, &packet, table, net);
+        }
     }
 
     /// Stores a record if it takes precedence. Returns whether it does.
@@ -237,11 +311,14 @@ impl Records {
         (id, version): (NodeId, Version),
         bytes: &[u8],
         members: &mut Membership,
+        now: Timestamp,
     ) -> Result<bool, DropReason> {
         if !self.store.is_newer(id, version, bytes) {
             return Ok(false);
         }
-        self.store.put(id, version, bytes)?;
+        self.store.put(id, version, bytes, now)?;
+        self.witness.on_change(id, members);
+        self.note_maintenance(id);
         self.store.touch(id, id == self.own || members.is_present(id));
         self.generation += 1;
         self.overlay.doubt();
@@ -295,30 +372,10 @@ impl Records {
             self.overlay.review(members);
             self.overlay.flood(self.own);
         }
-        let stored = self.put((self.own, version), &self.author.draft().encode(), members);
+        let bytes = self.author.draft().encode();
+        let stored = self.put((self.own, version), &bytes, members, net.cx.now);
         debug_assert_eq!(stored, Ok(true));
         Timestamp::MAX
-    }
-
-    /// Checks the neighbours' hosts, and puts the results into the own record.
-    fn check_hosts(&mut self, members: &Membership, net: &mut Transport) -> Timestamp {
-        if !self.witness.is_idle() {
-            self.overlay.review(members); // a member that is back keeps its witnesses
-        }
-        let has_services = |id: &NodeId| {
-            self.store.get(*id).is_some_and(|record| !record.body.content.services.is_empty())
-        };
-        let hosts: Vec<NodeId> = self.overlay.ids().filter(has_services).collect();
-        self.witness.review(&hosts, members);
-        if !self.witness.is_idle() && !majority::count(members, &net.cx).is_held() {
-            self.witness.abstain();
-        }
-        let due = self.witness.proceed(members, net);
-        let checks = self.witness.results(members, |id| self.read(members, &net.cx).is_accused(id));
-        if checks != self.author.draft().checks {
-            self.author.edit().checks = checks;
-        }
-        due
     }
 }
 

@@ -42,6 +42,11 @@ impl Overlay {
         self.links.get_mut(&id)
     }
 
+    /// Returns whether a neighbour has all news of `owner`, or there is none.
+    pub(super) fn has_delivered(&self, owner: NodeId) -> bool {
+        self.links.is_empty() || self.links.values().any(|link| link.has(owner))
+    }
+
     /// Records that a member has changed.
     pub(super) fn on_change(&mut self, cx: &Context) {
         (self.is_review_due, self.calm_at) = (true, cx.now.saturating_add(cx.me.interval()));
@@ -63,6 +68,14 @@ impl Overlay {
     /// Compares the digests with all neighbours again.
     pub(super) fn doubt(&mut self) {
         self.links.values_mut().for_each(Link::doubt);
+    }
+
+    /// Pulls although the digests may agree, if the cluster has services.
+    pub(super) fn pull_once(&mut self, store: &Store) {
+        let link = self.links.values_mut().find(|link| self.is_urgent && link.is_capable());
+        if let Some(link) = link {
+            link.on_digest(!store.digest(), store.digest());
+        }
     }
 
     /// Compares the digests with one neighbour, and drops members that the table has dropped.

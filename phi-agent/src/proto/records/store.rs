@@ -2,19 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
+
+use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::rng::Rng;
 use crate::wire::DecodeBodyError;
-use crate::wire::record::{CHUNK_BYTES, Check, Content, Filter, Version};
+use crate::wire::record::{CHUNK_BYTES, Content, Filter, Version};
+use crate::wire::service::Service;
 
 /// All records, with the own one.
 #[derive(Debug, Default)]
 pub(super) struct Store {
     records: BTreeMap<NodeId, Record>,
     digest: u64,
-    /// All results of host checks, by subject and witness.
-    checks: BTreeMap<(NodeId, NodeId), Check>,
+    /// The records that speak of another member's host: subject and owner.
+    mentions: BTreeSet<(NodeId, NodeId)>,
     /// The last bare body. Most members share it.
     usual: Option<Arc<Body>>,
     /// The members whose services may be in another state now.
@@ -25,6 +29,7 @@ pub(super) struct Store {
 pub(super) struct Record {
     pub(super) version: Version,
     pub(super) body: Arc<Body>,
+    pub(super) received: Timestamp,
     /// A hash of owner, version and body.
     mark: u64,
     /// Whether it is in the digest. Each node forgets absent members in its own time.
@@ -38,9 +43,23 @@ pub(super) struct Body {
     pub(super) content: Content,
 }
 
+impl Record {
+    /// Returns when the maintenance of a service ends at the latest. The record may be older than
+    /// it seems.
+    pub(super) fn maintenance_ends(&self, service: &Service) -> Option<Timestamp> {
+        let left = Duration::from_secs(service.maintenance_s.into());
+        (!left.is_zero()).then(|| self.received.saturating_add(left))
+    }
+}
+
 impl Store {
     pub(super) fn get(&self, id: NodeId) -> Option<&Record> {
         self.records.get(&id)
+    }
+
+    /// Returns the services of `id`, as it wrote them.
+    pub(super) fn services(&self, id: NodeId) -> &[Service] {
+        self.get(id).map_or(&[], |record| &record.body.content.services)
     }
 
     pub(super) const fn digest(&self) -> u64 {
@@ -58,6 +77,7 @@ impl Store {
         id: NodeId,
         version: Version,
         bytes: &[u8],
+        received: Timestamp,
     ) -> Result<(), DecodeBodyError> {
         let body = match self.usual.as_ref().filter(|usual| usual.bytes == bytes) {
             Some(usual) => Arc::clone(usual),
@@ -67,10 +87,9 @@ impl Store {
             self.usual = Some(Arc::clone(&body));
         }
         self.remove(id);
-        let checks = body.content.checks.iter();
-        self.checks.extend(checks.map(|(subject, check)| ((*subject, id), *check)));
+        self.mentions.extend(subjects(&body.content).map(|subject| (subject, id)));
         let mark = mark(id, version, bytes);
-        self.records.insert(id, Record { version, body, mark, is_counted: false });
+        self.records.insert(id, Record { version, body, received, mark, is_counted: false });
         Ok(())
     }
 
@@ -82,7 +101,12 @@ impl Store {
         }
         let content = &record.body.content;
         self.changed.extend((!content.services.is_empty()).then_some(id));
-        self.changed.extend(content.checks.iter().map(|(subject, _)| *subject));
+        self.changed.extend(subjects(content));
+    }
+
+    /// Records that the services or the host of these members may be in another state.
+    pub(super) fn mark(&mut self, ids: impl IntoIterator<Item = NodeId>) {
+        self.changed.extend(ids);
     }
 
     /// Records that the state of any service may have changed.
@@ -94,8 +118,8 @@ impl Store {
     pub(super) fn remove(&mut self, id: NodeId) {
         self.touch(id, false);
         let Some(record) = self.records.remove(&id) else { return };
-        for (subject, _) in &record.body.content.checks {
-            self.checks.remove(&(*subject, id));
+        for subject in subjects(&record.body.content) {
+            self.mentions.remove(&(subject, id));
         }
     }
 
@@ -112,10 +136,16 @@ impl Store {
         std::mem::take(&mut self.changed)
     }
 
-    /// Returns what each witness says about the host of `subject`.
-    pub(super) fn checks(&self, subject: NodeId) -> impl Iterator<Item = (NodeId, Check)> {
+    /// Returns the records that speak of the host of `subject`, with their owners.
+    pub(super) fn about(&self, subject: NodeId) -> impl Iterator<Item = (NodeId, &Record)> {
         let all = (subject, NodeId::from_bits(0))..=(subject, NodeId::from_bits(u128::MAX));
-        self.checks.range(all).map(|((_, witness), check)| (*witness, *check))
+        self.mentions.range(all).filter_map(|(_, owner)| Some((*owner, self.get(*owner)?)))
+    }
+
+    /// Returns the present members that can be witnesses, by their ids from `subject` on.
+    pub(super) fn witnesses(&self, subject: NodeId) -> impl Iterator<Item = NodeId> {
+        let all = self.records.range(subject..).chain(self.records.range(..subject));
+        all.filter(|(_, it)| it.is_counted && it.body.content.is_witness).map(|(id, _)| *id)
     }
 
     /// Returns a filter of all records. With a byte for each, it hides 3 % of the missing ones.
@@ -136,6 +166,12 @@ impl Store {
         let has = |it: &Record| places(it.mark ^ filter.salt, filter.bits.len()).all(is_set);
         self.records.iter().filter(|(_, it)| !has(it)).map(|(id, _)| *id).collect()
     }
+}
+
+/// Returns the members whose hosts a record speaks of.
+fn subjects(content: &Content) -> impl Iterator<Item = NodeId> {
+    let tried = content.trials.iter().map(|it| it.subject);
+    content.checks.iter().map(|it| it.0).chain(tried).chain(content.asks.iter().copied())
 }
 
 /// Returns three bits in a filter of `len` bytes.

@@ -1,140 +1,183 @@
-//! Checks the hosts of the neighbours that have services: is only the agent gone, or the host?
+//! Chooses the hosts that this node checks: is only the agent gone, or the host?
+//!
+//! A node checks its neighbours rarely, to know that the check works. When one with services is
+//! absent, its neighbours check it often, and so do a few members that are no neighbours.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::ident::NodeId;
-use crate::proto::io::Output;
+use super::reading::Reading;
+use super::store::Store;
+use super::target::{Connects, Role, Target};
+use crate::ident::{NodeId, SessionId};
+use crate::proto::config::Safeguard;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::record::{CHECKED_MAX, Check};
+use crate::wire::trial::{PORTS_MAX, Trial};
 
-/// So many checks in a row must fail. With 30 % loss, one series in 800 does so by chance.
-const MISSES: u8 = 10;
-/// Between two checks while a verdict is open, …
-const QUICK: Duration = Duration::from_millis(250);
-/// … while the agent is absent or a check was lost, …
-const STEADY: Duration = Duration::from_secs(1);
-/// … and otherwise. A firewall may have changed.
-const RARE: Duration = Duration::from_secs(60);
+/// So many non-neighbours check a host. Two must speak, so one of them can restart.
+const OUTSIDERS: usize = 3;
+/// They are among so many members after the subject, because the others are its neighbours.
+const CANDIDATES: usize = 16;
+/// For so long after its good-bye or the verdict, datagrams of an agent are no sign of life.
+const LAST_WORDS: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-pub(super) struct Witness(BTreeMap<NodeId, Host>);
+pub(super) struct Witness {
+    targets: BTreeMap<NodeId, Target>,
+    /// The members that are away or down.
+    absent: BTreeSet<NodeId>,
+    /// Whether a member or a record has changed since this node last looked for absent ones.
+    is_stale: bool,
+}
 
-#[derive(Debug)]
-struct Host {
-    addr: SocketAddr,
-    has_worked: bool,
-    /// Whether the agent was in doubt or absent at the last look.
-    is_missed: bool,
-    /// The checks since the last answer. The last one may still be answered.
-    unanswered: u8,
-    checked: Option<Timestamp>,
+/// What one round of checks has led to.
+#[derive(Debug, Default)]
+pub(super) struct Round {
+    pub(super) connects: Connects,
+    pub(super) checks: Vec<(NodeId, Check)>,
+    pub(super) trials: Vec<Trial>,
+    /// The members to tell that their host answers.
+    pub(super) reached: Vec<NodeId>,
 }
 
 impl Witness {
-    pub(super) fn is_idle(&self) -> bool {
-        self.0.is_empty()
+    pub(super) fn absent(&self) -> impl Iterator<Item = NodeId> {
+        self.absent.iter().copied()
+    }
+
+    /// Returns whether a member with services is checked.
+    pub(super) fn is_busy(&self, store: &Store) -> bool {
+        self.targets.keys().any(|id| !store.services(*id).is_empty())
+    }
+
+    /// Records that the member `id` or its record has changed.
+    pub(super) fn on_change(&mut self, id: NodeId, table: &Table) {
+        self.is_stale = true;
+        if table.get(id).is_some_and(is_absent) {
+            self.absent.insert(id);
+        } else {
+            self.absent.remove(&id);
+        }
     }
 
     /// Checks the hosts of `neighbours` from now on. Absent members stay, although they have no
     /// neighbours.
     pub(super) fn review(&mut self, neighbours: &[NodeId], table: &Table) {
-        self.0.retain(|id, host| {
-            let member = table.get(*id).filter(|member| member.host() == host.addr);
+        self.targets.retain(|id, target| {
+            let member = table.get(*id).filter(|member| member.host() == target.addr);
             member.is_some_and(|member| match member.state.liveness {
-                Liveness::Up => neighbours.contains(id),
+                Liveness::Up => target.role == Role::Neighbour && neighbours.contains(id),
                 Liveness::Suspect | Liveness::Away | Liveness::Down => true,
                 Liveness::Left => false,
             })
         });
         // Only a handshake shows that an address is the member's own.
         for member in neighbours.iter().filter_map(|id| table.get(*id)).filter(|it| it.is_met()) {
-            if self.0.len() < CHECKED_MAX {
-                self.0.entry(member.id).or_insert_with(|| Host::new(member.host()));
+            self.take_on(member, Role::Neighbour);
+        }
+    }
+
+    /// Takes on the absent members for which this node is one of the chosen witnesses.
+    pub(super) fn volunteer(&mut self, records: Reading<'_>) {
+        if !std::mem::take(&mut self.is_stale) {
+            return;
+        }
+        let own = records.cx.me.id();
+        self.absent.retain(|id| records.table.get(*id).is_some());
+        let is_near =
+            |id: &NodeId| records.store.witnesses(*id).take(CANDIDATES).any(|it| it == own);
+        let near: Vec<_> =
+            self.absent().filter(|id| records.is_wanted(*id)).filter(is_near).collect();
+        for member in near.into_iter().filter_map(|id| records.table.get(id)) {
+            let outsiders = records.outsiders(member.id, OUTSIDERS);
+            if outsiders.contains(&own) {
+                self.take_on(member, Role::Outsider).role = Role::Outsider;
+            } else if outsiders.len() < OUTSIDERS && records.cx.has(Safeguard::Outsiders) {
+                self.take_on(member, Role::Helper);
             }
         }
+    }
+
+    /// Records a datagram that names its sender by `session`. Returns whether that is news.
+    pub(super) fn on_datagram(
+        &mut self,
+        (addr, session): (SocketAddr, SessionId),
+        records: Reading<'_>,
+    ) -> bool {
+        if self.absent.is_empty() && !self.targets.values().any(Target::is_failing) {
+            return false;
+        }
+        let (table, now) = (records.table, records.cx.now);
+        let id = table.owner(session).or_else(|| table.at(addr));
+        let member = id.and_then(|id| table.get(id)).filter(|it| {
+            let is_gone = is_absent(it) && now > it.since.saturating_add(LAST_WORDS);
+            records.is_wanted(it.id)
+                && (is_gone || self.targets.get(&it.id).is_some_and(Target::is_failing))
+        });
+        member.is_some_and(|member| self.take_on(member, Role::Helper).on_heard(member, now))
     }
 
     /// Records that the host at `addr` answers. Returns whether a check of it was open.
     pub(super) fn on_answer(&mut self, addr: SocketAddr) -> bool {
-        let mut was_open = false;
-        for host in self.0.values_mut().filter(|host| host.addr == addr) {
-            was_open |= host.unanswered > 0;
-            (host.has_worked, host.unanswered) = (true, 0);
-        }
-        was_open
+        let targets = self.targets.values_mut().filter(|it| it.addr == addr);
+        targets.map(Target::on_answer).filter(|was_open| *was_open).count() > 0
+    }
+
+    /// Records that a service takes connections at `addr`.
+    pub(super) fn on_connected(&mut self, addr: SocketAddr) {
+        self.targets.values_mut().for_each(|target| target.on_connected(addr));
     }
 
     /// Discards the failures of absent members' hosts. In a minority, the fault may be here.
     pub(super) fn abstain(&mut self) {
-        for host in self.0.values_mut().filter(|host| host.is_missed) {
-            host.unanswered = host.unanswered.min(1);
+        self.targets.values_mut().filter(|it| it.is_missed()).for_each(Target::excuse);
+    }
+
+    /// Does the checks that are due. Returns when the next one is.
+    pub(super) fn proceed(
+        &mut self,
+        records: Reading<'_>,
+        net: &Transport,
+        round: &mut Round,
+    ) -> Timestamp {
+        let all = self.targets.iter_mut();
+        let all = all.filter_map(|(id, target)| Some((records.table.get(*id)?, target)));
+        let mut all: Vec<_> =
+            all.filter(|(it, _)| it.is_present() || records.is_wanted(it.id)).collect();
+        // If there are too many, those that have been absent for the longest time are left out.
+        all.sort_by_key(|(member, _)| (!member.is_present(), Reverse(member.since)));
+        let (mut due, mut absent_room) = (Timestamp::MAX, PORTS_MAX);
+        for (member, target) in all.into_iter().take(CHECKED_MAX) {
+            let services = records.store.services(member.id);
+            let mut room = PORTS_MAX;
+            let room = if member.is_present() { &mut room } else { &mut absent_room };
+            target.follow(member, services, room);
+            due = due.min(target.proceed(member, !services.is_empty(), &mut round.connects, net));
+            if !member.is_present() {
+                round.trials.extend(target.trial(member, records));
+            } else if records.lacks_fact(member.id) && target.take_news(member) {
+                round.reached.push(member.id);
+            }
+            let check = target.check(member, records).filter(|_| !services.is_empty());
+            round.checks.extend(check.map(|check| (member.id, check)));
         }
+        round.checks.sort_by_key(|it| it.0);
+        round.trials.sort_by_key(|it| it.subject);
+        due
     }
 
-    /// Starts the checks that are due. Returns when the next one is.
-    pub(super) fn proceed(&mut self, table: &Table, net: &mut Transport) -> Timestamp {
-        let hosts = self.0.iter_mut().filter_map(|(id, host)| Some((table.get(*id)?, host)));
-        hosts.map(|(member, host)| host.proceed(member, net)).min().unwrap_or(Timestamp::MAX)
-    }
-
-    /// Returns what the others must know. An answer matters only if the host `is_accused`.
-    pub(super) fn results(
-        &self,
-        table: &Table,
-        is_accused: impl Fn(NodeId) -> bool,
-    ) -> Vec<(NodeId, Check)> {
-        let result = |(id, host): (&NodeId, &Host)| {
-            let member = table.get(*id)?;
-            let check = match (host.has_worked, host.unanswered > MISSES) {
-                (false, true) => Check::Blocked,
-                _ if member.is_present() => return None,
-                (true, true) => Check::Fails(member.state.incarnation.start),
-                (true, false) if host.unanswered < MISSES / 2 && is_accused(*id) => Check::Answers,
-                (_, false) => return None,
-            };
-            Some((*id, check))
-        };
-        self.0.iter().filter_map(result).collect()
+    fn take_on(&mut self, member: &Member, role: Role) -> &mut Target {
+        self.targets.entry(member.id).or_insert_with(|| Target::new(member.host(), role))
     }
 }
 
-impl Host {
-    const fn new(addr: SocketAddr) -> Self {
-        Self { addr, has_worked: false, is_missed: false, unanswered: 0, checked: None }
-    }
-
-    fn proceed(&mut self, member: &Member, net: &mut Transport) -> Timestamp {
-        let is_doubted = member.active_watch().is_some_and(|watch| watch.probing().is_some());
-        let is_missed = is_doubted || member.state.liveness != Liveness::Up;
-        if std::mem::replace(&mut self.is_missed, is_missed) && !is_missed && self.has_worked {
-            self.unanswered = self.unanswered.min(1); // the outage explains these failures
-        }
-        if self.due_at(member, net) <= net.cx.now {
-            (self.checked, self.unanswered) = (Some(net.cx.now), self.unanswered.saturating_add(1));
-            self.has_worked &= is_missed || self.unanswered <= MISSES;
-            // Behind a mapped port, another host would answer.
-            if !member.advertises {
-                net.cx.outbox.push(Output::CheckHost(self.addr));
-            }
-        }
-        self.due_at(member, net)
-    }
-
-    fn due_at(&self, member: &Member, net: &Transport) -> Timestamp {
-        let interval = member.interval.get().max(STEADY);
-        let answer = net.answer_wait(member.watch.as_deref());
-        let pause =
-            match ((1..=MISSES).contains(&self.unanswered), self.is_missed && self.has_worked) {
-                (true, true) => QUICK.max(interval / 4).max(net.slack()).max(answer),
-                (true, false) | (false, true) => interval.max(answer),
-                (false, false) => RARE,
-            };
-        self.checked.map_or(net.cx.now, |last| last.saturating_add(pause))
-    }
+const fn is_absent(member: &Member) -> bool {
+    matches!(member.state.liveness, Liveness::Away | Liveness::Down)
 }

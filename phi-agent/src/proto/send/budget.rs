@@ -31,6 +31,9 @@ const BEHIND: Duration = Duration::from_millis(200);
 /// The requests that such a node serves in the time that one of them waits.
 const SERVED_BEHIND: u32 = 8;
 
+/// A node that leaves its socket unread for so long is paused. That says nothing about the load.
+const PAUSE: Duration = Duration::from_secs(2);
+
 /// The probes to members that one other member reports as back: so many at once, …
 const QUESTIONS: u32 = 32;
 
@@ -55,20 +58,27 @@ pub(crate) struct Budget {
     questions_full_at: Timestamp,
     /// Until when the requests count that this node has served late.
     behind_until: Timestamp,
-    /// How long the last datagram had waited in the socket, and until when that counts.
-    lag: (Duration, Timestamp),
+    /// How long the last datagram had waited in the socket, pauses aside, …
+    lag: Duration,
+    /// … and when it was read.
+    read_at: Timestamp,
+    /// When the last pause ended.
+    resumed_at: Timestamp,
 }
 
 impl Budget {
-    /// Records how long a datagram has waited in the socket.
-    pub(crate) fn on_datagram(&mut self, waited: Duration, now: Timestamp) {
-        let waited = waited.min(BEHIND * 10); // a long pause says nothing about the load
-        self.lag = (waited, now.saturating_add(waited));
+    /// Records that a datagram is read which has been in the socket since `arrived`.
+    pub(crate) fn on_datagram(&mut self, arrived: Timestamp, now: Timestamp) {
+        if now >= arrived.max(self.read_at).saturating_add(PAUSE) {
+            self.resumed_at = now;
+        }
+        let waited = Duration::from(now.saturating_since(arrived.max(self.resumed_at)));
+        (self.lag, self.read_at) = (waited.min(PAUSE), now);
     }
 
     /// Returns how far this node is behind with its datagrams.
     pub(crate) fn lag(&self, now: Timestamp) -> Duration {
-        if now < self.lag.1 { self.lag.0 } else { Duration::ZERO }
+        if now < self.read_at.saturating_add(self.lag) { self.lag } else { Duration::ZERO }
     }
 
     /// Returns when the next request may begin, if no answer comes before.
@@ -151,10 +161,22 @@ mod tests {
     fn a_node_that_is_behind_sheds_requests() {
         let mut budget = Budget::default();
         let mut serve = |ms| {
-            budget.on_datagram(Duration::from_millis(ms), NOW);
-            (0..99).filter(|_| budget.take_request(NOW)).count()
+            budget.on_datagram(LATER.saturating_sub(Duration::from_millis(ms)), LATER);
+            (0..99).filter(|_| budget.take_request(LATER)).count()
         };
         assert_eq!([serve(1_000), serve(1)], [8, 99]);
+    }
+
+    #[test]
+    fn a_pause_is_no_backlog() {
+        let at = |ms: u64| Timestamp::from_nanos(ms * 1_000_000);
+        let mut budget = Budget::default();
+        let lags =
+            [(100, 400), (500, 9_000), (600, 9_250), (9_100, 9_500)].map(|(arrived, now)| {
+                budget.on_datagram(at(arrived), at(now));
+                budget.lag(at(now)).as_millis()
+            });
+        assert_eq!(lags, [300, 0, 250, 400]);
     }
 
     #[test]

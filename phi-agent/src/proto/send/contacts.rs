@@ -24,7 +24,7 @@ const CONTACTS_MAX: usize = 2_048;
 pub(super) const BACKOFF_FIRST: Duration = Duration::from_millis(200);
 
 /// The longest wait. A partition that heals is noticed within this time.
-pub(super) const BACKOFF_MAX: Duration = Duration::from_secs(5);
+pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
 /// Hellos in a row that may stay without an answer, except at a seed. They take half a minute.
 const HELLOS_MAX: u32 = 10;

@@ -81,7 +81,7 @@ pub(crate) fn send_probe(id: NodeId, table: &Table, net: &mut Transport) {
     send(id, Message::Probe(probe), table, net);
 }
 
-/// Asks a member that is gone whether it is back, also as a new process.
+/// Probes a member. One that is gone may also answer as a new process.
 pub(crate) fn send_search(id: NodeId, table: &Table, net: &mut Transport) {
     send_probe(id, table, net);
     // If it has started again, it cannot open what was sealed for its last process.

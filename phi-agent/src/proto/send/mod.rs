@@ -18,7 +18,7 @@ pub(crate) mod repair;
 pub(crate) mod sync;
 mod transport;
 
-pub(crate) use contacts::Purpose;
+pub(crate) use contacts::{BACKOFF_MAX, Purpose};
 pub use keys::UnknownKey;
 pub(crate) use limit::Limit;
 pub(crate) use transport::Transport;

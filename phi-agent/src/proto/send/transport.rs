@@ -91,7 +91,7 @@ impl Transport {
     /// Records when the datagram arrived that is handled now.
     pub(crate) fn on_datagram(&mut self, arrived: Timestamp) {
         self.cx.waited = self.cx.since(arrived);
-        self.budget.on_datagram(self.cx.waited, self.cx.now);
+        self.budget.on_datagram(arrived, self.cx.now);
     }
 
     /// Measures again how long the neighbours take to answer.
@@ -113,6 +113,11 @@ impl Transport {
     /// Returns how long an answer may take because the network or the hosts are slow.
     pub(crate) fn slack(&self) -> Duration {
         self.wait_for(self.stalled_round_trip)
+    }
+
+    /// Like [`slack`](Self::slack), for a neighbour that may be slower than the others.
+    pub(crate) fn slack_of(&self, watch: &Watch) -> Duration {
+        self.wait_for(self.stalled_round_trip.max(watch.rtt.unwrap_or_default()))
     }
 
     /// Returns how long the answer of one member may take now. A stall of the past does not count:

@@ -24,7 +24,7 @@ use super::peer::Stranger;
 use super::sessions::Sessions;
 use super::{identity, paths};
 use crate::ident::NodeId;
-use crate::proto::detect::heartbeat;
+use crate::proto::detect::{duties, heartbeat};
 use crate::proto::membership::{Membership, claims, refute};
 use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, broadcast, greet, messages, sync};
@@ -85,7 +85,7 @@ pub(crate) fn on_challenge(
     if sessions.paths.is_joining_elsewhere(from, net.cx.now) {
         return Ok(());
     }
-    sessions.paths.on_join_sent(from, net.timeout());
+    sessions.paths.on_join_sent(from, net.timeout(), net.cx.now);
     let config = net.cx.me.config();
     let join = Join {
         proof: challenge.proof,
@@ -212,6 +212,9 @@ pub(crate) fn on_welcome(
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
     if meet(from, (id, welcome.pass), sessions, members, net) {
         messages::tell_forgotten(id, members, net);
+        if let Some(sent) = sessions.paths.join_sent(from) {
+            duties::on_handshake(id, net.cx.since(sent), members, net);
+        }
     }
     if let Some(claim) = welcome.accused {
         members.on_witness();

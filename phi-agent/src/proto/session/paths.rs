@@ -45,6 +45,8 @@ pub(crate) struct Paths {
 #[derive(Debug)]
 struct SentJoin {
     to: SocketAddr,
+    /// When it was last repeated.
+    sent: Timestamp,
     /// Until then, it excludes other paths.
     until: Timestamp,
     /// Whether a Hello of the process came after it.
@@ -53,11 +55,17 @@ struct SentJoin {
 
 impl Paths {
     /// Records a Join to `to`, whose answer is due by `until`.
-    pub(super) fn on_join_sent(&mut self, to: Stranger, until: Timestamp) {
+    pub(super) fn on_join_sent(&mut self, to: Stranger, until: Timestamp, now: Timestamp) {
         if self.joins.len() < ATTEMPTS_MAX {
-            let join = SentJoin { to: to.addr, until, is_called_back: false };
+            let join = SentJoin { to: to.addr, sent: now, until, is_called_back: false };
             self.joins.entry(to.header.session).or_insert(join);
         }
+        self.joins.entry(to.header.session).and_modify(|join| join.sent = now);
+    }
+
+    /// Returns when the last Join to the process of `to` was sent.
+    pub(super) fn join_sent(&self, to: Stranger) -> Option<Timestamp> {
+        self.joins.get(&to.header.session).map(|join| join.sent)
     }
 
     /// Returns whether this node has just sent a Join to another address of the same process.

@@ -32,10 +32,10 @@ use crate::wire::address::Note;
 /// The most members that are asked at a time.
 const ASKED_MAX: usize = 64;
 
-/// The most questions after one handshake, one in each interval.
+/// The most questions after one handshake.
 const QUESTIONS_MAX: u8 = 8;
 
-/// How long a member may take to answer.
+/// How long a member may take to answer. When a cluster starts, all ask the same busy seeds.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 /// The members whose own address is not settled yet.
@@ -83,7 +83,8 @@ impl Translations {
     pub(crate) fn on_beat(&mut self, table: &Table, net: &mut Transport) {
         self.asked.retain(|id, asked| {
             let waited = net.cx.since(asked.last);
-            if asked.questions < QUESTIONS_MAX && waited >= net.cx.me.interval() / 2 {
+            let wait = if asked.is_open { ANSWER_WITHIN } else { net.cx.me.interval() / 2 };
+            if asked.questions < QUESTIONS_MAX && waited >= wait {
                 (asked.questions, asked.last, asked.is_open) =
                     (asked.questions + 1, net.cx.now, true);
                 send(*id, asked.note, table, net);

@@ -13,7 +13,7 @@ pub(crate) struct Hearsay {
     pub(crate) since: Timestamp,
     pub(crate) urgency: Urgency,
     /// How often this node has asked the member, …
-    pub(crate) asked: u8,
+    pub(crate) asked: u32,
     /// … and when the present wait began.
     pub(crate) waits_from: Timestamp,
 }

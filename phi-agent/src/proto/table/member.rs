@@ -273,6 +273,11 @@ impl Member {
             .then_some(State { incarnation, ..claim })
     }
 
+    /// Returns whether the last word about the member was this one.
+    pub(crate) fn was_said(&self, claim: State, teller: NodeId) -> bool {
+        self.word == Some((claim, teller))
+    }
+
     /// Keeps what others have said about the member since `arrived`, while it can answer.
     pub(crate) fn hold_claim(&mut self, hearsay: Hearsay, arrived: Timestamp) {
         let State { incarnation, liveness, .. } = hearsay.state;

@@ -24,7 +24,7 @@ pub(crate) use accusing::Accusing;
 pub use counts::Counts;
 pub(crate) use duty::Duty;
 pub(crate) use probing::Probing;
-pub(crate) use schedule::{Case, Schedule};
+pub(crate) use schedule::{Case, PROBES_MIN, Schedule};
 pub(crate) use signs::Signs;
 pub(crate) use turns::free_turn;
 

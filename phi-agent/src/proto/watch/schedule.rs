@@ -16,8 +16,8 @@ use super::Watch;
 use crate::proto::pace::{self, Permille};
 use crate::wire::Grounds;
 
-/// Probes before an accusation.
-const PROBES_MIN: u32 = 4;
+/// Probes before an accusation, and questions before an old verdict is believed.
+pub(crate) const PROBES_MIN: u32 = 4;
 
 /// Messages "port unreachable" before an accusation. One is enough if another observer accuses
 /// the member for the same reason.

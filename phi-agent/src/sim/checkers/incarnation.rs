@@ -62,6 +62,8 @@ impl Checker for Incarnations {
             | Observation::Turn { .. }
             | Observation::WrongRecord { .. }
             | Observation::Majorities(_)
+            | Observation::Program(_)
+            | Observation::Failure(_)
             | Observation::Tick => {}
         }
     }

@@ -6,7 +6,9 @@
 mod accuracy;
 mod agreement;
 mod completeness;
+mod false_failure;
 mod incarnation;
+mod missed_failure;
 mod numbering;
 mod records;
 mod resurrection;
@@ -59,6 +61,8 @@ impl Checkers {
             Box::new(split_brain::SplitBrain::new(bounds)),
             Box::new(incarnation::Incarnations::new(hosts)),
             Box::new(records::Records::new(hosts, normal_within)),
+            Box::new(false_failure::FalseFailure::new(bounds.calm_for)),
+            Box::new(missed_failure::MissedFailure::new(bounds)),
             Box::new(sizes::Sizes::new(hosts)),
             Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within)),
             Box::new(numbering::Events::new(hosts)),

@@ -74,6 +74,8 @@ impl Checker for Events {
             | Observation::Turn { .. }
             | Observation::WrongRecord { .. }
             | Observation::Majorities(_)
+            | Observation::Program(_)
+            | Observation::Failure(_)
             | Observation::Tick => {}
         }
     }

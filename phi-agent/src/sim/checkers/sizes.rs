@@ -55,6 +55,8 @@ impl Checker for Sizes {
             | Observation::Turn { .. }
             | Observation::WrongRecord { .. }
             | Observation::Majorities(_)
+            | Observation::Program(_)
+            | Observation::Failure(_)
             | Observation::Tick => {}
         }
     }

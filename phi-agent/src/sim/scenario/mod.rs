@@ -3,6 +3,7 @@
 mod handover;
 mod mixed;
 mod named;
+mod outages;
 mod scenario_error;
 mod scenario_file;
 
@@ -76,6 +77,8 @@ pub(super) enum Draw {
     Mixed,
     /// An outage ends while another fault begins.
     Handover,
+    /// All hosts run programs, which fail by themselves, with their host, or only seem to.
+    Services,
 }
 
 /// The limits that checkers apply. `docs/simulator.md` gives the reasons for the defaults.
@@ -258,6 +261,11 @@ impl Scenario {
         Ok(())
     }
 
+    /// Returns whether the hosts run programs and report them as services.
+    pub(super) const fn has_programs(&self) -> bool {
+        matches!(self.faults, Faults::Random(Draw::Services))
+    }
+
     /// Returns when the first planned fault begins and ends (s).
     pub(super) fn first_fault_s(&self) -> Range<f64> {
         let first = match &self.faults {
@@ -275,6 +283,7 @@ impl Scenario {
         let mut faults = match &self.faults {
             Faults::Random(Draw::Mixed) => mixed::draw(self.nodes, self.duration, &mut dice),
             Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut dice),
+            Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut dice),
             Faults::Planned(planned) => {
                 let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut dice);
                 planned.iter().map(|fault| fault.map(&mut resolve)).collect()

@@ -40,6 +40,7 @@ shipped!(
     "quiet",
     "rack-power-loss",
     "restart-storm",
+    "services",
     "slow-start",
     "two-sites",
     "vm-migration",

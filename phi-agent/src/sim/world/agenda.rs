@@ -25,6 +25,8 @@ pub(super) enum Event {
     LookUpSeeds,
     /// The key folder of a host changes.
     ChangeKey(HostId, KeyChange),
+    /// A second passes for the programs of a host.
+    Work(HostId),
     Tick,
     /// Traffic counts from now on.
     CountTraffic,

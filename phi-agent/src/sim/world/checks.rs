@@ -61,6 +61,7 @@ impl World {
             self.check(Observation::Table { observer, rows: &rows, last_event });
         }
         self.compare_records();
+        (0..self.hosts.len()).for_each(|observer| self.ask_about_services(observer));
         self.check(Observation::Majorities(&holders));
         self.check(Observation::Tick);
     }

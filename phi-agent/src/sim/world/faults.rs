@@ -10,7 +10,7 @@ use crate::sim::host::Lateness;
 use crate::sim::liar::Liar;
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
-use crate::sim::place::HostId;
+use crate::sim::place::{HostId, Hosts};
 use crate::sim::process::Process;
 
 /// The time until all members have looked up the seeds again.
@@ -94,6 +94,8 @@ impl World {
                     self.crash(host, Phase::Dead, number);
                 }
             }
+            (HostFault::CutFromRing, _) => self.cut_from_ring(id, number, begins),
+            (HostFault::Firewall, _) => self.set_firewall(id, begins),
             (HostFault::Forget, true) => self.forget(id),
             (HostFault::Restart, true) => self.restart(id),
             (HostFault::Move, true) => self.change_address(id),
@@ -137,6 +139,26 @@ impl World {
                 homes.map(HostId::new).collect()
             }
             None => (1..=4).map(|step| HostId::new((id.index() + step) % nodes)).collect(),
+        }
+    }
+
+    fn cut_from_ring(&mut self, id: HostId, number: usize, begins: bool) {
+        // Each host of the fault has a rule of its own.
+        let number = number + self.faults.len() * (1 + id.index());
+        if begins {
+            let ring = Hosts::of(self.observers(id).into_iter().map(HostId::index));
+            self.rings.insert(number, Ways::Both(Hosts::of([id.index()]), ring));
+        }
+        if let Some(ways) = self.rings.get(&number).cloned() {
+            self.switch_rule(number, Rule::new(number, ways, Effect::Cut), begins);
+        }
+    }
+
+    fn set_firewall(&mut self, id: HostId, begins: bool) {
+        if let Some(host) = self.hosts.get_mut(id.index()) {
+            host.firewalls =
+                if begins { host.firewalls + 1 } else { host.firewalls.saturating_sub(1) };
+            self.truth.firewall(id.index(), begins);
         }
     }
 

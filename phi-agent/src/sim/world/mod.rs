@@ -5,6 +5,7 @@ mod faults;
 
 mod checks;
 mod records;
+mod services;
 mod sessions;
 mod turn;
 
@@ -21,6 +22,7 @@ use super::host::Host;
 use super::host_clock::{Clock, START};
 use super::liar::Liar;
 use super::network::Network;
+use super::network::rule::Ways;
 use super::outcome::{Outcome, Tally};
 use super::place::{HostId, Hosts};
 use super::process::Outputs;
@@ -52,6 +54,8 @@ pub(super) struct World {
     faults: Vec<Fault>,
     /// What clogged ways hold, by the number of the fault.
     held: BTreeMap<usize, Vec<Flight>>,
+    /// The ways between hosts and their observers that faults have cut.
+    rings: BTreeMap<usize, Ways>,
     liars: BTreeMap<HostId, Liar>,
     dice: Dice,
     outputs: Outputs,
@@ -92,6 +96,7 @@ impl World {
             agenda: Agenda::default(),
             network: Network::new(scenario.delay, scenario.loss, Dice::new(seed, 3)),
             held: BTreeMap::new(),
+            rings: BTreeMap::new(),
             liars: BTreeMap::new(),
             dice,
             outputs: Outputs::default(),
@@ -132,6 +137,7 @@ impl World {
                 self.agenda.schedule(at.saturating_add(lasts), Event::EndFault(number));
             }
         }
+        self.start_programs();
         self.agenda.schedule(self.now, Event::Tick);
         let measured = self.now.saturating_add(self.scenario.measure_from);
         self.agenda.schedule(measured, Event::CountTraffic);
@@ -158,6 +164,7 @@ impl World {
             Event::EndFault(fault) => self.switch_fault(fault, false),
             Event::LookUpSeeds => self.resolve_seeds(),
             Event::ChangeKey(host, change) => self.change_key(host, change),
+            Event::Work(host) => self.work(host),
             Event::Tick => self.tick(),
             Event::CountTraffic => self.hosts.iter_mut().for_each(|host| host.sent_bytes = 0),
         }

@@ -10,7 +10,8 @@ use crate::sim::scenario::Faults;
 impl World {
     /// Lets one host change its record now and then, while a random fault lasts.
     pub(super) fn change_a_record(&mut self) {
-        let is_random = matches!(self.scenario.faults, Faults::Random(_));
+        let is_random =
+            matches!(self.scenario.faults, Faults::Random(_)) && !self.scenario.has_programs();
         if !is_random || self.truth.is_quiet(Duration::ZERO) || !self.dice.chance(0.2) {
             return;
         }
@@ -23,7 +24,8 @@ impl World {
 
     /// Shows the checkers each member that is wrong about another one's record.
     pub(super) fn compare_records(&mut self) {
-        if !self.truth.is_quiet(self.scenario.bounds.agree_within) {
+        // Programs change their records at any time.
+        if !self.truth.is_quiet(self.scenario.bounds.agree_within) || self.scenario.has_programs() {
             return; // the checker would excuse every difference
         }
         let hosts = self.hosts.iter().enumerate();

@@ -22,7 +22,9 @@ impl World {
         let Some(host) = self.hosts.get_mut(index).filter(|host| host.process.is_none()) else {
             return;
         };
-        host.powered = true;
+        if !std::mem::replace(&mut host.powered, true) {
+            host.programs.iter_mut().for_each(|program| program.start(&mut self.dice, self.now));
+        }
         host.starts += 1;
         let config = StartConfig {
             id: host.id,
@@ -34,6 +36,7 @@ impl World {
             tolerate_pause: self.scenario.tolerate_pause,
             forget_after: self.scenario.forget_after,
             seed: self.dice.seed(),
+            services: self.scenario.has_programs().then(|| host.saved.clone()),
         };
         let now = host.clock.shown(self.now);
         host.process = Process::start(&config, now);
@@ -81,6 +84,9 @@ impl World {
         let ran = host.process.is_some();
         host.end();
         host.powered = phase != Phase::Dead;
+        if !host.powered {
+            host.programs.iter_mut().for_each(|program| program.cut_off(self.now));
+        }
         if ran {
             self.truth.ended(index, phase);
             let name = self.faults.get(fault).map_or("", |fault| fault.kind.name);

@@ -12,6 +12,7 @@ use crate::sim::host::{Arrival, GoodBye};
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{HostId, Place};
 use crate::sim::process::{Outputs, Packet, Process, damaged_place, wire_len};
+use crate::sim::workload::is_open;
 
 /// The headers of a datagram: Ethernet, IPv4 and UDP.
 const AROUND_BYTES: usize = 14 + 20 + 8;
@@ -33,6 +34,16 @@ impl World {
         self.trace.time(now);
         self.trace.number(u64::from(to.host.0) << 16 | u64::from(from.host.0));
         self.trace.bytes(packet.bytes());
+        if let Packet::Dial(port) = packet {
+            let answer = Flight { from: to, to: from, sent: now, packet: Packet::Accepted(port) };
+            if is_open(&host.programs, port) {
+                self.enter_network(answer);
+            }
+            return;
+        }
+        if host.firewalls > 0 && matches!(packet, Packet::Connect | Packet::Datagram(_)) {
+            return;
+        }
         if let Packet::Connect = packet {
             let answer = Flight { from: to, to: from, sent: now, packet: Packet::ConnectRefused };
             return self.enter_network(answer);
@@ -45,7 +56,7 @@ impl World {
             }
             return;
         }
-        let is_refusal = matches!(packet, Packet::ConnectRefused);
+        let is_refusal = matches!(packet, Packet::ConnectRefused | Packet::Accepted(_));
         if !host.receive(from, packet, now) {
             self.tally.socket_drops += 1;
         }
@@ -106,12 +117,17 @@ impl World {
         // While a busy process handles one datagram, the others wait in its socket.
         let read = if cost.is_zero() { host.socket.len() } else { host.socket.len().min(1) };
         if let Some(process) = &mut host.process {
+            process.on_wake(now);
             for Arrival { at, from, packet } in host.socket.drain(..read) {
                 process.read(from.addr(), &packet, (at, now), outputs);
             }
             if let Some(GoodBye { back_within }) = host.told_to_leave.take() {
                 process.leave(back_within, now, outputs);
             }
+            for (beat, _) in host.programs.iter_mut().filter_map(|it| it.unread.take()) {
+                process.beat(&beat, now);
+            }
+            process.judge(|port| is_open(&host.programs, port.get()), now, outputs);
             process.fire(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
         }
         let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);
@@ -141,6 +157,9 @@ impl World {
         let from = host.place;
         if let Some(memory) = outputs.remembered.take() {
             host.memory = memory;
+        }
+        if let Some(saved) = outputs.saved.take() {
+            host.saved = saved;
         }
         if let Some(incarnation) = host.process.as_ref().map(Process::incarnation) {
             self.truth.in_incarnation(index, incarnation);
@@ -175,6 +194,23 @@ impl World {
                 host.id = id;
             }
         }
+        self.transmit(from, &mut outputs);
+        if outputs.has_service_events {
+            self.ask_about_services(index);
+        }
+        if outputs.stopped {
+            self.truth.ended(index, Phase::Left);
+            if let Some(host) = self.hosts.get_mut(index) {
+                host.end();
+            }
+        }
+        outputs.clear();
+        self.outputs = outputs;
+        self.plan(id);
+    }
+
+    /// Sends the datagrams and connects of one turn.
+    fn transmit(&mut self, from: Place, outputs: &mut Outputs) {
         for liar in self.liars.values_mut() {
             outputs.datagrams.iter().for_each(|(to, bytes)| liar.overhear(from, *to, bytes));
         }
@@ -187,15 +223,11 @@ impl World {
         for to in outputs.checks.drain(..).filter_map(Place::of) {
             self.enter_network(Flight { from, to, sent: self.now, packet: Packet::Connect });
         }
-        if outputs.stopped {
-            self.truth.ended(index, Phase::Left);
-            if let Some(host) = self.hosts.get_mut(index) {
-                host.end();
-            }
+        for (to, port) in
+            outputs.dials.drain(..).filter_map(|it| Some((Place::of_host(it)?, it.port())))
+        {
+            self.enter_network(Flight { from, to, sent: self.now, packet: Packet::Dial(port) });
         }
-        outputs.clear();
-        self.outputs = outputs;
-        self.plan(id);
     }
 
     /// Sends a datagram and counts its bytes.
@@ -215,7 +247,9 @@ impl World {
         let bytes = match &packet {
             Packet::Datagram(bytes) => AROUND_BYTES + wire_len(bytes),
             Packet::Unreachable(quoted) => 2 * AROUND_BYTES + quoted.len(),
-            Packet::Connect | Packet::ConnectRefused => AROUND_BYTES,
+            Packet::Connect | Packet::ConnectRefused | Packet::Dial(_) | Packet::Accepted(_) => {
+                AROUND_BYTES
+            }
         };
         match self.network.fate(from.host, to.host, bytes, now) {
             Fate::Lost => {}

@@ -1,5 +1,7 @@
 //! Records between whole nodes, on a network without delay.
 
+mod failures;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -8,8 +10,9 @@ use phi_core::Timestamp;
 
 use crate::ident::Incarnation;
 use crate::proto::fixture::{NOW, config, id};
+use crate::proto::membership::refute::refute;
 use crate::proto::rng::Rng;
-use crate::proto::{DropReason, Input, Node, Output};
+use crate::proto::{DropReason, Input, Memory, Node, Output};
 use crate::wire::record::{Chunk, Content, Packet, Version};
 use crate::wire::service::{Service, ServiceReason as Reason};
 
@@ -18,6 +21,9 @@ struct Net {
     nodes: BTreeMap<u16, Node>,
     /// The pairs (from, to) between which the host check fails.
     blocked: BTreeSet<(u16, u16)>,
+    /// Whether the ports of services take connections.
+    is_open: bool,
+    disks: BTreeMap<u16, Memory>,
     loss_percent: usize,
     rng: Rng,
     /// The Ethernet bytes of all offers and records, as if they were encrypted.
@@ -31,7 +37,16 @@ fn addr(number: u16) -> SocketAddr {
 impl Net {
     fn new(count: u16, is_new: fn(u16) -> bool) -> Self {
         let (nodes, blocked, rng) = (BTreeMap::new(), BTreeSet::new(), Rng::new(1));
-        let mut net = Self { now: NOW, nodes, blocked, loss_percent: 0, rng, bytes: 0 };
+        let mut net = Self {
+            now: NOW,
+            nodes,
+            blocked,
+            is_open: false,
+            disks: BTreeMap::new(),
+            loss_percent: 0,
+            rng,
+            bytes: 0,
+        };
         (1..=count).for_each(|number| net.start(number, 1, is_new(number)));
         net.run(15_000);
         net
@@ -43,22 +58,27 @@ impl Net {
         let seed = std::array::from_fn(|_| self.rng.next().to_le_bytes()[0]);
         let mut node = Node::new(config, &seed, self.now);
         if is_new {
-            node.set_services(Vec::new(), self.now);
+            node.become_witness(self.now);
         }
         self.nodes.insert(number, node);
+        let memory = self.disks.remove(&number).unwrap_or_default();
+        self.handle(number, Input::Remembered(&memory));
         self.handle(number, Input::Seeds(&[addr(2)]));
     }
 
     /// Gives node 1 so many services, with the longest names.
     fn report(&mut self, count: usize, reason: Reason) {
         let name = |number| format!("{number:064}").parse().unwrap();
-        let all = (0..count).map(|it| Service { name: name(it), reason, code: 0, changes: 0 });
+        let all = (0..count).map(|it| Service::new(name(it), reason));
         self.nodes.get_mut(&1).unwrap().set_services(all.collect(), self.now);
     }
 
     fn outputs(&mut self, at: u16, input: Input<'_>) -> Vec<(u16, Output)> {
         let Some(node) = self.nodes.get_mut(&at) else { return Vec::new() };
         node.handle(input, self.now).unwrap();
+        for to in node.take_connects().into_iter().filter(|_| self.is_open) {
+            node.on_connected(to, self.now);
+        }
         let all = std::iter::repeat_with(|| (at, node.poll_output()));
         all.take_while(|(_, output)| !matches!(output, Output::Timeout(_))).collect()
     }
@@ -73,6 +93,8 @@ impl Net {
                 self.bytes += usize::from(bytes[1] >= 15) * (bytes.len() + 50);
                 let input = Input::Datagram { from: addr(at), arrived: self.now, bytes };
                 queue.extend(self.outputs(to.port(), input));
+            } else if let Output::Remember(memory) = output {
+                self.disks.insert(at, memory);
             } else if let Output::CheckHost(to) = output
                 && !self.blocked.contains(&(at, to.port()))
             {
@@ -208,6 +230,20 @@ fn the_owner_overwrites_a_wrong_record_of_any_version() {
         net.run(3_000);
         net.assert_all_see(1, Reason::Alive);
     }
+}
+
+#[test]
+fn a_refutation_that_nobody_waits_for_reaches_all_members() {
+    let mut net = Net::new(60, |_| true);
+    net.report(1, Reason::Alive);
+    let Node { members, net: transport, .. } = net.nodes.get_mut(&1).unwrap();
+    assert!(refute(Incarnation::of_start(1), None, members, transport));
+    net.run(25_000);
+    let own = net.nodes[&1].incarnation();
+    assert!(
+        net.nodes.values().filter_map(|it| it.member(id(1))).all(|it| it.state.incarnation == own)
+    );
+    net.assert_all_see(1, Reason::Alive);
 }
 
 #[test]

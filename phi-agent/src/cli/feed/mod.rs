@@ -1,15 +1,15 @@
 //! `phi events` with `--services` or `--exec`: both streams, for a reader or for a handler.
 
-use std::path::{Path, PathBuf};
+mod handler;
+
+use std::path::PathBuf;
 use std::time::Duration;
 
 use hyper::Request;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::process::Command;
 
-use super::exit::{Exit, warn};
-use super::signal::Signals;
+use super::exit::Exit;
 use super::terminal::Screen;
 use super::{limited, services};
 use crate::api::ask_error::AskError;
@@ -19,9 +19,6 @@ use crate::api::value::is_id;
 use crate::diagnosis::words;
 use crate::services::verdict::Who;
 use crate::views::services::ServiceView;
-
-/// Between two attempts to reach the agent.
-const RETRY: Duration = Duration::from_millis(250);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct FeedArgs {
@@ -62,11 +59,7 @@ struct Streams([Option<Lines<Value>>; 2]);
 impl Feed<'_> {
     pub(super) async fn run(&self, since: Option<Duration>, follow: bool) -> Result<(), Exit> {
         if let Some(program) = &self.args.exec {
-            let mut signals = Signals::catch()?;
-            return tokio::select! {
-                failed = self.handle_all(program) => failed,
-                _ = signals.next() => Ok(()),
-            };
+            return handler::run(self, program).await;
         }
         // The streams begin before the history is read, so that no event falls between the two.
         let streams = if follow { Some(self.open().await?) } else { None };
@@ -76,7 +69,7 @@ impl Feed<'_> {
             let printed =
                 if text(&line, "event").starts_with("service-") { services } else { members };
             if line.get("seq").and_then(Value::as_u64).is_none_or(|seq| seq > printed) {
-                self.print(&line, 0.0)?;
+                self.print(line, 0.0)?;
             }
         }
         Err(Exit::NoAgent("the agent ended the stream; when it runs, repeat this".to_owned()))
@@ -104,23 +97,30 @@ impl Feed<'_> {
         for (at, line) in all {
             let age = Duration::from(members.as_of_ns.0.saturating_since(at.0));
             if since.is_none_or(|since| age <= since) {
-                self.print(&line, age.as_secs_f64())?;
+                self.print(line, age.as_secs_f64())?;
             }
         }
         Ok([members.seq, services.seq])
     }
 
-    /// Snapshots and gaps concern every reader.
+    /// Returns the part of a line that the reader asked for. Every reader gets snapshots and gaps.
+    fn select(&self, mut line: Value) -> Option<Value> {
+        for list in ["members", "services"] {
+            if let Some(all) = line.get_mut(list).and_then(Value::as_array_mut) {
+                all.retain(|it| self.admits(it));
+            }
+        }
+        self.admits(&line).then_some(line)
+    }
+
     fn admits(&self, line: &Value) -> bool {
         let (Some(who), Ok(member)) = (&self.who, member(line).parse()) else { return true };
         let by_id = who.host.as_ref().filter(|host| is_id(host.as_str(), text(line, "id")));
         who.covers(by_id.unwrap_or(&member), text(line, "service").parse().ok().as_ref())
     }
 
-    fn print(&self, line: &Value, age_s: f64) -> Result<(), Exit> {
-        if !self.admits(line) {
-            return Ok(());
-        }
+    fn print(&self, line: Value, age_s: f64) -> Result<(), Exit> {
+        let Some(line) = &self.select(line) else { return Ok(()) };
         let time = || words::time(text(line, "time"), age_s);
         let shown = if self.json {
             line.to_string()
@@ -134,49 +134,6 @@ impl Feed<'_> {
             return Ok(());
         };
         Screen::new().print(&shown).map_err(|_reader_is_gone| Exit::Done)
-    }
-
-    async fn handle_all(&self, program: &Path) -> Result<(), Exit> {
-        let mut streams = self.open().await?;
-        loop {
-            while let Some(line) = streams.next().await {
-                self.handle(program, &line).await?;
-            }
-            drop(streams);
-            self.handle(program, &json!({ "event": "gap", "missed": null })).await?;
-            streams = self.reopen().await;
-        }
-    }
-
-    async fn reopen(&self) -> Streams {
-        loop {
-            tokio::time::sleep(RETRY).await;
-            if let Ok(streams) = self.open().await {
-                return streams;
-            }
-        }
-    }
-
-    async fn handle(&self, program: &Path, line: &Value) -> Result<(), Exit> {
-        if !self.admits(line) {
-            return Ok(());
-        }
-        let (event, shown) = (text(line, "event"), program.display());
-        if event == "gap" {
-            warn("events may be missing here; a snapshot follows when the agent answers");
-        }
-        let mut command = Command::new(program);
-        command.env("PHI_EVENT", event).env("PHI_EVENT_MEMBER", member(line));
-        for field in ["service", "reason", "addr"] {
-            command.env(format!("PHI_EVENT_{}", field.to_uppercase()), text(line, field));
-        }
-        match limited::run(&mut command, format!("{line}\n").as_bytes(), self.args.limit).await {
-            Ok(Some(status)) if status.success() => {}
-            Ok(Some(status)) => warn(&format!("{shown} failed for the event {event}: {status}")),
-            Ok(None) => warn(&format!("{shown} exceeded --limit for the event {event}: killed")),
-            Err(error) => return Err(Exit::Failed(format!("cannot run {shown}: {error}"))),
-        }
-        Ok(())
     }
 }
 

@@ -1,6 +1,0 @@
-//! Recipes: `phi-core` with openraft, tonic, Prometheus and chitchat. Each file is one recipe.
-
-pub mod election;
-pub mod endpoints;
-pub mod gossip;
-pub mod metric;

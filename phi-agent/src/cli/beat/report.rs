@@ -1,0 +1,26 @@
+//! What `phi beat` can say about a service.
+
+use std::time::Duration;
+
+use crate::services::ServiceReason;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Report {
+    pub(super) reason: ServiceReason,
+    /// An exit status or a signal, or 0.
+    pub(super) code: u8,
+    /// Whether the service itself has failed, so that it may be replaced.
+    pub(super) is_evidence: bool,
+    /// The time that the program has asked for, in addition to `--grace`.
+    pub(super) extension: Duration,
+}
+
+impl Report {
+    pub(super) const fn of(reason: ServiceReason) -> Self {
+        Self { reason, code: 0, is_evidence: false, extension: Duration::ZERO }
+    }
+
+    pub(super) const fn evidence(reason: ServiceReason) -> Self {
+        Self { is_evidence: true, ..Self::of(reason) }
+    }
+}

@@ -1,0 +1,76 @@
+//! Repeated connects to one address: to a host, or to the port of a service.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::wire::trial::Outcome;
+
+/// So many connects in a row must fail. With 30 % loss, one series in 800 does so by chance.
+const MISSES: u8 = 10;
+/// After so many, an address that answers at all has most likely done so.
+const FIRST_MISSES: u8 = 3;
+
+/// The pauses between two connects.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pace {
+    /// While the outcome is open.
+    pub(super) open: Duration,
+    pub(super) settled: Duration,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Series {
+    has_worked: bool,
+    /// Whether all connects failed while nothing else was wrong.
+    is_blocked: bool,
+    /// The connects since the last answer. The last one may still be answered.
+    unanswered: u8,
+    last: Option<Timestamp>,
+}
+
+impl Series {
+    pub(super) const fn has_worked(self) -> bool {
+        self.has_worked
+    }
+
+    /// Records an answer. Returns whether a connect was open.
+    pub(super) const fn on_answer(&mut self) -> bool {
+        (self.has_worked, self.is_blocked) = (true, false);
+        std::mem::replace(&mut self.unanswered, 0) > 0
+    }
+
+    /// Discards the failures, because something else explains them.
+    pub(super) fn excuse(&mut self) {
+        if !self.is_blocked {
+            self.unanswered = self.unanswered.min(1);
+        }
+    }
+
+    /// Returns whether a connect is due, and counts it. In `health`, failures mean a firewall.
+    pub(super) fn take_turn(&mut self, pace: Pace, in_health: bool, now: Timestamp) -> bool {
+        let is_due = self.due_at(pace) <= now;
+        if is_due {
+            (self.last, self.unanswered) = (Some(now), self.unanswered.saturating_add(1));
+            self.is_blocked |= in_health && self.unanswered > MISSES;
+            self.has_worked &= !self.is_blocked;
+        }
+        is_due
+    }
+
+    pub(super) fn due_at(self, pace: Pace) -> Timestamp {
+        let pause = if (1..=MISSES).contains(&self.unanswered) { pace.open } else { pace.settled };
+        self.last.map_or(Timestamp::ORIGIN, |last| last.saturating_add(pause))
+    }
+
+    /// Returns the outcome. It may be known from others that such connects `can_work`.
+    pub(super) const fn outcome(self, can_work: bool) -> Outcome {
+        match self.unanswered {
+            misses if self.has_worked && misses < MISSES / 2 => Outcome::Answers,
+            0..=FIRST_MISSES => Outcome::Open,
+            misses if misses <= MISSES => Outcome::Tried,
+            _ if self.has_worked || can_work && !self.is_blocked => Outcome::Lost,
+            _ => Outcome::Exhausted,
+        }
+    }
+}

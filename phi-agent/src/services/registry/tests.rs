@@ -1,0 +1,245 @@
+//! The life of services on one host, second by second.
+
+use super::ServiceReason::*;
+use super::*;
+
+const DAY: u64 = 86_400;
+const PORT: NonZeroU16 = NonZeroU16::new(80).unwrap();
+
+#[derive(Default)]
+struct Host {
+    registry: Registry,
+    now: Timestamp,
+    /// The Unix time of the boot (s).
+    boot: u64,
+    is_port_open: bool,
+}
+
+fn own(name: &str, uid: u32, reason: ServiceReason) -> Beat {
+    Beat::own(name.parse().unwrap(), uid, reason)
+}
+
+fn reported(token: u32, reason: ServiceReason) -> Beat {
+    let source = Source::Reporter(Reporter { token, pid: Some(7) });
+    Beat { source, is_evidence: false, ..own("a", 1, reason) }
+}
+
+fn daily(beat: Beat) -> Beat {
+    Beat { every: Some(Duration::from_secs(DAY)), grace: Some(Duration::from_secs(3_600)), ..beat }
+}
+
+impl Host {
+    #[expect(clippy::needless_pass_by_value, reason = "the tests read better")]
+    fn try_beat(&mut self, beat: Beat) -> Result<(), ServiceError> {
+        self.registry.beat(&beat, |_| true, self.now)
+    }
+
+    fn beat(&mut self, beat: Beat) -> &mut Self {
+        self.try_beat(beat).unwrap();
+        self
+    }
+
+    fn repeat(&mut self, beat: &Beat, seconds: u64) -> &mut Self {
+        (0..seconds).for_each(|_| _ = self.wait(1).beat(beat.clone()));
+        self
+    }
+
+    fn wait(&mut self, seconds: u64) -> &mut Self {
+        self.now = self.now.saturating_add(Duration::from_secs(seconds));
+        while self.registry.due_at() <= self.now {
+            self.registry.judge(self.registry.due_at());
+            for port in self.registry.take_connects().into_iter().filter(|_| self.is_port_open) {
+                self.registry.on_connected(port);
+            }
+        }
+        self
+    }
+
+    fn calendar(&self) -> Calendar {
+        let uptime = Duration::from_nanos(self.now.as_nanos());
+        Calendar { now: self.now, unix: Duration::from_secs(self.boot) + uptime }
+    }
+
+    fn reboot(&mut self, off: u64) -> &mut Self {
+        let text = serde_json::to_string(&self.registry.save(self.calendar())).unwrap();
+        (self.boot, self.now) = (self.calendar().unix.as_secs() + off, Timestamp::ORIGIN);
+        self.registry = Registry::restore(serde_json::from_str(&text).unwrap(), self.calendar());
+        self
+    }
+
+    fn maintain(&mut self, seconds: u64) -> &mut Self {
+        let time = Duration::from_secs(seconds);
+        self.registry.maintain((&"a".parse().unwrap(), 1), time, self.now).unwrap();
+        self
+    }
+
+    fn services(&self) -> Vec<Service> {
+        self.registry.entries.values().map(|entry| entry.service(self.now)).collect()
+    }
+
+    #[track_caller]
+    fn is(&mut self, reason: ServiceReason, failed: bool) -> &mut Self {
+        let it = &self.services()[0];
+        assert_eq!((it.reason, it.failed), (reason, Some(failed)));
+        self
+    }
+}
+
+#[test]
+fn a_hang_is_noticed_within_five_seconds_at_any_age() {
+    for age in [1, 4, 1_000] {
+        let mut host = Host::default();
+        host.repeat(&own("a", 1, Alive), age).wait(3).is(Alive, false).wait(1).is(Silent, true);
+    }
+}
+
+#[test]
+fn a_stall_of_the_agent_is_not_held_against_a_service() {
+    let mut host = Host::default();
+    host.beat(own("a", 1, Alive)).now = Timestamp::from_nanos(100_000_000_000);
+    host.registry.judge(host.now);
+    host.wait(5).is(Alive, false).wait(6).is(Silent, true);
+}
+
+#[test]
+fn owners_and_planned_ends_survive_a_restart() {
+    let mut host = Host::default();
+    host.beat(own("a", 1, Alive)).beat(own("b", 1, Ended)).reboot(50);
+    assert_eq!(host.try_beat(own("a", 2, Ended)), Err(ServiceError::NotOwner(1)));
+    assert_eq!(host.registry.remove(&"b".parse().unwrap(), 2), Err(ServiceError::NotOwner(1)));
+    assert_eq!(host.wait(10).is(AgentRestarted, false).services()[1].reason, AgentRestarted);
+    assert_eq!(host.wait(5).is(Silent, false).services()[1].reason, Ended);
+}
+
+#[test]
+fn a_full_host_drops_an_ended_service_of_the_same_user_or_any_for_root() {
+    let mut host = Host::default();
+    (0..SERVICES_MAX)
+        .for_each(|it| _ = host.beat(own(&it.to_string(), 1 + u32::from(it < 9), Alive)));
+    assert_eq!(host.try_beat(own("a", 1, Alive)), Err(ServiceError::TooMany));
+    host.beat(daily(own("10", 1, Ended))).beat(own("7", 2, Ended));
+    assert_eq!(host.try_beat(own("a", 1, Alive)), Err(ServiceError::TooMany));
+    host.beat(own("a", 2, Alive)).beat(own("b", ROOT, Alive));
+    let count = |uid| host.registry.entries.values().filter(|it| it.uid == uid).count();
+    assert_eq!([0, 1, 2].map(count), [1, 54, 9]);
+}
+
+#[test]
+fn root_takes_a_name_over_with_a_reporter_but_not_with_one_heartbeat() {
+    let mut host = Host::default();
+    host.beat(own("a", 1, Alive)).beat(own("a", ROOT, Alive)).beat(own("a", 1, Ended));
+    host.beat(Beat { uid: ROOT, ..reported(1, Alive) }).reboot(0).wait(60);
+    assert_eq!(host.try_beat(own("a", 1, Failed)), Err(ServiceError::NotOwner(ROOT)));
+}
+
+#[test]
+fn a_second_reporter_waits_until_the_first_is_gone() {
+    let mut host = Host::default();
+    host.beat(reported(1, Alive));
+    for second in [reported(2, Exited), own("a", 1, Failed)] {
+        assert_eq!(host.try_beat(second), Err(ServiceError::Reported));
+    }
+    assert_eq!(host.reboot(0).try_beat(reported(2, Exited)), Err(ServiceError::Reported));
+    host.registry.beat(&reported(2, Alive), |_| false, host.now).unwrap();
+    host.wait(6).beat(Beat { is_last: true, ..reported(3, Ended) }).beat(reported(4, Alive));
+    host.beat(own("a", 1, Alive)).wait(5).is(Silent, false);
+}
+
+#[test]
+fn evidence_lasts_only_while_its_reporter_does_or_if_it_was_the_last_word() {
+    let failed = Beat { is_evidence: true, ..reported(1, CheckFailed) };
+    let mut host = Host::default();
+    host.beat(reported(1, CheckFailed)).is(CheckFailed, false);
+    host.repeat(&failed, 9).is(CheckFailed, true).wait(4).is(CheckFailed, false);
+    host.beat(Beat { is_last: true, reason: Killed, ..failed }).wait(99).is(Killed, true);
+    host.reboot(0).is(Killed, false).wait(99).is(Killed, false);
+}
+
+#[test]
+fn an_older_reporter_gives_no_evidence() {
+    let mut host = Host::default();
+    host.beat(Beat { source: Source::Unknown, ..own("a", 1, Alive) }).wait(9);
+    assert_eq!(
+        host.services().iter().map(|it| (it.reason, it.failed)).next(),
+        Some((Silent, None))
+    );
+}
+
+#[test]
+fn grace_and_an_open_port_never_delay_a_watchdog() {
+    let grace = Some(Duration::from_secs(DAY));
+    let fed = Beat { grace, port: Some(PORT), ..reported(1, Alive) };
+    let hung = Beat { reason: Silent, is_evidence: true, ..fed.clone() };
+    let mut host = Host { is_port_open: true, ..Host::default() };
+    host.repeat(&fed, 9).wait(3).repeat(&hung, 1).is(Silent, true);
+    host.wait(9).is(Silent, false);
+}
+
+#[test]
+fn the_port_decides_about_a_lost_reporter_and_is_evidence_only_if_it_worked() {
+    let beat = Beat { port: Some(PORT), ..reported(1, Alive) };
+    Host::default().repeat(&beat, 99).wait(4).is(Unreported, false).wait(2).is(Silent, false);
+    let mut host = Host { is_port_open: true, ..Host::default() };
+    host.repeat(&beat, 2).wait(99).is(Unreported, false).reboot(0).wait(99).is(Unreported, false);
+    host.is_port_open = false;
+    host.wait(4).is(Silent, true).reboot(0).is(Silent, false).wait(99).is(Silent, false);
+}
+
+#[test]
+fn a_job_keeps_its_state_and_deadline_over_a_reboot() {
+    let mut host = Host::default();
+    host.beat(daily(own("a", 1, Alive))).wait(600).reboot(DAY - 600).is(Alive, false);
+    host.wait(1_800).reboot(0).wait(1_799).is(Alive, false).wait(2).is(Silent, false);
+    host.beat(own("a", 1, Alive)).wait(DAY + 3_599).is(Alive, false).wait(2).is(Silent, true);
+    host.beat(own("a", 1, Alive))
+        .reboot(2 * DAY)
+        .is(AgentRestarted, false)
+        .wait(11)
+        .is(Silent, false);
+}
+
+#[test]
+fn a_service_that_stays_ended_or_starting_is_down_after_its_grace() {
+    let mut host = Host::default();
+    host.beat(daily(Beat { is_last: true, ..reported(1, Ended) })).reboot(DAY).wait(3_599);
+    host.is(Ended, false).wait(2).is(Overdue, false).reboot(0).is(Overdue, false);
+    host.beat(daily(Beat { is_last: true, ..reported(2, Ended) })).is(Ended, false);
+    let grace = Some(Duration::from_secs(9));
+    let starting = Beat { grace, every: Some(EVERY_USUAL), ..reported(3, Starting) };
+    host.repeat(&starting, 10).is(Starting, false).repeat(&starting, 2).is(Overdue, false);
+}
+
+#[test]
+fn maintenance_outlasts_reports_and_restarts() {
+    let failed = Beat { is_evidence: true, ..reported(1, CheckFailed) };
+    let mut host = Host::default();
+    host.beat(failed.clone()).maintain(60).repeat(&failed, 30).is(Maintenance, false).reboot(0);
+    host.repeat(&failed, 29).is(Maintenance, false).repeat(&failed, 2).is(CheckFailed, true);
+    host.maintain(60).maintain(0).is(CheckFailed, true);
+}
+
+#[test]
+fn a_message_changes_only_with_the_state() {
+    let says = |text: &str| Beat { message: text.to_owned(), ..own("a", 1, Failed) };
+    let mut host = Host::default();
+    assert_eq!(host.beat(says("one\n")).beat(says("two")).reboot(0).services()[0].message, "one");
+    assert_eq!(host.beat(Beat { reason: Alive, ..says("three") }).services()[0].message, "");
+}
+
+#[test]
+fn the_longest_interval_is_saved_so_that_version_0_2_0_keeps_the_service() {
+    let mut host = Host::default();
+    host.beat(Beat { every: Some(crate::services::TIME_MAX), ..own("a", 1, Alive) })
+        .reboot(100 * DAY);
+    host.is(Alive, false);
+    let saved = host.registry.save(host.calendar());
+    assert_eq!((saved[0].every.as_secs(), saved[0].every().as_secs()), (DAY, 32 * DAY));
+}
+
+#[test]
+fn a_service_that_only_the_others_knew_raises_an_alarm_and_belongs_to_anyone() {
+    let mut host = Host::default();
+    host.registry.inherit(vec![Service::new("a".parse().unwrap(), Alive)], host.now);
+    host.wait(14).is(Silent, false).beat(own("a", 2, Alive));
+    assert_eq!(host.try_beat(own("a", 1, Alive)), Err(ServiceError::NotOwner(2)));
+}

@@ -1,0 +1,98 @@
+//! What a restarted agent knows about a service.
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::report::{Reporter, TIME_MAX};
+use crate::ident::Name;
+use crate::wire::service::ServiceReason;
+
+/// Version 0.2.0 drops a service with a longer interval.
+pub(super) const OLD_EVERY_MAX: Duration = Duration::from_secs(86_400);
+
+/// Version 0.2.0 reads the first four fields, and ignores the others.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Saved {
+    pub(super) name: Name,
+    pub(super) uid: u32,
+    pub(super) every: Duration,
+    pub(super) ended: bool,
+    /// The interval, if it is longer than `every` may be.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) long_every: Option<Duration>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) grace: Option<Duration>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) port: Option<NonZeroU16>,
+    /// The reason, if it holds without a new report.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) reason: Option<ServiceReason>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) code: Option<u8>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) message: Option<String>,
+    /// When it is down without a new report, as Unix time (ms).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) deadline_ms: Option<u64>,
+    /// When its maintenance ends, as Unix time (ms).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) back_by_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) reporter: Option<Reporter>,
+}
+
+/// One instant on both clocks. Deadlines on the disk need the wall clock, which outlasts a reboot.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Calendar {
+    pub(crate) now: Timestamp,
+    pub(crate) unix: Duration,
+}
+
+impl Saved {
+    pub(super) const fn new(name: Name, uid: u32, every: Duration, ended: bool) -> Self {
+        Self {
+            name,
+            uid,
+            every,
+            ended,
+            long_every: None,
+            grace: None,
+            port: None,
+            reason: None,
+            code: None,
+            message: None,
+            deadline_ms: None,
+            back_by_ms: None,
+            reporter: None,
+        }
+    }
+
+    pub(crate) const fn name(&self) -> &Name {
+        &self.name
+    }
+
+    pub(super) fn every(&self) -> Duration {
+        self.long_every.unwrap_or(self.every)
+    }
+
+    /// Returns whether an agent could have written this.
+    pub(crate) fn is_legal(&self) -> bool {
+        super::report::EVERY.contains(&self.every()) && self.grace.is_none_or(|it| it <= TIME_MAX)
+    }
+}
+
+impl Calendar {
+    pub(super) fn unix_ms(self, at: Timestamp) -> u64 {
+        let unix = self.unix.saturating_add(at.saturating_since(self.now).into());
+        unix.as_millis().try_into().unwrap_or(u64::MAX)
+    }
+
+    /// Returns a saved time, but none before now or after `longest`: the clock may have been set.
+    pub(super) fn at(self, unix_ms: u64, longest: Duration) -> Timestamp {
+        let left = Duration::from_millis(unix_ms).saturating_sub(self.unix);
+        self.now.saturating_add(left.min(longest))
+    }
+}

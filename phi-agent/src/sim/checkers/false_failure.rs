@@ -1,0 +1,113 @@
+//! No false failure: a service that works, and that a majority can reach, has never failed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::Checker;
+use crate::sim::history::{Answer, Observation, ProgramFact};
+use crate::sim::truth::Truth;
+
+#[derive(Debug)]
+pub(super) struct FalseFailure {
+    calm_for: Duration,
+    /// Since when each program works, and has no excuse.
+    works_since: BTreeMap<(usize, usize), Timestamp>,
+    /// When each host was last suspended. Its clock does not show that it has missed news.
+    suspended: BTreeMap<usize, Timestamp>,
+    /// The address of each host that its agent has had time to announce, and since when it has
+    /// another one.
+    addresses: BTreeMap<usize, (u8, Timestamp)>,
+}
+
+impl FalseFailure {
+    pub(super) const fn new(calm_for: Duration) -> Self {
+        Self {
+            calm_for,
+            works_since: BTreeMap::new(),
+            suspended: BTreeMap::new(),
+            addresses: BTreeMap::new(),
+        }
+    }
+
+    fn on_program(&mut self, it: ProgramFact, truth: &Truth) {
+        self.suspended.extend(it.is_suspended.then_some((it.host, truth.now)));
+        let (known, since) = self.addresses.entry(it.host).or_insert((it.moves, truth.now));
+        if *known == it.moves
+            || truth.has_lasted(*since, self.calm_for) && truth.is_calm(it.host, self.calm_for)
+        {
+            (*known, *since) = (it.moves, truth.now);
+        }
+        // Behind a new firewall or at a new address, a host whose agent is silent looks dead.
+        let is_hidden =
+            (it.is_firewalled && !it.has_port || *known != it.moves) && !truth.runs(it.host);
+        if it.works && !is_hidden {
+            self.works_since.entry((it.host, it.number)).or_insert(truth.now);
+        } else {
+            self.works_since.remove(&(it.host, it.number));
+        }
+    }
+
+    fn is_wrong(&self, answer: Answer, truth: &Truth) -> bool {
+        let since = self.works_since.get(&(answer.host, answer.number));
+        let reaches = |other: &usize| truth.is_connected(answer.host, *other, self.calm_for);
+        (answer.failed || answer.host_failed)
+            && self
+                .suspended
+                .get(&answer.observer)
+                .is_none_or(|at| truth.has_lasted(*at, self.calm_for))
+            && since.is_some_and(|since| truth.has_lasted(*since, self.calm_for))
+            && 2 * (0..truth.hosts()).filter(|it| *it != answer.host).filter(reaches).count()
+                > truth.hosts()
+    }
+}
+
+impl Checker for FalseFailure {
+    fn name(&self) -> &'static str {
+        "false-failure"
+    }
+
+    fn check(
+        &mut self,
+        observation: &Observation<'_>,
+        truth: &Truth,
+        report: &mut dyn FnMut(String),
+    ) {
+        if let Observation::Program(fact) = *observation {
+            self.on_program(fact, truth);
+        } else if let Observation::Failure(answer) = *observation
+            && self.is_wrong(answer, truth)
+        {
+            let Answer { observer, host, number, failed, .. } = answer;
+            let what = if failed { "it" } else { "its host" };
+            report(format!("n{host}/s{number} works, but n{observer} says that {what} has failed"));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::checkers::settled::Stage;
+
+    #[test]
+    fn a_failure_of_a_working_service_is_found() {
+        let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
+        let answer = Answer {
+            observer: 1,
+            has_majority: true,
+            host: 0,
+            number: 0,
+            failed: true,
+            host_failed: false,
+        };
+        stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+        stage
+            .wait(9)
+            .show(&Observation::Failure(answer))
+            .wait(2)
+            .show(&Observation::Failure(answer));
+        assert_eq!(stage.found, ["n0/s0 works, but n1 says that it has failed"]);
+    }
+}

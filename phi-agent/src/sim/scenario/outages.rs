@@ -1,0 +1,62 @@
+//! Random scenarios for services: hosts die, or only seem to.
+//!
+//! The checkers promise a failure only in calm times, so half of the runs have one outage at a
+//! time. The others have the mixed faults as well.
+
+use std::time::Duration;
+
+use super::mixed;
+use crate::sim::dice::Dice;
+use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
+use crate::sim::place::Hosts;
+
+/// The shortest and the longest outage (s), …
+const OUTAGE_S: [u64; 2] = [20, 50];
+/// … and calm before it.
+const CALM_S: [u64; 2] = [20, 40];
+/// A step of an outage lasts at most so long before the next one begins.
+const LEAD: Duration = Duration::from_secs(15);
+
+const DEATH: (&str, HostFault) = ("host-death", HostFault::HostDeath);
+const CRASH: (&str, HostFault) = ("crash", HostFault::Crash);
+const STOP: (&str, HostFault) =
+    ("away", HostFault::Leave { back_within: Some(Duration::from_secs(30)) });
+
+/// Each outage has steps, which hit the same hosts one after the other, and all end together.
+const OUTAGES: [&[(&str, HostFault)]; 8] = [
+    &[DEATH],
+    &[CRASH],
+    &[STOP],
+    &[("pause", HostFault::Pause)],
+    &[("firewall", HostFault::Firewall)],
+    &[CRASH, DEATH],
+    &[("cut-from-its-ring", HostFault::CutFromRing), CRASH],
+    &[("cut-from-its-ring", HostFault::CutFromRing), STOP],
+];
+
+pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fault> {
+    let mut faults = if dice.chance(0.5) { mixed::draw(nodes, duration, dice) } else { Vec::new() };
+    let mut end = Duration::ZERO;
+    loop {
+        let [calm, outage] = [CALM_S, OUTAGE_S].map(|[least, most]| {
+            dice.between(Duration::from_secs(least), Duration::from_secs(most))
+        });
+        let mut at = end + calm;
+        end = at + outage;
+        if end > duration {
+            return faults;
+        }
+        // A zone is just under half of all hosts, so that some die with all their neighbours.
+        let (steps, count) = match OUTAGES.get(dice.below(OUTAGES.len() + 2)) {
+            Some(steps) => (*steps, 1),
+            None => (&[DEATH][..], (nodes - 1) / 2),
+        };
+        let hosts = Hosts::of(dice.choose(count, nodes));
+        for (name, what) in steps {
+            let (action, lasts) =
+                (Action::Host(hosts.clone(), *what), Some(end.saturating_sub(at)));
+            faults.extend(FaultKind::named(name).map(|kind| Fault { kind, at, lasts, action }));
+            at += dice.between(Duration::ZERO, LEAD);
+        }
+    }
+}

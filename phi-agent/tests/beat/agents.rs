@@ -1,0 +1,148 @@
+//! Goal: no trouble with the agent keeps a program from starting, and no report is lost to it.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::os::unix::process::CommandExt;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, mpsc};
+
+use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
+use nix::unistd::geteuid;
+use serde_json::{Map, Value, json};
+
+use crate::host::{Host, LIMIT, PHI, Run, send};
+
+const SH: &str = "--every 100ms -- sh -c";
+const PROGRAM: &str = "echo runs; read code; exit $code";
+
+#[test]
+fn a_second_phi_beat_cannot_overwrite_the_first() {
+    let host = Host::start();
+    let mut first = host.beat(SH, PROGRAM);
+    host.until("up");
+    assert_eq!(host.beat(SH, "exit 1").end().code(), Some(1));
+    let mut third = host.beat(SH, PROGRAM);
+    assert_eq!(third.line(), "runs");
+    third.warning("will keep trying");
+    host.stays("up");
+    assert_eq!((host.history(), third.warnings()), (vec!["up".to_owned()], vec![]));
+    first.say("0");
+    first.end();
+    host.until("up");
+    third.say("1");
+    host.until("failed");
+}
+
+#[test]
+fn a_program_starts_on_a_full_host() {
+    let host = Host::start();
+    for number in 0..64 {
+        assert_eq!(host.code(&format!("beat s{number} --every 1h")), 0);
+    }
+    let beat = host.beat(SH, PROGRAM);
+    assert_eq!(beat.line(), "runs");
+    beat.warning("64 services");
+    assert_eq!(host.code("beat s0 --forget"), 0);
+    host.until("up");
+}
+
+#[test]
+fn a_program_starts_without_access_to_the_socket() {
+    if !geteuid().is_root() {
+        return;
+    }
+    let host = Host::start();
+    let copy = host.dir.path().join("phi"); // the user may have no access to the build either
+    assert!(host.command("cp").arg(PHI).arg(&copy).status().expect("it runs").success());
+    fs::set_permissions(host.socket(), PermissionsExt::from_mode(0o600)).expect("its own");
+    let guest = |words: &[&str]| {
+        Run::start(host.command(copy.to_str().expect("text")).uid(65_534).gid(65_534).args(words))
+    };
+    assert_eq!(guest(&["beat", "job", "--while", "true"]).end().code(), Some(77));
+    let beat = guest(&["beat", "job", "--", "sh", "-c", PROGRAM]);
+    assert_eq!(beat.line(), "runs");
+    beat.warning("no access");
+    fs::set_permissions(host.socket(), PermissionsExt::from_mode(0o666)).expect("its own");
+    host.until("up");
+}
+
+#[test]
+fn a_program_starts_before_a_frozen_agent_answers() {
+    let host = Host::start();
+    send(host.agent.pid(), SIGSTOP);
+    let beat = host.beat(SH, "echo runs >&2; exec sleep 99");
+    assert_eq!(beat.warning(""), "runs");
+    beat.warning("did not respond");
+    send(host.agent.pid(), SIGCONT);
+    host.until("up");
+}
+
+#[test]
+fn flags_reach_the_agent() {
+    let host = Host::start();
+    for (words, code) in [
+        ("--every 32d --grace 1h --port 80", 0),
+        ("--every 33d", 2),
+        ("--port 0", 2),
+        ("--forking", 2),
+        ("--back-within 1h --every 1s", 2),
+        ("--back-within 1h -- true", 2),
+    ] {
+        assert_eq!(host.code(&format!("beat job {words}")), code, "{words}");
+    }
+    let _hangs = host.beat("--watchdog --every 100ms --grace 500ms -- sleep", "99");
+    host.until("down");
+    assert_eq!(host.code("beat job --back-within 1h"), 0);
+    host.stays("unknown");
+    assert_eq!(host.code("beat job --back-within 0s"), 0);
+    host.until("down");
+}
+
+/// Answers a request as version 0.2.0 or a later one does. Returns the body if it is accepted.
+fn answer(stream: &UnixStream, is_old: bool) -> Option<Value> {
+    let mut reader = BufReader::new(stream);
+    let head = reader.by_ref().lines().map_while(Result::ok).take_while(|it| !it.is_empty());
+    let len = head.filter_map(|it| it.strip_prefix("content-length: ")?.parse().ok()).last()?;
+    let body: Map<String, Value> = serde_json::from_reader(reader.take(len)).ok()?;
+    let is_known = body.keys().all(|key| ["every_s", "reason", "code"].contains(&key.as_str()))
+        && !["silent", "detached"].iter().any(|it| body.get("reason") == Some(&json!(it)));
+    let status = if is_old && !is_known { 400 } else { 200 };
+    let problem = json!({"code": "", "title": "", "status": status, "detail": "unknown field"});
+    write!(&mut &*stream, "HTTP/1.0 {status} \r\n\r\n{problem}").ok()?;
+    (status == 200).then_some(body.into())
+}
+
+#[test]
+fn an_older_agent_gets_what_it_understands() {
+    let host = Host::start();
+    let path = host.dir.path().join("old.sock");
+    let listener = UnixListener::bind(&path).expect("a free path");
+    let (is_old, (sender, accepted)) = (Arc::new(AtomicBool::new(true)), mpsc::channel());
+    let version = Arc::clone(&is_old);
+    std::thread::spawn(move || {
+        let streams = listener.incoming().map_while(Result::ok);
+        let mut bodies = streams.filter_map(|it| answer(&it, version.load(Ordering::SeqCst)));
+        bodies.try_for_each(|body| sender.send(body))
+    });
+    let until = |key: &str, value: Value| {
+        let bodies = std::iter::from_fn(|| accepted.recv_timeout(LIMIT).ok());
+        bodies.take(300).find(|it| it.get(key) == Some(&value)).expect("a report")
+    };
+    let socket = format!("--socket {}", path.display());
+    let mut beat = host.beat(&format!("{socket} --port 80 {SH}"), PROGRAM);
+    assert_eq!(until("reason", json!("alive")), json!({"every_s": 0.1, "reason": "alive"}));
+    beat.warning("--port");
+    is_old.store(false, Ordering::SeqCst);
+    until("port", json!(80));
+    is_old.store(true, Ordering::SeqCst);
+    beat.say("3");
+    until("code", json!(3));
+    beat.end();
+    assert_eq!(beat.warnings(), [""; 0]);
+    assert_eq!(host.code(&format!("beat job {socket} --back-within 1h")), 1);
+    host.beat(&format!("{socket} --every 1h -- sh -c"), "sleep 99 &").end();
+    let last = accepted.try_iter().last();
+    assert_eq!(last, Some(json!({"every_s": 3600.0, "reason": "starting"})));
+}

@@ -1,0 +1,91 @@
+//! Goal: only a check that ran and failed three times is evidence.
+
+use std::fs;
+
+use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
+
+use crate::host::{Host, PHI, Run, send, until};
+
+#[test]
+fn three_failures_are_evidence_at_any_interval_and_show_their_last_line() {
+    let host = Host::start();
+    let beat = host.beat("--every 1h --while", "echo >>runs; echo first; echo no route >&2; false");
+    host.until("failed");
+    assert_eq!(fs::read(host.dir.path().join("runs")).expect("it ran").len(), 3);
+    assert!(host.job().to_string().contains("no route"), "{}", host.job());
+    assert_eq!(beat.warning(""), "no route");
+}
+
+#[test]
+fn two_failures_are_only_an_alarm() {
+    let host = Host::start();
+    // The third check waits for the test.
+    let check = "echo >>runs; [ $(wc -l <runs) -gt 2 ] && until [ -e go ]; do sleep 0.1; done";
+    let _beat = host.beat("--every 100ms --limit 1m --while", check);
+    until("three runs", || fs::read(host.dir.path().join("runs")).is_ok_and(|it| it.len() == 3));
+    host.stays("down");
+    fs::write(host.dir.path().join("go"), "").expect("writable");
+    host.until("up");
+}
+
+#[test]
+fn a_check_that_floods_still_has_its_limit() {
+    let host = Host::start();
+    let _beat = host.beat("--limit 100ms --while", "yes busy");
+    host.until("failed");
+    assert!(host.job().to_string().contains("check-timeout"), "{}", host.job());
+}
+
+#[test]
+fn a_missing_check_is_an_alarm_but_no_evidence() {
+    let host = Host::start();
+    let beat = host.beat("--every 100ms --while", "/nonexistent");
+    for _ in 0..4 {
+        beat.warning("not found");
+    }
+    host.stays("down");
+}
+
+#[test]
+fn the_loss_of_the_checker_is_no_failure() {
+    let host = Host::start();
+    let beat = host.beat("--every 100ms --while", "true");
+    for signal in [SIGSTOP, SIGKILL] {
+        send(beat.pid(), SIGCONT);
+        host.until("up");
+        send(beat.pid(), signal);
+        host.until("down");
+        host.stays("down");
+    }
+}
+
+#[test]
+fn a_check_that_finds_itself_gets_a_warning() {
+    let host = Host::start();
+    for (check, is_wrong) in [
+        ("exec pgrep -f worker", true),
+        ("/usr/bin/pgrep -u 0 -af worker", true),
+        ("pgrep -f '[w]orker'", false),
+        ("pgrep -x worker && test -f pid", false),
+    ] {
+        let beat = host.beat("--while", &format!("echo checked >&2; exit; {check}"));
+        assert_eq!(beat.warning("").contains("finds this `phi beat`"), is_wrong, "{check}");
+    }
+}
+
+/// Method: each check leaves an orphan when it is killed, and counts the zombies that it finds.
+#[test]
+fn process_one_reaps_what_a_check_leaves() {
+    let host = Host::start();
+    let unshare = ["-rpf", "--mount-proc", "--kill-child"];
+    if !host.command("unshare").args(unshare).arg("true").status().is_ok_and(|it| it.success()) {
+        return; // this host allows no namespaces
+    }
+    let check = "echo zombies $(cat /proc/[0-9]*/stat 2>&1 | grep -c '(sleep) Z') >&2; sleep 99; :";
+    let words = [PHI, "beat", "job", "--limit", "1s", "--while", check];
+    let beat = Run::start(host.command("unshare").args(unshare).args(words));
+    for line in [(); 4].map(|()| beat.warning("zombies")) {
+        // A check can start before the orphan of the last one has died.
+        assert!(["zombies 0", "zombies 1"].contains(&line.as_str()), "{line}");
+    }
+}

@@ -1,0 +1,212 @@
+//! An agent in its own process, and the commands of its host.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::mpsc::{self, Receiver};
+use std::thread;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill, killpg};
+use nix::unistd::Pid;
+use serde_json::Value;
+use tempfile::TempDir;
+
+pub(crate) const PHI: &str = env!("CARGO_BIN_EXE_phi");
+/// The maximum wait for anything. No test needs nearly as long.
+pub(crate) const LIMIT: Duration = Duration::from_secs(30);
+
+/// Waits until `is_so`.
+#[track_caller]
+pub(crate) fn until(what: &str, mut is_so: impl FnMut() -> bool) {
+    let step = Duration::from_millis(100);
+    let mut attempts = 0..LIMIT.as_millis() / step.as_millis();
+    while !is_so() {
+        assert!(attempts.next().is_some(), "not in time: {what}");
+        thread::sleep(step);
+    }
+}
+
+pub(crate) fn is_running(pid: Pid) -> bool {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"));
+    stat.is_ok_and(|stat| !stat.contains(") Z "))
+}
+
+pub(crate) fn send(pid: Pid, signal: Signal) {
+    kill(pid, signal).expect("it runs");
+}
+
+pub(crate) struct Host {
+    pub(crate) agent: Run,
+    pub(crate) dir: TempDir,
+}
+
+impl Host {
+    pub(crate) fn start() -> Self {
+        let dir = tempfile::tempdir().expect("a directory");
+        let mut agent = Command::new(PHI);
+        agent.args(["run", "--name=db", "--bind=127.0.0.1:0", "--interval=100ms", "--state-dir"]);
+        agent.arg(dir.path()).arg("--socket").arg(dir.path().join("phi.sock"));
+        agent.env("PHI_CONFIG", "/dev/null").env("PHI_KEYS", "/nonexistent");
+        let host = Self { agent: Run::start(&mut agent), dir };
+        until("the agent answers", || host.code("wait --majority --timeout 0s") == 0);
+        host
+    }
+
+    pub(crate) fn socket(&self) -> PathBuf {
+        self.dir.path().join("phi.sock")
+    }
+
+    /// Returns a command that finds this agent, and no service manager.
+    pub(crate) fn command(&self, program: &str) -> Command {
+        let mut command = Command::new(program);
+        command.env("PHI_SOCKET", self.socket()).env("TMPDIR", self.dir.path());
+        command.env_remove("NOTIFY_SOCKET").env_remove("INVOCATION_ID");
+        command.current_dir(self.dir.path());
+        command
+    }
+
+    pub(crate) fn phi(&self, words: &str) -> Command {
+        let mut command = self.command(PHI);
+        command.args(words.split_whitespace());
+        command
+    }
+
+    pub(crate) fn code(&self, words: &str) -> i32 {
+        self.phi(words).output().expect("it runs").status.code().expect("no signal")
+    }
+
+    /// Starts `phi beat job`. `last` is one argument.
+    pub(crate) fn beat(&self, words: &str, last: &str) -> Run {
+        Run::start(self.phi(&format!("beat job {words}")).arg(last))
+    }
+
+    /// Returns what the agent says about `job`.
+    pub(crate) fn job(&self) -> Value {
+        let json = self.phi("services --json").output().expect("it runs").stdout;
+        let all: Value = serde_json::from_slice(&json).expect("JSON");
+        let mut all = all.get("services").and_then(Value::as_array).into_iter().flatten();
+        all.find(|it| it.get("service") == Some(&"job".into())).cloned().unwrap_or_default()
+    }
+
+    /// Returns the state of `job`, or `failed`.
+    pub(crate) fn state(&self) -> String {
+        let job = self.job();
+        match job.get("state").and_then(Value::as_str).unwrap_or("absent") {
+            "down" if self.code("wait db/job failed --timeout 0s") == 0 => "failed".to_owned(),
+            state => state.to_owned(),
+        }
+    }
+
+    #[track_caller]
+    pub(crate) fn until(&self, state: &str) {
+        until(state, || self.state() == state);
+    }
+
+    /// Checks the state for two seconds. At `--every 100ms`, that is twice the longest silence.
+    #[track_caller]
+    pub(crate) fn stays(&self, state: &str) {
+        for _ in 0..10 {
+            assert_eq!(self.state(), state, "{}", self.job());
+            thread::sleep(Duration::from_millis(200));
+        }
+    }
+
+    /// Returns the states that `job` has had, without `unknown`.
+    pub(crate) fn history(&self) -> Vec<String> {
+        let mut stream = std::os::unix::net::UnixStream::connect(self.socket()).expect("it runs");
+        stream.write_all(b"GET /v1/services?history=true HTTP/1.0\r\n\r\n").expect("it reads");
+        let answer = std::io::read_to_string(stream).expect("text");
+        let all: Value =
+            serde_json::from_str(answer.split_once("\r\n\r\n").expect("a body").1).expect("JSON");
+        let events = all.get("events").and_then(Value::as_array).expect("a list").iter();
+        let states = events.filter_map(|it| it.get("state")?.as_str().map(str::to_owned));
+        let mut states: Vec<_> = states.filter(|state| state != "unknown").collect();
+        states.dedup();
+        states
+    }
+}
+
+/// A process in its own group, which ends with the test.
+pub(crate) struct Run {
+    child: Child,
+    stdout: Receiver<String>,
+    stderr: Receiver<String>,
+    /// Processes of the program that may have left the group.
+    others: Vec<Pid>,
+}
+
+fn lines_of(pipe: impl Read + Send + 'static) -> Receiver<String> {
+    let (sender, receiver) = mpsc::channel();
+    thread::spawn(move || {
+        let lines = BufReader::new(pipe).lines().map_while(Result::ok);
+        lines.for_each(|line| drop(sender.send(line)));
+    });
+    receiver
+}
+
+impl Run {
+    pub(crate) fn start(command: &mut Command) -> Self {
+        command.process_group(0).stdin(Stdio::piped());
+        let mut child =
+            command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
+        let stdout = lines_of(child.stdout.take().expect("piped"));
+        let stderr = lines_of(child.stderr.take().expect("piped"));
+        Self { child, stdout, stderr, others: Vec::new() }
+    }
+
+    pub(crate) fn pid(&self) -> Pid {
+        Pid::from_raw(self.child.id().cast_signed())
+    }
+
+    pub(crate) fn say(&mut self, line: &str) {
+        writeln!(self.child.stdin.as_mut().expect("piped"), "{line}").expect("it reads");
+    }
+
+    #[track_caller]
+    pub(crate) fn line(&self) -> String {
+        self.stdout.recv_timeout(LIMIT).expect("a line in time")
+    }
+
+    /// Returns the process id that the program prints next.
+    #[track_caller]
+    pub(crate) fn printed_pid(&mut self) -> Pid {
+        let pid = Pid::from_raw(self.line().parse().expect("a process id"));
+        self.others.push(pid);
+        pid
+    }
+
+    /// Returns the next line on standard error that contains `text`.
+    #[track_caller]
+    pub(crate) fn warning(&self, text: &str) -> String {
+        let mut lines = std::iter::from_fn(|| self.stderr.recv_timeout(LIMIT).ok());
+        lines.find(|line| line.contains(text)).expect(text)
+    }
+
+    /// Returns the lines on standard output that have arrived and were not read yet.
+    pub(crate) fn unread(&self) -> Vec<String> {
+        self.stdout.try_iter().collect()
+    }
+
+    /// Returns the lines on standard error that have arrived and were not read yet.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.stderr.try_iter().collect()
+    }
+
+    #[track_caller]
+    pub(crate) fn end(&mut self) -> ExitStatus {
+        until("it ends", || self.child.try_wait().expect("a child").is_some());
+        self.child.wait().expect("it has ended")
+    }
+}
+
+impl Drop for Run {
+    fn drop(&mut self) {
+        let _ended_already = killpg(self.pid(), Signal::SIGKILL);
+        for pid in self.others.iter().filter(|pid| is_running(**pid)) {
+            let _ended_already = kill(*pid, Signal::SIGKILL);
+        }
+        let _status = self.child.wait();
+    }
+}
