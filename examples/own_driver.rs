@@ -10,9 +10,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use phi_agent::ident::{Incarnation, NodeId};
-use phi_agent::proto::{Config, Event, Input, Liveness, Node, Output};
 use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, NodeId};
+use phi_node::proto::{Config, Event, Input, Liveness, Node, Output};
 
 const INTERVAL: Duration = Duration::from_millis(100);
 

@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use phi_agent::driver::{Agent, Options};
-use phi_agent::proto::Liveness;
+use phi_node::driver::{Agent, Options};
+use phi_node::proto::Liveness;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {

@@ -16,9 +16,9 @@ use std::mem;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use phi_agent::ident::{Incarnation, NodeId};
-use phi_agent::proto::{Config, Input, Liveness, Majority, Node, Output};
 use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, NodeId};
+use phi_node::proto::{Config, Input, Liveness, Majority, Node, Output};
 
 /// How long the primary must be down before the replica takes over. The primary needs less time to
 /// notice that it has no majority.

@@ -1,93 +1,15 @@
 //! A failure detector for a group of hosts: one agent per host, which knows who is alive.
 //!
-//! Most people run the program `phi`; its README shows how. This page is for those who build
-//! on the crate:
-//!
-//! - [`driver::Agent`] runs a whole agent inside a program that uses tokio. It needs ten lines.
-//! - [`proto::Node`] is the protocol alone, without sockets, clocks or threads. It fits into any
-//!   event loop.
-//!
-//! # How to drive a node
-//!
-//! A node never waits and never reads a clock. The program around it, its *driver*, does that:
-//!
-//! 1. Create a [`Node`](proto::Node) from a [`Config`](proto::Config), 32 random bytes and
-//!    the time.
-//! 2. Hand in one [`Input`](proto::Input) with the time `now`, for example a datagram that arrived.
-//! 3. Call [`poll_output`](proto::Node::poll_output) again and again. Each
-//!    [`Output`](proto::Output) is something to do: send a datagram, or report an event.
-//! 4. [`Output::Timeout`](proto::Output::Timeout) ends the list. It says when the node wants to be
-//!    called again.
-//! 5. Wait for a datagram or for that time, whichever comes first. Read the network dry before you
-//!    hand in [`Input::Timer`](proto::Input::Timer). The node must know a heartbeat that is waiting
-//!    before it judges the sender.
-//! 6. Continue with step 2.
-//!
-//! The same in code, with two nodes that talk to each other through a variable:
-//!
-//! ```
-//! use std::collections::VecDeque;
-//! use std::net::SocketAddr;
-//! use std::time::Duration;
-//! use phi_agent::ident::{Incarnation, NodeId};
-//! use phi_agent::proto::{Config, Input, Node, Output};
-//! use phi_core::Timestamp;
-//!
-//! let addrs = [1, 2].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
-//! let mut now = Timestamp::ORIGIN;
-//! let mut nodes = Vec::new();
-//! for id in [1, 2] {
-//!     let (name, start) = (format!("n{id}").parse()?, Incarnation::of_start(1));
-//!     let config = Config::new(NodeId::from_bits(id), name, start, Duration::from_secs(1))?;
-//!     nodes.push(Node::new(config, &[id as u8; 32], now)); // use real random bytes instead
-//! }
-//! nodes[1].handle(Input::Seeds(&addrs[..1]), now)?;
-//!
-//! let mut on_the_way = VecDeque::new();
-//! for _ in 0..50 {
-//!     let mut next = Timestamp::MAX;
-//!     for (node, from) in nodes.iter_mut().zip(addrs) {
-//!         next = next.min(loop {
-//!             match node.poll_output() {
-//!                 Output::Transmit { to, bytes } => on_the_way.push_back((from, to, bytes)),
-//!                 Output::Event(event) => println!("{}: {:?}", event.name, event.liveness),
-//!                 Output::Timeout(at) => break at,
-//!                 _other => {} // see `Output` for the rest
-//!             }
-//!         });
-//!     }
-//!     if let Some((from, to, bytes)) = on_the_way.pop_front() {
-//!         let receiver = if to == addrs[0] { &mut nodes[0] } else { &mut nodes[1] };
-//!         receiver.handle(Input::Datagram { from, arrived: now, bytes: &bytes }, now)?;
-//!     } else {
-//!         now = next; // nothing to do before that
-//!         for node in &mut nodes {
-//!             node.handle(Input::Timer { read_until: now }, now)?;
-//!         }
-//!     }
-//! }
-//! assert_eq!(nodes[0].members().count(), 1);
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! The example `own_driver` in the repository does it with real sockets and threads.
-//!
-//! # The modules
-//!
-//! Each imports only from those before it: [`ident`], [`wire`] and [`seal`] (ids, datagrams and
-//! their encryption), [`proto`] (the protocol), [`driver`] and [`sim`] (two drivers of one
-//! protocol), [`api`] (the local socket), [`settings`] and [`cli`] (the program).
+//! This crate is the program `phi`; its README shows how to run it. It adds [`api`] (the local
+//! socket), [`settings`] and [`cli`] to the library [`phi_node`], whose modules it re-exports.
+//! To embed an agent in your own program, depend on that library: it needs far fewer crates.
 
 pub mod api;
 pub mod cli;
 mod diagnosis;
-pub mod driver;
-pub mod ident;
-pub mod proto;
-pub mod seal;
-pub mod services;
 pub mod settings;
-#[cfg(feature = "sim")]
-pub mod sim;
 mod views;
-pub mod wire;
+
+#[cfg(feature = "sim")]
+pub use phi_node::sim;
+pub use phi_node::{driver, ident, proto, seal, services, wire};

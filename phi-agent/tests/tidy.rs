@@ -33,19 +33,9 @@ const CORE: &[&[&str]] = &[
     &["ported", "detector"],
     &["snapshot", "peers"],
 ];
-const AGENT: &[&[&str]] = &[
-    &["ident"],
-    &["wire"],
-    &["seal"],
-    &["proto"],
-    &["services"],
-    &["driver", "sim"],
-    &["views"],
-    &["diagnosis"],
-    &["api"],
-    &["settings"],
-    &["cli"],
-];
+const NODE: &[&[&str]] =
+    &[&["ident"], &["wire"], &["seal"], &["proto"], &["services"], &["driver", "sim"]];
+const AGENT: &[&[&str]] = &[&["views"], &["diagnosis"], &["api"], &["settings"], &["cli"]];
 
 /// Imports that close a cycle and are tolerated. Remove entries; add none.
 const BACK_EDGES: &[(&str, &str)] = &[
@@ -53,8 +43,8 @@ const BACK_EDGES: &[(&str, &str)] = &[
     ("phi-agent::cli::reload", "phi-agent::cli::run"),
     ("phi-agent::settings::sources", "phi-agent::settings::environment"),
     ("phi-agent::settings::sources", "phi-agent::settings::settings_file"),
-    ("phi-agent::sim::network::effect", "phi-agent::sim::network::rule"),
-    ("phi-agent::wire::rumor", "phi-agent::wire::message"),
+    ("phi-agent/node::sim::network::effect", "phi-agent/node::sim::network::rule"),
+    ("phi-agent/node::wire::rumor", "phi-agent/node::wire::message"),
 ];
 
 fn root() -> PathBuf {
@@ -198,6 +188,7 @@ fn no_file_contains_leftovers_or_local_paths() {
 fn no_file_imports_from_a_higher_floor() {
     let files = sources(&root());
     let mut wrong = upward_imports(&files, "phi-core/src", "crate::", CORE);
+    wrong.extend(upward_imports(&files, "phi-agent/node/src", "crate::", NODE));
     wrong.extend(upward_imports(&files, "phi-agent/src", "crate::", AGENT));
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
@@ -334,18 +325,27 @@ fn cycles_are_found_in_each_form_of_import() {
 #[test]
 fn drivers_do_not_import_each_other() {
     for (own, other) in [("driver", "sim"), ("sim", "driver")] {
-        let files = sources(&root().join("phi-agent/src").join(own));
+        let files = sources(&root().join("phi-agent/node/src").join(own));
         let knows = |text: &str| imports(text, "crate::").iter().any(|name| name == other);
         let wrong = files.iter().filter(|(_, text)| knows(text)).map(|(path, _)| path);
         assert_eq!(wrong.collect::<Vec<_>>(), Vec::<&PathBuf>::new(), "these files import {other}");
     }
 }
 
+/// Method: check that the library logs only with `log!`, whose targets match the filters of users.
+#[test]
+fn log_lines_keep_their_targets() {
+    for (path, text) in sources(&root().join("phi-agent/node/src")) {
+        let is_direct = !path.ends_with("src/log.rs") && production(&text).contains("tracing::");
+        assert!(!is_direct, "{} must use `log!`", path.display());
+    }
+}
+
 /// Method: run each check on a source that breaks its rule.
 #[test]
 fn the_checks_find_violations() {
-    let low = (PathBuf::from("phi-agent/src/wire/x.rs"), "use crate::proto::Node;".to_owned());
-    assert_eq!(upward_imports(&[low], "phi-agent/src", "crate::", AGENT).len(), 1);
+    let low = (PathBuf::from("src/wire/x.rs"), "use crate::proto::Node;".to_owned());
+    assert_eq!(upward_imports(&[low], "src", "crate::", NODE).len(), 1);
     let long = format!("    pub(crate) async fn f() {{\n{}    }}\n", "        g();\n".repeat(70));
     assert_eq!(function_lengths(&long).first().map(|(_, lines)| *lines), Some(72));
     assert_eq!(function_lengths(&format!("    fn declared();\n{long}")).len(), 1);

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use phi_agent::proto::{Detection, Profile};
-use phi_agent::sim::{self, Moment, Scenario, State};
-use phi_agent::wire::Interval;
+use phi_node::proto::{Detection, Profile};
+use phi_node::sim::{self, Moment, Scenario, State};
+use phi_node::wire::Interval;
 use rayon::prelude::*;
 use serde::Serialize;
 

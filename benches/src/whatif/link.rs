@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use phi_agent::sim::LinkSample;
+use phi_node::sim::LinkSample;
 
 use super::outages::gaps;
 use crate::measure::Course;

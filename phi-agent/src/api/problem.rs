@@ -150,7 +150,7 @@ impl Problem {
             Self::NotForgotten { .. } => {
                 (StatusCode::CONFLICT, "not-forgotten", "Member not forgotten")
             }
-            Self::Stopping | Self::Service(ServiceError::Stopped) => {
+            Self::Stopping | Self::Service(ServiceError::Stopped | _) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "stopping", "Agent is shutting down")
             }
         }

@@ -212,7 +212,7 @@ async fn follow_arrivals(
             name: member.name.to_string(),
             observers: observers.iter().map(Name::to_string).collect(),
         }),
-        Err(error @ ListenError::TooMany) => Err(Problem::TooManyStreams(error.to_string())),
+        Err(error) => Err(Problem::TooManyStreams(error.to_string())),
     }
 }
 

@@ -131,7 +131,7 @@ impl From<StartError> for Exit {
             StartError::PlaintextBeyondLoopback { .. }
             | StartError::Keys(_)
             | StartError::Config(_) => Self::BadSettings(error.to_string()),
-            StartError::Bind(_) | StartError::State(_) | StartError::Entropy(_) => {
+            StartError::Bind(_) | StartError::State(_) | StartError::Entropy(_) | _ => {
                 Self::Failed(error.to_string())
             }
         }

@@ -126,6 +126,6 @@ pub(super) fn change(it: &ServiceView) -> String {
     match it.state {
         _ if it.reason == ServiceReason::Removed => "removed".to_owned(),
         ServiceState::Up | ServiceState::Ended => state(it),
-        ServiceState::Down | ServiceState::Unknown => format!("{}: {}", state(it), it.story()),
+        ServiceState::Down | ServiceState::Unknown | _ => format!("{}: {}", state(it), it.story()),
     }
 }

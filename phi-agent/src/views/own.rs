@@ -129,7 +129,7 @@ pub struct MajorityView {
 
 impl From<Majority> for MajorityView {
     fn from(majority: Majority) -> Self {
-        let Majority { present, known } = majority;
+        let Majority { present, known, .. } = majority;
         Self { present, known, held: majority.is_held() }
     }
 }

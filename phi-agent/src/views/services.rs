@@ -143,7 +143,7 @@ impl ServiceView {
             state: it.state,
             reason: it.reason,
             code: it.code,
-            why: why(it.reason, it.code),
+            why: it.reason.why(it.code),
             since: wall(it.since),
             state_age_s: seconds(now.saturating_since(it.since).into()),
             host_check: it.host_check,
@@ -224,41 +224,12 @@ impl VerdictView {
                 "its agent is absent, and the host check has not shown that the host is lost"
                     .to_owned()
             }
-            Ground::HostFailed => why(ServiceReason::HostUnreachable, None),
+            Ground::HostFailed => ServiceReason::HostUnreachable.why(None),
             Ground::Member(liveness) => format!("the state of its agent is {}", liveness.as_str()),
-            Ground::Service(reason, code) => why(reason, code),
+            Ground::Service(reason, code) => reason.why(code),
         };
         let failed = verdict.failed().filter(|_| question == Question::Failure);
         let never_seen = ground == Ground::NeverSeen;
         Self { state, why, as_of_ns: MonoNs(now), since_ns: MonoNs(since), failed, never_seen }
     }
-}
-
-fn why(reason: ServiceReason, code: Option<u8>) -> String {
-    let text = match reason {
-        ServiceReason::Alive => "its heartbeats arrive",
-        ServiceReason::Ended => "it ended as planned",
-        ServiceReason::Starting => "it is starting",
-        ServiceReason::Failed => "it reported a failure",
-        ServiceReason::Exited => "its process exited",
-        ServiceReason::Killed => "its process was killed",
-        ServiceReason::CheckFailed => "its check failed",
-        ServiceReason::CheckTimeout => "its check did not finish in time",
-        ServiceReason::Silent => "its heartbeats stopped",
-        ServiceReason::AgentRestarted => "its agent has restarted, and waits for a heartbeat",
-        ServiceReason::HostUnreachable => "its host does not answer any more",
-        ServiceReason::AgentAbsent => "its agent is absent, but its host may still work",
-        ServiceReason::AgentLeft => "its agent has left the cluster",
-        ServiceReason::Suspect => "its agent is suspect",
-        ServiceReason::CutOff => "this host is cut off",
-        ServiceReason::Removed => "it was removed from the list",
-        ServiceReason::Maintenance => "it is in maintenance",
-        ServiceReason::Detached => "its program has ended, and has left processes behind",
-        ServiceReason::Unreported => "its `phi beat` is silent, but its port may still answer",
-        ServiceReason::Overdue => "it has not been up within its interval and grace time",
-        ServiceReason::PortClosed => "its agent is absent, and its port has closed",
-        ServiceReason::Outdated => "its agent has not confirmed its state yet",
-    };
-    let unit = if reason == ServiceReason::Killed { "by signal" } else { "with status" };
-    code.map_or_else(|| text.to_owned(), |code| format!("{text} {unit} {code}"))
 }

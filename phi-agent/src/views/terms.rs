@@ -133,6 +133,7 @@ impl From<SeedProblem> for SeedFault<'_> {
             SeedProblem::Refused => Self::Refused,
             SeedProblem::NoRoute => Self::NoRoute,
             SeedProblem::Silent => Self::Silent,
+            _ => Self::Unknown("unknown"),
         }
     }
 }

@@ -6,10 +6,10 @@ use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 use criterion::Criterion;
-use phi_agent::driver::MemberObservation;
-use phi_agent::proto::{MembersMax, Node};
-use phi_agent::wire::{LABELS_MAX, Labels};
 use phi_core::Timestamp;
+use phi_node::driver::MemberObservation;
+use phi_node::proto::{MembersMax, Node};
+use phi_node::wire::{LABELS_MAX, Labels};
 
 use super::network::{Host, addr};
 use super::phi::start;

@@ -3,11 +3,11 @@
 use std::hint::black_box;
 use std::net::SocketAddr;
 
-use phi_agent::ident::{Incarnation, NodeId};
-use phi_agent::proto::{Config, Input, Node, Output};
-use phi_agent::seal::Ring;
-use phi_agent::wire::{Datagram, Envelope, Kind, Labels, Message};
 use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, NodeId};
+use phi_node::proto::{Config, Input, Node, Output};
+use phi_node::seal::Ring;
+use phi_node::wire::{Datagram, Envelope, Kind, Labels, Message};
 
 use super::INTERVAL;
 use super::network::{Host, Outgoing, addr};

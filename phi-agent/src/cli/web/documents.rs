@@ -239,7 +239,7 @@ impl From<ServiceState> for Tone {
         match state {
             ServiceState::Up => Self::Good,
             ServiceState::Down => Self::Bad,
-            ServiceState::Unknown | ServiceState::Ended => Self::Idle,
+            ServiceState::Unknown | ServiceState::Ended | _ => Self::Idle,
         }
     }
 }
@@ -251,9 +251,11 @@ impl<'a> Service<'a> {
                 (Tone::Idle, "in maintenance")
             }
             ServiceState::Down if it.failed => (Tone::Bad, "down, failed"),
-            ServiceState::Up | ServiceState::Down | ServiceState::Ended | ServiceState::Unknown => {
-                (it.state.into(), it.state.as_str())
-            }
+            ServiceState::Up
+            | ServiceState::Down
+            | ServiceState::Ended
+            | ServiceState::Unknown
+            | _ => (it.state.into(), it.state.as_str()),
         };
         let why = (it.state != ServiceState::Up).then(|| it.story());
         Self { name: &it.service, tone, state, why }

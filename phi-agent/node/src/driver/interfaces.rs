@@ -1,0 +1,109 @@
+//! The addresses of this host, as its network interfaces have them.
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+
+use nix::ifaddrs::getifaddrs;
+
+use crate::proto::Node;
+
+/// An address of this host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::exhaustive_structs, reason = "an address and its interface")]
+pub struct LocalAddr {
+    /// The name of the interface, such as `eth0`.
+    pub interface: String,
+    /// The address.
+    pub ip: IpAddr,
+}
+
+/// What a socket can send to.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reach {
+    pub(super) local: SocketAddr,
+    /// Whether it has all IPv6 addresses next to `0.0.0.0`.
+    pub(super) is_dual_stack: bool,
+}
+
+/// Undoes the mapping of IPv4 addresses into IPv6, which a dual-stack socket applies.
+pub(super) fn unmapped(mut addr: SocketAddr) -> SocketAddr {
+    addr.set_ip(addr.ip().to_canonical());
+    addr
+}
+
+/// Returns all addresses of this host, in the order of the kernel. The first address of an
+/// interface comes first.
+#[must_use]
+pub fn local_addrs() -> Vec<LocalAddr> {
+    let interfaces = getifaddrs().inspect_err(|error| {
+        log!(warn, %error, "Cannot list the network interfaces of this host");
+    });
+    let addrs = interfaces.into_iter().flatten().filter_map(|found| {
+        let addr = found.address?;
+        let v4 = addr.as_sockaddr_in().map(|addr| IpAddr::V4(addr.ip()));
+        let ip = v4.or_else(|| addr.as_sockaddr_in6().map(|addr| IpAddr::V6(addr.ip())))?;
+        Some(LocalAddr { interface: found.interface_name, ip })
+    });
+    addrs.collect()
+}
+
+/// Returns the address of this host that `peer` sees. No datagram is sent.
+pub(super) fn source_for(peer: SocketAddr) -> Option<IpAddr> {
+    let any: IpAddr =
+        if peer.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let socket = UdpSocket::bind((any, 0)).ok()?;
+    socket.connect(peer).ok()?;
+    Some(socket.local_addr().ok()?.ip())
+}
+
+/// Returns where members reach `node`, whose socket is bound to `bound`. Only a node that has asked
+/// to join is told, so a seed must find out itself.
+pub(super) fn own_addr(node: &Node, bound: SocketAddr) -> Option<SocketAddr> {
+    node.addr().or_else(|| {
+        let peer = node.members().next()?.addr;
+        let ip = if bound.ip().is_unspecified() { source_for(peer)? } else { bound.ip() };
+        Some(SocketAddr::new(ip, bound.port()))
+    })
+}
+
+/// Returns whether a datagram to `addr` comes back to the socket that is bound to `local`.
+///
+/// Debian gives each host the address 127.0.1.1 for its own name. So a loopback address with the
+/// same port is this agent, too.
+pub(super) fn is_self(local: SocketAddr, addr: SocketAddr, here: &[LocalAddr]) -> bool {
+    let is_here = || here.iter().any(|known| known.ip == addr.ip());
+    addr.port() == local.port()
+        && (addr.ip() == local.ip()
+            || addr.ip().is_loopback() && !local.ip().is_loopback()
+            || local.ip().is_unspecified() && is_here())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: the kernel says from which address this host reaches itself.
+    #[test]
+    fn the_source_depends_on_the_peer() {
+        let peer = SocketAddr::from(([127, 0, 0, 1], 9));
+        assert_eq!(source_for(peer), Some(peer.ip()));
+    }
+
+    /// Goal: an agent finds its own address among seeds that all hosts share.
+    #[test]
+    fn an_agent_knows_its_own_address() {
+        let here = [LocalAddr { interface: "eth0".into(), ip: [10, 0, 0, 1].into() }];
+        for (local, addr, expected) in [
+            ("10.0.0.1:7", "10.0.0.1:7", true),
+            ("10.0.0.1:7", "10.0.0.1:8", false),
+            ("10.0.0.1:7", "127.0.1.1:7", true),
+            ("10.0.0.1:7", "10.0.0.2:7", false),
+            ("0.0.0.0:7", "10.0.0.1:7", true),
+            ("0.0.0.0:7", "10.0.0.2:7", false),
+            ("127.0.0.1:7", "127.0.0.2:7", false),
+        ] {
+            let [local_addr, seed] = [local, addr].map(|addr| addr.parse().expect("legal"));
+            assert_eq!(is_self(local_addr, seed, &here), expected, "{local} {addr}");
+        }
+        assert!(local_addrs().iter().any(|addr| addr.ip.is_loopback()), "{:?}", local_addrs());
+    }
+}

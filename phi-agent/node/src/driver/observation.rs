@@ -1,0 +1,221 @@
+//! A copy of everything that a node sees at one instant, for other tasks.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::{Detector, Phi, Timestamp};
+
+use super::keys::KeyObservation;
+use super::lateness::Lateness;
+use super::seed_watch::SeedObservation;
+use crate::ident::{Incarnation, Name, NodeId};
+use crate::proto::{
+    Config, Fault, Liveness, Majority, Member, Node, Patience, Standing, State, Stats, UnknownKey,
+    Watch,
+};
+use crate::services::Listing;
+use crate::wire::{Cause, Labels, Refusal};
+
+/// Everything that a node sees at one instant.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Observation {
+    /// The instant (`CLOCK_MONOTONIC`).
+    pub as_of: Timestamp,
+    /// The number of the last event that is included.
+    pub last_event: u64,
+    /// The node itself.
+    pub node: SelfObservation,
+    /// All other members, sorted by name.
+    pub members: Vec<MemberObservation>,
+    #[doc(hidden)]
+    pub services: Listing,
+}
+
+/// The node itself.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SelfObservation {
+    /// Its identity and parameters, with the current incarnation.
+    pub config: Config,
+    /// The address that it is bound to.
+    pub local_addr: SocketAddr,
+    /// The address where others reach it, once one of them has said so.
+    pub addr: Option<SocketAddr>,
+    /// When its process started.
+    pub started: Timestamp,
+    /// The size of the receive buffer that the kernel granted (bytes).
+    pub receive_buffer_bytes: usize,
+    /// Datagrams that could not be sent.
+    pub unsent: u64,
+    /// Why it cannot save its state now, with the directory.
+    pub unsaved: Option<String>,
+    /// Why the last reload of its settings has failed.
+    pub reload_error: Option<String>,
+    /// How late its timers ran.
+    pub timers_late: Lateness,
+    /// Whether it can reach the others. If not, it accuses no member.
+    pub standing: Standing,
+    /// When this standing began.
+    pub standing_since: Timestamp,
+    /// How many members it sees.
+    pub majority: Majority,
+    /// The members from before its start that it has not met since, each with its address.
+    pub not_met: Vec<(Name, SocketAddr)>,
+    /// Its counters.
+    pub stats: Stats,
+    /// The agents that refuse this one, each with its reason.
+    pub refusals: Vec<(SocketAddr, Refusal)>,
+    /// The seeds from its settings.
+    pub seeds: Vec<SeedObservation>,
+    /// Its keys, in order. The last one seals.
+    pub keys: Vec<KeyObservation>,
+    /// The last keys that it lacks and that others used.
+    pub unknown_keys: Vec<UnknownKey>,
+}
+
+/// Another member, as this node sees it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct MemberObservation {
+    /// Its id.
+    pub id: NodeId,
+    /// Its name.
+    pub name: Name,
+    /// The address at which others reach it.
+    pub addr: SocketAddr,
+    /// The labels that its operator gave it.
+    pub labels: Labels,
+    /// The version of its agent, once its record has arrived. Older agents have none.
+    pub version: Option<Name>,
+    /// Its state.
+    pub liveness: Liveness,
+    /// Its incarnation.
+    pub incarnation: Incarnation,
+    /// How long it has been in this state, as far as this node has heard.
+    pub lasted: Duration,
+    /// How long its process has been running, if it is there and this node knows.
+    pub runs_for: Option<Duration>,
+    /// Whether this node alone decided that the member is `down`, because no other member could
+    /// confirm it.
+    pub unconfirmed: bool,
+    /// Why it is down or suspect, as far as this node knows.
+    pub cause: Option<Cause>,
+    /// How much longer it may be away, if it is.
+    pub back_within: Option<Duration>,
+    /// Whether this node is one of its observers. If not, the fields below are empty, or date from
+    /// the time when it was.
+    pub observed: bool,
+    /// Its level of suspicion at this instant.
+    pub phi: Option<Phi>,
+    /// How long it may be silent now before that counts.
+    pub patience: Option<Patience>,
+    /// The fault of the link to this member while the member is alive.
+    pub fault: Option<Fault>,
+    /// When φ reaches the threshold if no heartbeat arrives.
+    pub deadline: Option<Timestamp>,
+    /// When its last heartbeat arrived.
+    pub last_heartbeat: Option<Timestamp>,
+    /// The mean time between its heartbeats.
+    pub mean: Duration,
+    /// The standard deviation of that time.
+    pub std_dev: Duration,
+    /// The number of intervals that both are computed from.
+    pub samples: usize,
+    /// Heartbeats that did not arrive while the member was there.
+    pub lost: u64,
+    /// Heartbeats that arrived after a newer one.
+    pub late: u64,
+    /// Heartbeats that arrived twice.
+    pub duplicates: u64,
+    /// The round-trip time of the last heartbeat or probe that the member answered.
+    pub rtt: Option<Duration>,
+}
+
+impl SelfObservation {
+    /// Returns the node as the others see it at `now`.
+    #[must_use]
+    pub fn as_member(&self, now: Timestamp) -> MemberObservation {
+        let identity = &self.config.identity;
+        MemberObservation {
+            id: identity.id,
+            name: identity.name.clone(),
+            addr: self.addr.unwrap_or(self.local_addr),
+            labels: identity.labels.clone(),
+            version: env!("CARGO_PKG_VERSION").parse().ok(),
+            liveness: Liveness::Up,
+            incarnation: identity.incarnation,
+            lasted: now.saturating_since(self.started).into(),
+            runs_for: Some(now.saturating_since(self.started).into()),
+            unconfirmed: false,
+            cause: None,
+            back_within: None,
+            observed: false,
+            phi: None,
+            patience: None,
+            fault: None,
+            deadline: None,
+            last_heartbeat: None,
+            mean: Duration::ZERO,
+            std_dev: Duration::ZERO,
+            samples: 0,
+            lost: 0,
+            late: 0,
+            duplicates: 0,
+            rtt: None,
+        }
+    }
+}
+
+impl MemberObservation {
+    /// Returns all members that `node` sees at `now`, in no particular order.
+    ///
+    /// The loop of an agent does this for each request, so it must be fast.
+    #[must_use]
+    pub fn all(node: &Node, now: Timestamp) -> Vec<Self> {
+        node.members().map(|member| Self::of(member, node, now)).collect()
+    }
+
+    fn of(member: &Member, node: &Node, now: Timestamp) -> Self {
+        let State { liveness, incarnation, .. } = member.state;
+        let link = member.watch.as_deref();
+        let detector = link.map(|link| &link.detector);
+        Self {
+            id: member.id,
+            name: member.name.clone(),
+            addr: member.addr,
+            labels: member.labels.clone(),
+            version: node.records().and_then(|records| records.agent(member.id)).cloned(),
+            liveness,
+            incarnation,
+            lasted: member.lasted(now),
+            runs_for: member.runs_for(now),
+            unconfirmed: member.unconfirmed,
+            cause: member.known_cause().cloned(),
+            back_within: member.back_within(now),
+            observed: member.is_observed(),
+            phi: member.phi(now),
+            patience: node.patience(member),
+            fault: link.and_then(|link| link.fault),
+            deadline: link.map(|link| {
+                link.detector.deadline(node.config().detection.threshold(link.interval))
+            }),
+            last_heartbeat: link.and_then(Watch::last_heartbeat),
+            mean: detector.map_or(Duration::ZERO, Detector::mean),
+            std_dev: detector.map_or(Duration::ZERO, Detector::std_dev),
+            samples: detector.map_or(0, Detector::samples),
+            lost: link.map_or(0, |link| link.counts.lost),
+            late: link.map_or(0, |link| link.counts.late),
+            duplicates: link.map_or(0, |link| link.counts.duplicates),
+            rtt: link.and_then(|link| link.rtt),
+        }
+    }
+}
+
+impl Observation {
+    /// Sorts the members by name. The loop leaves this to the task that asked.
+    pub(super) fn sorted(mut self) -> Self {
+        self.members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+        self
+    }
+}

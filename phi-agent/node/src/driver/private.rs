@@ -1,0 +1,57 @@
+//! Directories that other users cannot enter, and files that other users cannot choose.
+//!
+//! The agent keeps lock files in these directories. A user who can open a lock file can also hold
+//! the lock.
+
+use std::fs::{DirBuilder, File, OpenOptions};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::path::Path;
+
+use nix::fcntl::OFlag;
+use nix::unistd::geteuid;
+
+/// Creates `path` and its missing parents with `mode`. Existing directories are not changed.
+#[doc(hidden)]
+pub fn make_dir(path: &Path, mode: u32) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(mode).create(path)
+}
+
+/// Opens a file that only the agent's user can read (mode 0600).
+///
+/// # Errors
+///
+/// If `path` is a symbolic link, not a regular file, or the file of another user. An agent that
+/// runs as root could otherwise overwrite a file that another user chose.
+#[doc(hidden)]
+pub fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
+    let file = options.mode(0o600).custom_flags(OFlag::O_NOFOLLOW.bits()).open(path)?;
+    let metadata = file.metadata()?;
+    if metadata.is_file() && metadata.uid() == geteuid().as_raw() {
+        return Ok(file);
+    }
+    let text = format!("{} is not a regular file of this user; remove it", path.display());
+    Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    /// Goal: a link to the file of another user is not followed, and that file keeps its content.
+    #[test]
+    fn links_are_not_followed() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (victim, link) = (dir.path().join("victim"), dir.path().join("link"));
+        fs::write(&victim, "precious").expect("writable");
+        symlink(&victim, &link).expect("Linux");
+        let opened = open(File::options().write(true).create(true), &link);
+        assert!(opened.is_err(), "{opened:?}");
+        assert_eq!(fs::read_to_string(&victim).expect("there"), "precious");
+        assert!(open(File::options().write(true), &victim).is_ok());
+        assert!(open(File::options().read(true), dir.path()).is_err(), "a directory");
+    }
+}

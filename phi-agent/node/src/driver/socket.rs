@@ -1,0 +1,425 @@
+//! The UDP socket: receives datagrams in batches with the kernel's time stamps, and sends them.
+//!
+//! No receive error is fatal, because the next datagram may be fine.
+
+use std::io::{self, IoSliceMut};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket as StdUdpSocket};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::sync::Arc;
+
+use nix::sys::socket::{setsockopt, sockopt};
+use phi_core::Timestamp;
+use quinn_udp::{RecvMeta, Transmit, UdpSockRef, UdpSocketState};
+use socket2::{Domain, Protocol, SockAddr, Type};
+use thiserror::Error;
+use tokio::io::Interest;
+use tokio::net::UdpSocket;
+
+use super::clock::StampConverter;
+use super::drops::DropCounter;
+use super::errors::{self, Taken};
+use super::interfaces::{Reach, unmapped};
+
+/// The receive buffer to request (bytes). It holds 10,000 small datagrams, so that none is lost
+/// while this process is paused. The kernel's default holds 250.
+const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
+
+/// The send buffer to request (bytes). Datagrams to dead hosts on the same link wait in it until
+/// ARP gives up. With its default limits, Linux grants twice the usual size.
+const SEND_BUFFER_BYTES: usize = 1 << 20;
+
+/// How many slots are read with one system call. More would only take memory during a flood.
+const SLOTS: usize = 8;
+
+/// The size of one slot (bytes). The kernel may join up to 64 datagrams of one sender in a slot.
+const SLOT_BYTES: usize = 1 << 16;
+
+/// The most datagrams to read at once. Reading them takes about a millisecond. Then the node may
+/// act, and other tasks may run, even during a flood.
+const DATAGRAMS_MAX: usize = 512;
+
+/// The most errors to read at once. The kernel reports about one a second for each destination.
+const ERRORS_MAX: usize = 4_096;
+
+/// A bound socket.
+#[derive(Debug)]
+pub(super) struct Socket {
+    io: UdpSocket,
+    state: UdpSocketState,
+    local_addr: SocketAddr,
+    is_dual_stack: bool,
+    receive_buffer_bytes: usize,
+    drops: DropCounter,
+}
+
+/// The receiving side of a socket.
+#[derive(Debug)]
+pub(super) struct Inbox {
+    socket: Arc<Socket>,
+    slots: Vec<u8>,
+    last_drain: Timestamp,
+}
+
+/// The address cannot be bound. No socket is left open.
+#[derive(Debug, Error)]
+#[error("cannot bind {addr}: {}", explain(source))]
+pub struct BindError {
+    /// The address.
+    pub addr: SocketAddr,
+    /// The error of the kernel.
+    pub source: io::Error,
+}
+
+fn explain(error: &io::Error) -> String {
+    let kind = error.kind();
+    if kind == io::ErrorKind::AddrInUse {
+        "another process has this port; end that process, or choose another port with --bind".into()
+    } else if kind == io::ErrorKind::AddrNotAvailable {
+        "no network interface of this host has this address; choose another with --bind".into()
+    } else {
+        error.to_string()
+    }
+}
+
+/// Returns a non-blocking socket for `reach`, and the address to bind it to.
+pub(super) fn unbound(reach: Reach) -> io::Result<(socket2::Socket, SockAddr)> {
+    let Reach { local: mut addr, is_dual_stack } = reach;
+    if is_dual_stack {
+        addr.set_ip(Ipv6Addr::UNSPECIFIED.into());
+    }
+    let (domain, kind) = (Domain::for_address(addr), Type::DGRAM.nonblocking());
+    let socket = socket2::Socket::new(domain, kind, Some(Protocol::UDP))?;
+    if addr.is_ipv6() {
+        socket.set_only_v6(!is_dual_stack)?;
+    }
+    Ok((socket, addr.into()))
+}
+
+impl AsFd for Socket {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.io.as_fd()
+    }
+}
+
+impl Socket {
+    /// Binds `addr`. Must be called inside a tokio runtime.
+    pub(super) fn bind(addr: SocketAddr) -> Result<Self, BindError> {
+        let reach = Reach { local: addr, is_dual_stack: false };
+        Self::try_bind(reach).map_err(|source| BindError { addr, source })
+    }
+
+    /// Binds `addr`, which is `0.0.0.0`, and all IPv6 addresses if the kernel allows it.
+    pub(super) fn bind_dual_stack(addr: SocketAddr) -> Result<Self, BindError> {
+        Self::try_bind(Reach { local: addr, is_dual_stack: true }).or_else(|error| {
+            Self::bind(addr).inspect(|_| log!(info, %error, "IPv6 is not available"))
+        })
+    }
+
+    fn try_bind(reach: Reach) -> io::Result<Self> {
+        let (socket, addr) = unbound(reach)?;
+        socket.bind(&addr)?;
+        let socket = StdUdpSocket::from(socket);
+        errors::enable(&socket, addr.is_ipv6())?;
+        let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
+        // With CAP_NET_ADMIN, this ignores the limit of the host. Otherwise the limit applies.
+        if setsockopt(&socket, sockopt::RcvBufForce, &RECEIVE_BUFFER_BYTES).is_err() {
+            state.set_recv_buffer_size(UdpSockRef::from(&socket), RECEIVE_BUFFER_BYTES)?;
+        }
+        state.set_send_buffer_size(UdpSockRef::from(&socket), SEND_BUFFER_BYTES)?;
+        let receive_buffer_bytes = state.recv_buffer_size(UdpSockRef::from(&socket))?;
+        let drops = DropCounter::of(&socket)?;
+        let io = UdpSocket::from_std(socket)?;
+        let Reach { local: mut local_addr, is_dual_stack } = reach;
+        local_addr.set_port(io.local_addr()?.port());
+        Ok(Self { io, state, local_addr, is_dual_stack, receive_buffer_bytes, drops })
+    }
+
+    pub(super) const fn reach(&self) -> Reach {
+        Reach { local: self.local_addr, is_dual_stack: self.is_dual_stack }
+    }
+
+    /// Returns the bound address. It has the port that the kernel chose, if port 0 was requested.
+    pub(super) const fn local_addr(&self) -> SocketAddr {
+        self.local_addr
+    }
+
+    /// Returns the size of the receive buffer that the kernel granted (bytes).
+    pub(super) const fn receive_buffer_bytes(&self) -> usize {
+        self.receive_buffer_bytes
+    }
+
+    /// Returns the counter of datagrams that did not fit into the receive buffer.
+    pub(super) const fn drops(&self) -> DropCounter {
+        self.drops
+    }
+
+    /// Sends one datagram. It is never queued outside the kernel. `from` is the address of this
+    /// host to send from, if the kernel must not choose it.
+    ///
+    /// # Errors
+    ///
+    /// When the kernel does not accept the datagram, which is then lost.
+    pub(super) fn send(
+        &self,
+        to: SocketAddr,
+        from: Option<IpAddr>,
+        bytes: &[u8],
+    ) -> io::Result<()> {
+        self.send_through(self, to, from, bytes)
+    }
+
+    /// Does the same as [`Self::send`] through `io`, which has the same address.
+    pub(super) fn send_through(
+        &self,
+        io: &impl AsFd,
+        to: SocketAddr,
+        from: Option<IpAddr>,
+        bytes: &[u8],
+    ) -> io::Result<()> {
+        let send = |src_ip| {
+            let (ecn, segment_size) = (None, None);
+            let transmit = Transmit { destination: to, ecn, contents: bytes, segment_size, src_ip };
+            self.state.try_send(UdpSockRef::from(io), &transmit)
+        };
+        let has_failed = |sent: &io::Result<()>| {
+            sent.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::WouldBlock)
+        };
+        let mut sent = send(from);
+        if has_failed(&sent) {
+            sent = send(from); // an error of an earlier datagram makes the next call fail once
+        }
+        if has_failed(&sent) && from.is_some() {
+            sent = send(None); // this host may have lost the address `from`
+        }
+        sent
+    }
+}
+
+impl Inbox {
+    /// Returns an inbox for datagrams that arrive at `socket` after `now`.
+    pub(super) fn new(socket: Arc<Socket>, now: Timestamp) -> Self {
+        Self { socket, slots: vec![0; SLOTS * SLOT_BYTES], last_drain: now }
+    }
+
+    /// Returns the socket that this inbox reads.
+    pub(super) fn socket(&self) -> &Socket {
+        &self.socket
+    }
+
+    /// Waits until there is a datagram or an error to read.
+    pub(super) async fn readable(&self) {
+        if let Err(error) = self.socket.io.ready(Interest::READABLE | Interest::ERROR).await {
+            log!(debug, %error, "Cannot wait for the socket");
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Reads all refusals that have arrived. Calls `refused` for each one with the destination of
+    /// the refused datagram and its first bytes.
+    pub(super) fn read_refusals(&self, mut refused: impl FnMut(SocketAddr, &[u8])) {
+        let io = &self.socket.io;
+        for _ in 0..ERRORS_MAX {
+            match io.try_io(Interest::ERROR, || errors::take(io)) {
+                Ok(Taken::Refused(to, quoted)) => refused(unmapped(to), &quoted),
+                Ok(Taken::Other) => {}
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+                Err(error) => {
+                    log!(debug, %error, "Cannot read the error queue of the socket");
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Reads all datagrams that have arrived. Calls `datagram` for each one with its arrival, its
+    /// bytes and the current time.
+    ///
+    /// Stops early after [`DATAGRAMS_MAX`] datagrams or at the time `until`, and then returns when
+    /// the last one arrived that was read.
+    pub(super) fn drain(
+        &mut self,
+        until: Timestamp,
+        mut datagram: impl FnMut(Arrival, &[u8], Timestamp),
+    ) -> Option<Timestamp> {
+        let mut last_arrival = None;
+        let mut metas = [RecvMeta::default(); SLOTS];
+        let mut left = DATAGRAMS_MAX;
+        while left > 0 {
+            let received = self.receive(&mut metas);
+            let stamps = StampConverter::new(self.last_drain);
+            let Batch { count, is_last } = match received {
+                Ok(batch) => batch,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                    self.last_drain = stamps.now();
+                    return None;
+                }
+                Err(error) => {
+                    log!(debug, %error, "Cannot receive a datagram");
+                    left -= 1; // errors count too, so that this loop always ends
+                    continue;
+                }
+            };
+            let batch = metas.iter().zip(self.slots.chunks(SLOT_BYTES)).take(count);
+            for (meta, bytes) in batch.flat_map(|(meta, slot)| segments(meta, slot)) {
+                let arrived = stamps.arrived(meta.timestamp);
+                last_arrival = last_arrival.max(Some(arrived));
+                // With one address, there is nothing to remember.
+                let to = meta.dst_ip.filter(|_| self.socket.local_addr.ip().is_unspecified());
+                let (from, to) = (unmapped(meta.addr), to.map(|ip| ip.to_canonical()));
+                datagram(Arrival { from, to, at: arrived }, bytes, stamps.now());
+                left = left.saturating_sub(1);
+            }
+            if is_last {
+                self.last_drain = stamps.now();
+                return None;
+            }
+            if stamps.now() >= until {
+                break;
+            }
+        }
+        last_arrival
+    }
+
+    /// Receives one batch.
+    ///
+    /// This asks the kernel even if tokio believes that the socket is empty. After a pause of this
+    /// process, tokio does not know yet what has arrived. Tokio must still learn when the socket
+    /// is empty. A batch that is not full shows this, so most wake-ups need one system call.
+    fn receive(&mut self, metas: &mut [RecvMeta; SLOTS]) -> io::Result<Batch> {
+        let Socket { io, state, .. } = &*self.socket;
+        let mut slots = self.slots.chunks_mut(SLOT_BYTES).map(IoSliceMut::new);
+        let mut slots: [IoSliceMut<'_>; SLOTS] =
+            std::array::from_fn(|_| slots.next().unwrap_or_else(|| IoSliceMut::new(&mut [])));
+        let mut receive = || state.recv(UdpSockRef::from(io), &mut slots, metas);
+        let mut result = None;
+        let _tokio_knows = io.try_io(Interest::READABLE, || {
+            let received = receive();
+            let is_full = received.as_ref().is_ok_and(|count| *count == SLOTS);
+            result = Some(received);
+            if is_full { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
+        });
+        let count = result.unwrap_or_else(receive)?;
+        Ok(Batch { count, is_last: count < SLOTS })
+    }
+}
+
+/// Where a datagram came from, and when.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Arrival {
+    pub(super) from: SocketAddr,
+    /// The address of this host that it was sent to, if the socket has several.
+    pub(super) to: Option<IpAddr>,
+    pub(super) at: Timestamp,
+}
+
+/// The result of one system call.
+struct Batch {
+    /// The number of slots that were filled.
+    count: usize,
+    /// Whether the socket was empty afterwards.
+    is_last: bool,
+}
+
+/// Returns the datagrams in one slot, where the kernel may have joined several. An empty slot is
+/// one empty datagram.
+fn segments<'a>(
+    meta: &'a RecvMeta,
+    slot: &'a [u8],
+) -> impl Iterator<Item = (&'a RecvMeta, &'a [u8])> {
+    let bytes = slot.get(..meta.len).unwrap_or_default();
+    let empty = bytes.is_empty().then_some(bytes);
+    empty.into_iter().chain(bytes.chunks(meta.stride.max(1))).map(move |bytes| (meta, bytes))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::driver::clock;
+
+    /// Waits until the kernel stamps datagrams when they arrive. It starts to do so some time after
+    /// the first socket on the host has asked for it.
+    fn wait_for_stamps(inbox: &mut Inbox, sender: &StdUdpSocket) -> bool {
+        (0..1_000).any(|_| {
+            sender.send_to(&[0], inbox.socket().local_addr()).expect("sent");
+            let sent = clock::now();
+            std::thread::sleep(Duration::from_millis(5));
+            let mut stamped = false;
+            inbox.drain(Timestamp::MAX, |arrival, _, _| stamped = arrival.at <= sent);
+            stamped
+        })
+    }
+
+    /// Goal: datagrams that arrive while this process is paused are not lost, and keep their real
+    /// arrival times.
+    ///
+    /// Method: send datagrams, then sleep before reading them. On loopback, a datagram has arrived
+    /// when `send_to` returns.
+    #[tokio::test]
+    async fn a_pause_does_not_change_arrival_times() {
+        let socket = Socket::bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("free");
+        let mut inbox = Inbox::new(Arc::new(socket), clock::now());
+        assert_eq!(inbox.drain(Timestamp::MAX, |_, _, _| {}), None, "nothing has arrived yet");
+        let sender = StdUdpSocket::bind("127.0.0.1:0").expect("free");
+        assert!(wait_for_stamps(&mut inbox, &sender), "the kernel stamps no datagrams");
+        let count = 500_u16;
+        for number in 0..count {
+            sender.send_to(&number.to_be_bytes(), inbox.socket().local_addr()).expect("sent");
+        }
+        let sent = clock::now();
+        std::thread::sleep(Duration::from_millis(50));
+        let mut numbers = Vec::new();
+        let unread = inbox.drain(Timestamp::MAX, |Arrival { at: arrived, .. }, bytes, now| {
+            assert!(arrived <= sent, "late by {:?}", arrived.saturating_since(sent));
+            assert!(now > sent);
+            numbers.push(u16::from_be_bytes(bytes.try_into().expect("two bytes")));
+        });
+        assert_eq!(unread, None);
+        assert_eq!(numbers, (0..count).collect::<Vec<_>>());
+        assert_eq!(inbox.socket().drops().count().ok(), Some(0));
+    }
+
+    #[tokio::test]
+    async fn a_due_timer_interrupts_a_backlog() {
+        let socket = Socket::bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("free");
+        for _ in 0..100 {
+            socket.send(socket.local_addr(), None, b"!").expect("sent");
+        }
+        let mut inbox = Inbox::new(Arc::new(socket), clock::now());
+        let mut read = 0;
+        assert!(inbox.drain(clock::now(), |_, _, _| read += 1).is_some());
+        assert_eq!(read, SLOTS);
+        assert_eq!(inbox.drain(Timestamp::MAX, |_, _, _| read += 1), None);
+        assert_eq!(read, 100);
+    }
+
+    /// Goal: a host that gets a new address can still reach the others.
+    #[tokio::test]
+    async fn a_lost_address_does_not_silence_the_socket() {
+        let socket = Socket::bind(SocketAddr::from(([0, 0, 0, 0], 0))).expect("free");
+        let peer = StdUdpSocket::bind("127.0.0.1:0").expect("free");
+        peer.set_read_timeout(Some(Duration::from_secs(30))).expect("legal");
+        let lost = [203, 0, 113, 9].into(); // an address for documents, which no host has
+        socket.send(peer.local_addr().expect("bound"), Some(lost), b"!").expect("sent");
+        assert_eq!(peer.recv(&mut [0; 9]).expect("it arrives"), 1);
+    }
+
+    /// Goal: an answer leaves from the address that was asked, not from the one that the kernel
+    /// prefers.
+    #[tokio::test]
+    async fn answers_leave_from_the_address_that_was_asked() {
+        let socket = Socket::bind(SocketAddr::from(([0, 0, 0, 0], 0))).expect("free");
+        let port = socket.local_addr().port();
+        let mut inbox = Inbox::new(Arc::new(socket), clock::now());
+        let asked = SocketAddr::from(([127, 9, 8, 7], port));
+        let client = StdUdpSocket::bind("127.0.0.1:0").expect("free");
+        client.send_to(b"?", asked).expect("sent");
+        let mut arrival = None;
+        inbox.drain(Timestamp::MAX, |datagram, _, _| arrival = Some(datagram));
+        let arrival = arrival.expect("on loopback, it has arrived");
+        assert_eq!(arrival.to, Some(asked.ip()));
+        inbox.socket().send(arrival.from, arrival.to, b"!").expect("sent");
+        assert_eq!(client.recv_from(&mut [0; 8]).expect("an answer"), (1, asked));
+    }
+}

@@ -1,0 +1,49 @@
+//! Is it this node itself that is late?
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::io::Change;
+use crate::proto::membership::Membership;
+use crate::proto::pace;
+
+/// Records how late this node handles something that was due at `due`.
+pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
+    let late = cx.since(due);
+    if late >= pace::STALL.of(cx.me.interval()) {
+        let memory = pace::STALL_MEMORY.of(cx.me.interval());
+        cx.health.record_stall(late, cx.now, cx.now.saturating_sub(memory));
+    }
+}
+
+/// If this node was late by more than half an interval, credits that time to all members.
+///
+/// What did not arrive meanwhile is not their fault. What did arrive was handled before, with its
+/// true time of arrival.
+pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
+    // A timer that fires late shows that this process did not run.
+    let late = cx.timers.next().map_or(Duration::ZERO, |due| cx.since(due));
+    if late <= pace::CREDIT.of(cx.me.interval()) || !cx.has(Safeguard::PauseCredit) {
+        return;
+    }
+    cx.outbox.stats_mut().stalls += 1;
+    log!(
+        debug,
+        late_ms = late.as_secs_f64() * 1e3,
+        "This agent was stalled: crediting all members"
+    );
+    let config = cx.me.config();
+    if late >= config.detection.patience(config.identity.interval) {
+        cx.emit_own(Change::Stalled(late));
+    }
+    cx.health.credit(late, cx.now);
+    for id in members.watched() {
+        if let Some(watch) = members.watch_mut(id) {
+            watch.credit(late, cx.now);
+            cx.timers.set(Timer::Judge(id), cx.now);
+        }
+    }
+}

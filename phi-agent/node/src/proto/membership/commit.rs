@@ -1,0 +1,388 @@
+//! The one place that changes the table, and turns its changes into timers, gossip and events.
+
+use std::net::SocketAddr;
+use std::ops::Deref;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::census::Census;
+use super::witnesses::Witnesses;
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::config::Config;
+use crate::proto::context::{Context, Timer};
+use crate::proto::io::Change;
+use crate::proto::pace;
+use crate::proto::send::Transport;
+use crate::proto::state::{Liveness, State};
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Member, Origin, Passes, Table, Transition};
+use crate::proto::watch::Watch;
+use crate::wire::{Presence, Rumor};
+
+/// How long an ephemeral member that is down or left stays in the list, at most.
+const FORGET_EPHEMERAL: Duration = Duration::from_secs(300);
+
+/// The table, and the members that are not in it yet. Other layers can read the table through it.
+#[derive(Debug)]
+pub(crate) struct Membership {
+    table: Table,
+    pub(super) census: Census,
+    pub(super) witnesses: Witnesses,
+    /// Whether a change may have given this node other members to watch.
+    is_review_due: bool,
+    /// Whether the driver must save the table again.
+    has_news: bool,
+    /// When a higher incarnation last settled what others had said.
+    refuted_at: Timestamp,
+}
+
+impl Deref for Membership {
+    type Target = Table;
+
+    fn deref(&self) -> &Table {
+        &self.table
+    }
+}
+
+impl Membership {
+    pub(crate) fn new(config: &Config) -> Self {
+        Self {
+            table: Table::new(config),
+            census: Census::default(),
+            witnesses: Witnesses::default(),
+            is_review_due: false,
+            has_news: false,
+            refuted_at: Timestamp::ORIGIN,
+        }
+    }
+
+    /// Applies `claim` to the member `id` if it takes precedence, and announces the change. The
+    /// claim came from `source`. Returns whether it was applied.
+    pub(crate) fn apply(
+        &mut self,
+        id: NodeId,
+        claim: State,
+        source: Option<NodeId>,
+        net: &mut Transport,
+    ) -> bool {
+        let Some(change) = self.commit(id, claim, source.is_some(), net) else { return false };
+        if let Some(member) = self.table.get(id) {
+            self.has_news |= broadcast(member, change, source, net);
+        }
+        self.inherit(id, &mut net.cx);
+        true
+    }
+
+    /// Like [`apply`](Self::apply), for a state that all other members have heard of.
+    pub(super) fn apply_quietly(&mut self, id: NodeId, claim: State, net: &mut Transport) {
+        self.has_news |= self.commit(id, claim, false, net).is_some();
+        self.inherit(id, &mut net.cx);
+    }
+
+    /// Removes `id` if it is gone, and a namesake has taken its place.
+    fn inherit(&mut self, id: NodeId, cx: &mut Context) {
+        if let Some(heir) = self.heir(id, cx.now) {
+            self.replace_namesakes(heir, cx);
+        }
+    }
+
+    fn commit(
+        &mut self,
+        id: NodeId,
+        claim: State,
+        is_reported: bool,
+        net: &mut Transport,
+    ) -> Option<Transition> {
+        let origin = Origin { now: net.cx.now, waited: net.cx.waited, is_reported };
+        let was_open = self.get(id).is_some_and(|member| member.hearsay.is_some());
+        let change = self.table.apply(id, claim, origin)?;
+        if was_open && change.is_renewed() {
+            self.refuted_at = net.cx.now;
+        }
+        if change.has_returned() {
+            self.on_return(id, &net.cx);
+        }
+        let member = self.table.get(id)?;
+        let (Transition { old, new }, cx) = (change, &mut net.cx);
+        let is_down = new.liveness == Liveness::Down;
+        // Also one that was away can be asked whether it is back.
+        self.is_review_due |= change.has_returned() || change.has_gone() || is_down;
+        if change.ends_accusations() {
+            cx.timers.cancel(Timer::Count(id));
+        }
+        if change.ends_claims() {
+            cx.timers.cancel(Timer::Answer(id));
+        }
+        plan_end(member, cx);
+        if is_down && self.table.tombstone(id) >= Some(new.incarnation) {
+            cx.timers.set(Timer::Gone(id), cx.now); // others have forgotten it before
+        }
+        if old.liveness != new.liveness {
+            cx.emit(member, Change::State);
+        } else if change.has_restarted() && member.is_present() {
+            cx.emit(member, Change::Restarted);
+        }
+        if change.has_returned() {
+            net.unknown_keys.on_met(member.source); // it uses a common key again
+        }
+        Some(change)
+    }
+
+    /// Adds a member, or the next process of a known one, that sends from `source`. `teller` is the
+    /// member that said so.
+    ///
+    /// # Errors
+    ///
+    /// [`DropReason::TableFull`] when there is no room for a new member. Nothing was changed.
+    pub(crate) fn admit(
+        &mut self,
+        presence: &Presence,
+        source: SocketAddr,
+        teller: Option<NodeId>,
+        net: &mut Transport,
+    ) -> Result<(), DropReason> {
+        let (id, now) = (presence.id, net.cx.now);
+        if self.get(id).is_some() {
+            // The details come first, so that the event below shows them.
+            self.update(presence, source, &mut net.cx);
+            self.get_mut(id).into_iter().for_each(|it| it.learn_details(presence, teller, now));
+            let state = State::told(presence.finding, presence.incarnation, now);
+            self.apply(id, state, teller.filter(|teller| *teller != id), net);
+        } else {
+            let mut member = Member::new(presence, source, now);
+            member.learn_details(presence, teller, now);
+            // One that is gone cannot prove its address. The own disk is the second source.
+            member.is_confirmed = !member.is_present() && self.census.remembers(presence);
+            if let Some(evicted) = self.table.insert(member)? {
+                cancel_timers(evicted, &mut net.cx);
+            }
+            self.census.on_admitted(presence, now);
+            self.is_review_due = true;
+            self.get(id).into_iter().for_each(|member| plan_end(member, &mut net.cx));
+            self.emit(id, Change::State, &mut net.cx);
+        }
+        self.has_news = true;
+        self.check_name(id, &mut net.cx);
+        self.replace_namesakes(self.heir(id, net.cx.now).unwrap_or(id), &mut net.cx);
+        Ok(())
+    }
+
+    /// Takes over what a known member says about itself.
+    fn update(&mut self, presence: &Presence, source: SocketAddr, cx: &mut Context) {
+        let id = presence.id;
+        let Some(member) = self.table.get_mut(id) else { return };
+        let (from, is_renamed) = (member.addr, member.name != presence.name);
+        if member.session != presence.session {
+            self.is_review_due = true;
+            if member.forget_fault() {
+                cx.emit(member, Change::Link(None));
+            }
+        }
+        self.table.update(presence, source, cx.now);
+        if is_renamed {
+            self.emit(id, Change::Renamed, cx);
+            self.table.rename(id, &presence.name);
+        }
+        if from != presence.addr {
+            self.emit(id, Change::Moved { from }, cx);
+        }
+    }
+
+    /// Removes a member in any state. If it is there after all, it comes back as it was.
+    pub(super) fn release(&mut self, id: NodeId, change: Change, cx: &mut Context) {
+        self.emit(id, change, cx);
+        self.table.remove(id);
+        cancel_timers(id, cx);
+        (self.has_news, self.is_review_due) = (true, true);
+    }
+
+    /// Removes a member that is away, down or left. Returns whether it was one. Gossip does not
+    /// bring it back.
+    pub(crate) fn dismiss(&mut self, id: NodeId, change: Change, cx: &mut Context) -> bool {
+        let Some(member) = self.get(id).filter(|member| !member.is_present()) else { return false };
+        let incarnation = member.state.incarnation;
+        self.release(id, change, cx);
+        self.recall(id, incarnation, cx.now);
+        true
+    }
+
+    /// Removes the members whose place `id` has taken.
+    fn replace_namesakes(&mut self, id: NodeId, cx: &mut Context) {
+        let Some(member) = self.get(id).filter(|member| member.is_present()) else { return };
+        let gone = self.table.named(&member.name).filter(|other| member.replaces(other, cx.now));
+        for id in gone.map(|other| other.id).collect::<Vec<_>>() {
+            self.dismiss(id, Change::Replaced, cx);
+            // Members that have missed the stop get an order to forget it.
+            cx.timers.set(Timer::Gone(id), cx.after(pace::ORDER_AGAIN));
+        }
+    }
+
+    /// Warns if `id` and another member that is present have the same name.
+    fn check_name(&self, id: NodeId, cx: &mut Context) {
+        // One that is gone may have been replaced.
+        let Some(member) = self.get(id).filter(|member| member.is_present()) else { return };
+        let (name, own) = (&member.name, &cx.me.config().identity);
+        // This node is not in its own table, but its name counts, too.
+        let own = (own.name == *name).then_some(own.id);
+        let mut others =
+            self.table.named(name).filter(|other| other.id != id && other.is_present());
+        if let Some(by) = others.next().map(|other| other.id).or(own) {
+            log!(warn, %name, "Two members have the same name: rename one of them");
+            cx.emit(member, Change::NameTaken { by });
+        }
+    }
+
+    /// Returns whether the watches of this node must be reviewed, and takes note that they are.
+    pub(crate) const fn take_review(&mut self) -> bool {
+        std::mem::replace(&mut self.is_review_due, false)
+    }
+
+    /// Asks for a review of this node's watches at the end of this input.
+    pub(crate) const fn request_review(&mut self) {
+        self.is_review_due = true;
+    }
+
+    /// Returns whether the table has changed since the last call.
+    pub(crate) const fn take_news(&mut self) -> bool {
+        std::mem::replace(&mut self.has_news, false)
+    }
+
+    /// Has the table saved again.
+    pub(crate) const fn request_saving(&mut self) {
+        self.has_news = true;
+    }
+
+    fn emit(&self, id: NodeId, change: Change, cx: &mut Context) {
+        self.get(id).into_iter().for_each(|member| cx.emit(member, change));
+    }
+
+    /// Returns a member, for the parts that other layers keep in it. Its state is not one of them.
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut Member> {
+        self.table.get_mut(id)
+    }
+
+    pub(crate) fn watch_mut(&mut self, id: NodeId) -> Option<&mut Watch> {
+        self.table.watch_mut(id)
+    }
+
+    /// Records that the watch over `id` has begun or ended.
+    pub(crate) fn index_watch(&mut self, id: NodeId) {
+        self.table.index_watch(id);
+    }
+
+    /// Records that `id` was away. For a while, it gets news directly and has no vote.
+    pub(crate) fn on_return(&mut self, id: NodeId, cx: &Context) {
+        self.table.on_return(id, cx.after(pace::RETURNED), cx.now);
+    }
+
+    /// Records a handshake with `id`. Returns whether it is the first one with its process.
+    pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
+        self.witnesses.forget(id);
+        self.table.meet(id, passes, now)
+    }
+
+    /// Removes the namesakes that still seem to be where `id` has just proved itself. A clone
+    /// leaves one behind when it takes a new identity, and too few members may know it for a
+    /// verdict.
+    pub(crate) fn supersede(&mut self, id: NodeId, cx: &mut Context) {
+        let Some(member) = self.get(id) else { return };
+        let others = self.namesakes_at(member.source, (id, &member.name));
+        for other in others.map(|other| other.id).collect::<Vec<_>>() {
+            self.release(other, Change::Replaced, cx);
+        }
+    }
+
+    /// Records that this node has a new id.
+    pub(crate) fn replace_own(&mut self, new: NodeId) {
+        self.table.replace_own(new);
+        self.is_review_due = true;
+    }
+
+    /// Adds a tombstone.
+    pub(super) fn recall(&mut self, id: NodeId, incarnation: Incarnation, now: Timestamp) {
+        self.table.recall(id, incarnation, now);
+    }
+
+    pub(super) const fn refuted_at(&self) -> Timestamp {
+        self.refuted_at
+    }
+
+    pub(crate) const fn census(&self) -> &Census {
+        &self.census
+    }
+
+    pub(crate) const fn witnesses(&self) -> &Witnesses {
+        &self.witnesses
+    }
+
+    /// Records that there is at least one other member.
+    pub(crate) const fn expect_any(&mut self) {
+        self.census.expect_any();
+    }
+
+    /// Records whether a seed has no usable address yet.
+    pub(crate) const fn set_unresolved_seeds(&mut self, any: bool) {
+        self.census.has_unresolved_seeds = any;
+    }
+
+    /// Records that a member has known this node before its start.
+    pub(crate) const fn on_witness(&mut self) {
+        self.census.on_witness();
+    }
+}
+
+/// Spreads the new state of a member, if it is news to others. Returns whether it is.
+fn broadcast(
+    member: &Member,
+    change: Transition,
+    source: Option<NodeId>,
+    net: &mut Transport,
+) -> bool {
+    let (id, new) = (member.id, change.new);
+    if member.is_present() && change.has_restarted() {
+        // Others cannot use a new start without its session, so they get the whole entry.
+        net.announce_restart(id, source);
+        return true;
+    }
+    // A suspicion travels as accusations, and its end as retractions.
+    if member.is_present() && !(new.liveness == Liveness::Up && change.is_renewed()) {
+        return false;
+    }
+    if let Some(cause) = member.cause.clone().filter(|_| new.liveness == Liveness::Down) {
+        net.spread(Rumor::Cause(Box::new(cause)), source);
+    }
+    let finding = new.finding(net.cx.now);
+    net.spread(Rumor::Found { id, incarnation: new.incarnation, finding }, source);
+    true
+}
+
+/// Sets when a member must be back, if it is away, or when it is forgotten, if it is gone.
+fn plan_end(member: &Member, cx: &mut Context) {
+    if member.is_present() {
+        cx.timers.cancel(Timer::Gone(member.id));
+    } else {
+        let forget_at = member.since.saturating_add(kept_for(member, cx));
+        cx.timers.set(Timer::Gone(member.id), member.state.back_by.unwrap_or(forget_at));
+    }
+}
+
+/// Returns how long a member that is down or left stays in the list.
+fn kept_for(member: &Member, cx: &Context) -> Duration {
+    let config = cx.me.config();
+    let most = if member.labels.is_ephemeral() { FORGET_EPHEMERAL } else { Duration::MAX };
+    let wanted = config.forget_after.min(most);
+    if member.state.liveness != Liveness::Down {
+        return wanted;
+    }
+    // The verdicts after a partition come one by one. A minority that forgot each member at once
+    // would keep its majority throughout.
+    let patience = config.detection.patience(member.interval);
+    wanted.max(patience.saturating_add(pace::SETTLED.of(cx.me.interval())))
+}
+
+fn cancel_timers(id: NodeId, cx: &mut Context) {
+    for timer in [Timer::Judge(id), Timer::Count(id), Timer::Answer(id), Timer::Gone(id)] {
+        cx.timers.cancel(timer);
+    }
+}

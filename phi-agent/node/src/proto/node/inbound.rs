@@ -1,0 +1,101 @@
+//! Passes each datagram to the layers that it concerns.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::{Node, rumors};
+use crate::proto::detect::{hearing, stalls};
+use crate::proto::diagnose::query;
+use crate::proto::membership::{learn, leave};
+use crate::proto::send::sync;
+use crate::proto::session::handshake;
+use crate::proto::session::sealing::{self, Opened};
+use crate::proto::stats::DropReason;
+use crate::wire::address::{NO_MEMBER, Note};
+use crate::wire::{Message, Refusal};
+
+impl Node {
+    pub(super) fn on_datagram(&mut self, from: SocketAddr, arrived: Timestamp, bytes: &[u8]) {
+        let Self { sessions, members, net, .. } = self;
+        net.cx.outbox.stats_mut().datagrams_received += 1;
+        stalls::note_lateness(arrived, &mut net.cx);
+        net.on_datagram(arrived);
+        let opened = sealing::open((from, arrived), bytes, sessions, members, net);
+        if let Err(reason) = opened.and_then(|opened| self.on_opened(opened)) {
+            self.net.cx.outbox.count_drop(reason);
+            log!(trace, %from, ?reason, "Dropped a datagram");
+        }
+        if let Some(records) = &mut self.records {
+            records.on_datagram(from, bytes, &self.members, &mut self.net.cx);
+        }
+        self.net.cx.waited = Duration::ZERO;
+    }
+
+    /// Handles a message: a handshake of any sender, everything else only of a member.
+    pub(super) fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
+        let Opened { from, member, message } = opened;
+        let Self { sessions, relays, questions, members, net, .. } = self;
+        match (member, message) {
+            // A handshake proves its sender by itself.
+            (_, Message::Hello(_)) => handshake::challenge(from, sessions, net),
+            (_, Message::Challenge(it)) => {
+                handshake::on_challenge(from, it, sessions, members, net)
+            }
+            (_, Message::Join(it)) => handshake::on_join(from, &it, sessions, members, net),
+            (_, Message::Welcome(it)) => handshake::on_welcome(from, &it, sessions, members, net),
+            (_, Message::Refused(it)) if it.reason == Refusal::UnknownKey => {
+                sealing::on_key_refused(from, it, members, &net.cx)
+            }
+            (_, Message::Refused(it)) => handshake::on_refused(from, it, sessions, members, net),
+            (None, _) => Err(DropReason::Unproven),
+            (Some(from), Message::Heartbeat(it)) => {
+                hearing::on_heartbeat(from, &it, members, net)?;
+                rumors::on_rumors(from, &it.rumors, members, net)
+            }
+            (Some(from), Message::Gossip(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                rumors::on_rumors(from, &it.rumors, members, net)
+            }
+            (Some(from), Message::Probe(it)) if !net.cx.me.is_running() => {
+                hearing::on_probe(from, &it, members, net)
+            }
+            (Some(from), Message::Probe(it)) => {
+                hearing::on_probe(from, &it, members, net)?;
+                rumors::on_rumors(from, &it.rumors, members, net)
+            }
+            (Some(from), Message::Ack(it)) => {
+                hearing::on_ack(from, &it, relays, members, net)?;
+                rumors::on_rumors(from, &it.rumors, members, net)
+            }
+            (Some(from), Message::Relay(it)) => hearing::on_relay(from, it, relays, members, net),
+            (Some(from), Message::Pull(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                sync::on_pull(from, &it, members, net)
+            }
+            (Some(from), Message::Page(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                learn::on_page(from, &it, members, net)
+            }
+            (Some(from), Message::Query(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                let Some(note) = Note::in_query(&it) else {
+                    return query::on_query(from, &it, members, net);
+                };
+                sessions.translations.on_note(from.id, note, members, net);
+                Ok(())
+            }
+            (Some(from), Message::Report(it)) if it.subject == NO_MEMBER => {
+                sessions.translations.on_declined(from.id);
+                Ok(())
+            }
+            (Some(from), Message::Report(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                query::on_report(from, &it, questions, &mut net.cx)
+            }
+            (Some(from), Message::Leave(it)) => leave::on_leave(from, it, members, net),
+            (Some(from), Message::LeaveAck(it)) => leave::on_leave_ack(from.id, it, &mut net.cx),
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Two processes with one identity, because a state directory was copied.
+//!
+//! ```text
+//! copy ── Join ──▶ member ── probe ──▶ known process
+//!                                        │ answers:  the copy is refused, becomes a new member
+//!                                        └ is silent: it has moved, the newcomer replaces it
+//! ```
+
+use std::net::SocketAddr;
+
+use super::denials::Denials;
+use super::peer::Stranger;
+use super::sessions::Sessions;
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::io::{Change, Output};
+use crate::proto::membership::{Membership, evidence};
+use crate::proto::send::{Transport, greet, messages, sync};
+use crate::proto::state::Liveness;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Holder, Member, Table};
+use crate::wire::{Identity, Refusal};
+
+/// Checks whether the process that this node knows by this id is still there, because another one
+/// wants to take its place.
+///
+/// # Errors
+///
+/// [`DropReason::SameIdentity`] if it is, and [`DropReason::Busy`] while it may still answer.
+pub(crate) fn contest(
+    from: Stranger,
+    newcomer: &Identity,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let id = newcomer.id;
+    let Some(member) = members.get_mut(id) else { return Ok(()) };
+    let is_missed = matches!(member.state.liveness, Liveness::Away | Liveness::Down);
+    if is_missed && member.name != newcomer.name && member.source != from.addr {
+        // A host rarely gets a new name and a new address at once, but a copy does. If the copy
+        // took its place, no alarm would say that the host is missing.
+        return Err(DropReason::SameIdentity);
+    }
+    // Only one process can use an address, so the known one has ended.
+    let has_ended = !member.is_present() || member.source == from.addr;
+    if has_ended || member.session == from.header.session || evidence::misses(id, members, &net.cx)
+    {
+        return Ok(());
+    }
+    match members.get_mut(id).map(|member| member.contest(net.cx.now)) {
+        None | Some(Holder::Gone) => Ok(()),
+        Some(Holder::Present) => Err(DropReason::SameIdentity),
+        Some(Holder::Recent) => {
+            messages::send_search(id, members, net);
+            Err(DropReason::SameIdentity)
+        }
+        Some(Holder::Asked) => Err(DropReason::Busy),
+        Some(Holder::Unasked) => {
+            messages::send_search(id, members, net);
+            Err(DropReason::Busy)
+        }
+    }
+}
+
+/// Returns how a process is refused whose identity `id` belongs to another one.
+pub(crate) fn refusal(from: Stranger, id: NodeId, table: &Table, cx: &Context) -> Refusal {
+    let holder = table.get(id).map_or_else(|| cx.outbox.session(), |member| member.session);
+    if from.header.session < holder { Refusal::SameIdentityFirst } else { Refusal::SameIdentity }
+}
+
+/// Handles the answer of the member at `by` that another process has this node's identity.
+pub(crate) fn on_denied(
+    by: SocketAddr,
+    is_first: bool,
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    // A liar could name any number of addresses where it denies.
+    let is_trusted = members.is_met_at(by) || net.contacts().is_named_by_user(by);
+    // A member that has chosen the other process never meets this one, so it is enough to know it.
+    let is_known = members.all_at(by).any(Member::is_present);
+    if !(is_trusted || is_known && (!is_first || sessions.denials.has_waited(net.cx.now))) {
+        return;
+    }
+    sessions.denials.add(by, is_first, net.cx.now);
+    // Few members send heartbeats to this node, so it must ask for the others that would deny it.
+    let may_answer = |it: &Member| it.is_met() && !sessions.denials.contains(it.source);
+    for id in members.draw(2, &mut net.cx.rng, may_answer) {
+        sync::pull(id, net);
+    }
+    let accepts = |member: &&Member| member.is_met() && !sessions.denials.contains(member.source);
+    let accepting = members.neighbours().filter(accepts).count();
+    if sessions.denials.decide(accepting, net.cx.now) {
+        become_new(sessions, members, net);
+    } else if accepting > 0 && sessions.denials.lasts(by, net.cx.now) {
+        net.on_refused(by, Refusal::SameIdentity);
+    }
+}
+
+/// Gives this node a new id and a new session. It joins again at once.
+fn become_new(sessions: &mut Sessions, members: &mut Membership, net: &mut Transport) {
+    let old = net.cx.me.id();
+    let (id, farewell) = sessions.secret.identity_after(old);
+    net.cx.me.rename(id);
+    net.cx.begin_session(farewell);
+    net.on_new_identity();
+    sessions.denials = Denials::after_renewal(net.cx.now);
+    log!(
+        warn,
+        %old, new = %id,
+        "Another agent has the identity of this one, because a state directory was copied: this \
+         agent continues as a new member"
+    );
+    members.replace_own(id);
+    net.cx.outbox.push(Output::Persist { id, start: net.cx.me.incarnation().start });
+    net.cx.emit_own(Change::NewIdentity);
+    for addr in members.present().map(|member| member.source) {
+        greet::visit(addr, net);
+    }
+    greet::begin_again(net);
+}

@@ -1,0 +1,222 @@
+//! Keys: which datagrams are opened, and how members with different keys keep in touch.
+//!
+//! ```text
+//! parse ──▶ key is held ──▶ not the own session ──▶ sequence is new ──▶ opens ──▶ decode
+//!               │ no
+//!               ▼
+//!    a member learns that its key is unknown here, and uses another one
+//! ```
+//!
+//! So keys can be added and removed on all hosts in any order. A wrong order costs one datagram.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::handshake;
+use super::peer::Stranger;
+use super::sessions::Sessions;
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::detect::isolation;
+use crate::proto::io::Standing;
+use crate::proto::membership::{Membership, refute};
+use crate::proto::pace;
+use crate::proto::send::{Limit, Transport, messages};
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Sender, Table};
+use crate::seal::Ring;
+use crate::wire::record::Packet;
+use crate::wire::{Envelope, Header, Message, Pass, Proof, Refusal, Refused, is_records};
+
+/// The members that are asked about a new key in one beat. So a reload is no flood.
+const TRIED_AT_ONCE: usize = 8;
+
+/// Between two new sessions of one process. A broken link in one direction looks the same.
+const RENEW_SPACING: Duration = Duration::from_secs(60);
+
+/// A datagram that this node may believe, as far as its sender goes.
+#[derive(Debug)]
+pub(crate) struct Opened<T = Message> {
+    pub(crate) from: Stranger,
+    /// The member that sent it, if it is one.
+    pub(crate) member: Option<Sender>,
+    pub(crate) message: T,
+}
+
+/// What a datagram carries.
+#[derive(Debug)]
+pub(crate) enum Body {
+    Message(Message),
+    Records(Packet),
+}
+
+/// Opens a datagram. Strangers get no further than the header, unless they say who they are.
+pub(crate) fn open(
+    (addr, arrived): (SocketAddr, Timestamp),
+    bytes: &[u8],
+    sessions: &mut Sessions,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<Opened<Body>, DropReason> {
+    let envelope = Envelope::parse_any(bytes)?;
+    let header = envelope.header;
+    if !net.cx.outbox.sealer().ring().holds(header.key) {
+        on_unknown_key(addr, header, members, net);
+        return Err(DropReason::UnknownKey);
+    }
+    if header.session == net.cx.outbox.session() {
+        return Err(DropReason::OwnSession);
+    }
+    if header.key.is_key() {
+        check_copy(header, members)?;
+    }
+    let body = net.cx.outbox.open(&envelope, bytes.get(1).copied().unwrap_or_default())?;
+    let from = Stranger { addr, header, bytes: bytes.len() };
+    let is_handshake = header.kind.is_handshake();
+    if is_handshake && !net.cx.me.is_running() {
+        return Err(DropReason::Leaving);
+    }
+    sessions.keys_may_differ |= header.key != net.cx.outbox.sealer().ring().sealing();
+    let member = sender(addr, &envelope, members);
+    if let Some(member) = member.and_then(|id| members.get_mut(id)) {
+        member.seals.record(header, net.cx.outbox.sealer(), net.cx.now);
+    } else if !is_handshake {
+        // It may be a member that has restarted: the challenge lets it prove itself.
+        handshake::challenge(from, sessions, net)?;
+        return Err(DropReason::Unproven);
+    }
+    let message = if is_records(bytes) {
+        Body::Records(Packet::decode(&body)?)
+    } else {
+        Body::Message(Message::decode_body(header.kind, &body)?)
+    };
+    Ok(Opened { from, member: member.map(|id| Sender { id, arrived }), message })
+}
+
+/// Returns the member that sent this. Its session and its address are no secrets. A seal shows that
+/// it is a member, and in plaintext only the member itself knows its pass.
+fn sender(addr: SocketAddr, envelope: &Envelope<'_>, table: &Table) -> Option<NodeId> {
+    let member = table.sender(envelope.header.session, addr)?;
+    let is_it = envelope.header.key.is_key()
+        || !envelope.header.kind.is_handshake()
+            && member.passes.is_some_and(|passes| passes.expected == envelope.pass);
+    is_it.then_some(member.id)
+}
+
+/// Checks that a sealed datagram is no copy of an earlier one.
+fn check_copy(header: Header, members: &mut Membership) -> Result<(), DropReason> {
+    let owner = members.owner(header.session);
+    let Some(member) = owner.and_then(|id| members.get_mut(id)) else { return Ok(()) };
+    if member.seals.allows(header.sequence) {
+        return Ok(());
+    }
+    if let Some(watch) = member.active_watch_mut() {
+        watch.counts.duplicates += 1;
+    }
+    Err(DropReason::Replayed)
+}
+
+/// Uses these keys from now on.
+pub(crate) fn on_keys(ring: &Ring, sessions: &mut Sessions, net: &mut Transport) {
+    sessions.keys_may_differ = true;
+    net.cx.outbox.set_ring(ring);
+    net.unknown_keys.retain(|id| !ring.holds(id));
+}
+
+/// Asks some members that used another key whether they have the newest one. Without this, two
+/// members that met under an old key would both wait for the other one.
+pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net: &mut Transport) {
+    if !sessions.keys_may_differ {
+        return;
+    }
+    let newest = net.cx.outbox.sealer().ring().sealing();
+    let due = members.met().filter(|member| member.seals.lacks(newest)).map(|member| member.id);
+    let mut due: Vec<NodeId> = due.collect();
+    let differ = members.iter().any(|member| member.seals.lacks(newest));
+    sessions.keys_may_differ = differ;
+    for id in net.cx.rng.draw(&mut due, TRIED_AT_ONCE) {
+        if !net.may(Limit::NewestKey, id, pace::NEWEST_KEY) {
+            continue;
+        }
+        if let Some(member) = members.get_mut(id) {
+            member.seals.try_newest();
+        }
+        messages::send_probe(id, members, net);
+    }
+}
+
+/// Begins a new session if this process was put back with its memory.
+///
+/// A virtual machine can be restored from a snapshot. Then this node uses old sequences again, and
+/// all others take its datagrams for copies. It hears them, but no member shows that it is heard.
+pub(crate) fn renew_if_put_back(sessions: &mut Sessions, table: &Table, net: &mut Transport) {
+    let is_sealed = net.cx.outbox.sealer().ring().sealing().is_key();
+    let patience = pace::PUT_BACK.of(isolation::echo_interval(table, &net.cx).get());
+    if !is_sealed
+        || net.cx.health.standing().0 != Standing::NotHeard
+        || !net.cx.health.seems_unheard(patience, net.cx.now)
+        || net.cx.now < sessions.renew_from
+    {
+        return;
+    }
+    log!(warn, "No member hears this one: beginning a new session");
+    if let Some(start) = net.cx.me.step_over(net.cx.me.incarnation(), net.cx.now) {
+        sessions.renew_from = net.cx.now.saturating_add(RENEW_SPACING);
+        net.cx.begin_session(sessions.secret.next_session(net.cx.now));
+        refute::announce_start(start, net);
+    }
+}
+
+/// Tells a member that this node lacks its key. It may have another one.
+fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Transport) {
+    let is_there = table.at(addr).is_some_and(|id| table.is_present(id));
+    if header.kind.is_handshake() && is_there {
+        return; // a hello also tries old keys, but this member has a common one
+    }
+    net.unknown_keys.note(header.key, addr, net.cx.now);
+    let Some(member) = table.sender(header.session, addr) else {
+        // The operator named this address, or a member was there: there is no key in common.
+        if net.contacts().is_named_by_user(addr) {
+            net.on_refused(addr, Refusal::UnknownKey);
+        }
+        // A member that has started again with an old key learns from a hello which one is used.
+        let spacing = pace::UNKNOWN_KEY.of(net.cx.me.interval());
+        if table.at(addr).is_some() && net.contacts().may_greet(addr, spacing, net.cx.now) {
+            net.greet(addr);
+        }
+        return;
+    };
+    let (id, shown) = (member.id, member.passes.map(|passes| passes.shown));
+    if net.may(Limit::UnknownKey, id, pace::UNKNOWN_KEY) {
+        let proof = proof_of(shown.unwrap_or_default());
+        let refused = Refused { proof, reason: Refusal::UnknownKey, known: None };
+        messages::send(id, Message::Refused(refused), table, net);
+    }
+}
+
+/// Uses the key of this answer for a member that lacks the newest one.
+pub(crate) fn on_key_refused(
+    from: Stranger,
+    refused: Refused,
+    members: &mut Membership,
+    cx: &Context,
+) -> Result<(), DropReason> {
+    let member = members.sender(from.header.session, from.addr);
+    let member = member.filter(|member| {
+        member.passes.is_some_and(|passes| proof_of(passes.expected) == refused.proof)
+    });
+    let id = member.ok_or(DropReason::Unproven)?.id;
+    if let Some(member) = members.get_mut(id) {
+        member.seals.want(from.header.key, cx.outbox.sealer());
+    }
+    Ok(())
+}
+
+/// Returns the proof that only the member with this pass can give, also in plaintext.
+fn proof_of(Pass(pass): Pass) -> Proof {
+    let mut proof = [0; 16];
+    proof.iter_mut().zip(pass).for_each(|(place, byte)| *place = byte);
+    Proof(proof)
+}

@@ -1,0 +1,148 @@
+//! Counters: what arrived, what was sent, and what was dropped for which reason.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::wire::{DecodeBodyError, DecodeError, ParseHeaderError, Refusal};
+
+/// Why a datagram, or a part of it, was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum DropReason {
+    /// Shorter than a header.
+    Short,
+    /// Longer than any datagram of this protocol.
+    Oversize,
+    /// Another protocol, or another version of this one.
+    Version,
+    /// An unknown kind of message.
+    Kind,
+    /// Sealed with a key that this node lacks, or not sealed although it must be.
+    UnknownKey,
+    /// Sealed for another process, damaged or forged.
+    Unopened,
+    /// A copy of a sealed datagram, or one that is much older than the newest.
+    Replayed,
+    /// A body that does not match its header.
+    Body,
+    /// Sent by this node itself.
+    OwnSession,
+    /// From a session that has not been proven, or not from the address that was.
+    Unproven,
+    /// From a session that belongs to another member.
+    ForeignSession,
+    /// A challenge or refusal that this node did not ask for.
+    Unsolicited,
+    /// A proof that this node did not give out, or that is too old.
+    Proof,
+    /// From another cluster.
+    ForeignCluster,
+    /// About an older incarnation than the known one.
+    Stale,
+    /// A number that was seen before.
+    Duplicate,
+    /// A number that newer ones have overtaken.
+    Late,
+    /// By or about the identity of this node.
+    SameIdentity,
+    /// No room in the table of members.
+    TableFull,
+    /// This node is leaving.
+    Leaving,
+    /// About an unknown member.
+    Unknown,
+    /// From a member that is down, about others.
+    Gone,
+    /// Older than what its sender has said since.
+    Overtaken,
+    /// More requests than this node handles at a time.
+    Busy,
+}
+
+impl DropReason {
+    /// All reasons, so that each counter can start at zero.
+    #[doc(hidden)]
+    pub const ALL: &[Self] = &[
+        Self::Short,
+        Self::Oversize,
+        Self::Version,
+        Self::Kind,
+        Self::UnknownKey,
+        Self::Unopened,
+        Self::Replayed,
+        Self::Body,
+        Self::OwnSession,
+        Self::Unproven,
+        Self::ForeignSession,
+        Self::Unsolicited,
+        Self::Proof,
+        Self::ForeignCluster,
+        Self::Stale,
+        Self::Duplicate,
+        Self::Late,
+        Self::SameIdentity,
+        Self::TableFull,
+        Self::Leaving,
+        Self::Unknown,
+        Self::Gone,
+        Self::Overtaken,
+        Self::Busy,
+    ];
+
+    /// Returns what a newcomer is told that was dropped for this reason. For some it is told
+    /// nothing.
+    pub(crate) fn refusal(self) -> Option<Refusal> {
+        let refusals = [
+            (Self::ForeignCluster, Refusal::ForeignCluster),
+            (Self::TableFull, Refusal::TableFull),
+            (Self::Stale, Refusal::OldIncarnation),
+        ];
+        refusals.into_iter().find(|(dropped, _)| *dropped == self).map(|(_, refusal)| refusal)
+    }
+}
+
+impl From<DecodeBodyError> for DropReason {
+    fn from(_: DecodeBodyError) -> Self {
+        Self::Body
+    }
+}
+
+impl From<DecodeError> for DropReason {
+    fn from(error: DecodeError) -> Self {
+        match error {
+            DecodeError::Oversize => Self::Oversize,
+            DecodeError::Header(ParseHeaderError::Short) => Self::Short,
+            DecodeError::Header(ParseHeaderError::Version) => Self::Version,
+            DecodeError::Header(ParseHeaderError::Kind) => Self::Kind,
+            DecodeError::Sealed => Self::UnknownKey,
+            DecodeError::Body(_) => Self::Body,
+        }
+    }
+}
+
+/// The counters of one node since its start.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Stats {
+    /// Datagrams received, of any kind.
+    pub datagrams_received: u64,
+    /// Datagrams sent.
+    pub datagrams_sent: u64,
+    /// Bytes sent, without UDP and IP headers.
+    pub bytes_sent: u64,
+    /// How often this node itself was late by more than half an interval. It then credits that time
+    /// to all members.
+    pub stalls: u64,
+    /// Datagrams that were answered with "port unreachable".
+    pub refusals: u64,
+    /// Datagrams dropped, by reason. Reasons that never occurred are absent.
+    pub dropped: BTreeMap<DropReason, u64>,
+}
+
+impl Stats {
+    pub(crate) fn count_drop(&mut self, reason: DropReason) {
+        *self.dropped.entry(reason).or_default() += 1;
+    }
+}

@@ -1,0 +1,25 @@
+//! Services: programs on a host that its agent judges, and whose state all members learn.
+//!
+//! Like the protocol, this module reads no clock and does no IO. To report a service from a
+//! program with an embedded agent, use [`Handle::beat`](crate::driver::Handle::beat).
+
+mod board;
+mod entry;
+mod layer;
+mod port;
+mod registry;
+mod report;
+mod saved;
+#[doc(hidden)]
+pub mod verdict;
+
+pub use crate::wire::service::{SERVICES_MAX, ServiceReason, ServiceState};
+pub use board::ServiceObservation;
+#[doc(hidden)]
+pub use board::{Listing, ServiceEvent};
+pub(crate) use layer::Layer;
+pub(crate) use registry::Registry;
+pub use report::ServiceError;
+#[doc(hidden)]
+pub use report::{Beat, EVERY, Reporter, Source, TIME_MAX};
+pub(crate) use saved::{Calendar, Saved};

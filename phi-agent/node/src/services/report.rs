@@ -1,0 +1,120 @@
+//! What a service or its `phi beat` tells the agent, and why the agent may reject it.
+
+use std::num::NonZeroU16;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::ident::Name;
+use crate::wire::service::{SERVICES_MAX, ServiceReason};
+
+/// The longest interval, grace time and maintenance. A monthly job fits.
+#[doc(hidden)]
+pub const TIME_MAX: Duration = Duration::from_secs(32 * 86_400);
+/// The legal times between two heartbeats.
+#[doc(hidden)]
+pub const EVERY: RangeInclusive<Duration> = Duration::from_millis(10)..=TIME_MAX;
+
+/// One report about a service.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct Beat {
+    #[doc(hidden)]
+    pub name: Name,
+    #[doc(hidden)]
+    pub uid: u32,
+    #[doc(hidden)]
+    pub source: Source,
+    /// The promised time until the next heartbeat. `None` keeps the last promise, or means 1 s.
+    #[doc(hidden)]
+    pub every: Option<Duration>,
+    /// `None` keeps the last value, unless a reporter says so. The same holds for the port.
+    #[doc(hidden)]
+    pub grace: Option<Duration>,
+    #[doc(hidden)]
+    pub port: Option<NonZeroU16>,
+    #[doc(hidden)]
+    pub reason: ServiceReason,
+    #[doc(hidden)]
+    pub code: u8,
+    #[doc(hidden)]
+    pub message: String,
+    /// Whether a reason that means down is evidence of a failure.
+    #[doc(hidden)]
+    pub is_evidence: bool,
+    /// Whether its reporter ends with this report.
+    #[doc(hidden)]
+    pub is_last: bool,
+}
+
+/// Who reports a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
+pub enum Source {
+    /// The service itself, so silence is evidence about it.
+    Own,
+    /// A `phi beat` that stays. It can fail while the service works.
+    Reporter(Reporter),
+    /// Perhaps `phi beat` of version 0.2.0, which gives no evidence.
+    Unknown,
+}
+
+/// One process of `phi beat`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(hidden)]
+pub struct Reporter {
+    /// The random number that it chose.
+    #[doc(hidden)]
+    pub token: u32,
+    /// Its process id, if the agent can see it.
+    #[doc(hidden)]
+    pub pid: Option<i32>,
+}
+
+/// Why an agent rejects a request about a service. Nothing was changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum ServiceError {
+    /// The host has [`SERVICES_MAX`] services, and none of them has ended.
+    #[error("this host has {SERVICES_MAX} services; remove one with `phi beat NAME --forget`")]
+    TooMany,
+    /// The user with this id registered the service.
+    #[error("the service belongs to user {0}; use another name, or run this as that user")]
+    NotOwner(u32),
+    /// No service of this host has the name.
+    #[error("this host has no such service; list them with `phi services`")]
+    Unknown,
+    /// The interval is out of range.
+    #[error("the time between heartbeats must be 10 ms to 32 days")]
+    Interval,
+    /// The agent has ended.
+    #[error("the agent has ended")]
+    Stopped,
+    /// A `phi beat` that still runs reports the service.
+    #[error("another `phi beat` reports this service; end that one, or use another name")]
+    Reported,
+}
+
+impl Beat {
+    /// Returns what a service says about itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn own(name: Name, uid: u32, reason: ServiceReason) -> Self {
+        Self {
+            name,
+            uid,
+            source: Source::Own,
+            every: None,
+            grace: None,
+            port: None,
+            reason,
+            code: 0,
+            message: String::new(),
+            is_evidence: true,
+            is_last: false,
+        }
+    }
+}

@@ -1,0 +1,349 @@
+//! Answers that a program may act on: up, down, or unknown whenever there is a doubt.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::board::{Board, ServiceObservation};
+use crate::ident::{Name, ParseNameError};
+use crate::proto::{Liveness, Member, Node};
+use crate::wire::service::ServiceReason;
+use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
+
+/// An agent that is so late has stalled, …
+const STALL: Duration = Duration::from_millis(500);
+/// … and needs this time to learn what it missed.
+const CATCH_UP: Duration = Duration::from_secs(1);
+/// The intervals in which a minority notices all members that it has lost, or finds them again.
+const PARTITION: u32 = 5;
+
+/// `host`, `host/service`, or `/service` on any host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Who {
+    #[doc(hidden)]
+    pub host: Option<Name>,
+    #[doc(hidden)]
+    pub service: Option<Name>,
+}
+
+/// What a program wants to know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
+pub enum Question {
+    /// May it be used?
+    State,
+    /// Must it be replaced? The state of the answer is unknown if nobody can tell.
+    Failure,
+}
+
+/// An answer. Its state is never `Ended`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Verdict {
+    #[doc(hidden)]
+    pub state: ServiceState,
+    /// Only the answer about a failure says so.
+    pub(crate) is_failed: bool,
+    #[doc(hidden)]
+    pub ground: Ground,
+    /// The answer has been the same, without any doubt, at least since then.
+    #[doc(hidden)]
+    pub since: Timestamp,
+}
+
+/// What decided an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
+pub enum Ground {
+    Majority,
+    Minority,
+    CatchingUp,
+    Unsettled,
+    NeverSeen,
+    /// It is down, but an agent or a reporter cannot say whether it has failed.
+    NoEvidence,
+    /// Some instances have failed, and it is not known which one was up last.
+    NoOrder,
+    /// The witnesses have not settled whether the host of an absent agent lives.
+    Unchecked,
+    HostFailed,
+    Member(Liveness),
+    Service(ServiceReason, Option<u8>),
+}
+
+/// Since when this agent's own view can be trusted.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Trust {
+    has_majority: bool,
+    /// It lies in the future after a stall.
+    since: Timestamp,
+}
+
+impl Trust {
+    /// Records that the agent runs `now`, and should have run when it was `due`.
+    pub(crate) fn on_wake(&mut self, due: Timestamp, now: Timestamp) {
+        if now > due.saturating_add(STALL) {
+            self.since = now.saturating_add(CATCH_UP);
+        }
+    }
+
+    /// Returns whether that is a change.
+    pub(super) fn on_majority(&mut self, is_held: bool, now: Timestamp) -> bool {
+        let is_change = std::mem::replace(&mut self.has_majority, is_held) != is_held;
+        if is_change {
+            self.since = self.since.max(now);
+        }
+        is_change
+    }
+
+    /// Returns the answer about `who`, or about the majority.
+    pub(super) fn verdict(
+        self,
+        (who, question): (Option<&Who>, Question),
+        node: &Node,
+        board: &Board,
+        now: Timestamp,
+    ) -> Verdict {
+        let unknown = |ground| Verdict::new(Unknown, ground, now);
+        let Self { has_majority, since } = self;
+        let needs_records = |who: &Who| who.service.is_some() || question == Question::Failure;
+        let found = match who {
+            None if !has_majority => Verdict::new(Down, Ground::Minority, since),
+            _ if !has_majority => unknown(Ground::Minority),
+            _ if now < since => unknown(Ground::CatchingUp),
+            None => Verdict::new(Up, Ground::Majority, since),
+            Some(who) if needs_records(who) && !node.has_current_records() => {
+                unknown(Ground::CatchingUp)
+            }
+            Some(who) => match who.look_up(question, node, board) {
+                Some(found) if self.may_be_stale(found, node, now) => unknown(Ground::CatchingUp),
+                Some(found) if may_be_partition(found, node, now) => unknown(Ground::Unsettled),
+                found => found.unwrap_or_else(|| unknown(Ground::NeverSeen)),
+            },
+        };
+        Verdict { since: found.since.max(since).min(now), ..found }
+    }
+
+    /// Returns whether a host was lost before this view could be trusted. When a partition heals,
+    /// the majority is back before the last members are.
+    fn may_be_stale(self, found: Verdict, node: &Node, now: Timestamp) -> bool {
+        found.is_lost_host() && found.since <= self.since && now < settled(self.since, node)
+    }
+}
+
+impl Verdict {
+    const fn new(state: ServiceState, ground: Ground, since: Timestamp) -> Self {
+        Self { state, is_failed: false, ground, since }
+    }
+
+    /// Returns the answer about a failure, or `None` if nobody can tell.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn failed(self) -> Option<bool> {
+        (self.state != Unknown).then_some(self.is_failed)
+    }
+
+    const fn is_lost_host(self) -> bool {
+        matches!(
+            self.ground,
+            Ground::Member(Liveness::Down)
+                | Ground::HostFailed
+                | Ground::Service(ServiceReason::HostUnreachable | ServiceReason::PortClosed, _)
+        )
+    }
+}
+
+fn settled(since: Timestamp, node: &Node) -> Timestamp {
+    since.saturating_add(node.config().identity.interval.get() * PARTITION)
+}
+
+/// Returns whether a host was lost just now, and others are suspect. A new minority sees that
+/// before it knows that it is one.
+fn may_be_partition(found: Verdict, node: &Node, now: Timestamp) -> bool {
+    found.is_lost_host()
+        && now < settled(found.since, node)
+        && node.members().any(|it| it.state.liveness == Liveness::Suspect)
+}
+
+impl Who {
+    /// Returns whether this means a member, or a service on it. A host includes its services.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn covers(&self, member: &Name, service: Option<&Name>) -> bool {
+        self.host.as_ref().is_none_or(|host| host == member)
+            && self.service.as_ref().is_none_or(|own| Some(own) == service)
+    }
+
+    fn look_up(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
+        let Some(name) = &self.service else { return self.look_up_host(question, node, board) };
+        let all = || board.listing().named(name).filter(|it| self.covers(&it.member, Some(name)));
+        // A host that has left counts only if there is no other.
+        let staying = all().filter(|it| it.reason != ServiceReason::AgentLeft);
+        let found =
+            combine(staying.map(of_instance)).or_else(|| combine(all().map(of_instance)))?;
+        if found.state != Down {
+            return Some(found);
+        }
+        // An instance that is not listed any more may have been up.
+        let removed = board.history().iter().map(|event| &event.service).filter(|it| {
+            it.reason == ServiceReason::Removed && self.covers(&it.member, Some(&it.name))
+        });
+        let since = removed.clone().map(|it| it.since).fold(found.since, Timestamp::max);
+        let found = Verdict { since, ..found };
+        if question == Question::State {
+            return Some(found);
+        }
+        let is_listed = |gone: &ServiceObservation| all().any(|it| it.id == gone.id);
+        let removed = removed.filter(|it| it.last_up.is_some() && !is_listed(it));
+        Some(failure(found, &all().chain(removed).collect::<Vec<_>>()))
+    }
+
+    fn look_up_host(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
+        let own = Verdict::new(Up, Ground::Member(Liveness::Up), node.started());
+        let own = self.covers(&node.config().identity.name, None).then_some(own);
+        let others = node.members().filter(|member| self.covers(&member.name, None));
+        let of = |member: &Member| match (question, member.state.liveness) {
+            (Question::Failure, Liveness::Away | Liveness::Down) => of_host(member, board),
+            _ => of_member(member),
+        };
+        combine(others.map(of).chain(own))
+    }
+}
+
+/// Returns whether the instance that was up last has failed. All instances are down.
+fn failure(down: Verdict, instances: &[&ServiceObservation]) -> Verdict {
+    let last_up = instances.iter().filter_map(|it| it.last_up).max();
+    let last = || instances.iter().filter(|it| it.last_up == last_up);
+    if let Some(it) = last().max_by_key(|it| it.failed_since).filter(|_| last().all(|it| it.failed))
+    {
+        return Verdict {
+            is_failed: true,
+            since: down.since.max(it.failed_since),
+            ..of_instance(it)
+        };
+    }
+    let doubt = |ground| Verdict { state: Unknown, ground, ..down };
+    match last().find(|it| it.state == Down && !it.has_evidence) {
+        Some(_) => doubt(Ground::NoEvidence),
+        None if last().any(|it| it.failed) => doubt(Ground::NoOrder),
+        None => last().next().map_or(down, |it| Verdict { ground: of_instance(it).ground, ..down }),
+    }
+}
+
+fn of_instance(it: &ServiceObservation) -> Verdict {
+    let state = if it.state == Ended { Down } else { it.state };
+    Verdict::new(state, Ground::Service(it.reason, it.code), it.since)
+}
+
+const fn of_member(member: &Member) -> Verdict {
+    let state = match member.state.liveness {
+        Liveness::Up => Up,
+        Liveness::Suspect | Liveness::Away => Unknown,
+        Liveness::Down | Liveness::Left => Down,
+    };
+    Verdict::new(state, Ground::Member(member.state.liveness), member.since)
+}
+
+fn of_host(absent: &Member, board: &Board) -> Verdict {
+    match board.has_host_failed(absent.id) {
+        Some((true, since)) => {
+            Verdict { is_failed: true, ..Verdict::new(Down, Ground::HostFailed, since) }
+        }
+        Some((false, since)) => Verdict::new(Down, Ground::Member(absent.state.liveness), since),
+        None => Verdict::new(Unknown, Ground::Unchecked, absent.since),
+    }
+}
+
+/// One instance is enough for up. Down needs all, and began with the last one.
+fn combine(instances: impl Iterator<Item = Verdict>) -> Option<Verdict> {
+    instances.min_by_key(|it| match it.state {
+        Up => (0, it.since.as_nanos()),
+        Unknown => (1, 0),
+        Down | Ended => (2, u64::MAX - it.since.as_nanos()),
+    })
+}
+
+impl FromStr for Who {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let name = |text: &str| {
+            let wrong =
+                |error: ParseNameError| format!("write HOST, HOST/SERVICE or /SERVICE; {error}");
+            text.parse().map(Some).map_err(wrong)
+        };
+        Ok(match text.split_once('/') {
+            None => Self { host: name(text)?, service: None },
+            Some(("", service)) => Self { host: None, service: name(service)? },
+            Some((host, service)) => Self { host: name(host)?, service: name(service)? },
+        })
+    }
+}
+
+impl fmt::Display for Who {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.host.iter().try_for_each(|host| write!(f, "{host}"))?;
+        self.service.iter().try_for_each(|service| write!(f, "/{service}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ident::{Incarnation, NodeId};
+    use crate::proto::Config;
+
+    fn at(seconds: u64) -> Timestamp {
+        Timestamp::from_nanos(seconds * 1_000_000_000)
+    }
+
+    fn node() -> Node {
+        let (id, first) = (NodeId::from_bits(1), Incarnation::of_start(1));
+        let config = Config::new(id, "a".parse().unwrap(), first, CATCH_UP).unwrap();
+        Node::new(config, &[0; 32], at(0))
+    }
+
+    #[test]
+    fn one_instance_decides_up_and_all_decide_down() {
+        let of = |(since, state)| Verdict::new(state, Ground::NeverSeen, at(since));
+        for (states, expected) in [
+            ([Unknown, Up, Up], (2, Up)),
+            ([Down, Unknown, Down], (2, Unknown)),
+            ([Down; 3], (3, Down)),
+        ] {
+            assert_eq!(combine((1..).zip(states).map(of)), Some(of(expected)));
+        }
+    }
+
+    #[test]
+    fn a_minority_and_a_stall_are_doubts() {
+        let (node, who) = (node(), "a".parse::<Who>().unwrap());
+        let ask = |trust: Trust, now| {
+            let verdict =
+                trust.verdict((Some(&who), Question::State), &node, &Board::default(), at(now));
+            (verdict.state, verdict.since)
+        };
+        let mut trust = Trust::default();
+        assert_eq!(ask(trust, 1), (Unknown, at(1)));
+        trust.on_majority(true, at(2));
+        assert_eq!(ask(trust, 5), (Up, at(2)));
+        trust.on_wake(at(6), at(9));
+        assert_eq!([ask(trust, 9), ask(trust, 20)], [(Unknown, at(9)), (Up, at(10))]);
+    }
+
+    #[test]
+    fn a_verdict_from_the_time_in_a_minority_is_a_doubt_until_the_partition_has_healed() {
+        let mut trust = Trust::default();
+        trust.on_majority(true, at(60));
+        let is_stale = |(since, now)| {
+            let ground = Ground::Member(Liveness::Down);
+            trust.may_be_stale(Verdict::new(Down, ground, at(since)), &node(), at(now))
+        };
+        assert_eq!([(20, 60), (20, 65), (61, 61)].map(is_stale), [true, false, false]);
+    }
+}

@@ -1,0 +1,297 @@
+//! A scenario: the members, the network, the length of the run, and the faults.
+
+mod handover;
+mod mixed;
+mod named;
+mod outages;
+mod scenario_error;
+mod scenario_file;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use super::dice::Dice;
+use super::fault::{Action, Fault, HostFault, Targets};
+use super::network::delay::Delay;
+use super::network::recorded::{LinkSample, RecordedLink};
+use super::place::HOSTS_MAX;
+use super::process::{self, Safeguards};
+use crate::proto::{FORGET_AFTER, Profile};
+pub use mixed::random_faults;
+pub use named::{NAMED, Named};
+pub use scenario_error::{SizeError, UnknownSafeguard, UnknownScenario};
+pub use scenario_file::ParseScenarioError;
+pub(super) use scenario_file::read_toml;
+
+/// The longest simulation: a year.
+const DURATION_MAX: Duration = Duration::from_secs(366 * 86_400);
+
+/// A scenario. Every value of this type can run.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Scenario {
+    /// The name, or the path of the file.
+    pub name: String,
+    /// One line about what happens.
+    pub title: String,
+    /// The number of members, with those that join later.
+    pub nodes: usize,
+    /// The simulated time.
+    pub duration: Duration,
+    /// The time between two heartbeats.
+    pub interval: Duration,
+    /// The profile, which sets how long a member may pause without a report.
+    pub profile: Profile,
+    /// The tolerated pause, in place of that of the profile.
+    pub tolerate_pause: Option<Duration>,
+    /// The limits that checkers apply.
+    pub bounds: Bounds,
+    /// The time from which traffic counts.
+    pub measure_from: Duration,
+    /// The protocol rules that are on.
+    pub(super) safeguards: Safeguards,
+    /// The numbers of the keys that all hosts have at first. 0 is plaintext.
+    pub(super) keys: BTreeSet<u8>,
+    pub(super) forget_after: Duration,
+    pub(super) delay: Delay,
+    pub(super) loss: f64,
+    pub(super) recorded: RecordedLink,
+    pub(super) drift_ppm_max: u32,
+    pub(super) faults: Faults,
+}
+
+/// Where the faults of a scenario come from.
+#[derive(Clone, Debug)]
+pub(super) enum Faults {
+    Planned(Vec<Fault<Targets>>),
+    /// The seed draws them.
+    Random(Draw),
+}
+
+/// How the seed draws the faults.
+#[derive(Clone, Copy, Debug, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Draw {
+    /// Faults of many kinds, each independent of the others.
+    Mixed,
+    /// An outage ends while another fault begins.
+    Handover,
+    /// All hosts run programs, which fail by themselves, with their host, or only seem to.
+    Services,
+}
+
+/// The limits that checkers apply. `docs/simulator.md` gives the reasons for the defaults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Bounds {
+    /// All members must know within this time that a member is gone.
+    pub down_within: Duration,
+    /// A member that ran undisturbed for this long must not be declared down.
+    pub calm_for: Duration,
+    /// All tables must agree after this time without faults.
+    pub agree_within: Duration,
+}
+
+impl Default for Bounds {
+    /// Returns the limits for one heartbeat a second and a patience of 3.25 s.
+    fn default() -> Self {
+        Self {
+            down_within: Duration::from_secs(15),
+            calm_for: Duration::from_secs(10),
+            agree_within: Duration::from_secs(30),
+        }
+    }
+}
+
+impl Scenario {
+    /// Returns the shipped scenario with this name.
+    ///
+    /// # Errors
+    ///
+    /// [`UnknownScenario`] suggests the most similar name.
+    pub fn named(name: &str) -> Result<Self, UnknownScenario> {
+        named::find(name)
+    }
+
+    /// Reads a scenario file. `name` appears in errors and in the output.
+    ///
+    /// # Errors
+    ///
+    /// [`ParseScenarioError`] says what is wrong, and where.
+    pub fn parse(name: &str, text: &str) -> Result<Self, ParseScenarioError> {
+        scenario_file::parse(name, text)
+    }
+
+    /// Returns a scenario with random faults of many kinds. The last minute has none.
+    #[must_use]
+    pub fn mixed(nodes: usize, duration: Duration) -> Self {
+        Self {
+            faults: Faults::Random(Draw::Mixed),
+            ..Self::quiet("mixed", nodes, duration).titled("random faults of many kinds")
+        }
+    }
+
+    /// Returns a scenario without faults.
+    #[must_use]
+    pub fn quiet(name: &str, nodes: usize, duration: Duration) -> Self {
+        Self {
+            name: name.to_owned(),
+            title: String::new(),
+            nodes,
+            duration,
+            interval: Profile::default().interval(),
+            profile: Profile::default(),
+            bounds: Bounds::default(),
+            measure_from: Duration::ZERO,
+            safeguards: Safeguards::default(),
+            keys: BTreeSet::from([0]),
+            forget_after: FORGET_AFTER,
+            delay: Delay::default(),
+            loss: 0.0,
+            recorded: RecordedLink::default(),
+            tolerate_pause: None,
+            drift_ppm_max: 50,
+            faults: Faults::Planned(Vec::new()),
+        }
+    }
+
+    /// Changes the profile, with its interval and its tolerated pause. A profile with more patience
+    /// also gets longer bounds. The faults stay the same.
+    #[must_use]
+    pub fn in_profile(mut self, profile: Profile) -> Self {
+        // The patience is the tolerated pause and 1.25 intervals. This is four times as much.
+        let patience =
+            |profile: Profile| profile.interval() * (4 * profile.tolerated_intervals() + 5);
+        let longer = patience(profile).div_duration_f64(patience(self.profile)).max(1.0);
+        let Bounds { down_within, calm_for, agree_within } = self.bounds;
+        self.bounds = Bounds {
+            down_within: down_within.mul_f64(longer),
+            calm_for: calm_for.mul_f64(longer),
+            agree_within: agree_within.mul_f64(longer),
+        };
+        (self.interval, self.profile) = (profile.interval(), profile);
+        self
+    }
+
+    /// Gives all datagrams from and to member 0 these losses and delays.
+    ///
+    /// The checkers do not know of them, so their findings can be wrong.
+    #[must_use]
+    pub fn with_recorded_link(self, samples: Vec<LinkSample>) -> Self {
+        Self { recorded: RecordedLink::new(samples), ..self }
+    }
+
+    /// Gives all members a key, in place of plaintext.
+    #[must_use]
+    pub fn sealed(self) -> Self {
+        Self { keys: BTreeSet::from([1]), ..self }
+    }
+
+    /// Returns whether members rarely need a probe while there is no fault.
+    pub(super) fn has_good_network(&self) -> bool {
+        let is_quick =
+            matches!(self.delay, Delay::LogNormal { median, .. } if median * 10 < self.interval);
+        is_quick && self.loss <= 0.02
+    }
+
+    /// Returns whether keys are added or removed.
+    pub(super) fn changes_keys(&self) -> bool {
+        matches!(&self.faults, Faults::Planned(faults) if faults.iter().any(|fault| {
+            matches!(fault.action, Action::Host(_, HostFault::ChangeKey { .. }))
+        }))
+    }
+
+    /// Returns the time of the first fault that is planned after the end.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn first_late_fault(&self) -> Option<Duration> {
+        let Faults::Planned(faults) = &self.faults else { return None };
+        faults.iter().map(|fault| fault.at).filter(|at| *at > self.duration).min()
+    }
+
+    fn titled(self, title: &str) -> Self {
+        Self { title: title.to_owned(), ..self }
+    }
+
+    /// Changes the number of members, the duration, or both.
+    ///
+    /// # Errors
+    ///
+    /// [`SizeError`] if the size is impossible, or if a fault names a member that no longer exists.
+    pub fn resized(
+        mut self,
+        nodes: Option<usize>,
+        duration: Option<Duration>,
+    ) -> Result<Self, SizeError> {
+        self.nodes = nodes.unwrap_or(self.nodes);
+        self.duration = duration.unwrap_or(self.duration);
+        self.check()?;
+        Ok(self)
+    }
+
+    /// Switches one safeguard off, to show what breaks without it.
+    ///
+    /// # Errors
+    ///
+    /// [`UnknownSafeguard`] suggests the most similar name.
+    pub fn without(self, name: &str) -> Result<Self, UnknownSafeguard> {
+        let safeguards = process::without(self.safeguards, name).ok_or_else(|| {
+            let nearest =
+                process::safeguard_names().min_by_key(|known| strsim::levenshtein(known, name));
+            UnknownSafeguard { name: name.to_owned(), nearest: nearest.unwrap_or_default() }
+        })?;
+        Ok(Self { safeguards, ..self })
+    }
+
+    fn check(&self) -> Result<(), SizeError> {
+        let nodes = self.nodes;
+        if !(1..=HOSTS_MAX / 2).contains(&nodes) {
+            return Err(SizeError::Nodes { nodes });
+        }
+        if self.duration.is_zero() || self.duration > DURATION_MAX {
+            return Err(SizeError::Duration);
+        }
+        let Faults::Planned(faults) = &self.faults else { return Ok(()) };
+        for fault in faults {
+            let mut highest = None;
+            fault.map(|targets| highest = highest.max(targets.highest()));
+            if let Some(missing) = highest.filter(|highest| *highest >= nodes) {
+                return Err(SizeError::Missing { fault: fault.kind.name, missing, nodes });
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the hosts run programs and report them as services.
+    pub(super) const fn has_programs(&self) -> bool {
+        matches!(self.faults, Faults::Random(Draw::Services))
+    }
+
+    /// Returns when the first planned fault begins and ends (s).
+    pub(super) fn first_fault_s(&self) -> Range<f64> {
+        let first = match &self.faults {
+            Faults::Planned(faults) => faults.first(),
+            Faults::Random(_) => None,
+        };
+        let begin = first.map_or(Duration::ZERO, |fault| fault.at);
+        let end = first.and_then(|fault| Some(fault.at + fault.lasts?)).unwrap_or(self.duration);
+        begin.as_secs_f64()..end.as_secs_f64()
+    }
+
+    /// Returns the faults of one seed, in order of time.
+    pub(super) fn faults(&self, seed: u64) -> Vec<Fault> {
+        let mut dice = Dice::new(seed, 1);
+        let mut faults = match &self.faults {
+            Faults::Random(Draw::Mixed) => mixed::draw(self.nodes, self.duration, &mut dice),
+            Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut dice),
+            Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut dice),
+            Faults::Planned(planned) => {
+                let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut dice);
+                planned.iter().map(|fault| fault.map(&mut resolve)).collect()
+            }
+        };
+        faults.sort_by_key(|fault| fault.at);
+        faults
+    }
+}

@@ -1,0 +1,341 @@
+//! Datagrams of kind 17: the records of members.
+//!
+//! A packet and a record are both lists of (type, length, value). Readers skip types that they do
+//! not know, and forward a record as the bytes that its owner wrote.
+
+use std::num::NonZeroU16;
+
+use bincode::{Decode, Encode};
+
+use super::body::{self, DecodeBodyError};
+use super::bounded::{Labels, List};
+use super::report::Query;
+use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
+use super::trial::{PORTS_MAX, Trial};
+use crate::ident::{Incarnation, Name, NodeId};
+
+/// The most bytes of a record or a filter in one datagram.
+pub(crate) const CHUNK_BYTES: usize = 1_000;
+/// The most hosts that one member checks.
+pub(crate) const CHECKED_MAX: usize = 16;
+/// The most chunks of one record. The longest record of this version needs all.
+const CHUNKS_MAX: u8 = 8;
+/// The room for the messages of all services in one record (bytes).
+const MESSAGES_BYTES: usize = 720;
+/// The start of the padding of a [`Query`] that offers records. Older agents ignore the padding.
+const OFFER: &[u8] = b"records";
+
+type Fields = Vec<(u8, Vec<u8>)>;
+/// What version 0.2.0 lacks of a service: finer reason, evidence, port, maintenance and message.
+type Details = (u8, Option<bool>, u16, u32, Vec<u8>);
+
+/// Orders the records of one member.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub(crate) struct Version {
+    pub(crate) incarnation: Incarnation,
+    pub(crate) counter: u32,
+}
+
+/// What a member says about itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub(crate) struct Content {
+    /// The version of its agent.
+    pub(crate) agent: Option<Name>,
+    /// Its labels, if they changed after its start.
+    pub(crate) labels: Option<Labels>,
+    pub(crate) services: Vec<Service>,
+    /// What its checks of other hosts found.
+    pub(crate) checks: Vec<(NodeId, Check)>,
+    /// Whether it checks the host of any absent member, and writes `trials`.
+    pub(crate) is_witness: bool,
+    /// Whether the host check works for its own host.
+    pub(crate) is_reached: bool,
+    /// Whether its next absence is maintenance.
+    pub(crate) in_maintenance: bool,
+    /// The details of its checks of absent members.
+    pub(crate) trials: Vec<Trial>,
+    /// The absent members without services whose hosts it asks the witnesses to check.
+    pub(crate) asks: Vec<NodeId>,
+}
+
+/// A result of host checks that other members need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum Check {
+    /// The check fails although the agent is up.
+    Blocked,
+    /// The check worked before, and fails while the agent is absent in this start.
+    Fails(u64),
+    /// The host answers, although another member says that the check fails.
+    Answers,
+}
+
+/// The body of a datagram.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub(crate) struct Packet {
+    /// A hash of the sender's records of all members that are present.
+    pub(crate) digest: u64,
+    /// Asks for the receiver's digest.
+    pub(crate) asks: bool,
+    /// Says that the receiver must acknowledge the chunks and pass them on.
+    pub(crate) is_news: bool,
+    /// Asks for all records that are not in this filter.
+    pub(crate) pull: Option<Filter>,
+    pub(crate) chunks: Vec<Chunk>,
+    pub(crate) acks: Vec<(NodeId, Version)>,
+    /// Says that the receiver's host answers the sender's host check.
+    pub(crate) is_reached: bool,
+}
+
+/// A Bloom filter of records.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Filter {
+    pub(crate) salt: u64,
+    pub(crate) bits: Vec<u8>,
+}
+
+/// A record, or a part of a long one. Members with equal records share a chunk.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Chunk {
+    pub(crate) owners: Vec<(NodeId, Version)>,
+    pub(crate) index: u8,
+    pub(crate) count: u8,
+    pub(crate) bytes: Vec<u8>,
+}
+
+impl Content {
+    /// Returns whether it says only what its agent is. Such a record is never urgent.
+    pub(crate) const fn is_bare(&self) -> bool {
+        self.labels.is_none()
+            && self.services.is_empty()
+            && self.checks.is_empty()
+            && self.trials.is_empty()
+            && self.asks.is_empty()
+            && !self.in_maintenance
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let number = |reason| {
+            let finer = ServiceReason::FINER.into_iter().find(|it| it.0 == reason);
+            let reason = finer.map_or(reason, |it| it.1);
+            (0..).zip(ServiceReason::NUMBERED).find(|it| it.1 == reason).map_or(u8::MAX, |it| it.0)
+        };
+        let services = self.services.iter();
+        let services = services.map(|it| (&it.name, number(it.reason), it.code, it.changes));
+        let fields = [
+            self.agent.as_ref().map(|agent| (1, bytes(agent))),
+            self.labels.as_ref().map(|labels| (2, bytes(labels))),
+            list(3, &services.collect::<Vec<_>>()),
+            list(4, &self.checks),
+            list(5, &details(&self.services)),
+            list(6, &self.trials),
+            list(7, &self.asks),
+            self.is_witness.then_some((8, Vec::new())),
+            self.is_reached.then_some((9, Vec::new())),
+            self.in_maintenance.then_some((10, Vec::new())),
+        ];
+        bytes(&fields.into_iter().flatten().collect::<Fields>())
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+        let (mut content, mut details) = (Self::default(), Vec::<Details>::new());
+        for (kind, value) in body::decode::<Fields>(bytes)? {
+            match kind {
+                1 => content.agent = Some(body::decode(&value)?),
+                2 => content.labels = Some(body::decode(&value)?),
+                3 => content.services = decode_services(&value)?,
+                4 => content.checks = body::decode(&value)?,
+                5 => details = body::decode(&value)?,
+                6 => content.trials = body::decode(&value)?,
+                7 => content.asks = body::decode(&value)?,
+                8 => content.is_witness = true,
+                9 => content.is_reached = true,
+                10 => content.in_maintenance = true,
+                _of_a_later_version => {}
+            }
+        }
+        content.services.iter_mut().zip(details).for_each(|(it, details)| refine(it, details));
+        let hosts = content.checks.len().max(content.trials.len()).max(content.asks.len());
+        let ports: usize = content.trials.iter().map(|it| it.ports.len()).sum();
+        (hosts <= CHECKED_MAX && ports <= PORTS_MAX).then_some(content).ok_or(DecodeBodyError)
+    }
+}
+
+fn decode_services(bytes: &[u8]) -> Result<Vec<Service>, DecodeBodyError> {
+    let list: List<(Name, u8, u8, u8), SERVICES_MAX> = body::decode(bytes)?;
+    if !list.as_slice().is_sorted_by(|a, b| a.0 < b.0) {
+        return Err(DecodeBodyError);
+    }
+    let services = list.as_slice().iter().cloned().map(|(name, number, code, changes)| {
+        let reason = ServiceReason::NUMBERED.get(usize::from(number)).copied();
+        Service { code, changes, ..Service::new(name, reason.unwrap_or(ServiceReason::Outdated)) }
+    });
+    Ok(services.collect())
+}
+
+/// Returns the details of all services, if any has some. Messages without room are left out.
+fn details(services: &[Service]) -> Vec<Details> {
+    let mut room = MESSAGES_BYTES;
+    let of = |it: &Service| {
+        let finer = (1..).zip(ServiceReason::FINER).find(|(_, finer)| finer.0 == it.reason);
+        let message = if it.message.len() <= room { it.message.as_bytes() } else { &[] };
+        room -= message.len();
+        let port = it.port.map_or(0, NonZeroU16::get);
+        (finer.map_or(0, |it| it.0), it.failed, port, it.maintenance_s, message.to_vec())
+    };
+    let all: Vec<Details> = services.iter().map(of).collect();
+    if all.iter().all(|it| *it == Details::default()) { Vec::new() } else { all }
+}
+
+fn refine(it: &mut Service, (finer, failed, port, maintenance_s, message): Details) {
+    let finer = (1..).zip(ServiceReason::FINER).find(|(number, _)| *number == finer);
+    it.reason = finer.map_or(it.reason, |(_, finer)| finer.0);
+    (it.failed, it.port, it.maintenance_s) = (failed, NonZeroU16::new(port), maintenance_s);
+    it.message = plain_text(&String::from_utf8_lossy(&message));
+}
+
+impl Packet {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let fields = [
+            self.asks.then_some((1, Vec::new())),
+            self.is_news.then_some((2, Vec::new())),
+            self.pull.as_ref().map(|filter| (3, bytes(filter))),
+            list(4, &self.chunks),
+            list(5, &self.acks),
+            self.is_reached.then_some((6, Vec::new())),
+        ];
+        bytes(&(self.digest, fields.into_iter().flatten().collect::<Fields>()))
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+        let (digest, fields): (u64, Fields) = body::decode(bytes)?;
+        let mut packet = Self { digest, ..Self::default() };
+        for (kind, value) in fields {
+            match kind {
+                1 => packet.asks = true,
+                2 => packet.is_news = true,
+                3 => packet.pull = Some(body::decode(&value)?),
+                4 => packet.chunks = body::decode(&value)?,
+                5 => packet.acks = body::decode(&value)?,
+                6 => packet.is_reached = true,
+                _of_a_later_version => {}
+            }
+        }
+        let is_legal = |it: &Chunk| {
+            it.index < it.count && it.count <= CHUNKS_MAX && it.bytes.len() <= CHUNK_BYTES
+        };
+        packet.chunks.iter().all(is_legal).then_some(packet).ok_or(DecodeBodyError)
+    }
+}
+
+/// Returns a question to `to` about itself, which offers records. Older agents send a `Report`.
+pub(crate) fn offer(to: NodeId, incarnation: Incarnation) -> Query {
+    let padding = std::array::from_fn(|place| OFFER.get(place).copied().unwrap_or(0));
+    Query { incarnation, subject: to, padding }
+}
+
+pub(crate) fn is_offer(query: &Query) -> bool {
+    query.padding.starts_with(OFFER)
+}
+
+/// Encodes a value. That cannot fail for the types of this file.
+pub(crate) fn bytes(value: &impl Encode) -> Vec<u8> {
+    body::encode(value).unwrap_or_default()
+}
+
+fn list<T: Encode>(kind: u8, elements: &[T]) -> Option<(u8, Vec<u8>)> {
+    (!elements.is_empty()).then(|| (kind, bytes(&elements)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::trial::Outcome;
+
+    #[test]
+    fn the_format_is_stable_and_skips_unknown_fields() {
+        let name = |text: &str| text.parse::<Name>().unwrap();
+        let pg = Service { code: 9, changes: 2, ..Service::new(name("pg"), ServiceReason::Killed) };
+        let content = Content { agent: Some(name("1")), services: vec![pg], ..Content::default() };
+        let fields = [1, 2, 1, b'1', 3, 7, 1, 2, b'p', b'g', 5, 9, 2];
+        assert_eq!(content.encode(), [&[2][..], &fields].concat());
+        assert_eq!(Content::decode(&[&[3, 99, 1, 0][..], &fields].concat()), Ok(content));
+        let packet = Packet { digest: 7, asks: true, ..Packet::default() };
+        assert_eq!(packet.encode(), [7, 1, 1, 0]);
+        assert_eq!(Packet::decode(&[7, 2, 99, 1, 0, 1, 0]), Ok(packet));
+    }
+
+    #[test]
+    fn a_finer_reason_is_the_nearest_one_for_older_agents() {
+        for (finer, nearest) in ServiceReason::FINER {
+            let services = vec![Service::new("a".parse().unwrap(), finer)];
+            let content = Content { services, ..Content::default() };
+            let mut fields: Fields = body::decode(&content.encode()).unwrap();
+            assert_eq!(Content::decode(&bytes(&fields)), Ok(content));
+            fields.retain(|field| field.0 <= 4);
+            assert_eq!(Content::decode(&bytes(&fields)).unwrap().services[0].reason, nearest);
+            assert_eq!(finer.state(), nearest.state());
+        }
+    }
+
+    #[test]
+    fn the_longest_record_fits_into_its_chunks() {
+        let name = |number: usize| format!("{number:064}").parse::<Name>().unwrap();
+        let service = |number| Service {
+            failed: Some(true),
+            port: Some(NonZeroU16::MAX),
+            maintenance_s: u32::MAX,
+            message: "x".repeat(120),
+            ..Service::new(name(number), ServiceReason::Overdue)
+        };
+        let id = NodeId::from_bits(u128::MAX);
+        let trial = Trial {
+            subject: id,
+            incarnation: Incarnation { start: u64::MAX, refutation: u32::MAX },
+            is_outsider: true,
+            hears: true,
+            host: Outcome::Lost,
+            ports: vec![(NonZeroU16::MAX, Outcome::Lost); PORTS_MAX / CHECKED_MAX],
+        };
+        let labels = (0..8).map(|it| (it.to_string().parse().unwrap(), "x".repeat(31)));
+        let content = Content {
+            agent: Some("10.10.10".parse().unwrap()),
+            labels: Some(Labels::new(labels.collect()).unwrap()),
+            services: (0..SERVICES_MAX).map(service).collect(),
+            checks: vec![(id, Check::Fails(u64::MAX)); CHECKED_MAX],
+            trials: vec![trial; CHECKED_MAX],
+            asks: vec![id; CHECKED_MAX],
+            is_witness: true,
+            is_reached: true,
+            in_maintenance: true,
+        };
+        let bytes = content.encode();
+        assert!(bytes.len() <= usize::from(CHUNKS_MAX) * CHUNK_BYTES, "{}", bytes.len());
+        assert_eq!(Content::decode(&bytes).unwrap().trials, content.trials);
+    }
+
+    /// Method: these datagrams were captured between agents of the release.
+    #[test]
+    fn records_of_4bf7314_are_understood() {
+        let mut contents = Vec::new();
+        for line in include_str!("../../../tests/released/4bf7314/records.txt").lines() {
+            let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
+            let datagram: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
+            let body = crate::wire::Envelope::parse_any(&datagram).unwrap().body;
+            let packet = Packet::decode(body).unwrap();
+            assert_eq!(packet.encode(), body);
+            contents.extend(packet.chunks.iter().map(|it| Content::decode(&it.bytes).unwrap()));
+        }
+        let full = contents.iter().find(|content| content.labels.is_some()).unwrap();
+        assert_eq!(full.agent.as_ref().unwrap().as_str(), "0.2.0");
+        let labels = full.labels.iter().flat_map(Labels::iter);
+        assert!(labels.map(|(key, value)| (key.as_str(), value)).eq([("role", "db")]));
+        let services = full.services.iter().map(|it| (it.name.as_str(), it.reason, it.code));
+        assert!(services.eq([
+            ("backup", ServiceReason::Alive, 0),
+            ("broken", ServiceReason::Exited, 3),
+            ("done", ServiceReason::Ended, 0),
+        ]));
+    }
+}

@@ -1,0 +1,260 @@
+//! The state of a service, and the reason for it.
+
+use std::num::NonZeroU16;
+
+use serde::{Deserialize, Serialize};
+
+use crate::ident::Name;
+
+/// The most services on one host.
+pub const SERVICES_MAX: usize = 64;
+/// The longest message of a service.
+const MESSAGE_BYTES_MAX: usize = 120;
+
+/// Whether a service works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ServiceState {
+    /// Its heartbeats arrive at its agent.
+    Up,
+    /// It failed, or its host is unreachable. It is not fenced.
+    Down,
+    /// It ended as planned.
+    Ended,
+    /// It may or may not work.
+    #[serde(other)]
+    Unknown,
+}
+
+/// Why a service is in its state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum ServiceReason {
+    /// Its heartbeats arrive.
+    Alive,
+    /// It ended as planned.
+    Ended,
+    /// It has not shown yet whether it works.
+    Starting,
+    /// It reported a failure.
+    Failed,
+    /// Its process exited with an error.
+    Exited,
+    /// A signal killed its process.
+    Killed,
+    /// Its check exited with an error.
+    CheckFailed,
+    /// Its check did not finish in time.
+    CheckTimeout,
+    /// Its heartbeats stopped.
+    Silent,
+    /// Its agent has restarted, and waits for the next heartbeat.
+    AgentRestarted,
+    /// Its agent is absent, and the host check fails although it worked before.
+    HostUnreachable,
+    /// Its agent is down or away, but its host may work.
+    AgentAbsent,
+    /// Its agent has left the cluster.
+    AgentLeft,
+    /// Its agent is suspect.
+    Suspect,
+    /// The local agent is cut off.
+    CutOff,
+    /// It is not listed any more.
+    Removed,
+    /// It was announced to be back within some time.
+    Maintenance = 17,
+    /// Its program has ended, and has left processes that nobody follows.
+    Detached,
+    /// Its `phi beat` is silent, but its port may still answer.
+    Unreported,
+    /// It is still starting or ended after its interval and its grace time.
+    Overdue,
+    /// Its agent is absent, and its port takes no connections although it did before.
+    PortClosed,
+    /// The local agent has no current record that it understands.
+    #[serde(other)]
+    Outdated = 16,
+}
+
+/// A service as its own agent judges it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Service {
+    pub(crate) name: Name,
+    pub(crate) reason: ServiceReason,
+    /// The exit status or the signal, or 0.
+    pub(crate) code: u8,
+    /// Counts changes of the state, so that others notice those that the rate limit hid.
+    pub(crate) changes: u8,
+    /// Whether there is evidence that it has failed. An older agent or reporter cannot say.
+    pub(crate) failed: Option<bool>,
+    /// Its TCP port.
+    pub(crate) port: Option<NonZeroU16>,
+    /// How long its maintenance lasts from the writing of the record on (s), or 0.
+    pub(crate) maintenance_s: u32,
+    /// What it or its check said last, as [`plain_text`].
+    pub(crate) message: String,
+}
+
+impl Service {
+    /// Returns a service as an agent of version 0.2.0 describes it.
+    pub(crate) const fn new(name: Name, reason: ServiceReason) -> Self {
+        let message = String::new();
+        Self {
+            name,
+            reason,
+            code: 0,
+            changes: 0,
+            failed: None,
+            port: None,
+            maintenance_s: 0,
+            message,
+        }
+    }
+}
+
+/// Returns `text` as one short line, without anything that controls a terminal or reorders text.
+pub(crate) fn plain_text(text: &str) -> String {
+    let is_invisible = |it: char| {
+        it.is_control()
+            || matches!(it, '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}')
+            || matches!(it, '\u{2060}'..='\u{2069}' | '\u{feff}')
+    };
+    // A sequence for colours ends with its first letter.
+    let mut parts = text.split("\x1b[");
+    let first = parts.next();
+    let rest = parts.filter_map(|it| Some(it.split_once(|it: char| it.is_ascii_alphabetic())?.1));
+    let text = first.into_iter().chain(rest).collect::<String>().replace(is_invisible, " ");
+    let mut line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    if line.len() > MESSAGE_BYTES_MAX {
+        while line.len() > MESSAGE_BYTES_MAX - '…'.len_utf8() {
+            line.pop();
+        }
+        line.push('…');
+    }
+    line
+}
+
+impl ServiceState {
+    /// Returns its name, as in all output.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Up => "up",
+            Self::Down => "down",
+            Self::Ended => "ended",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+impl ServiceReason {
+    /// Returns the reason in words. `code` is its exit status or signal.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn why(self, code: Option<u8>) -> String {
+        let text = match self {
+            Self::Alive => "its heartbeats arrive",
+            Self::Ended => "it ended as planned",
+            Self::Starting => "it is starting",
+            Self::Failed => "it reported a failure",
+            Self::Exited => "its process exited",
+            Self::Killed => "its process was killed",
+            Self::CheckFailed => "its check failed",
+            Self::CheckTimeout => "its check did not finish in time",
+            Self::Silent => "its heartbeats stopped",
+            Self::AgentRestarted => "its agent has restarted, and waits for a heartbeat",
+            Self::HostUnreachable => "its host does not answer any more",
+            Self::AgentAbsent => "its agent is absent, but its host may still work",
+            Self::AgentLeft => "its agent has left the cluster",
+            Self::Suspect => "its agent is suspect",
+            Self::CutOff => "this host is cut off",
+            Self::Removed => "it was removed from the list",
+            Self::Maintenance => "it is in maintenance",
+            Self::Detached => "its program has ended, and has left processes behind",
+            Self::Unreported => "its `phi beat` is silent, but its port may still answer",
+            Self::Overdue => "it has not been up within its interval and grace time",
+            Self::PortClosed => "its agent is absent, and its port has closed",
+            Self::Outdated => "its agent has not confirmed its state yet",
+        };
+        let unit = if self == Self::Killed { "by signal" } else { "with status" };
+        code.map_or_else(|| text.to_owned(), |code| format!("{text} {unit} {code}"))
+    }
+
+    /// The reasons in records. The index is the number on the wire, so only append.
+    pub(super) const NUMBERED: [Self; 10] = [
+        Self::Alive,
+        Self::Ended,
+        Self::Starting,
+        Self::Failed,
+        Self::Exited,
+        Self::Killed,
+        Self::CheckFailed,
+        Self::CheckTimeout,
+        Self::Silent,
+        Self::AgentRestarted,
+    ];
+
+    /// The later reasons in records, each with the nearest numbered one for older agents. The
+    /// index plus one is the number on the wire, so only append.
+    pub(super) const FINER: [(Self, Self); 4] = [
+        (Self::Maintenance, Self::Starting),
+        (Self::Detached, Self::Starting),
+        (Self::Unreported, Self::Starting),
+        (Self::Overdue, Self::Silent),
+    ];
+
+    /// Returns the state that follows from this reason.
+    #[must_use]
+    pub const fn state(self) -> ServiceState {
+        match self {
+            Self::Alive => ServiceState::Up,
+            Self::Ended => ServiceState::Ended,
+            Self::Failed
+            | Self::Exited
+            | Self::Killed
+            | Self::CheckFailed
+            | Self::CheckTimeout
+            | Self::Silent
+            | Self::Overdue
+            | Self::PortClosed
+            | Self::HostUnreachable => ServiceState::Down,
+            Self::Starting
+            | Self::AgentRestarted
+            | Self::AgentAbsent
+            | Self::AgentLeft
+            | Self::Suspect
+            | Self::CutOff
+            | Self::Removed
+            | Self::Maintenance
+            | Self::Detached
+            | Self::Unreported
+            | Self::Outdated => ServiceState::Unknown,
+        }
+    }
+
+    /// Returns whether a service can say this about itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_reportable(self) -> bool {
+        self == Self::Detached
+            || Self::NUMBERED.contains(&self)
+                && !matches!(self, Self::Silent | Self::AgentRestarted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_is_one_short_line_of_plain_text() {
+        let text = " \x1b[1;31mno\x1b[0m\tanswer\r\n\u{202e}<b>\x07\u{9b}";
+        assert_eq!(plain_text(text), "no answer <b>");
+        let long = plain_text(&"ä".repeat(100));
+        assert_eq!((long.chars().count(), long.ends_with('…')), (59, true));
+        assert_eq!(plain_text(&long), long);
+    }
+}
