@@ -55,6 +55,17 @@ jobs:
       - run: rustup component add clippy
       - run: .ci/full kubernetes lints
 
+  portable:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/full portable
+
   advisories:
     runs-on: ubuntu-latest
     steps:
@@ -73,3 +84,13 @@ jobs:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
       - run: cargo test --locked -p phi-core --all-features
+      - run: cargo test --locked -p phi-node --lib
+
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 40
+    env:
+      TMPDIR: /tmp # the usual folder is too deep for the paths of sockets
+    steps:
+      - uses: actions/checkout@v5
+      - run: cargo test --locked --no-fail-fast -p phi-agent -p phi-bench

@@ -8,6 +8,7 @@ pub mod api;
 pub mod cli;
 mod diagnosis;
 pub mod settings;
+mod system;
 mod views;
 
 #[cfg(feature = "sim")]

@@ -25,6 +25,9 @@ use nix::sys::stat::Mode;
 use nix::unistd::{Group, Pid, getgid, mkfifo};
 use tempfile::TempDir;
 
+/// Whether agents learn that a port is refused.
+const HAS_REFUSALS: bool = cfg!(all(target_os = "linux", not(phi_portable)));
+
 /// The maximum wait for anything. No test needs nearly as long.
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -204,7 +207,8 @@ fn an_agent_is_away_after_a_signal() {
 /// agent could confirm it. After a restart, the agent is `up` with a new incarnation.
 #[test]
 fn a_killed_process_and_its_restart_are_reported() {
-    let one = Running::start("one", &["--tolerate-pause", "1h"]);
+    let (pause, reason) = if HAS_REFUSALS { ("1h", "refused") } else { ("1s", "silent") };
+    let one = Running::start("one", &["--tolerate-pause", pause]);
     let seed = one.addr();
     let mut two = Running::start("two", &["--seed", &seed]);
     assert_eq!(one.next_event()["event"], "up");
@@ -213,7 +217,7 @@ fn a_killed_process_and_its_restart_are_reported() {
     let down = std::iter::repeat_with(|| one.next_event()).find(|event| event["event"] == "down");
     let down = down.expect("the kill is noticed");
     assert!(down["phi"].is_number(), "it was watched: {down}");
-    assert_eq!((&down["reason"], &down["confirmed"]), (&"refused".into(), &false.into()));
+    assert_eq!((&down["reason"], &down["confirmed"]), (&reason.into(), &false.into()));
     assert_eq!(down["accused_by"][0], "one");
     let dir = two.dir.path().display().to_string();
     let again = Running::start("two", &["--seed", &seed, "--state-dir", &dir]);
@@ -561,10 +565,22 @@ fn a_dead_member_is_explained() {
     assert!(text.starts_with("three  DOWN since "), "`phi` alone: {text}");
     assert_eq!(bare.status.code(), Some(4));
     let (code, text, _) = ask(&["status", "three"]);
-    let words = ["three  DOWN since ", "role=db", "the agent has ended, the host lives"];
-    let more = ["last heartbeat", "Do    ssh three systemctl status phi"];
+    let (why, advice, line) = if HAS_REFUSALS {
+        (
+            "the agent has ended, the host lives",
+            "Do    ssh three systemctl status phi",
+            "  DOWN  port refused",
+        )
+    } else {
+        (
+            "hangs or has ended, or its UDP is blocked",
+            "Do    ssh three phi: ",
+            "  DOWN  the host answers",
+        )
+    };
+    let (words, more) = (["three  DOWN since ", "role=db", why], ["last heartbeat", advice]);
     assert!(code == 4 && words.iter().chain(&more).all(|word| text.contains(word)), "{text}");
-    assert!(text.find("last heartbeat") < text.find("  DOWN  port refused"), "{text}");
+    assert!(text.find("last heartbeat") < text.find(line), "{text}");
     check_lists(ask);
 }
 
@@ -882,7 +898,8 @@ fn the_address_to_listen_on_can_be_a_network() {
 fn a_seed_that_does_not_answer_is_named() {
     let one = Running::start("one", &["--seed", "127.0.0.1:1", "--seed", "no-host.invalid"]);
     one.logged(&["no-host.invalid", "cannot be resolved"]);
-    one.logged(&["127.0.0.1:1", "refused the port"]); // after several attempts
+    let problem = if HAS_REFUSALS { "refused the port" } else { "does not answer" };
+    one.logged(&["127.0.0.1:1", problem]); // after several attempts
     let (_, text, _) = outcome(&["status", "--socket", &one.socket()]);
     assert!(text.contains("the seed 127.0.0.1:1 does not answer"), "{text}");
 }
@@ -891,6 +908,7 @@ fn a_seed_that_does_not_answer_is_named() {
 ///
 /// Method: allow it no more files than it has, and open connections until it accepts none.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs procfs")]
 fn a_lack_of_file_descriptors_does_not_stop_the_heartbeats() {
     let one = Running::start("one", &[]);
     let two = Running::start("two", &["--seed", &one.addr()]);

@@ -35,7 +35,8 @@ const CORE: &[&[&str]] = &[
 ];
 const NODE: &[&[&str]] =
     &[&["ident"], &["wire"], &["seal"], &["proto"], &["services"], &["driver", "sim"]];
-const AGENT: &[&[&str]] = &[&["views"], &["diagnosis"], &["api"], &["settings"], &["cli"]];
+const AGENT: &[&[&str]] =
+    &[&["system", "views"], &["diagnosis"], &["api"], &["settings"], &["cli"]];
 
 /// Imports that close a cycle and are tolerated. Remove entries; add none.
 const BACK_EDGES: &[(&str, &str)] = &[

@@ -7,8 +7,6 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt, chown};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 
-use nix::sys::socket::getsockopt;
-use nix::sys::socket::sockopt::PeerCredentials;
 use nix::sys::stat::{Mode, fchmod};
 use nix::unistd::Group;
 use socket2::{Domain, SockAddr, Socket, Type};
@@ -153,11 +151,12 @@ impl Drop for ApiListener {
 
 /// Creates a socket that only its owner and group can ever use.
 ///
-/// Linux gives the new file the mode of the descriptor, less the umask. The second change restores
-/// what the umask took. The umask itself stays: it applies to all threads of the process.
+/// Linux gives the new file the mode of the descriptor, less the umask. The second change sets
+/// the final mode. The umask itself stays: it applies to all threads of the process.
+/// Other systems rely on the order: no client can connect before `listen`.
 fn bind_private(path: &Path) -> io::Result<UnixListener> {
     let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
-    fchmod(&socket, Mode::from_bits_truncate(MODE))?;
+    let _only_linux_can = fchmod(&socket, Mode::S_IRUSR | Mode::S_IWUSR);
     socket.bind(&SockAddr::unix(path)?)?;
     fs::set_permissions(path, fs::Permissions::from_mode(MODE))?;
     socket.listen(BACKLOG)?;
@@ -170,8 +169,7 @@ fn bind_private(path: &Path) -> io::Result<UnixListener> {
 fn check_stale(path: &Path) -> Result<(), BindSocketError> {
     match UnixStream::connect(path) {
         Ok(served) => {
-            let peer = getsockopt(&served, PeerCredentials).ok();
-            let pid = peer.map(|peer| peer.pid().to_string());
+            let pid = crate::system::peer_pid(&served).map(|pid| pid.to_string());
             Err(BindSocketError::InUse { path: path.to_owned(), pid })
         }
         Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Ok(()),

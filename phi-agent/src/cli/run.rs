@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::sync::{mpsc, oneshot};
@@ -79,7 +78,7 @@ pub(super) fn ignored_variables() -> Vec<String> {
 
 async fn try_run(args: RunArgs) -> Result<(), Exit> {
     if args.exit_with_parent {
-        prctl::set_pdeathsig(Signal::SIGTERM)
+        crate::system::end_with_parent()
             .map_err(|error| Exit::Failed(format!("cannot watch the parent process: {error}")))?;
     }
     let sources = sources(args.config.as_ref(), args.flags.clone())?;

@@ -58,8 +58,9 @@ pub(crate) fn reason(why: &WhyView) -> &str {
         Some(Reason::Refused) => {
             "port refused: the agent has ended, the host lives (or a firewall rejects it)"
         }
+        // Observers that get no refusals cannot tell an ended agent from one that hangs.
         Some(Reason::Silent) if why.host_answers => {
-            "the host answers, the agent hangs or its UDP is blocked"
+            "the host answers, the agent hangs or has ended, or its UDP is blocked"
         }
         Some(Reason::Silent) => SILENT,
         Some(Reason::Deaf) => "does not hear the others",
@@ -97,7 +98,7 @@ pub(crate) fn advice(member: &MemberView) -> String {
             format!("ssh {host} systemctl start phi")
         }
         _ if host_answers => {
-            format!("ssh {host} phi: it says there whether the agent hangs or is blocked")
+            format!("ssh {host} phi: it says there what is wrong with the agent")
         }
         Some(Reason::Deaf) => format!("let UDP port {port} pass from the others to {host}"),
         Some(Reason::Silent | Reason::DidNotReturn | Reason::Missing | Reason::Unknown(_))

@@ -10,17 +10,19 @@
 use std::env;
 use std::fs::{self, DirBuilder, Metadata};
 use std::io;
+use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use nix::libc::sockaddr_un;
 use nix::unistd::{Uid, geteuid};
 use thiserror::Error;
 
 /// The longest path that a Unix socket can have (bytes).
 ///
-/// Source: unix(7), `sun_path` without the final NUL.
-const PATH_BYTES_MAX: usize = 107;
+/// Source: unix(7), `sun_path` without the final NUL. That is 107 on Linux, and 103 on macOS.
+const PATH_BYTES_MAX: usize = size_of::<sockaddr_un>() - offset_of!(sockaddr_un, sun_path) - 1;
 
 const FILE_NAME: &str = "phi.sock";
 

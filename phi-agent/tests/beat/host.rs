@@ -30,7 +30,7 @@ pub(crate) fn until(what: &str, mut is_so: impl FnMut() -> bool) {
 
 pub(crate) fn is_running(pid: Pid) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"));
-    stat.is_ok_and(|stat| !stat.contains(") Z "))
+    stat.map_or_else(|_no_procfs| kill(pid, None).is_ok(), |stat| !stat.contains(") Z "))
 }
 
 pub(crate) fn send(pid: Pid, signal: Signal) {

@@ -7,6 +7,7 @@ const SCENES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/beat/scenes.py"
 /// Method: `scenes.py` plays each scene, and prints what was seen. `sign` shows that the scene has
 /// done its work.
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn programs_see_the_same_with_and_without_phi_beat() {
     let host = Host::start();
     for (scene, sign) in [

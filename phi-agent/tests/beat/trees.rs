@@ -11,6 +11,7 @@ const SH: &str = "--every 100ms -- sh -c";
 const DAEMON: &str = "setsid sh -c 'echo $$; sleep 99 & echo $!; exec sleep 99' &";
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_program_that_puts_itself_in_the_background_is_unknown() {
     let host = Host::start();
     let mut beat = host.beat(SH, DAEMON);
@@ -22,6 +23,7 @@ fn a_program_that_puts_itself_in_the_background_is_unknown() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn forking_follows_a_daemon_to_its_crash_or_its_stop() {
     for end in ["failed", "ended"] {
         let host = Host::start();
@@ -38,6 +40,7 @@ fn forking_follows_a_daemon_to_its_crash_or_its_stop() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn forking_outlives_a_helper_that_fails() {
     let host = Host::start();
     let mut beat =
@@ -50,6 +53,7 @@ fn forking_outlives_a_helper_that_fails() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_stop_reaches_the_server_behind_a_script() {
     let host = Host::start();
     let mut beat = host.beat(SH, "sh -c 'echo $$; exec sleep 99'; echo done");
@@ -61,6 +65,7 @@ fn a_stop_reaches_the_server_behind_a_script() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_process_that_remains_gets_one_sigterm_and_prevents_any_verdict() {
     let script = "echo $$; sh -c 'trap \"echo term\" TERM; echo $$; while :; do sleep 1; done'; :";
     for (signal, state) in [(SIGKILL, "down"), (SIGTERM, "unknown")] {
@@ -80,6 +85,7 @@ fn a_process_that_remains_gets_one_sigterm_and_prevents_any_verdict() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_crash_spares_a_process_in_another_session() {
     let host = Host::start();
     let mut beat = host.beat(SH, "setsid sh -c 'echo $$; exec sleep 99' & read _; exit 3");
@@ -88,6 +94,12 @@ fn a_crash_spares_a_process_in_another_session() {
     assert_eq!(beat.end().code(), Some(3));
     assert!(is_running(other));
     assert_eq!(host.state(), "down");
+}
+
+#[cfg(any(not(target_os = "linux"), phi_portable))]
+#[test]
+fn forking_is_refused_where_a_daemon_cannot_be_followed() {
+    assert_eq!(Host::start().code("beat job --forking -- true"), 1);
 }
 
 #[test]
@@ -102,6 +114,7 @@ fn older_children_are_not_part_of_the_program() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn orphans_are_reaped() {
     let host = Host::start();
     let mut beat = host.beat(SH, "(sleep 0.2 & echo $!); exec sleep 99");
@@ -119,7 +132,8 @@ fn the_loss_of_phi_beat_is_no_failure() {
     send(beat.pid(), SIGKILL);
     host.until("down");
     host.stays("down");
-    assert!(is_running(worker) && !is_running(main));
+    assert!(is_running(worker));
+    assert_eq!(is_running(main), cfg!(any(not(target_os = "linux"), phi_portable)));
 }
 
 #[test]

@@ -48,6 +48,7 @@ fn a_hang_is_a_failure_and_shows_the_status() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_program_that_drops_root_can_still_feed() {
     if !geteuid().is_root() {
         return;
@@ -74,11 +75,14 @@ fn another_user_cannot_notify() {
     beat.say("print(os.environ['NOTIFY_SOCKET'], flush=True)");
     let mut other = host.command("python3");
     let mut other = Run::start(other.args(["-c", PROGRAM]).env("NOTIFY_SOCKET", beat.line()));
-    run(&mut other, "os.setuid(65534); notify('WATCHDOG=trigger')");
+    // With the fallbacks, the folder keeps other users out.
+    run(&mut other, "os.setuid(65534)");
+    run(&mut other, "os.path.exists(os.environ['NOTIFY_SOCKET']) and notify('WATCHDOG=trigger')");
     host.stays("up");
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn the_watchdog_needs_no_temporary_folder() {
     let host = Host::start();
     let mut beat = Run::start(host.phi(WORDS).arg(PROGRAM).env("TMPDIR", "/proc"));
@@ -87,6 +91,7 @@ fn the_watchdog_needs_no_temporary_folder() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_service_that_is_stopping_has_not_ended() {
     let host = Host::start();
     let mut beat = start(&host);
@@ -136,6 +141,7 @@ fn a_program_can_ask_for_more_time() {
 }
 
 #[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn mainpid_names_the_process_that_counts() {
     let host = Host::start();
     let mut beat = start(&host);

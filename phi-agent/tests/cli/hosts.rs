@@ -87,11 +87,15 @@ fn by_default_an_agent_serves_both_families_at_its_own_addresses() {
         assert_eq!(both.until("up", "addr"), bind);
         assert_eq!(peer.until("up", "addr"), format!("{ip}:16180"));
         drop(peer);
-        assert_eq!(both.until("down", "reason"), "refused");
+        assert_eq!(
+            both.until("down", "reason"),
+            if crate::HAS_REFUSALS { "refused" } else { "silent" }
+        );
     }
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs 127.0.0.9")]
 fn a_seed_on_a_secondary_address_lists_itself_there() {
     let one = Running::start("one", &["--bind", "127.0.0.9:0"]);
     let addr = one.addr();

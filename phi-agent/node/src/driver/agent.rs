@@ -8,7 +8,6 @@ use thiserror::Error;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
-use super::drops::DropCounter;
 use super::ending::AbortOnPanic;
 use super::history::Recent;
 use super::host_check::HostChecks;
@@ -24,6 +23,7 @@ use super::seeds::Seed;
 use super::services::Services;
 use super::socket::{BindError, Inbox, Socket};
 use super::state_dir::{State, StateDir};
+use super::system::DropCounter;
 use super::{clock, entropy, services_file};
 use crate::ident::NodeId;
 use crate::proto::{Event, ForgetError, Heard, Node, SEEDS_MAX};

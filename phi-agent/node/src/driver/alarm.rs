@@ -1,37 +1,21 @@
-//! Wakes the loop at an exact time, with a timer of the kernel (`timerfd`).
+//! Wakes the loop at an exact time, with a timer of the kernel where there is one.
 //!
 //! Tokio's own timers need more wake-ups. They have a resolution of one millisecond, wake up once
 //! when they are set, and again on the way to the deadline. An agent sets eight alarms a second, so
 //! these were most of its wake-ups.
 
 use std::io;
-use std::os::fd::AsFd;
-use std::time::Duration;
 
-use nix::sys::time::TimeSpec;
-use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
 use phi_core::Timestamp;
-use tokio::net::unix::pipe;
 
 use super::clock;
+use super::system::Timer;
 
 /// The one alarm of the loop. It falls back to tokio's timers if the kernel provides no timer.
 #[derive(Debug, Default)]
 pub(super) struct Alarm {
     timer: Option<Timer>,
     set_to: Option<Timestamp>,
-}
-
-/// A timer of the kernel that tokio can wait for.
-///
-/// It is registered as a pipe. That works because tokio only waits until a descriptor is readable,
-/// and a timer becomes readable when it expires. `AsyncFd` would be the obvious type, but its
-/// constructors are `unsafe` or deprecated as unsound, and this workspace forbids unsafe code.
-#[derive(Debug)]
-struct Timer {
-    timer: TimerFd,
-    /// A second descriptor of `timer`.
-    expired: pipe::Receiver,
 }
 
 impl Alarm {
@@ -62,32 +46,10 @@ impl Alarm {
     }
 }
 
-impl Timer {
-    fn new() -> io::Result<Self> {
-        let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
-        let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, flags)?;
-        let second = timer.as_fd().try_clone_to_owned()?;
-        Ok(Self { timer, expired: pipe::Receiver::from_owned_fd_unchecked(second)? })
-    }
-
-    fn set(&self, deadline: Timestamp) -> io::Result<()> {
-        // A time of 0 would switch the timer off.
-        let at = TimeSpec::from(Duration::from_nanos(deadline.as_nanos().max(1)));
-        Ok(self.timer.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)?)
-    }
-
-    /// Waits until the timer has expired since the last call.
-    async fn expired(&self) -> io::Result<()> {
-        self.expired.readable().await?;
-        // Makes tokio wait for the next expiry. Setting the timer again resets it, so it is never
-        // read, which saves a system call.
-        let _cleared = self.expired.try_io(|| Err::<(), _>(io::ErrorKind::WouldBlock.into()));
-        Ok(())
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn after(milliseconds: u64) -> Timestamp {

@@ -1,16 +1,18 @@
 //! Reads the clock. No other file of the agent does so.
 //!
-//! All times are from `CLOCK_MONOTONIC`: nanoseconds since the start of the host.
+//! All times are monotonic: nanoseconds since the start of the host, or on Windows since the first
+//! reading in this process.
 
 use std::time::{Duration, SystemTime};
 
-use nix::time::{ClockId, clock_gettime};
 use phi_core::Timestamp;
 
-/// Returns the current time. All processes of a host share this clock.
+use super::system;
+
+/// Returns the current time. Except on Windows, all processes of a host share this clock.
 #[must_use]
 pub fn now() -> Timestamp {
-    Timestamp::ORIGIN.saturating_add(read(ClockId::CLOCK_MONOTONIC))
+    Timestamp::ORIGIN.saturating_add(system::monotonic())
 }
 
 /// Returns the wall-clock time of `then`, for people. It is off by every change of the wall clock
@@ -18,7 +20,7 @@ pub fn now() -> Timestamp {
 #[must_use]
 pub fn wall_time(then: Timestamp) -> SystemTime {
     let ago = Duration::from(now().saturating_since(then));
-    SystemTime::UNIX_EPOCH + read(ClockId::CLOCK_REALTIME).saturating_sub(ago)
+    SystemTime::UNIX_EPOCH + wall().saturating_sub(ago)
 }
 
 /// Waits until `deadline`, and never returns earlier.
@@ -46,7 +48,7 @@ impl StampConverter {
     /// Returns a converter for datagrams that arrived between `last_drain` and now.
     pub(super) fn new(last_drain: Timestamp) -> Self {
         let now = now();
-        let wall = read(ClockId::CLOCK_REALTIME);
+        let wall = wall();
         Self { now, wall, longest_wait: now.saturating_since(last_drain).into() }
     }
 
@@ -63,14 +65,10 @@ impl StampConverter {
 }
 
 #[expect(clippy::disallowed_methods, reason = "this is the clock")]
-fn read(clock: ClockId) -> Duration {
-    // This fails only for clocks that do not exist, and Linux has both.
-    let time = clock_gettime(clock).map_or(Duration::ZERO, Duration::from);
+fn wall() -> Duration {
+    let time = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     #[cfg(test)]
-    if clock == ClockId::CLOCK_REALTIME {
-        let (late, early) = WRONG_BY.get();
-        return time.saturating_sub(late) + early;
-    }
+    let time = time.saturating_sub(WRONG_BY.get().0) + WRONG_BY.get().1;
     time
 }
 

@@ -3,6 +3,10 @@
 //! No process listens there, so a living kernel refuses at once, even if the agent hangs. Every
 //! other result means nothing, because firewalls and proxies may answer in the name of a host.
 //!
+//! Windows repeats a refused connect for a second or two, so its checks usually expire. They get no
+//! more time. The node counts a check as lost when the next one is due, so late answers could make
+//! it trust the check, and then call a living host failed.
+//!
 //! For the port of a service, it is the other way round: only a connection counts.
 
 use std::io;

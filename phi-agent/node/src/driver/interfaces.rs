@@ -2,8 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
-use nix::ifaddrs::getifaddrs;
-
+use super::system;
 use crate::proto::Node;
 
 /// An address of this host.
@@ -34,16 +33,10 @@ pub(super) fn unmapped(mut addr: SocketAddr) -> SocketAddr {
 /// interface comes first.
 #[must_use]
 pub fn local_addrs() -> Vec<LocalAddr> {
-    let interfaces = getifaddrs().inspect_err(|error| {
+    let interfaces = system::addresses().inspect_err(|error| {
         log!(warn, %error, "Cannot list the network interfaces of this host");
     });
-    let addrs = interfaces.into_iter().flatten().filter_map(|found| {
-        let addr = found.address?;
-        let v4 = addr.as_sockaddr_in().map(|addr| IpAddr::V4(addr.ip()));
-        let ip = v4.or_else(|| addr.as_sockaddr_in6().map(|addr| IpAddr::V6(addr.ip())))?;
-        Some(LocalAddr { interface: found.interface_name, ip })
-    });
-    addrs.collect()
+    interfaces.into_iter().flatten().map(|(interface, ip)| LocalAddr { interface, ip }).collect()
 }
 
 /// Returns the address of this host that `peer` sees. No datagram is sent.

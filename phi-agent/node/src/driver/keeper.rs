@@ -195,9 +195,6 @@ fn write(dir: &StateDir, now: Changes, last: Changes) -> (Changes, io::Result<()
 
 #[cfg(test)]
 mod tests {
-    use nix::sys::stat::Mode;
-    use nix::unistd::mkfifo;
-
     use super::*;
     use crate::driver::memory_file::tests::memory;
     use crate::ident::Incarnation;
@@ -241,12 +238,13 @@ mod tests {
     /// Goal: a hanging disk delays no one, not even at the end.
     ///
     /// Method: replace the file with a named pipe. Opening it blocks until a reader opens it too.
+    #[cfg(unix)]
     #[tokio::test]
     async fn a_hanging_disk_is_not_waited_for() {
         let dir = tempfile::tempdir().expect("a directory");
         let keeper = Keeper::start(State::open(dir.path()).expect("new"));
         let pipe = dir.path().join("members.new");
-        mkfifo(&pipe, Mode::S_IRWXU).expect("Linux");
+        nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).expect("Linux");
         for known in 1..100 {
             keeper.save_memory(memory(known));
             tokio::task::yield_now().await;

@@ -6,10 +6,8 @@
 mod agent;
 mod alarm;
 pub mod clock;
-mod drops;
 mod ending;
 mod entropy;
-mod errors;
 mod history;
 mod host_check;
 mod inquiries;
@@ -37,6 +35,7 @@ mod services_file;
 mod socket;
 mod state_dir;
 mod state_error;
+mod system;
 mod unsent;
 
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};

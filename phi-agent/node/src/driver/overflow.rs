@@ -15,26 +15,22 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use nix::libc::{sock_filter, sock_fprog};
-use nix::sys::socket::{setsockopt, sockopt};
 use phi_core::Timestamp;
 
 use super::socket::{Socket, unbound};
+use super::system::PortSharing;
 use crate::wire::{Header, Kind};
 
 /// The most datagrams in one [`PERIOD`]. This bounds the kernel's memory in place of the buffer.
 const DATAGRAMS_MAX: usize = 4_096;
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// `BPF_RET | BPF_K`: choose socket number 0 of the port.
-const CHOOSE_FIRST: sock_filter = sock_filter { code: 0x06, jt: 0, jf: 0, k: 0 };
-
 /// The way around a full send buffer, with its budget.
 #[derive(Debug, Default)]
 pub(super) struct Overflow {
     period_end: Option<Timestamp>,
     sent: usize,
-    has_filter: bool,
+    sharing: PortSharing,
 }
 
 impl Overflow {
@@ -68,22 +64,12 @@ impl Overflow {
 
     fn second_socket(&mut self, first: &Socket) -> io::Result<socket2::Socket> {
         let (second, addr) = unbound(first.reach())?;
-        second.set_reuse_port(true)?;
-        setsockopt(first, sockopt::ReusePort, &true)?;
-        let bound = second.bind(&addr);
-        setsockopt(first, sockopt::ReusePort, &false)?;
-        bound?;
-        // The filter stays with the port for as long as the first socket lives.
-        if !self.has_filter {
-            let mut filter = CHOOSE_FIRST;
-            let program = sock_fprog { len: 1, filter: &raw mut filter };
-            setsockopt(&second, sockopt::AttachReusePortCbpf, &program)?;
-            self.has_filter = true;
-        }
+        self.sharing.bind(&first.as_sock_ref(), &second, &addr)?;
         Ok(second)
     }
 }
 
+#[cfg(all(target_os = "linux", not(phi_portable)))]
 #[cfg(test)]
 mod tests {
     use std::net::UdpSocket;
@@ -153,7 +139,7 @@ mod tests {
     fn check_absent_hosts(bind: &str, live: &str) {
         let socket = Socket::bind(bind.parse().expect("legal")).expect("free");
         // The usual `wmem_max`. Some hosts allow more than this test can fill.
-        setsockopt(&socket, sockopt::SndBuf, &212_992).expect("legal");
+        socket.as_sock_ref().set_send_buffer_size(212_992).expect("legal");
         let peer = UdpSocket::bind(live).expect("free");
         peer.set_read_timeout(Some(Duration::from_secs(30))).expect("legal");
         let live = peer.local_addr().expect("bound");

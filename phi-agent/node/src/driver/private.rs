@@ -3,18 +3,16 @@
 //! The agent keeps lock files in these directories. A user who can open a lock file can also hold
 //! the lock.
 
-use std::fs::{DirBuilder, File, OpenOptions};
+use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
-use nix::fcntl::OFlag;
-use nix::unistd::geteuid;
+use super::system;
 
 /// Creates `path` and its missing parents with `mode`. Existing directories are not changed.
 #[doc(hidden)]
 pub fn make_dir(path: &Path, mode: u32) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(mode).create(path)
+    system::dir_builder(mode).recursive(true).create(path)
 }
 
 /// Opens a file that only the agent's user can read (mode 0600).
@@ -25,15 +23,16 @@ pub fn make_dir(path: &Path, mode: u32) -> io::Result<()> {
 /// runs as root could otherwise overwrite a file that another user chose.
 #[doc(hidden)]
 pub fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
-    let file = options.mode(0o600).custom_flags(OFlag::O_NOFOLLOW.bits()).open(path)?;
+    let file = system::restrict(options).open(path)?;
     let metadata = file.metadata()?;
-    if metadata.is_file() && metadata.uid() == geteuid().as_raw() {
+    if metadata.is_file() && system::is_own(&metadata) {
         return Ok(file);
     }
     let text = format!("{} is not a regular file of this user; remove it", path.display());
     Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
 }
 
+#[cfg(unix)]
 #[cfg(test)]
 mod tests {
     use std::fs;

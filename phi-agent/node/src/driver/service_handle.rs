@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use nix::unistd::geteuid;
 use phi_core::Timestamp;
 use tokio::sync::{oneshot, watch};
 
 use super::agent::{Handle, Stopped};
 use super::runner::Command;
 use super::services::{LiveMember, Request, ServiceEvents, ServiceSnapshot};
+use super::system;
 use crate::ident::Name;
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, ServiceError, ServiceObservation, ServiceReason};
@@ -161,5 +161,5 @@ impl Handle {
 }
 
 fn own(name: &Name, every: Option<Duration>, reason: ServiceReason) -> Beat {
-    Beat { every, ..Beat::own(name.clone(), geteuid().as_raw(), reason) }
+    Beat { every, ..Beat::own(name.clone(), system::user(), reason) }
 }

@@ -6,16 +6,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use nix::errno::Errno;
-use nix::sys::signal::kill;
-use nix::unistd::Pid;
 use phi_core::{Phi, Timestamp};
 use tokio::sync::{broadcast, oneshot, watch};
 
 use super::host_check::{Answer, HostChecks};
 use super::keeper::Keeper;
 use super::services_file::Loaded;
-use super::{clock, interfaces};
+use super::{clock, interfaces, system};
 use crate::ident::{Name, NodeId};
 use crate::proto::Node;
 use crate::services::verdict::{Question, Verdict, Who};
@@ -233,7 +230,7 @@ fn calendar(now: Timestamp) -> Calendar {
 /// Returns whether the process of a reporter may still exist.
 fn runs(reporter: Reporter) -> bool {
     let pid = reporter.pid.filter(|pid| *pid > 0);
-    pid.is_none_or(|pid| kill(Pid::from_raw(pid), None) != Err(Errno::ESRCH))
+    pid.is_none_or(system::may_run)
 }
 
 fn reply<T>(to: oneshot::Sender<T>, answer: T) {

@@ -4,21 +4,18 @@
 
 use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket as StdUdpSocket};
-use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
 
-use nix::sys::socket::{setsockopt, sockopt};
 use phi_core::Timestamp;
 use quinn_udp::{RecvMeta, Transmit, UdpSockRef, UdpSocketState};
-use socket2::{Domain, Protocol, SockAddr, Type};
+use socket2::{Domain, Protocol, SockAddr, SockRef, Type};
 use thiserror::Error;
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
 use super::clock::StampConverter;
-use super::drops::DropCounter;
-use super::errors::{self, Taken};
 use super::interfaces::{Reach, unmapped};
+use super::system::{self, DropCounter, SLOTS};
 
 /// The receive buffer to request (bytes). It holds 10,000 small datagrams, so that none is lost
 /// while this process is paused. The kernel's default holds 250.
@@ -28,8 +25,8 @@ const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
 /// ARP gives up. With its default limits, Linux grants twice the usual size.
 const SEND_BUFFER_BYTES: usize = 1 << 20;
 
-/// How many slots are read with one system call. More would only take memory during a flood.
-const SLOTS: usize = 8;
+// A batch that is not full must mean that the socket is empty.
+const _: () = assert!(SLOTS <= quinn_udp::BATCH_SIZE);
 
 /// The size of one slot (bytes). The kernel may join up to 64 datagrams of one sender in a slot.
 const SLOT_BYTES: usize = 1 << 16;
@@ -37,9 +34,6 @@ const SLOT_BYTES: usize = 1 << 16;
 /// The most datagrams to read at once. Reading them takes about a millisecond. Then the node may
 /// act, and other tasks may run, even during a flood.
 const DATAGRAMS_MAX: usize = 512;
-
-/// The most errors to read at once. The kernel reports about one a second for each destination.
-const ERRORS_MAX: usize = 4_096;
 
 /// A bound socket.
 #[derive(Debug)]
@@ -87,17 +81,20 @@ pub(super) fn unbound(reach: Reach) -> io::Result<(socket2::Socket, SockAddr)> {
     if is_dual_stack {
         addr.set_ip(Ipv6Addr::UNSPECIFIED.into());
     }
-    let (domain, kind) = (Domain::for_address(addr), Type::DGRAM.nonblocking());
-    let socket = socket2::Socket::new(domain, kind, Some(Protocol::UDP))?;
+    let socket = socket2::Socket::new(Domain::for_address(addr), Type::DGRAM, Some(Protocol::UDP))?;
+    socket.set_nonblocking(true)?;
     if addr.is_ipv6() {
         socket.set_only_v6(!is_dual_stack)?;
     }
     Ok((socket, addr.into()))
 }
 
-impl AsFd for Socket {
-    fn as_fd(&self) -> BorrowedFd<'_> {
-        self.io.as_fd()
+/// Asks for a buffer of `bytes`, or else for half as much. Above its limit, Linux grants less, but
+/// macOS refuses.
+fn set_buffer(bytes: usize, set: impl Fn(usize) -> io::Result<()>) -> io::Result<()> {
+    match set(bytes) {
+        Err(_) if bytes > SLOT_BYTES => set_buffer(bytes / 2, set),
+        result => result,
     }
 }
 
@@ -119,19 +116,23 @@ impl Socket {
         let (socket, addr) = unbound(reach)?;
         socket.bind(&addr)?;
         let socket = StdUdpSocket::from(socket);
-        errors::enable(&socket, addr.is_ipv6())?;
+        system::ask_for_refusals(&socket, addr.is_ipv6())?;
         let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
-        // With CAP_NET_ADMIN, this ignores the limit of the host. Otherwise the limit applies.
-        if setsockopt(&socket, sockopt::RcvBufForce, &RECEIVE_BUFFER_BYTES).is_err() {
-            state.set_recv_buffer_size(UdpSockRef::from(&socket), RECEIVE_BUFFER_BYTES)?;
+        let options = SockRef::from(&socket);
+        if !system::force_receive_buffer(&socket, RECEIVE_BUFFER_BYTES) {
+            set_buffer(RECEIVE_BUFFER_BYTES, |bytes| options.set_recv_buffer_size(bytes))?;
         }
-        state.set_send_buffer_size(UdpSockRef::from(&socket), SEND_BUFFER_BYTES)?;
-        let receive_buffer_bytes = state.recv_buffer_size(UdpSockRef::from(&socket))?;
+        set_buffer(SEND_BUFFER_BYTES, |bytes| options.set_send_buffer_size(bytes))?;
+        let receive_buffer_bytes = options.recv_buffer_size()?;
         let drops = DropCounter::of(&socket)?;
         let io = UdpSocket::from_std(socket)?;
         let Reach { local: mut local_addr, is_dual_stack } = reach;
         local_addr.set_port(io.local_addr()?.port());
         Ok(Self { io, state, local_addr, is_dual_stack, receive_buffer_bytes, drops })
+    }
+
+    pub(super) fn as_sock_ref(&self) -> SockRef<'_> {
+        SockRef::from(&self.io)
     }
 
     pub(super) const fn reach(&self) -> Reach {
@@ -165,17 +166,21 @@ impl Socket {
         from: Option<IpAddr>,
         bytes: &[u8],
     ) -> io::Result<()> {
-        self.send_through(self, to, from, bytes)
+        self.send_through(&self.as_sock_ref(), to, from, bytes)
     }
 
     /// Does the same as [`Self::send`] through `io`, which has the same address.
     pub(super) fn send_through(
         &self,
-        io: &impl AsFd,
-        to: SocketAddr,
+        io: &socket2::Socket,
+        mut to: SocketAddr,
         from: Option<IpAddr>,
         bytes: &[u8],
     ) -> io::Result<()> {
+        // Only Linux takes a plain IPv4 address on an IPv6 socket.
+        if let (IpAddr::V4(ip), true) = (to.ip(), self.is_dual_stack) {
+            to.set_ip(ip.to_ipv6_mapped().into());
+        }
         let send = |src_ip| {
             let (ecn, segment_size) = (None, None);
             let transmit = Transmit { destination: to, ecn, contents: bytes, segment_size, src_ip };
@@ -208,7 +213,7 @@ impl Inbox {
 
     /// Waits until there is a datagram or an error to read.
     pub(super) async fn readable(&self) {
-        if let Err(error) = self.socket.io.ready(Interest::READABLE | Interest::ERROR).await {
+        if let Err(error) = self.socket.io.ready(system::INTEREST).await {
             log!(debug, %error, "Cannot wait for the socket");
             tokio::task::yield_now().await;
         }
@@ -217,18 +222,7 @@ impl Inbox {
     /// Reads all refusals that have arrived. Calls `refused` for each one with the destination of
     /// the refused datagram and its first bytes.
     pub(super) fn read_refusals(&self, mut refused: impl FnMut(SocketAddr, &[u8])) {
-        let io = &self.socket.io;
-        for _ in 0..ERRORS_MAX {
-            match io.try_io(Interest::ERROR, || errors::take(io)) {
-                Ok(Taken::Refused(to, quoted)) => refused(unmapped(to), &quoted),
-                Ok(Taken::Other) => {}
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
-                Err(error) => {
-                    log!(debug, %error, "Cannot read the error queue of the socket");
-                    return;
-                }
-            }
-        }
+        system::read_refusals(&self.socket.io, |to, quoted| refused(unmapped(to), quoted));
     }
 
     /// Reads all datagrams that have arrived. Calls `datagram` for each one with its arrival, its
@@ -261,7 +255,7 @@ impl Inbox {
             };
             let batch = metas.iter().zip(self.slots.chunks(SLOT_BYTES)).take(count);
             for (meta, bytes) in batch.flat_map(|(meta, slot)| segments(meta, slot)) {
-                let arrived = stamps.arrived(meta.timestamp);
+                let arrived = stamps.arrived(system::stamp(meta));
                 last_arrival = last_arrival.max(Some(arrived));
                 // With one address, there is nothing to remember.
                 let to = meta.dst_ip.filter(|_| self.socket.local_addr.ip().is_unspecified());
@@ -340,6 +334,7 @@ mod tests {
 
     /// Waits until the kernel stamps datagrams when they arrive. It starts to do so some time after
     /// the first socket on the host has asked for it.
+    #[cfg(all(target_os = "linux", not(phi_portable)))]
     fn wait_for_stamps(inbox: &mut Inbox, sender: &StdUdpSocket) -> bool {
         (0..1_000).any(|_| {
             sender.send_to(&[0], inbox.socket().local_addr()).expect("sent");
@@ -356,6 +351,7 @@ mod tests {
     ///
     /// Method: send datagrams, then sleep before reading them. On loopback, a datagram has arrived
     /// when `send_to` returns.
+    #[cfg(all(target_os = "linux", not(phi_portable)))]
     #[tokio::test]
     async fn a_pause_does_not_change_arrival_times() {
         let socket = Socket::bind(SocketAddr::from(([127, 0, 0, 1], 0))).expect("free");
@@ -378,6 +374,18 @@ mod tests {
         assert_eq!(unread, None);
         assert_eq!(numbers, (0..count).collect::<Vec<_>>());
         assert_eq!(inbox.socket().drops().count().ok(), Some(0));
+    }
+
+    #[test]
+    fn a_refused_buffer_is_halved() {
+        let granted = std::cell::Cell::new(0);
+        let grant = |bytes, limit| {
+            granted.set(bytes);
+            (bytes <= limit).then_some(()).ok_or_else(|| io::ErrorKind::OutOfMemory.into())
+        };
+        let up_to = |limit| set_buffer(RECEIVE_BUFFER_BYTES, |bytes| grant(bytes, limit));
+        assert_eq!((up_to(1_500_000).ok(), granted.get()), (Some(()), 1 << 20));
+        assert!(up_to(0).is_err());
     }
 
     #[tokio::test]
@@ -407,6 +415,7 @@ mod tests {
 
     /// Goal: an answer leaves from the address that was asked, not from the one that the kernel
     /// prefers.
+    #[cfg(target_os = "linux")] // others have no 127.9.8.7
     #[tokio::test]
     async fn answers_leave_from_the_address_that_was_asked() {
         let socket = Socket::bind(SocketAddr::from(([0, 0, 0, 0], 0))).expect("free");

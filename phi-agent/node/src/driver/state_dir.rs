@@ -12,13 +12,12 @@
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::net::SocketAddr;
-use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::state_error::{StateError, VERSION, unless_exhausted};
-use super::{clock, entropy, memory_file, private};
+use super::{clock, entropy, memory_file, private, system};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::Memory;
 
@@ -254,13 +253,7 @@ impl StateDir {
         file.write_all(bytes)?;
         file.sync_all()?;
         fs::rename(new, self.path.join(name))?;
-        let dir = File::open(&self.path)?;
-        // After `sudo phi run`, the service must still be able to read its files.
-        let (owner, written) = (dir.metadata()?, file.metadata()?);
-        if written.uid() == 0 && owner.uid() != 0 && written.nlink() == 1 {
-            let _may_not = fchown(&file, Some(owner.uid()), Some(owner.gid()));
-        }
-        dir.sync_all()
+        system::finish_rename(&file, &self.path)
     }
 }
 
@@ -330,8 +323,6 @@ fn check(id: NodeId, start: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
     use super::*;
 
     fn dir() -> tempfile::TempDir {
@@ -454,8 +445,11 @@ mod tests {
     }
 
     /// Goal: other users cannot hold the lock or read the identity.
+    #[cfg(unix)]
     #[test]
     fn other_users_cannot_open_the_files() {
+        use std::os::unix::fs::PermissionsExt;
+
         let dir = dir();
         let path = dir.path().join("below/state");
         let _held = State::open(&path).expect("new");

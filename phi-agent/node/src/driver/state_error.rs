@@ -3,9 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use nix::errno::Errno;
 use thiserror::Error;
 
+use super::system;
 use crate::ident::NodeId;
 
 /// The format of the state file.
@@ -72,9 +72,7 @@ pub(super) fn unless_exhausted<T>(
     dir: &Path,
 ) -> Result<io::Result<T>, StateError> {
     let is_shortage = |error: &io::Error| {
-        let errno = error.raw_os_error().map(Errno::from_raw);
-        matches!(errno, Some(Errno::EMFILE | Errno::ENFILE))
-            || error.kind() == io::ErrorKind::OutOfMemory
+        system::is_out_of_files(error) || error.kind() == io::ErrorKind::OutOfMemory
     };
     match result {
         Err(source) if is_shortage(&source) => {

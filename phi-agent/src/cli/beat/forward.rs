@@ -9,7 +9,7 @@ use nix::sys::signal::{SigSet, Signal, raise};
 use nix::unistd::{Pid, getpid};
 use phi_core::Timestamp;
 
-use super::linux::{self, Received, SignalReader};
+use super::system::{self, Received, SignalReader};
 use super::tree::{Tree, is_in_own_group};
 use super::witness::Witness;
 use crate::driver::clock;
@@ -100,7 +100,7 @@ impl Forwarder {
         while let Some(it) = self.waiting.front().filter(|it| it.due <= now).copied() {
             self.waiting.pop_front();
             let missed = tree.mains().into_iter().filter(|pid| !it.reach.includes(*pid));
-            missed.for_each(|pid| linux::send(pid, it.signal));
+            missed.for_each(|pid| system::send(pid, it.signal));
         }
         new
     }
@@ -140,7 +140,7 @@ impl Forwarder {
     pub(super) fn pause_with_program(&mut self, now: Timestamp) {
         let Some(signal) = self.paused_by else { return };
         let is_asked = self.pause_asked_at.is_some_and(|at| now < at.saturating_add(PAUSE_WITHIN));
-        let has_terminal = || linux::process(getpid()).is_some_and(|it| it.has_terminal);
+        let has_terminal = || system::process(getpid()).is_some_and(|it| it.has_terminal);
         let is_job_control = is_asked || PAUSES.contains(&signal) && has_terminal();
         if let (true, Ok(signal)) = (is_job_control, Signal::try_from(signal)) {
             self.paused_by = None;

@@ -19,7 +19,7 @@ use nix::unistd::{Pid, close, dup2_stdin, dup2_stdout, getpid, getppid};
 use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{self, SignalKind};
 
-use super::linux;
+use super::system;
 use crate::cli::exit::{Exit, warn};
 
 /// Variables in which systemd names the process that it has started.
@@ -62,7 +62,7 @@ impl ChildArgs {
         let (reader, writer) = io::pipe()?;
         let reader = Receiver::from_owned_fd(reader.into())?;
         fcntl(&writer, FcntlArg::F_SETFD(FdFlag::empty()))?;
-        let mut command = Command::new(linux::OWN_PROGRAM);
+        let mut command = Command::new(system::own_program());
         command.args(["beat", "child", &format!("--child-of={}", getpid())]);
         command.arg(format!("--child-pipe={}", writer.as_raw_fd()));
         command.args(self.blocks.iter().map(|signal| format!("--child-blocks={signal}")));
@@ -84,12 +84,12 @@ impl ChildArgs {
     pub(super) fn become_program(&self, words: &[OsString]) -> Exit {
         // The copy of the pipe closes when the program starts.
         let pipe = self.pipe.and_then(|fd| {
-            let copy = linux::reopen(fd);
+            let copy = system::reopen(fd);
             close(fd).ok()?;
             copy.ok()
         });
         if let Some(parent) = self.parent {
-            let _runs_untied = linux::die_with_parent();
+            let _runs_untied = system::die_with_parent();
             if getppid().as_raw() != parent {
                 return Exit::Failed("`phi beat` ended before its program started".to_owned());
             }
@@ -100,7 +100,7 @@ impl ChildArgs {
         }
         let blocked = self.blocks.iter().filter_map(|it| Signal::try_from(*it).ok());
         let _cannot_fail = blocked.collect::<SigSet>().thread_set_mask();
-        let error = linux::execute(&c_strings(words.to_vec()), &c_strings(self.environment()));
+        let error = system::execute(&c_strings(words.to_vec()), &c_strings(self.environment()));
         let _parent_has_ended = pipe.map(|mut pipe| pipe.write_all(b"!"));
         let program = words.first().cloned().unwrap_or_default();
         warn(&format!("cannot run {}: {error}", program.display()));
@@ -135,14 +135,14 @@ pub(super) fn names_this_process(key: &str) -> bool {
 /// and keeps no record. systemd ignores it for its services, and their scripts pass that on.
 fn was_pipe_ignored() -> bool {
     let is_service = ["INVOCATION_ID", "NOTIFY_SOCKET"].iter().any(|it| env::var_os(it).is_some());
-    let in_parent = || linux::ignored_signals(getppid()).is_some_and(|it| it.contains(&SIGPIPE));
+    let in_parent = || system::ignored_signals(getppid()).is_some_and(|it| it.contains(&SIGPIPE));
     names_this_process("SYSTEMD_EXEC_PID") || is_service && in_parent()
 }
 
 /// Leaves all files except standard error to the program. When it closes a pipe or a socket, the
 /// other side must notice.
 fn close_inherited_files() {
-    for fd in linux::inherited_files().into_iter().filter(|fd| *fd > 2) {
+    for fd in system::inherited_files().into_iter().filter(|fd| *fd > 2) {
         let _is_closed_anyway = close(fd);
     }
     if let Ok(null) = File::options().read(true).write(true).open("/dev/null") {
@@ -157,9 +157,9 @@ pub(super) fn end_like(status: ExitStatus) -> Exit {
     let Some(signal) = status.signal() else { return code(status.code().unwrap_or(-1)) };
     // Process 1 cannot kill itself.
     if getpid().as_raw() != 1 {
-        linux::forbid_core_dump();
+        system::forbid_core_dump();
         let others = Signal::iterator().filter(|it| *it as i32 != signal);
-        linux::send(getpid(), signal);
+        system::send(getpid(), signal);
         let _stays_blocked = others.collect::<SigSet>().thread_set_mask();
         // This process catches or ignores the signal.
         let _is_unknown = signal_hook::low_level::emulate_default_handler(signal);

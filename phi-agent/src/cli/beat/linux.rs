@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 use std::os::unix::net::UnixDatagram;
+use std::path::PathBuf;
 
 use nix::fcntl::OFlag;
 use nix::libc::SI_KERNEL;
@@ -19,8 +20,9 @@ use rustix_libc_wrappers::process::SignalExt;
 
 use super::arrival::Arrival;
 
-/// This program, even after an upgrade has replaced its file.
-pub(super) const OWN_PROGRAM: &str = "/proc/self/exe";
+pub(super) const ADOPTS_ORPHANS: bool = true;
+/// Whether the kernel names the sender of a datagram.
+pub(super) const NAMES_SENDERS: bool = true;
 /// The most files in one datagram (`SCM_MAX_FD`).
 const FILES_MAX: usize = 253;
 /// The longest notification that systemd accepts.
@@ -34,6 +36,11 @@ pub(super) struct Process {
     pub(super) session: Pid,
     pub(super) has_terminal: bool,
     pub(super) is_stopped: bool,
+}
+
+/// Returns this program, even after an upgrade has replaced its file.
+pub(super) fn own_program() -> PathBuf {
+    "/proc/self/exe".into()
 }
 
 /// Returns a file about a process. In a new pid namespace, `/proc` may still show the old one. Its

@@ -6,7 +6,6 @@ mod ending;
 mod forward;
 mod launch;
 mod link;
-mod linux;
 mod notify;
 mod output;
 mod process;
@@ -14,6 +13,9 @@ mod pulse;
 mod report;
 mod reporter;
 mod streak;
+#[cfg_attr(all(target_os = "linux", not(phi_portable)), path = "linux.rs")]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), path = "portable.rs")]
+mod system;
 mod tree;
 mod witness;
 
@@ -140,6 +142,8 @@ fn span(text: &str) -> Result<Duration, String> {
 pub(super) async fn run(args: &BeatArgs) -> Exit {
     if args.child.parent.is_some() {
         args.child.become_program(&args.program)
+    } else if args.forking && !system::ADOPTS_ORPHANS {
+        Exit::Failed("--forking needs Linux; keep the program in the foreground".to_owned())
     } else if args.program.is_empty() {
         report(args).await.err().unwrap_or(Exit::Done)
     } else {

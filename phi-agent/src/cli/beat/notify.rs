@@ -21,8 +21,8 @@ use tempfile::TempDir;
 
 use super::arrival::Arrival;
 use super::launch::names_this_process;
-use super::linux::{self, Datagram};
 use super::pulse::Notice;
+use super::system::{self, Datagram};
 use super::tree::Tree;
 use crate::driver::random_bits;
 
@@ -98,7 +98,7 @@ impl Notifications {
             if !self.users.contains(&user) && !self.admit(pid, user, tree) {
                 continue;
             }
-            let is_main = tree.mains().contains(&pid);
+            let is_main = !system::NAMES_SENDERS || tree.mains().contains(&pid);
             let text = String::from_utf8_lossy(&datagram.bytes);
             said.extend(text.split('\n').filter_map(|line| read(line, is_main, tree)));
             if self.pass_on(&datagram, is_main).is_err_and(|it| is_full(&it)) {
@@ -111,7 +111,7 @@ impl Notifications {
     /// Admits a user who runs a part of the program. The sender itself may have ended already.
     fn admit(&mut self, pid: Pid, user: u32, tree: &Tree) -> bool {
         let mut processes = tree.processes().into_iter();
-        processes.any(|it| it.pid == pid || linux::user(it.pid) == Some(user))
+        processes.any(|it| it.pid == pid || system::user(it.pid) == Some(user))
             && self.users.insert(user)
     }
 
@@ -155,7 +155,7 @@ fn read(line: &str, is_main: bool, tree: &mut Tree) -> Option<Said> {
 
 fn address(name: &OsStr) -> io::Result<UnixAddr> {
     match name.as_bytes() {
-        [b'@', name @ ..] => linux::abstract_address(name),
+        [b'@', name @ ..] => system::abstract_address(name),
         [b'/', ..] => Ok(UnixAddr::new(name)?),
         _ => Err(io::ErrorKind::Unsupported.into()),
     }
@@ -163,7 +163,7 @@ fn address(name: &OsStr) -> io::Result<UnixAddr> {
 
 fn bound(name: &OsStr) -> io::Result<UnixDatagram> {
     let socket = UnixDatagram::unbound()?;
-    linux::ask_for_senders(&socket)?;
+    system::ask_for_senders(&socket)?;
     bind(socket.as_raw_fd(), &address(name)?)?;
     Ok(socket)
 }
@@ -171,9 +171,12 @@ fn bound(name: &OsStr) -> io::Result<UnixDatagram> {
 /// A file is the first choice, because some libraries know no other kind of name.
 fn bind_file() -> io::Result<(UnixDatagram, OsString, Option<TempDir>)> {
     let dir = tempfile::Builder::new().prefix("phi-beat").tempdir()?;
-    fs::set_permissions(&dir, Permissions::from_mode(0o711))?;
+    fs::set_permissions(
+        &dir,
+        Permissions::from_mode(if system::NAMES_SENDERS { 0o711 } else { 0o700 }),
+    )?;
     let is_open = |it: &Path| fs::metadata(it).is_ok_and(|it| it.permissions().mode() & 1 == 1);
-    if geteuid().is_root() && !dir.path().ancestors().all(is_open) {
+    if system::NAMES_SENDERS && geteuid().is_root() && !dir.path().ancestors().all(is_open) {
         return Err(io::ErrorKind::PermissionDenied.into()); // for a program that drops root
     }
     let path = dir.path().join("notify");

@@ -19,7 +19,7 @@ use super::pulse::Pulse;
 use super::report::Report;
 use super::reporter::Reporter;
 use super::tree::{Change, Tree};
-use super::{BeatArgs, linux};
+use super::{BeatArgs, system};
 use crate::cli::exit::{Exit, warn};
 use crate::driver::clock;
 use crate::services::ServiceReason;
@@ -38,7 +38,7 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
         Ok(program) => program,
         Err(error) => {
             warn(&format!("cannot watch the program, so it runs without reports: {error}"));
-            let _was_off = linux::adopt_orphans(false);
+            let _was_off = system::adopt_orphans(false);
             return child.become_program(&args.program);
         }
     };
@@ -70,7 +70,7 @@ impl<'a> Program<'a> {
     fn start(args: &'a BeatArgs, child: &ChildArgs) -> io::Result<Self> {
         let children = unix::signal(SignalKind::child())?;
         let mut tree = Tree::new();
-        linux::adopt_orphans(true)?;
+        system::adopt_orphans(true)?;
         let mut forwarder = Forwarder::new()?;
         let notifications = Notifications::open(args.watchdog)?;
         let watchdog = args.watchdog.then(|| args.interval());

@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getpgid, getpgrp, getpid, getsid};
 use rustix::process::{WaitId, WaitIdOptions, WaitOptions, waitid};
 
-use super::linux::{self, Process};
+use super::system::{self, Process};
 
 #[derive(Debug, Default)]
 pub(super) struct Tree {
@@ -20,6 +20,8 @@ pub(super) struct Tree {
     sessions: Vec<Pid>,
     /// Children that `phi beat` had before the program, as after `logger & exec phi beat`.
     strangers: Vec<Pid>,
+    /// The main processes that have stopped, for a system that has no table of processes.
+    stopped: BTreeSet<Pid>,
     /// The exit status of the last child.
     pub(super) last: ExitStatus,
 }
@@ -72,7 +74,9 @@ impl Tree {
                 self.last = status;
                 self.strangers.retain(|it| *it != pid);
             }
+            self.stopped.remove(&pid);
             if self.mains().contains(&pid) {
+                self.stopped.extend(status.stopped_signal().map(|_| pid));
                 return Some(change);
             }
         }
@@ -83,7 +87,10 @@ impl Tree {
 
     /// Returns whether a signal has stopped all main processes.
     pub(super) fn is_held(&self) -> bool {
-        self.mains.iter().all(|(pid, _)| linux::process(*pid).is_some_and(|it| it.is_stopped))
+        let is_stopped = |pid| system::process(pid).map(|it| it.is_stopped);
+        self.mains
+            .iter()
+            .all(|(pid, _)| is_stopped(*pid).unwrap_or_else(|| self.stopped.contains(pid)))
     }
 
     /// Returns whether all main processes have left the process group of `phi beat`.
@@ -99,7 +106,7 @@ impl Tree {
 
     /// Returns all processes, each after its parent.
     pub(super) fn processes(&self) -> Vec<Process> {
-        let mut rest = linux::processes();
+        let mut rest = system::processes();
         rest.retain(|it| !self.strangers.contains(&it.pid));
         let (mut found, mut parents) = (Vec::new(), BTreeSet::from([getpid()]));
         while !parents.is_empty() {

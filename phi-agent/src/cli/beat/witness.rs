@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 
 use nix::unistd::Pid;
 
-use super::linux;
+use super::system;
 
 #[derive(Debug)]
 pub(super) struct Witness {
@@ -33,7 +33,7 @@ impl Witness {
     /// Returns the signals that it has got, or `None` if it has ended.
     pub(super) fn signals(&mut self) -> Option<Vec<i32>> {
         let pid = Pid::from_raw(self.child.id().cast_signed());
-        self.is_running().then(|| linux::pending_signals(pid))
+        self.is_running().then(|| system::pending_signals(pid))
     }
 
     fn is_running(&mut self) -> bool {

@@ -10,6 +10,10 @@ use std::os::fd::AsRawFd;
 use nix::sys::socket::{
     ControlMessageOwned, MsgFlags, RecvMsg, SockaddrStorage, recvmsg, setsockopt, sockopt,
 };
+use tokio::io::Interest;
+
+/// The most errors to read at once. The kernel reports about one a second for each destination.
+const ERRORS_MAX: usize = 4_096;
 
 /// Room for the kernel's description of one error (bytes). It also contains a time stamp, addresses
 /// and the traffic class. An entry that does not fit is lost.
@@ -24,7 +28,7 @@ const QUOTED_BYTES_MAX: usize = 128;
 const PORT_UNREACHABLE: [(u8, u8, u8); 2] = [(2, 3, 3), (3, 1, 4)];
 
 /// Makes the kernel queue the errors of `socket`.
-pub(super) fn enable(socket: &UdpSocket, is_ipv6: bool) -> io::Result<()> {
+pub(in crate::driver) fn ask_for_refusals(socket: &UdpSocket, is_ipv6: bool) -> io::Result<()> {
     if is_ipv6 {
         setsockopt(socket, sockopt::Ipv6RecvErr, &true)?;
     }
@@ -33,9 +37,27 @@ pub(super) fn enable(socket: &UdpSocket, is_ipv6: bool) -> io::Result<()> {
     Ok(())
 }
 
+/// Calls `refused` with the destination and the first bytes of each refused datagram.
+pub(in crate::driver) fn read_refusals(
+    io: &tokio::net::UdpSocket,
+    mut refused: impl FnMut(SocketAddr, &[u8]),
+) {
+    for _ in 0..ERRORS_MAX {
+        match io.try_io(Interest::ERROR, || take(io)) {
+            Ok(Taken::Refused(to, quoted)) => refused(to, &quoted),
+            Ok(Taken::Other) => {}
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+            Err(error) => {
+                log!(debug, %error, "Cannot read the error queue of the socket");
+                return;
+            }
+        }
+    }
+}
+
 /// An error from the queue.
 #[derive(Debug)]
-pub(super) enum Taken {
+enum Taken {
     /// No process listens at this address. The bytes are the start of the datagram sent there.
     Refused(SocketAddr, Vec<u8>),
     /// Any other error.
@@ -47,7 +69,7 @@ pub(super) enum Taken {
 /// # Errors
 ///
 /// `WouldBlock` when the queue is empty.
-pub(super) fn take(socket: &impl AsRawFd) -> io::Result<Taken> {
+fn take(socket: &impl AsRawFd) -> io::Result<Taken> {
     let mut quoted = [0; QUOTED_BYTES_MAX];
     let mut control = vec![0; CONTROL_BYTES];
     let flags = MsgFlags::MSG_ERRQUEUE | MsgFlags::MSG_DONTWAIT;
@@ -87,7 +109,7 @@ mod tests {
     fn an_unused_port_is_reported() {
         for host in ["127.0.0.1:0", "[::1]:0"] {
             let Ok(socket) = UdpSocket::bind(host) else { continue }; // no IPv6 here
-            enable(&socket, host.starts_with('[')).expect("Linux");
+            ask_for_refusals(&socket, host.starts_with('[')).expect("Linux");
             assert_eq!(take(&socket).expect_err("empty").kind(), io::ErrorKind::WouldBlock);
             let unused = UdpSocket::bind(host).and_then(|other| other.local_addr()).expect("bound");
             socket.send_to(b"hello?", unused).expect("sent");

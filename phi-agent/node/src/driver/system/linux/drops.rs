@@ -17,7 +17,7 @@ const INODE_COLUMN: usize = 9;
 
 /// Reads the count of one socket, which the tables identify by its inode.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct DropCounter {
+pub(in crate::driver) struct DropCounter {
     inode: u64,
 }
 
@@ -27,7 +27,7 @@ impl DropCounter {
     /// # Errors
     ///
     /// When the kernel does not return the inode of the socket.
-    pub(super) fn of(socket: &impl AsFd) -> io::Result<Self> {
+    pub(in crate::driver) fn of(socket: &impl AsFd) -> io::Result<Self> {
         Ok(Self { inode: fstat(socket)?.st_ino })
     }
 
@@ -36,7 +36,7 @@ impl DropCounter {
     /// # Errors
     ///
     /// When the kernel has no such table, or the socket is not listed.
-    pub(super) fn count(self) -> io::Result<u64> {
+    pub(in crate::driver) fn count(self) -> io::Result<u64> {
         for table in TABLES {
             let Ok(file) = File::open(table) else { continue }; // a kernel without IPv6
             if let Some(drops) = self.count_in(file)? {

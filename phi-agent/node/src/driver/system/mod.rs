@@ -1,0 +1,19 @@
+//! All that differs between operating systems. `docs/install.md` lists what the fallbacks lose.
+//!
+//! `RUSTFLAGS='--cfg phi_portable'` selects the fallbacks on Linux too, for tests.
+
+#[cfg_attr(unix, path = "unix.rs")]
+#[cfg_attr(windows, path = "windows.rs")]
+mod family;
+#[cfg_attr(all(target_os = "linux", not(phi_portable)), path = "linux/mod.rs")]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), path = "portable.rs")]
+mod kernel;
+
+pub(super) use family::{
+    addresses, dir_builder, finish_rename, is_out_of_files, is_own, may_run, monotonic, restrict,
+    user,
+};
+pub(super) use kernel::{
+    DropCounter, INTEREST, PortSharing, SLOTS, Timer, ask_for_refusals, force_receive_buffer,
+    read_refusals, stamp,
+};
