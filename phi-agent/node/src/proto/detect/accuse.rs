@@ -34,7 +34,7 @@ pub(crate) fn accuse(
     net: &mut Transport,
 ) -> Timestamp {
     let (own, now) = (net.cx.me.id(), net.cx.now);
-    let Some(member) = members.get_mut(id) else { return Timestamp::MAX };
+    let Some(mut member) = members.get_mut(id) else { return Timestamp::MAX };
     let incarnation = member.state.incarnation;
     let Some(watch) = member.active_watch_mut() else { return Timestamp::MAX };
     // An accusation that stands keeps its number, so that repetitions do not look like new ones.
@@ -46,7 +46,7 @@ pub(crate) fn accuse(
     let flood_at = accusing.since().saturating_add(pace::ACCUSE_FLOOD.of(net.cx.me.interval()));
     let accusation = Accusation { subject: id, incarnation, round, grounds };
     if accusing.take_due_send(net.cx.after(pace::ACCUSE_AGAIN), now) {
-        member.jury.accuse(own, &accusation, net.cx.after(pace::CLAIM), now);
+        member.jury_mut().accuse(own, &accusation, net.cx.after(pace::CLAIM), now);
         for concerned in concerned(id, members, &net.cx) {
             messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
         }
@@ -91,8 +91,8 @@ pub(crate) fn retract_if_answered(id: NodeId, members: &mut Membership, net: &mu
     // The higher number withdraws all accusations that are still on their way.
     let round = net.cx.me.next_round();
     let retraction = Rumor::Retraction { subject: id, round };
-    if let Some(member) = members.get_mut(id) {
-        member.jury.retract(net.cx.me.id(), round);
+    if let Some(mut member) = members.get_mut(id) {
+        member.jury_mut().retract(net.cx.me.id(), round);
     }
     for concerned in concerned(id, members, &net.cx) {
         messages::send_rumor(concerned, retraction.clone(), members, net);
@@ -148,8 +148,8 @@ pub(crate) fn on_accusation(
     let promised = members.get(accuser).map(|member| member.interval.get());
     let interval = net.cx.me.interval().max(promised.unwrap_or_default());
     let until = from.arrived.saturating_add(pace::CLAIM.of(interval));
-    let member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
-    if member.jury.accuse(accuser, accusation, until, net.cx.now) {
+    let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
+    if member.jury_mut().accuse(accuser, accusation, until, net.cx.now) {
         vouch_if_heard(accuser, accusation, members, net);
         net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
     }
@@ -216,8 +216,8 @@ pub(crate) fn on_retraction(
     if !members.is_present(from.id) {
         return Err(DropReason::Gone);
     }
-    let member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
-    if !member.jury.retract(from.id, round) {
+    let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
+    if !member.jury_mut().retract(from.id, round) {
         return Err(DropReason::Overtaken);
     }
     verdict::count(subject, members, net);
@@ -245,8 +245,8 @@ pub(crate) fn on_vouch(
     if !net.cx.has(Safeguard::Vouches) {
         return Ok(());
     }
-    if let Some((member, heard)) = members.get_mut(subject).zip(heard) {
-        hearsay::on_answer(member, then(heard), &mut net.cx);
+    if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
+        hearsay::on_answer(&mut member, then(heard), &mut net.cx);
     }
     if let Some(watch) = members.watch_mut(subject) {
         if then(age) > watch.signs.last() {

@@ -15,7 +15,7 @@ use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;
-use crate::proto::watch::{Watch, free_turn};
+use crate::proto::watch::free_turn;
 
 /// Starts and ends watches, if the rings have changed. A new neighbour gets a heartbeat at once.
 pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
@@ -70,13 +70,10 @@ fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
     }
     // Its turn is the middle of the longest gap between the others.
     let turn = turn(members, &net.cx);
-    let Some(member) = members.get_mut(id) else { return };
-    let (interval, detection) = (member.interval, &net.cx.me.config().detection);
-    let watch = member.watch.get_or_insert_with(|| Box::new(Watch::new(interval, detection)));
-    watch.resume(net.cx.now);
-    watch.rtt = None; // an earlier watch may have ended at a busy time
-    watch.duty.turn = turn;
-    members.index_watch(id);
+    if members.get(id).is_none() {
+        return;
+    }
+    members.begin_watch(id, &net.cx.me.config().detection, turn, net.cx.now);
     if net.cx.me.is_running() {
         heartbeat::send(id, members, net);
     }
@@ -95,13 +92,12 @@ fn turn(table: &Table, cx: &Context) -> Duration {
 fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
     cx.timers.cancel(Timer::Judge(id));
     cx.timers.cancel(Timer::Heartbeat(id));
-    if let Some(member) = members.get_mut(id) {
-        if member.forget_fault() {
-            cx.emit(member, Change::Link(None));
-        }
-        member.active_watch_mut().into_iter().for_each(Watch::end);
+    if let Some(mut member) = members.get_mut(id)
+        && member.forget_fault()
+    {
+        cx.emit(&member, Change::Link(None));
     }
-    members.index_watch(id);
+    members.end_watch(id);
 }
 
 /// Looks soon for members whose observers are suspected.

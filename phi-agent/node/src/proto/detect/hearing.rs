@@ -165,10 +165,10 @@ pub(crate) fn on_ack(
     let Sender { id, arrived } = from;
     hear(from, ack.incarnation, true, members, net)?;
     let sent = net.cx.time_of(ack.echo);
-    if let Some(member) = members.get_mut(id) {
+    if let Some(mut member) = members.get_mut(id) {
         let asked = sent.saturating_add(TICK);
         member.on_answer(asked, net.cx.now);
-        hearsay::on_answer(member, asked, &mut net.cx);
+        hearsay::on_answer(&mut member, asked, &mut net.cx);
     }
     if let Some(watch) = members.watch_mut(id) {
         watch.stall = ack.stall.get();

@@ -30,7 +30,7 @@ pub(crate) fn begin_beat(due: Timestamp, table: &Table, cx: &mut Context) {
 pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
     // One number is enough to notice a difference. A pull then carries all parts.
     let table = digest::whole(&members.digest(net.cx.me.incarnation()));
-    let Some(member) = members.get_mut(id) else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
     let accused = member.accused();
     let is_met = member.is_met();
     let Some(watch) = member.active_watch_mut() else { return };

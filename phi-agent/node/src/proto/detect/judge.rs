@@ -75,10 +75,10 @@ fn check_link(id: NodeId, case: &Case, members: &mut Membership, cx: &mut Contex
     if found.is_some() && found != watch.fault && is_of_host() {
         found = watch.fault;
     }
-    if let Some(member) = members.get_mut(id)
+    if let Some(mut member) = members.get_mut(id)
         && member.active_watch_mut().is_some_and(|watch| watch.note_fault(found, cx.now))
     {
-        cx.emit(member, Change::Link(found));
+        cx.emit(&member, Change::Link(found));
     }
 }
 

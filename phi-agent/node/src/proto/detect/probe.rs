@@ -133,9 +133,9 @@ pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
         // its address now, silence says nothing about its host.
         let source = members.get(id).filter(|it| it.is_met()).map(|it| it.source);
         if source.is_some_and(|source| members.at(source) == Some(id))
-            && let Some(member) = members.get_mut(id)
+            && let Some(mut member) = members.get_mut(id)
         {
-            cause::note_asked(member, &mut net.cx);
+            cause::note_asked(&mut member, &mut net.cx);
         }
         messages::send_search(id, members, net);
     }

@@ -10,7 +10,7 @@ use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Sender, Table};
+use crate::proto::table::{Member, MemberMut, Sender, Table};
 use crate::proto::watch::{Probing, Watch};
 use crate::wire::{Cause, Grounds, List, Reason, Rumor, Span};
 
@@ -23,15 +23,15 @@ const REFUSAL_SPACING: Duration = Duration::from_millis(800);
 
 /// Records one more question whether the member, which is down, is back. If its host does not
 /// refuse any of them, it does not live any more.
-pub(crate) fn note_asked(member: &mut Member, cx: &mut Context) {
-    if !pace::may_again(&mut member.refusable_from, REFUSAL_SPACING, cx.now) {
+pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
+    if !pace::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
         return;
     }
-    member.unrefused = member.unrefused.saturating_add(1);
+    *member.unrefused_mut() = member.unrefused.saturating_add(1);
     if member.unrefused <= UNREFUSED_MAX {
         return;
     }
-    let is_news = member.cause.as_mut().is_some_and(|cause| match cause.reason {
+    let is_news = member.cause_mut().as_mut().is_some_and(|cause| match cause.reason {
         Reason::Refused => {
             (cause.reason, cause.host_answers) = (Reason::Silent, false);
             true
@@ -57,12 +57,12 @@ fn tell_reason(member: &Member, cx: &mut Context) {
 
 /// Adds what was found out about its host after the verdict. Returns whether that is news.
 pub(crate) fn improve_cause(
-    member: &mut Member,
+    member: &mut MemberMut<'_>,
     host_answers: bool,
     reason: Reason,
     cx: &mut Context,
 ) -> bool {
-    let Some(known) = member.cause.as_mut() else { return false };
+    let Some(known) = member.cause_mut().as_mut() else { return false };
     let before = (known.host_answers, known.reason);
     known.host_answers |= host_answers;
     // The host is back without its agent. Other reasons stay as they were at the verdict.
@@ -74,7 +74,7 @@ pub(crate) fn improve_cause(
     }
     let is_news = before != (known.host_answers, known.reason);
     if is_news {
-        member.unrefused = 0; // older questions say nothing about a host that is back
+        *member.unrefused_mut() = 0; // older questions say nothing about a host that is back
         tell_reason(member, cx);
     }
     is_news
@@ -82,9 +82,9 @@ pub(crate) fn improve_cause(
 
 /// Records that the host of `id` has refused a datagram. If the member is gone, its host lives.
 pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let is_gone = |it: &&mut Member| it.state.liveness == Liveness::Down || it.is_missing();
-    if let Some(dead) = members.get_mut(id).filter(is_gone) {
-        dead.unrefused = 0;
+    let is_gone = |it: &MemberMut<'_>| it.state.liveness == Liveness::Down || it.is_missing();
+    if let Some(mut dead) = members.get_mut(id).filter(is_gone) {
+        *dead.unrefused_mut() = 0;
         improve(id, false, Reason::Refused, members, net);
     }
 }
@@ -92,8 +92,8 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
 /// Records why the observers accuse `id` now.
 pub(crate) fn record(id: NodeId, members: &mut Membership, cx: &Context) {
     let found = cause(id, members, cx);
-    if let Some(member) = members.get_mut(id) {
-        member.cause = found;
+    if let Some(mut member) = members.get_mut(id) {
+        *member.cause_mut() = found;
     }
 }
 
@@ -105,8 +105,8 @@ pub(crate) fn improve(
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    let Some(member) = members.get_mut(id) else { return };
-    if improve_cause(member, host_answers, reason, &mut net.cx)
+    let Some(mut member) = members.get_mut(id) else { return };
+    if improve_cause(&mut member, host_answers, reason, &mut net.cx)
         && let Some(cause) = member.cause.clone()
     {
         net.spread(Rumor::Cause(Box::new(cause)), None);
@@ -120,7 +120,7 @@ pub(crate) fn on_cause(
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
-    let member = members.get_mut(cause.subject).ok_or(DropReason::Unknown)?;
+    let mut member = members.get_mut(cause.subject).ok_or(DropReason::Unknown)?;
     // The member has returned since. This is why it was gone before.
     let known = member.state.incarnation;
     let has_refuted = member.is_present() && cause.incarnation < known;
@@ -129,14 +129,19 @@ pub(crate) fn on_cause(
     }
     // If it is down already, the first reason is nearest to the truth.
     if member.is_present() || member.cause.is_none() {
-        let before = member.cause.replace(cause.clone());
+        let before = member.cause_mut().replace(cause.clone());
         let before = before.filter(|before| before.incarnation == cause.incarnation);
         // One observer is enough to know that the host lives.
-        improve_cause(member, before.is_some_and(|it| it.host_answers), cause.reason, &mut net.cx);
+        improve_cause(
+            &mut member,
+            before.is_some_and(|it| it.host_answers),
+            cause.reason,
+            &mut net.cx,
+        );
         return Ok(());
     }
     let is_same = member.cause.as_ref().is_some_and(|it| it.incarnation == cause.incarnation);
-    if is_same && improve_cause(member, cause.host_answers, cause.reason, &mut net.cx) {
+    if is_same && improve_cause(&mut member, cause.host_answers, cause.reason, &mut net.cx) {
         net.spread(Rumor::Cause(Box::new(cause.clone())), Some(from.id));
     }
     Ok(())

@@ -18,7 +18,9 @@ use crate::wire::Reason;
 pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     let now = cx.now;
     // Behind a mapped port, another host would answer.
-    let Some(member) = members.get_mut(id).filter(|m| m.is_met() && !m.advertises) else { return };
+    let Some(mut member) = members.get_mut(id).filter(|m| m.is_met() && !m.advertises) else {
+        return;
+    };
     let addr = member.host();
     let watch = member.active_watch_mut();
     if watch.is_some_and(|watch| watch.doubt(now).take_host_check()) {
@@ -29,7 +31,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
 /// Records that the host at `addr` answers, although its member is silent.
 pub(crate) fn on_answer(addr: SocketAddr, members: &mut Membership, net: &mut Transport) {
     let Some(id) = members.on_host(addr) else { return };
-    let Some(member) = members.get_mut(id) else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
     if member.state.liveness == Liveness::Down {
         cause::improve(id, true, Reason::Silent, members, net); // the verdict was faster
     } else if let Some(watch) = member.active_watch_mut()

@@ -65,7 +65,7 @@ pub(crate) fn on_found(
         return Err(DropReason::Stale);
     }
     // One member alone could lie.
-    let agreed = members.get_mut(id).and_then(|member| member.hear_say(claim, source));
+    let agreed = members.get_mut(id).and_then(|mut member| member.hear_say(claim, source));
     if let Some(agreed) = agreed.filter(|agreed| known.yields_to(*agreed)) {
         members.apply(id, agreed, Some(source), net);
     } else if known.liveness == Liveness::Suspect {
@@ -85,10 +85,10 @@ fn on_refutation_of_heard(
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    let Some(member) = members.get_mut(id) else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
     let before = member.hearsay.map(|hearsay| hearsay.state.incarnation);
     if before.is_some_and(|before| claim.incarnation > before) {
-        hearsay::end(member, &mut net.cx);
+        hearsay::end(&mut member, &mut net.cx);
     }
     if claim.incarnation > known.incarnation {
         refute::tell_of_later(id, claim.incarnation, members, net);

@@ -10,13 +10,14 @@ use super::census::Census;
 use super::witnesses::Witnesses;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
+use crate::proto::config::Detection;
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::Change;
 use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Origin, Passes, Table, Transition};
+use crate::proto::table::{Member, MemberMut, Origin, Passes, Table, Transition};
 use crate::proto::watch::Watch;
 use crate::wire::{Presence, Rumor};
 
@@ -146,7 +147,7 @@ impl Membership {
         if self.get(id).is_some() {
             // The details come first, so that the event below shows them.
             self.update(presence, source, &mut net.cx);
-            self.get_mut(id).into_iter().for_each(|it| it.learn_details(presence, teller, now));
+            self.get_mut(id).into_iter().for_each(|mut it| it.learn_details(presence, teller, now));
             let state = State::told(presence.finding, presence.incarnation, now);
             self.apply(id, state, teller.filter(|teller| *teller != id), net);
         } else {
@@ -171,12 +172,12 @@ impl Membership {
     /// Takes over what a known member says about itself.
     fn update(&mut self, presence: &Presence, source: SocketAddr, cx: &mut Context) {
         let id = presence.id;
-        let Some(member) = self.table.get_mut(id) else { return };
+        let Some(mut member) = self.table.get_mut(id) else { return };
         let (from, is_renamed) = (member.addr, member.name != presence.name);
         if member.session != presence.session {
             self.is_review_due = true;
             if member.forget_fault() {
-                cx.emit(member, Change::Link(None));
+                cx.emit(&member, Change::Link(None));
             }
         }
         self.table.update(presence, source, cx.now);
@@ -258,7 +259,7 @@ impl Membership {
     }
 
     /// Returns a member, for the parts that other layers keep in it. Its state is not one of them.
-    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut Member> {
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<MemberMut<'_>> {
         self.table.get_mut(id)
     }
 
@@ -267,8 +268,18 @@ impl Membership {
     }
 
     /// Records that the watch over `id` has begun or ended.
-    pub(crate) fn index_watch(&mut self, id: NodeId) {
-        self.table.index_watch(id);
+    pub(crate) fn begin_watch(
+        &mut self,
+        id: NodeId,
+        detection: &Detection,
+        turn: Duration,
+        now: Timestamp,
+    ) {
+        self.table.begin_watch(id, detection, turn, now);
+    }
+
+    pub(crate) fn end_watch(&mut self, id: NodeId) {
+        self.table.end_watch(id);
     }
 
     /// Records that `id` was away. For a while, it gets news directly and has no vote.

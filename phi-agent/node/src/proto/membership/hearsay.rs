@@ -21,7 +21,7 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::pace;
 use crate::proto::send::{BACKOFF_MAX, Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};
-use crate::proto::table::{Hearsay, Member, Urgency};
+use crate::proto::table::{Hearsay, Member, MemberMut, Urgency};
 use crate::proto::watch::PROBES_MIN;
 
 /// The shortest wait after a verdict of this side. Each hop of true news takes as long.
@@ -37,7 +37,7 @@ pub(crate) fn check(
     members: &mut Membership,
     net: &mut Transport,
 ) -> bool {
-    let Some(member) = members.get_mut(id) else { return false };
+    let Some(mut member) = members.get_mut(id) else { return false };
     let (before, now) = (member.hearsay, net.cx.now);
     if before.is_some_and(|before| before.urgency >= urgency) {
         return false;
@@ -49,7 +49,7 @@ pub(crate) fn check(
     if urgency == Urgency::Verdict {
         ask(id, members, net);
     } else {
-        let due = due_at(member, hearsay, net);
+        let due = due_at(&member, hearsay, net);
         net.cx.timers.set(Timer::Answer(id), due.max(now));
     }
     before.is_none()
@@ -75,7 +75,7 @@ pub(super) fn check_return(
 /// Asks `id` again, or believes the others.
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let refuted_at = members.refuted_at();
-    let Some(member) = members.get_mut(id) else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
     let Some(mut hearsay) = member.hearsay else { return };
     let has_answered = member.active_watch().is_some_and(|watch| {
         let hears = net.cx.since(watch.signs.last_heard_us());
@@ -83,24 +83,24 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
             && hears < pace::HEARD_MAX.of(net.cx.me.interval())
     });
     if has_answered {
-        return end(member, &mut net.cx);
+        return end(&mut member, &mut net.cx);
     }
     let is_old = hearsay.urgency == Urgency::Old;
     if is_old && hearsay.asked == 0 {
         hearsay.waits_from = hearsay.waits_from.max(refuted_at);
     }
-    let due = due_at(member, hearsay, net); // answers may have become slower
+    let due = due_at(&member, hearsay, net); // answers may have become slower
     if due > net.cx.now {
         return net.cx.timers.set(Timer::Answer(id), due);
     }
     if hearsay.state.liveness.is_present() && !member.is_present() {
-        member.hearsay = None;
+        *member.hearsay_mut() = None;
         return messages::send_probe(id, members, net);
     }
     if hearsay.asked < if is_old { PROBES_MIN } else { 1 } {
         return ask(id, members, net);
     }
-    member.hearsay = None;
+    *member.hearsay_mut() = None;
     if !is_old {
         members.apply(id, hearsay.state, None, net);
     } else if net.cx.health.is_heard_since(hearsay.since) {
@@ -111,11 +111,11 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
 
 /// Sends one more question to `id`.
 fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let Some(member) = members.get_mut(id) else { return };
-    let Some(hearsay) = member.hearsay.as_mut() else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
+    let Some(hearsay) = member.hearsay_mut().as_mut() else { return };
     (hearsay.asked, hearsay.waits_from) = (hearsay.asked + 1, net.cx.now);
     let hearsay = *hearsay;
-    let due = due_at(member, hearsay, net);
+    let due = due_at(&member, hearsay, net);
     net.cx.timers.set(Timer::Answer(id), due);
     if hearsay.urgency == Urgency::Verdict {
         messages::send_search(id, members, net);
@@ -147,15 +147,15 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
 }
 
 /// Records that `member` has answered a question that was sent at `asked`.
-pub(crate) fn on_answer(member: &mut Member, asked: Timestamp, cx: &mut Context) {
+pub(crate) fn on_answer(member: &mut MemberMut<'_>, asked: Timestamp, cx: &mut Context) {
     if member.hearsay.is_some_and(|hearsay| asked >= hearsay.since) {
         end(member, cx);
     }
 }
 
 /// Forgets what others say about a member.
-pub(super) fn end(member: &mut Member, cx: &mut Context) {
-    member.hearsay = None;
+pub(super) fn end(member: &mut MemberMut<'_>, cx: &mut Context) {
+    *member.hearsay_mut() = None;
     cx.timers.cancel(Timer::Answer(member.id));
 }
 

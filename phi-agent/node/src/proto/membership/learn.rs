@@ -71,7 +71,7 @@ pub(crate) fn learn(
         }
         return Err(DropReason::Stale);
     }
-    if let Some(member) = members.get_mut(id) {
+    if let Some(mut member) = members.get_mut(id) {
         member.learn_details(presence, Some(from.id), net.cx.now);
         if presence.placed >= member.placed {
             net.on_known(id, from.id);
@@ -144,7 +144,7 @@ fn on_new_process(
         if let Support::Second { first, is_same: true } = support
             && is_alive
         {
-            members.get_mut(id).into_iter().for_each(|member| member.is_confirmed = true);
+            members.get_mut(id).into_iter().for_each(|mut it| *it.is_confirmed_mut() = true);
             net.announce(id, Some(first));
             net.on_known(id, from.id);
         }
@@ -167,16 +167,16 @@ fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
 /// Handles a later address of a member whose process is the known one.
 fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mut Transport) {
     let id = presence.id;
-    let Some(member) = members.get_mut(id) else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
     if presence.placed <= member.placed {
         return;
     }
-    member.may_have_moved |= member.source != presence.addr;
+    *member.may_have_moved_mut() |= member.source != presence.addr;
     if from.id == id {
-        member.placed = presence.placed;
-        let from = std::mem::replace(&mut member.addr, presence.addr);
+        *member.placed_mut() = presence.placed;
+        let from = std::mem::replace(member.addr_mut(), presence.addr);
         if from != presence.addr {
-            net.cx.emit(member, Change::Moved { from });
+            net.cx.emit(&member, Change::Moved { from });
         }
         net.announce(id, None);
     } else if !member.is_observed() {

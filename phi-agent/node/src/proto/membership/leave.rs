@@ -103,11 +103,11 @@ pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Tran
     if !net.cx.health.may_accuse(net.cx.now) {
         return; // a node that is cut off would get no answer
     }
-    let Some(member) = members.get_mut(id) else { return };
+    let Some(mut member) = members.get_mut(id) else { return };
     let incarnation = member.state.incarnation;
     // One that is away without a word has a cause already.
     let known = member.known_cause().cloned();
-    member.cause = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
+    *member.cause_mut() = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
     let source = member.source;
     if member.is_met() {
         hearsay::check(id, State::down(incarnation), Urgency::Verdict, members, net);

@@ -327,10 +327,10 @@ impl Records {
             self.overlay.hurry();
         }
         if let Some(labels) = content.and_then(|content| content.labels.clone())
-            && let Some(member) = members.get_mut(id)
+            && let Some(mut member) = members.get_mut(id)
             && member.state.incarnation.start == version.incarnation.start
         {
-            member.labels = labels;
+            *member.labels_mut() = labels;
         }
         Ok(true)
     }

@@ -273,7 +273,7 @@ fn establish(
     let presence = identity.presence(from.addr, from.header.session);
     let mut presence = Presence { lasted: runs_for, ..presence };
     let mut is_translated = false;
-    if let Some(member) = members.get_mut(id) {
+    if let Some(mut member) = members.get_mut(id) {
         let known = member.state.incarnation;
         let is_same_start = known.start == identity.incarnation.start;
         let is_same_process = member.session == from.header.session;
@@ -295,7 +295,7 @@ fn establish(
         // It has only proved again where it is: nothing else changes.
         let has_moved = is_placed_later && presence.addr != member.addr;
         if member.source == from.addr && is_same_start && !has_moved {
-            member.placed = member.placed.max(identity.placed);
+            *member.placed_mut() = member.placed.max(identity.placed);
             member.learn_details(&presence, Some(id), net.cx.now);
             members.apply(id, State::up(identity.incarnation), None, net);
             return Ok(());
@@ -305,8 +305,9 @@ fn establish(
         return Err(DropReason::Stale); // it was forgotten, so others would not believe in it
     }
     members.admit(&presence, from.addr, Some(id), net)?;
-    if let Some(member) = members.get_mut(id) {
-        (member.advertises, member.is_translated) = (identity.advertise.is_some(), is_translated);
+    if let Some(mut member) = members.get_mut(id) {
+        *member.advertises_mut() = identity.advertise.is_some();
+        *member.is_translated_mut() = is_translated;
     }
     Ok(())
 }
@@ -327,8 +328,8 @@ fn meet(
     net.unknown_keys.on_met(from.addr);
     let was_announced = members.get(id).is_some_and(|member| member.is_confirmed);
     let is_new = members.meet(id, Passes { shown, expected }, net.cx.now);
-    if let Some(member) = members.get_mut(id) {
-        member.seals.meet(from.header, net.cx.outbox.sealer(), net.cx.now);
+    if let Some(mut member) = members.get_mut(id) {
+        member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }
     if is_new {
         members.supersede(id, &mut net.cx);

@@ -47,7 +47,7 @@ pub(crate) fn contest(
     {
         return Ok(());
     }
-    match members.get_mut(id).map(|member| member.contest(net.cx.now)) {
+    match members.get_mut(id).map(|mut member| member.contest(net.cx.now)) {
         None | Some(Holder::Gone) => Ok(()),
         Some(Holder::Present) => Err(DropReason::SameIdentity),
         Some(Holder::Recent) => {

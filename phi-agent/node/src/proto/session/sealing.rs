@@ -80,8 +80,8 @@ pub(crate) fn open(
     }
     sessions.keys_may_differ |= header.key != net.cx.outbox.sealer().ring().sealing();
     let member = sender(addr, &envelope, members);
-    if let Some(member) = member.and_then(|id| members.get_mut(id)) {
-        member.seals.record(header, net.cx.outbox.sealer(), net.cx.now);
+    if let Some(mut member) = member.and_then(|id| members.get_mut(id)) {
+        member.seals_mut().record(header, net.cx.outbox.sealer(), net.cx.now);
     } else if !is_handshake {
         // It may be a member that has restarted: the challenge lets it prove itself.
         handshake::challenge(from, sessions, net)?;
@@ -108,7 +108,7 @@ fn sender(addr: SocketAddr, envelope: &Envelope<'_>, table: &Table) -> Option<No
 /// Checks that a sealed datagram is no copy of an earlier one.
 fn check_copy(header: Header, members: &mut Membership) -> Result<(), DropReason> {
     let owner = members.owner(header.session);
-    let Some(member) = owner.and_then(|id| members.get_mut(id)) else { return Ok(()) };
+    let Some(mut member) = owner.and_then(|id| members.get_mut(id)) else { return Ok(()) };
     if member.seals.allows(header.sequence) {
         return Ok(());
     }
@@ -140,8 +140,8 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
         if !net.may(Limit::NewestKey, id, pace::NEWEST_KEY) {
             continue;
         }
-        if let Some(member) = members.get_mut(id) {
-            member.seals.try_newest();
+        if let Some(mut member) = members.get_mut(id) {
+            member.seals_mut().try_newest();
         }
         messages::send_probe(id, members, net);
     }
@@ -208,8 +208,8 @@ pub(crate) fn on_key_refused(
         member.passes.is_some_and(|passes| proof_of(passes.expected) == refused.proof)
     });
     let id = member.ok_or(DropReason::Unproven)?.id;
-    if let Some(member) = members.get_mut(id) {
-        member.seals.want(from.header.key, cx.outbox.sealer());
+    if let Some(mut member) = members.get_mut(id) {
+        member.seals_mut().want(from.header.key, cx.outbox.sealer());
     }
     Ok(())
 }

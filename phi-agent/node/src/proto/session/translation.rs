@@ -148,11 +148,11 @@ impl Translations {
 
 /// Lists member `id` under `addr`, where this node has reached its process.
 fn list_at(addr: SocketAddr, id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let Some(member) = members.get_mut(id) else { return };
-    member.is_translated = addr != member.source;
-    let from = std::mem::replace(&mut member.addr, addr);
+    let Some(mut member) = members.get_mut(id) else { return };
+    *member.is_translated_mut() = addr != member.source;
+    let from = std::mem::replace(member.addr_mut(), addr);
     if from != addr {
-        net.cx.emit(member, Change::Moved { from });
+        net.cx.emit(&member, Change::Moved { from });
         members.request_saving();
     }
 }

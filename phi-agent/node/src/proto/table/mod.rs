@@ -10,6 +10,7 @@ mod entries;
 mod forgotten;
 mod jury;
 mod member;
+mod member_mut;
 mod rings;
 mod seals;
 mod telling;
@@ -17,11 +18,12 @@ mod transition;
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
-use crate::proto::config::{Config, Safeguard};
+use crate::proto::config::{Config, Detection, Safeguard};
 use crate::proto::deadlines::Deadlines;
 use crate::proto::rng::Rng;
 use crate::proto::state::{Liveness, State};
@@ -36,6 +38,7 @@ pub(crate) use claim::{Hearsay, Sender, Urgency};
 pub(crate) use contest::Holder;
 pub(crate) use jury::{Procedure, Verdict};
 pub use member::Member;
+pub(crate) use member_mut::MemberMut;
 pub(crate) use seals::Passes;
 pub use seals::Seals;
 pub(crate) use transition::{Origin, Transition};
@@ -80,8 +83,8 @@ impl Table {
         self.entries.get(id)
     }
 
-    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut Member> {
-        self.entries.get_mut(id)
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<MemberMut<'_>> {
+        self.entries.get_mut(id).map(MemberMut)
     }
 
     /// Returns all members, in order of their ids.
@@ -134,7 +137,7 @@ impl Table {
     }
 
     pub(crate) fn watch_mut(&mut self, id: NodeId) -> Option<&mut Watch> {
-        self.get_mut(id)?.active_watch_mut()
+        self.entries.get_mut(id)?.active_watch_mut()
     }
 
     /// Returns the members that this node watches.
@@ -148,8 +151,30 @@ impl Table {
         members.filter(|member| member.is_observed() && member.is_present())
     }
 
+    /// Begins or resumes the watch over `id`, which gets its heartbeats at `turn` in each beat.
+    pub(crate) fn begin_watch(
+        &mut self,
+        id: NodeId,
+        detection: &Detection,
+        turn: Duration,
+        now: Timestamp,
+    ) {
+        let Some(member) = self.entries.get_mut(id) else { return };
+        let interval = member.interval;
+        let watch = member.watch.get_or_insert_with(|| Box::new(Watch::new(interval, detection)));
+        watch.resume(now);
+        watch.rtt = None; // an earlier watch may have ended at a busy time
+        watch.duty.turn = turn;
+        self.index_watch(id);
+    }
+
+    pub(crate) fn end_watch(&mut self, id: NodeId) {
+        self.watch_mut(id).into_iter().for_each(Watch::end);
+        self.index_watch(id);
+    }
+
     /// Updates the index of watches, after the one over `id` may have begun or ended.
-    pub(crate) fn index_watch(&mut self, id: NodeId) {
+    fn index_watch(&mut self, id: NodeId) {
         if self.watch(id).is_some() {
             self.watches.insert(id);
         } else {
@@ -212,7 +237,7 @@ impl Table {
     /// Records that the process of `id` and this node have proved themselves to each other. Returns
     /// whether they had not done so before.
     pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
-        let Some(member) = self.get_mut(id) else { return false };
+        let Some(member) = self.entries.get_mut(id) else { return false };
         let is_new = member.passes.replace(passes).is_none();
         member.may_have_moved = false;
         if is_new {
@@ -459,7 +484,7 @@ mod tests {
         let addr = presence(1).addr;
         assert_eq!(table.insert(Member::new(&presence(1), addr, NOW)), Ok(None));
         assert_ne!(table.digest(FIRST), empty);
-        let origin = Origin { now: NOW, waited: std::time::Duration::ZERO, is_reported: false };
+        let origin = Origin { now: NOW, waited: Duration::ZERO, is_reported: false };
         assert!(table.apply(id(1), State::down(FIRST), origin).is_some_and(Transition::has_gone));
         assert_eq!(
             (table.digest(FIRST), table.count(Liveness::Down), table.present_count()),

@@ -1,0 +1,88 @@
+//! What the layers may change in a member.
+
+use std::net::SocketAddr;
+use std::ops::Deref;
+
+use phi_core::Timestamp;
+
+use super::claim::Hearsay;
+use super::contest::Holder;
+use super::jury::Jury;
+use super::member::Member;
+use super::seals::Seals;
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::state::State;
+use crate::proto::watch::Watch;
+use crate::wire::{Cause, Labels, Presence};
+
+/// A member in the table. All its fields can be read, but only those below can be written.
+///
+/// The indexes, the rings and the digest depend on the others, such as its state, name, session and
+/// source. They change only through the table.
+#[derive(Debug)]
+pub(crate) struct MemberMut<'a>(pub(super) &'a mut Member);
+
+impl Deref for MemberMut<'_> {
+    type Target = Member;
+
+    fn deref(&self) -> &Member {
+        self.0
+    }
+}
+
+macro_rules! writable {
+    ($($method:ident => $field:ident: $kind:ty,)+) => {
+        $(pub(crate) const fn $method(&mut self) -> &mut $kind { &mut self.0.$field })+
+    };
+}
+
+impl MemberMut<'_> {
+    writable! {
+        addr_mut => addr: SocketAddr,
+        advertises_mut => advertises: bool,
+        cause_mut => cause: Option<Cause>,
+        hearsay_mut => hearsay: Option<Hearsay>,
+        is_confirmed_mut => is_confirmed: bool,
+        is_translated_mut => is_translated: bool,
+        jury_mut => jury: Jury,
+        labels_mut => labels: Labels,
+        may_have_moved_mut => may_have_moved: bool,
+        placed_mut => placed: Incarnation,
+        refusable_from_mut => refusable_from: Timestamp,
+        seals_mut => seals: Seals,
+        unrefused_mut => unrefused: u8,
+    }
+
+    pub(crate) fn active_watch_mut(&mut self) -> Option<&mut Watch> {
+        self.0.active_watch_mut()
+    }
+
+    pub(crate) fn forget_fault(&mut self) -> bool {
+        self.0.forget_fault()
+    }
+
+    pub(crate) fn contest(&mut self, now: Timestamp) -> Holder {
+        self.0.contest(now)
+    }
+
+    pub(crate) fn on_answer(&mut self, asked: Timestamp, now: Timestamp) {
+        self.0.on_answer(asked, now);
+    }
+
+    pub(crate) fn hear_say(&mut self, claim: State, teller: NodeId) -> Option<State> {
+        self.0.hear_say(claim, teller)
+    }
+
+    pub(crate) fn hold_claim(&mut self, hearsay: Hearsay, arrived: Timestamp) {
+        self.0.hold_claim(hearsay, arrived);
+    }
+
+    pub(crate) fn learn_details(
+        &mut self,
+        told: &Presence,
+        teller: Option<NodeId>,
+        now: Timestamp,
+    ) {
+        self.0.learn_details(told, teller, now);
+    }
+}
