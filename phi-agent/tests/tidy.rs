@@ -38,16 +38,6 @@ const NODE: &[&[&str]] =
 const AGENT: &[&[&str]] =
     &[&["system", "views"], &["diagnosis"], &["api"], &["settings"], &["cli"]];
 
-/// Imports that close a cycle and are tolerated. Remove entries; add none.
-const BACK_EDGES: &[(&str, &str)] = &[
-    ("phi-agent::api::peer", "phi-agent::api::places"),
-    ("phi-agent::cli::reload", "phi-agent::cli::run"),
-    ("phi-agent::settings::sources", "phi-agent::settings::environment"),
-    ("phi-agent::settings::sources", "phi-agent::settings::settings_file"),
-    ("phi-agent/node::sim::network::effect", "phi-agent/node::sim::network::rule"),
-    ("phi-agent/node::wire::rumor", "phi-agent/node::wire::message"),
-];
-
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace").to_owned()
 }
@@ -276,8 +266,7 @@ fn sibling_imports(files: &[(PathBuf, String)]) -> BTreeSet<(String, String)> {
 
 /// Returns each import that is part of a cycle.
 fn cyclic_imports(files: &[(PathBuf, String)]) -> Vec<String> {
-    let mut imports = sibling_imports(files);
-    imports.retain(|(own, other)| !BACK_EDGES.contains(&(own, other)));
+    let imports = sibling_imports(files);
     let leads = |from: &String, to: &String| {
         let (mut seen, mut open) = (BTreeSet::new(), vec![from]);
         while let Some(module) = open.pop() {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::places::STREAMS_MAX;
+use super::places::{STREAMS_MAX, controls};
 use super::problem::Problem;
 
 /// The user of a client.
@@ -34,11 +34,6 @@ impl Peer {
             Problem::TooManyStreams(format!("user {uid} already has {STREAMS_MAX} streams"))
         })
     }
-}
-
-/// Returns whether user `uid` may control an agent that user `own` runs.
-pub(super) const fn controls(uid: u32, own: u32) -> bool {
-    uid == 0 || uid == own
 }
 
 #[cfg(test)]

@@ -8,8 +8,6 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::peer::controls;
-
 /// The most connections of one user.
 pub(super) const CONNECTIONS_MAX: usize = 32;
 
@@ -80,6 +78,11 @@ impl User {
     fn connections(&self) -> usize {
         CONNECTIONS_MAX.saturating_sub(self.connections.available_permits())
     }
+}
+
+/// Returns whether user `uid` may control an agent that user `own` runs.
+pub(super) const fn controls(uid: u32, own: u32) -> bool {
+    uid == 0 || uid == own
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::exit::{self, Exit};
 use super::path_or_nothing;
-use super::run::{ignored_variables, sources};
+use super::sources::{ignored_variables, sources};
 use crate::settings::{Bind, Key, Layer, ModelName, Settings, Sources, Surroundings, keys};
 
 /// The column of the origins, for lines that are not longer.

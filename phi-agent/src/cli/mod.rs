@@ -23,6 +23,7 @@ mod serving;
 mod signal;
 #[cfg(feature = "sim")]
 mod simulate;
+mod sources;
 mod status;
 mod systemd;
 mod terminal;

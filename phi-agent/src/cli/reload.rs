@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::exit::Exit;
 use super::logging::Logging;
-use super::run::{in_thread, sources};
+use super::sources::{in_thread, sources};
 use crate::driver::{Handle, Options};
 use crate::settings::{Layer, Settings, Surroundings, changed_keys};
 

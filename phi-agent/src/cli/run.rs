@@ -1,12 +1,11 @@
 //! `phi run`: runs one agent in the foreground.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::spawn_blocking;
 use tracing::field::display;
 
 use super::exit::Exit;
@@ -14,10 +13,11 @@ use super::logging;
 use super::reload::Reloader;
 use super::serving::Server;
 use super::signal::Signals;
-use super::{address, named, path_or_nothing, secret, systemd};
+use super::sources::{ignored_variables, in_thread, sources};
+use super::{address, path_or_nothing, secret, systemd};
 use crate::api::events::Changes;
 use crate::driver::{Agent, Broken};
-use crate::settings::{FILE_DEFAULT, Layer, Settings, Sources, unknown_variables};
+use crate::settings::{Layer, Settings};
 
 /// The maximum time for clients to read their last answers and events.
 const CLOSING_MAX: Duration = Duration::from_millis(300);
@@ -57,23 +57,6 @@ pub(super) async fn run(args: RunArgs) -> Exit {
         Ok(()) => Exit::Done,
         Err(exit) => exit,
     }
-}
-
-/// Collects the settings of the flags, the environment and the settings file. Without `config`,
-/// that is the file of this host, if it has one.
-pub(super) fn sources(config: Option<&PathBuf>, flags: Layer) -> Result<Sources, Exit> {
-    let sources = Sources::of(flags).over_env(|name| std::env::var(name).ok())?;
-    let usual = Path::new(FILE_DEFAULT);
-    Ok(match named(config) {
-        Some(path) => sources.over_file(path)?,
-        None if usual.exists() => sources.over_file(usual)?,
-        None => sources,
-    })
-}
-
-/// Returns the variables that look like settings but are not.
-pub(super) fn ignored_variables() -> Vec<String> {
-    unknown_variables(std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()))
 }
 
 async fn try_run(args: RunArgs) -> Result<(), Exit> {
@@ -183,14 +166,6 @@ async fn start(settings: Settings) -> Result<(Server, Agent), Exit> {
     let Settings { options, is_dual_stack, .. } = settings;
     let agent = in_thread(move || Ok(Agent::start_on(options, is_dual_stack)?)).await?;
     Ok((server, agent))
-}
-
-/// Runs `work` in another thread, because a disk that hangs would block it. This thread must handle
-/// signals.
-pub(super) async fn in_thread<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Exit> + Send + 'static,
-) -> Result<T, Exit> {
-    spawn_blocking(work).await.unwrap_or_else(|error| Err(Exit::Failed(error.to_string())))
 }
 
 /// Logs where the agent listens, and how to reach it.

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use clap::{Arg, ArgAction, Args};
 use thiserror::Error;
 
 use super::settings_file::{self, Places};
 use super::{
-    EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment, warnings,
+    EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment, keys, warnings,
 };
 use crate::proto::Profile;
 
@@ -56,23 +55,6 @@ pub struct SourcedError {
     error: SettingsError,
     /// The keys involved that a source has set, with their origins.
     set: Vec<(&'static str, Origin)>,
-}
-
-/// How a setting is called in each source.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Key {
-    /// Its name in the file, such as `interval`.
-    pub name: String,
-    /// Its flag, such as `--interval`.
-    pub flag: String,
-    /// Its variable, such as `PHI_INTERVAL`.
-    pub variable: String,
-    /// What it does, without the default.
-    pub help: String,
-    /// Its default according to the help text.
-    pub default: Option<String>,
-    /// Whether it can have several values.
-    pub is_list: bool,
 }
 
 impl Sources {
@@ -181,38 +163,6 @@ impl fmt::Display for SourcedError {
         let set = set.collect::<Vec<_>>().join(", ");
         if set.is_empty() { Ok(()) } else { write!(f, " ({set})") }
     }
-}
-
-/// Returns the names of all settings, in the order of the help text.
-#[must_use]
-pub fn keys() -> Vec<Key> {
-    let command = Layer::augment_args(clap::Command::new("run"));
-    command.get_arguments().map(key).collect()
-}
-
-fn key(arg: &Arg) -> Key {
-    let name = arg.get_id().as_str();
-    let text = arg.get_help().map(ToString::to_string).unwrap_or_default();
-    let (help, default) = match text.split_once(" [default: ") {
-        Some((help, default)) => (help, default.strip_suffix(']')),
-        None => (text.as_str(), None),
-    };
-    Key {
-        name: name.replace('_', "-"),
-        flag: format!("--{}", arg.get_long().unwrap_or(name)),
-        variable: format!("PHI_{}", name.to_uppercase()),
-        help: help.to_owned(),
-        default: default.map(str::to_owned),
-        is_list: matches!(arg.get_action(), ArgAction::Append),
-    }
-}
-
-/// Returns the names of all settings that differ between two layers.
-#[must_use]
-pub fn changed_keys(old: &Layer, new: &Layer) -> Vec<String> {
-    let [old, new] = [old, new].map(|layer| toml::Table::try_from(layer).unwrap_or_default());
-    let names = keys().into_iter().map(|key| key.name);
-    names.filter(|name| old.get(name) != new.get(name)).collect()
 }
 
 /// Returns the keys that have a value in `layer`.

@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 use super::body::{self, DecodeBodyError, EncodeBodyError};
 use super::bounded::{Interval, Labels, List, SentAt, Span};
 use super::report::{Query, Report};
-use super::rumor::{Finding, PRESENCES_MAX, Presence, Rumors};
+use super::rumor::{Farewell, Finding, PRESENCES_MAX, Presence, Rumors};
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
 
 /// Bytes that only the sender of a challenge can make. A member that returns them proves that it
@@ -26,11 +26,6 @@ impl Pass {
     /// The length on the wire (bytes).
     pub const LEN: usize = 8;
 }
-
-/// What a member reveals when it says good-bye. Its session is a hash of this, so no other member
-/// can say good-bye for it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct Farewell(pub [u8; 16]);
 
 /// Declares all kinds of message. A new kind needs its line here, its struct below, and an arm in
 /// the node: the compiler asks for both.

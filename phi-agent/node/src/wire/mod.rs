@@ -40,8 +40,8 @@ pub use report::{Level, Query, Report, Sight, Stall, Staller};
 #[cfg(test)]
 pub(crate) use rumor::member;
 pub use rumor::{
-    ACCUSERS_TOLD, Accusation, Cause, Finding, Grounds, PRESENCES_MAX, Presence, RUMORS_MAX,
-    Reason, Rumor, Rumors, fit_page, fit_rumors,
+    ACCUSERS_TOLD, Accusation, Cause, Farewell, Finding, Grounds, PRESENCES_MAX, Presence,
+    RUMORS_MAX, Reason, Rumor, Rumors, fit_page, fit_rumors,
 };
 
 /// The longest datagram with its header (bytes). No network fragments it: the smallest MTU of IPv6

@@ -8,7 +8,6 @@ use bincode::{Decode, Encode};
 
 use super::body::{self, DecodeBodyError, EncodeBodyError};
 use super::bounded::{Interval, Labels, List, Span};
-use super::message::Farewell;
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
 
 /// The most rumors in one datagram.
@@ -148,6 +147,11 @@ impl From<Grounds> for Reason {
         }
     }
 }
+
+/// What a member reveals when it says good-bye. Its session is a hash of this, so no other member
+/// can say good-bye for it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Farewell(pub [u8; 16]);
 
 /// The state of a member, as others are told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]

@@ -6,6 +6,7 @@
 mod burst;
 pub(super) mod delay;
 pub(super) mod effect;
+mod passage;
 mod queue;
 pub(super) mod recorded;
 pub(super) mod rule;
@@ -17,7 +18,7 @@ use phi_core::Timestamp;
 use super::dice::Dice;
 use super::place::HostId;
 use delay::Delay;
-use effect::{Entering, Passage};
+use passage::{Entering, Passage};
 use recorded::RecordedLink;
 use rule::Rule;
 
