@@ -1062,6 +1062,15 @@ fn a_full_disk_is_reported() {
     assert!(std::iter::repeat_with(says_so).take(100).any(|said| said), "it never says so");
 }
 
+/// Goal: a log filter reaches a module of the library under its released name.
+#[test]
+fn log_filters_name_the_library_as_phi_agent() {
+    let filter = "off,phi_agent::cli=info,phi_agent::driver::outputs=info";
+    let one = Running::start("one", &["--log", filter]);
+    let _two = Running::start("two", &["--seed", &one.addr()]);
+    one.logged(&["Member changed", "two"]);
+}
+
 /// Goal: a signal ends an agent that hangs during its start, and the log says why.
 ///
 /// Method: a file of the state directory is a named pipe. Opening it blocks, as on a disk that does
