@@ -898,10 +898,11 @@ fn the_address_to_listen_on_can_be_a_network() {
 fn a_seed_that_does_not_answer_is_named() {
     let one = Running::start("one", &["--seed", "127.0.0.1:1", "--seed", "no-host.invalid"]);
     one.logged(&["no-host.invalid", "cannot be resolved"]);
-    let problem = if HAS_REFUSALS { "refused the port" } else { "does not answer" };
+    let problem = if HAS_REFUSALS { "refused the port" } else { "host or agent is down" };
     one.logged(&["127.0.0.1:1", problem]); // after several attempts
     let (_, text, _) = outcome(&["status", "--socket", &one.socket()]);
-    assert!(text.contains("the seed 127.0.0.1:1 does not answer"), "{text}");
+    // An agent that hears nothing at all does not blame a silent seed.
+    assert_eq!(text.contains("the seed 127.0.0.1:1 does not answer"), HAS_REFUSALS, "{text}");
 }
 
 /// Goal: an agent that can open no more files still sends heartbeats, and answers again later.

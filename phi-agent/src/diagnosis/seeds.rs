@@ -39,7 +39,8 @@ fn advice(seed: &SeedView) -> String {
     let advice = match seed.problem() {
         Some(SeedFault::Silent) => {
             "if that host is gone for good, remove it from `seeds`, and then: systemctl reload \
-             phi; if not, compare `phi key` here and there, and let UDP pass"
+             phi; if not, check that its agent runs, compare `phi key` here and there, and let UDP \
+             pass"
         }
         Some(SeedFault::NoRoute) => "give this host an address and a route: ip addr; ip route",
         Some(SeedFault::Refused) => "start an agent there, or correct `seeds` in the settings",

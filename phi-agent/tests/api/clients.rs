@@ -399,7 +399,11 @@ async fn stale_sockets_are_replaced_and_live_ones_are_not() {
 
     let _served = std::os::unix::net::UnixListener::bind(&path).expect("free");
     let error = ApiListener::bind(&path).expect_err("served by something else");
-    assert!(matches!(error, BindSocketError::InUse { pid: Some(_), .. }), "{error}");
+    let has_pid = cfg!(all(target_os = "linux", not(phi_portable)));
+    assert!(
+        matches!(&error, BindSocketError::InUse { pid, .. } if pid.is_some() == has_pid),
+        "{error}"
+    );
 
     fs::remove_file(&path).expect("removable");
     fs::write(&path, "precious").expect("writable");

@@ -71,6 +71,7 @@ fn the_table_of_settings_is_complete() {
 
 /// Method: read the descriptions that a running agent gives to Prometheus.
 #[tokio::test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "one metric needs Linux")]
 async fn the_table_of_metrics_is_complete() {
     let agent = agents::start("one", None);
     let _two = agents::start("two", Some(agent.handle().local_addr()));

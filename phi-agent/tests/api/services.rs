@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
@@ -85,17 +85,25 @@ async fn each_source_reports_its_reason() {
         ("beat d --limit 50ms --while", "sleep 2", Reason::CheckTimeout),
         ("beat e --every 50ms -- sh -c", "kill -STOP $$", Reason::Silent),
     ] {
-        let _beat = phi(&socket, words).arg(script).spawn().expect("it runs");
+        let beat = phi(&socket, words).arg(script).process_group(0).spawn().expect("it runs");
         until_service(&db, &words[5..6], reason).await;
+        kill_group(&beat);
     }
     let mut beat = phi(&socket, "beat w --watchdog --every 50ms -- sh -c");
     beat.arg("echo $NOTIFY_SOCKET; exec sleep 99").env("TMPDIR", dir.path());
-    let mut beat = beat.stdout(Stdio::piped()).spawn().expect("it runs");
+    let mut beat = beat.stdout(Stdio::piped()).process_group(0).spawn().expect("it runs");
     let path = BufReader::new(beat.stdout.take().expect("piped")).lines().next_line().await;
     let program = std::os::unix::net::UnixDatagram::unbound().expect("a socket");
     program.send_to(b"STATUS=x\nWATCHDOG=1\n", path.expect("text").expect("a line")).expect("sent");
     until_service(&db, "w", Reason::Alive).await;
     until_service(&db, "w", Reason::Silent).await;
+    kill_group(&beat);
+}
+
+/// Only on Linux does a program die with its `phi beat`.
+fn kill_group(leader: &tokio::process::Child) {
+    let group = leader.id().map(|id| Pid::from_raw(id.cast_signed()));
+    let _has_ended = group.map(|group| killpg(group, Signal::SIGKILL));
 }
 
 #[tokio::test]

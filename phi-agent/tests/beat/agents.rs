@@ -12,7 +12,7 @@ use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
 use nix::unistd::geteuid;
 use serde_json::{Map, Value, json};
 
-use crate::host::{Host, LIMIT, PHI, Run, send};
+use crate::host::{Host, LIMIT, PHI, Run, SEES_ALL, send};
 
 const SH: &str = "--every 100ms -- sh -c";
 const PROGRAM: &str = "echo runs; read code; exit $code";
@@ -144,5 +144,6 @@ fn an_older_agent_gets_what_it_understands() {
     assert_eq!(host.code(&format!("beat job {socket} --back-within 1h")), 1);
     host.beat(&format!("{socket} --every 1h -- sh -c"), "sleep 99 &").end();
     let last = accepted.try_iter().last();
-    assert_eq!(last, Some(json!({"every_s": 3600.0, "reason": "starting"})));
+    let reason = if SEES_ALL { "starting" } else { "ended" };
+    assert_eq!(last, Some(json!({"every_s": 3600.0, "reason": reason})));
 }

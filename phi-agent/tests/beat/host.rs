@@ -28,6 +28,9 @@ pub(crate) fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
+/// Whether `phi beat` sees all processes of a program.
+pub(crate) const SEES_ALL: bool = cfg!(all(target_os = "linux", not(phi_portable)));
+
 pub(crate) fn is_running(pid: Pid) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"));
     stat.map_or_else(|_no_procfs| kill(pid, None).is_ok(), |stat| !stat.contains(") Z "))

@@ -4,7 +4,7 @@ use std::os::unix::process::ExitStatusExt;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGINT, SIGKILL, SIGSTOP, SIGTERM};
 
-use crate::host::{Host, PHI, Run, is_running, send, until};
+use crate::host::{Host, PHI, Run, SEES_ALL, is_running, send, until};
 
 const SH: &str = "--every 100ms -- sh -c";
 /// Starts a master with a worker in a new session, as nginx does, and prints their ids.
@@ -110,7 +110,7 @@ fn older_children_are_not_part_of_the_program() {
     let older = beat.printed_pid();
     assert_eq!(beat.end().code(), Some(1));
     assert!(is_running(older));
-    assert_eq!(host.state(), "failed");
+    assert_eq!(host.state(), if SEES_ALL { "failed" } else { "down" });
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn the_loss_of_phi_beat_is_no_failure() {
     host.until("down");
     host.stays("down");
     assert!(is_running(worker));
-    assert_eq!(is_running(main), cfg!(any(not(target_os = "linux"), phi_portable)));
+    assert_eq!(is_running(main), !SEES_ALL);
 }
 
 #[test]

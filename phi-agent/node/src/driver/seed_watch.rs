@@ -60,7 +60,9 @@ impl fmt::Display for SeedProblem {
             Self::OutOfReach => "the address in `bind` cannot reach it",
             Self::Refused => "its host has refused the port, so no agent ran there",
             Self::NoRoute => "this host has no route to it",
-            Self::Silent => "its host is down, a firewall blocks the port, or it has another key",
+            Self::Silent => {
+                "its host or agent is down, a firewall blocks it, or it has another key"
+            }
         })
     }
 }
