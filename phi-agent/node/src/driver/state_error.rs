@@ -37,14 +37,6 @@ pub enum StateError {
         /// The error of the kernel.
         source: io::Error,
     },
-    /// The process or the host has no file descriptors or no memory left.
-    #[error("cannot open the state directory {}: {source}", dir.display())]
-    Exhausted {
-        /// The directory.
-        dir: PathBuf,
-        /// The error of the kernel.
-        source: io::Error,
-    },
     /// Another version of this program wrote the directory.
     #[error(
         "the state directory {} has format {version}, but this program reads format {VERSION}; run \
@@ -62,6 +54,14 @@ pub enum StateError {
     UsedUp {
         /// The member.
         id: NodeId,
+    },
+    /// The process or the host has no file descriptors or no memory left.
+    #[error("cannot open the state directory {}: {source}", dir.display())]
+    Exhausted {
+        /// The directory.
+        dir: PathBuf,
+        /// The error of the kernel.
+        source: io::Error,
     },
 }
 
