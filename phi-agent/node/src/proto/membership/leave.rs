@@ -9,6 +9,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use super::commit::Membership;
 use super::{hearsay, memory};
 use crate::ident::NodeId;
@@ -24,8 +26,30 @@ use crate::wire::{Cause, Finding, Leave, LeaveAck, Message};
 /// Members next to the neighbours that are told.
 const TOLD_AT_RANDOM: usize = 3;
 
-/// Begins to leave, for good or for a restart.
-pub(crate) fn start(back_within: Option<Duration>, members: &mut Membership, net: &mut Transport) {
+/// A request to leave, for good or for a restart.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct GoodBye {
+    back_within: Option<Duration>,
+    latest: Timestamp,
+}
+
+impl GoodBye {
+    pub(crate) fn is_due(&self, table: &Table, cx: &Context) -> bool {
+        cx.now >= self.latest || table.met().next().is_some()
+    }
+}
+
+/// Plans a good-bye. The receiver of a Join lists this node at once, but can only be told after its
+/// Welcome. So a node that has met no member yet waits for that.
+pub(crate) fn plan(back_within: Option<Duration>, is_joining: bool, cx: &mut Context) -> GoodBye {
+    let latest = if is_joining { cx.after(pace::LEAVE_RELAY) } else { cx.now };
+    cx.timers.set(Timer::Leave, latest);
+    GoodBye { back_within, latest }
+}
+
+/// Begins to leave.
+pub(crate) fn start(good_bye: GoodBye, members: &mut Membership, net: &mut Transport) {
+    let back_within = good_bye.back_within;
     let mut told: BTreeSet<NodeId> = members.watched().into_iter().collect();
     let others = members.present().map(|member| member.id);
     // The neighbours may be leaving, too.

@@ -36,6 +36,8 @@ pub struct Node {
     records: Option<Records>,
     relays: Relays,
     questions: Questions,
+    /// A good-bye that waits for the first Welcome.
+    good_bye: Option<leave::GoodBye>,
     members: Membership,
     net: Transport,
 }
@@ -55,6 +57,7 @@ impl Node {
             records: None,
             relays: Relays::default(),
             questions: Questions::default(),
+            good_bye: None,
             members,
             net: Transport::new(cx),
         }
@@ -73,8 +76,11 @@ impl Node {
         if !self.net.cx.me.has_stopped() {
             self.route(input);
         }
-        let Self { members, net, .. } = self;
+        let Self { good_bye, members, net, .. } = self;
         duties::review(members, net);
+        if let Some(good_bye) = good_bye.take_if(|it| it.is_due(members, &net.cx)) {
+            leave::start(good_bye, members, net);
+        }
         repair::proceed(members, net);
         majority::keep_up(members, &mut net.cx);
         self.update_records(matches!(input, Input::Timer { .. }));
@@ -144,7 +150,12 @@ impl Node {
             Input::ForgetMissing(name) => memory::forget(name, members, net),
             Input::Ask(id) => query::ask(id, questions, members, net),
             Input::Forget(id) => forget::order(id, members, net),
-            Input::Leave { back_within } => leave::start(back_within, members, net),
+            Input::Leave { back_within } => {
+                let lately = net.cx.now.saturating_sub(net.cx.me.interval());
+                let is_joining = sessions.paths.has_joined_since(lately);
+                self.good_bye
+                    .get_or_insert_with(|| leave::plan(back_within, is_joining, &mut net.cx));
+            }
         }
     }
 

@@ -68,6 +68,11 @@ impl Paths {
         self.joins.get(&to.header.session).map(|join| join.sent)
     }
 
+    /// Returns whether this node has sent any Join after `since`.
+    pub(crate) fn has_joined_since(&self, since: Timestamp) -> bool {
+        self.joins.values().any(|join| join.sent >= since)
+    }
+
     /// Returns whether this node has just sent a Join to another address of the same process.
     pub(super) fn is_joining_elsewhere(&self, from: Stranger, now: Timestamp) -> bool {
         let join = self.joins.get(&from.header.session);
