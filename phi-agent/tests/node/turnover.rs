@@ -133,3 +133,42 @@ fn an_unresolved_seed_counts_until_it_is_this_host() {
         assert_eq!((node.majority().is_held(), node.standing().0), (!any, standing));
     }
 }
+
+/// Method: the newcomer is told to stop at each moment of its handshake.
+#[test]
+fn a_member_that_stops_while_it_joins_is_not_reported_down() {
+    let mut listed = 0;
+    for step in 0..40 {
+        let mut world = World::cluster(1);
+        world.start(2, config(2, 1), &[addr(1)]);
+        world.run(Duration::from_micros(100) * step);
+        world.restart(2, Duration::from_secs(60));
+        world.run(Duration::from_secs(10));
+        assert!(matches!(world.holds(1, 2), None | Some(Liveness::Away)), "{step}");
+        assert!(world.host(2).stopped.is_some(), "{step}");
+        listed += u32::from(world.holds(1, 2).is_some());
+    }
+    assert!((1..40).contains(&listed), "{listed}");
+}
+
+/// Method: only member 1 has met the victim. While it accuses it, newcomers change the rings.
+#[test]
+fn an_accusation_outlasts_a_change_of_the_rings() {
+    for victim in 2..8 {
+        let mut world = World::cluster(1);
+        world.start(victim, config(victim, 1), &[addr(1)]);
+        world.run(10 * SECOND);
+        world.power_off(victim);
+        while world.holds(1, victim) == Some(Liveness::Up) {
+            world.run(SECOND / 10);
+        }
+        for index in 8..24 {
+            world.start(index, config(index, 1), &[addr(1)]);
+        }
+        for _ in 0..120 {
+            world.run(SECOND / 10);
+            assert_ne!(world.holds(1, victim), Some(Liveness::Up), "{victim}");
+        }
+        assert_eq!(world.holds(1, victim), Some(Liveness::Down), "{victim}");
+    }
+}

@@ -15,7 +15,8 @@ use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;
-use crate::proto::watch::free_turn;
+use crate::proto::watch::{Watch, free_turn};
+use crate::wire::Grounds;
 
 /// Starts and ends watches, if the rings have changed. A new neighbour gets a heartbeat at once.
 pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
@@ -24,10 +25,8 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     }
     let neighbours = members.observers(net.cx.me.id());
     for id in members.watched() {
-        let must_continue = members
-            .watch(id)
-            .is_some_and(|watch| watch.duty.must_continue(watch.accusing.is_some(), net.cx.now));
-        let is_due = must_continue || neighbours.contains(&id);
+        let is_due = neighbours.contains(&id)
+            || members.watch_mut(id).is_some_and(|watch| must_continue(watch, net.cx.now));
         if !is_due || !members.is_present(id) {
             end(id, members, &mut net.cx);
         }
@@ -46,6 +45,15 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     if is_any_down && !net.cx.timers.contains(Timer::Dead) {
         net.cx.timers.set(Timer::Dead, net.cx.now.saturating_add(net.cx.me.interval()));
     }
+}
+
+/// Returns whether the watch over a member goes on although it is no neighbour. An accusation of
+/// silence is brought to its end, because the new observers may never have met the member.
+fn must_continue(watch: &mut Watch, now: Timestamp) -> bool {
+    if watch.accusing.is_some_and(|it| it.grounds() != Grounds::Deaf) {
+        watch.duty.take_over(now);
+    }
+    watch.duty.must_continue(watch.accusing.is_some(), now)
 }
 
 /// Records how long `id` took to answer a Join, as its first round trip. Newcomers know few

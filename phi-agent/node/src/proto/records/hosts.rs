@@ -86,7 +86,9 @@ impl Records {
         trials.retain(|_| is_witness);
         self.is_reached &= !records.is_check_blocked(self.own);
         let now = net.cx.now;
-        self.asks.retain(|id, until| now < *until && !members.is_present(*id));
+        // A host whose services have become known is checked in any case.
+        let is_open = |id| !members.is_present(id) && records.store.services(id).is_empty();
+        self.asks.retain(|id, until| now < *until && is_open(*id));
         let draft = self.author.draft();
         let is_reached = self.is_reached && !draft.services.is_empty();
         if (&checks, &trials, is_reached) != (&draft.checks, &draft.trials, draft.is_reached)

@@ -33,9 +33,9 @@ impl Duty {
         self.takeover_until = Timestamp::ORIGIN;
     }
 
-    /// Keeps the duty until `until`, in place of observers that are suspected.
-    pub(crate) const fn take_over(&mut self, until: Timestamp) {
-        self.takeover_until = until;
+    /// Keeps the duty until `until` or longer, in place of other observers.
+    pub(crate) fn take_over(&mut self, until: Timestamp) {
+        self.takeover_until = self.takeover_until.max(until);
     }
 
     /// Returns whether this node watches in place of others and must go on. An accusation that is
