@@ -91,7 +91,7 @@ impl Program {
     }
 
     /// Lets one second pass, with a chance of trouble.
-    pub(super) fn step(&mut self, dice: &mut Dice, now: Timestamp) {
+    pub(super) fn change(&mut self, dice: &mut Dice, now: Timestamp) {
         let is_whole = self.life == Life::Works && self.is_reported();
         if !is_whole && dice.chance(REPAIR) {
             self.start(dice, now);
@@ -100,10 +100,8 @@ impl Program {
         } else if is_whole && dice.chance(TROUBLE) {
             self.enter(Life::Ended, now);
         } else if dice.chance(TROUBLE) {
-            (self.token, self.unread) = (None, None);
+            self.token = None;
         }
-        self.unread.take_if(|(_, until)| now > *until);
-        self.report(now);
     }
 
     /// Returns whether the agent would learn of its death.
@@ -117,7 +115,12 @@ impl Program {
         }
     }
 
-    fn report(&mut self, now: Timestamp) {
+    /// Sends the report of this second. The socket of an agent keeps it, also if the agent is
+    /// paused and the sender gives up.
+    pub(super) fn report(&mut self, has_agent: bool, now: Timestamp) {
+        let is_reported = self.is_reported();
+        self.unread
+            .take_if(|(it, until)| !has_agent && (now > *until || !is_reported && !it.is_last));
         let reason = match (self.life, self.watch) {
             _ if !self.is_reported() => return,
             (Life::Works, _) => ServiceReason::Alive,

@@ -1,11 +1,12 @@
 //! Traffic: what each member sends is bounded, and returns to normal after the faults end.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
 use super::Checker;
-use crate::sim::history::Observation;
+use crate::sim::history::{Observation, ProgramFact};
 use crate::sim::truth::Truth;
 
 /// The length of a window, in intervals. It is at least as many seconds.
@@ -30,11 +31,15 @@ pub(super) struct Traffic {
     since: Option<Timestamp>,
     /// What each member has sent in it.
     sent: Vec<u64>,
+    programs: BTreeMap<(usize, usize), ProgramFact>,
+    /// When a program last failed or returned. That is a fault, too.
+    changed: Option<Timestamp>,
 }
 
 impl Traffic {
     pub(super) fn new(hosts: usize, interval: Duration, normal_within: Option<Duration>) -> Self {
-        Self { interval, normal_within, since: None, sent: vec![0; hosts] }
+        let (sent, programs) = (vec![0; hosts], BTreeMap::new());
+        Self { interval, normal_within, since: None, sent, programs, changed: None }
     }
 
     fn end_window(&mut self, truth: &Truth, report: &mut dyn FnMut(String)) {
@@ -46,7 +51,9 @@ impl Traffic {
         // Handshakes keep their pace when heartbeats are rare.
         let unit = self.interval.min(Duration::from_secs(1));
         let units = u64::try_from(length.as_nanos() / unit.as_nanos().max(1)).unwrap_or(u64::MAX);
-        let is_quiet = self.normal_within.is_some_and(|within| truth.is_quiet(within + length));
+        let is_quiet = self.normal_within.map(|within| within + length).is_some_and(|calm| {
+            truth.is_quiet(calm) && self.changed.is_none_or(|at| truth.has_lasted(at, calm))
+        });
         let most = if is_quiet { QUIET_MAX } else { bytes_max(self.sent.len()) };
         let most = most.saturating_mul(units);
         let busiest = self.sent.iter().enumerate().max_by_key(|(_, sent)| **sent);
@@ -75,6 +82,11 @@ impl Checker for Traffic {
         {
             *sent += sent_bytes;
         }
+        if let Observation::Program(fact) = *observation
+            && self.programs.insert((fact.host, fact.number), fact) != Some(fact)
+        {
+            self.changed = Some(truth.now);
+        }
         if matches!(observation, Observation::Tick) {
             self.end_window(truth, report);
         }
@@ -97,5 +109,18 @@ mod tests {
             stage.show(&turn).wait(10).found.len()
         });
         assert_eq!(found, [0, 1, 1, 2], "{:?}", stage.found);
+    }
+
+    #[test]
+    fn a_program_that_fails_is_a_fault_for_some_time() {
+        let second = Duration::from_secs(1);
+        let mut stage = Stage::new(3, Traffic::new(3, second, Some(20 * second)));
+        stage.wait(0);
+        let turn = Observation::Turn { host: 1, outputs: 1, datagram_bytes: 1, sent_bytes: 20_001 };
+        let found = [true, true, true, false].map(|works| {
+            stage.show(&Observation::Program(ProgramFact { works, ..ProgramFact::default() }));
+            stage.show(&turn).wait(10).found.len()
+        });
+        assert_eq!(found, [0, 0, 1, 1], "{:?}", stage.found);
     }
 }

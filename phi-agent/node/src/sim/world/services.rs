@@ -10,6 +10,8 @@ use crate::sim::place::HostId;
 use crate::sim::workload::{Life, Program};
 
 const PROGRAMS: u16 = 2;
+/// No program changes in so much time before the end, so that traffic can return to normal.
+const CALM: Duration = Duration::from_secs(60);
 const SECOND: Duration = Duration::from_secs(1);
 
 impl World {
@@ -33,7 +35,10 @@ impl World {
         let mut news = Vec::new();
         for program in host.programs.iter_mut().filter(|_| runs) {
             let before = (program.life, program.token);
-            program.step(&mut self.dice, self.now);
+            if self.now.saturating_add(CALM) < self.end {
+                program.change(&mut self.dice, self.now);
+            }
+            program.report(host.process.is_some(), self.now);
             news.extend(
                 (before != (program.life, program.token))
                     .then(|| format!("n{}/{program}", id.index())),
