@@ -9,12 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from failover import FAILOVER
+from gray import GRAY
 from recipes import failsafe, haproxy, keepalived, patroni
 from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved)
 RECIPES = (patroni, failsafe, keepalived, haproxy)
-TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES)}
+TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY)}
 RUNS = 3
 
 

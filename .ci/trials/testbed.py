@@ -34,7 +34,7 @@ def run(*words: str, text: str = "") -> str:
 class Host(Agent):
     def __init__(self, bed: Path, number: int) -> None:
         self.ip, self.mac = f"10.77.0.{number}", f"02:70:68:69:00:{number:02x}"
-        self.namespace = f"{bed.name}-n{number}"
+        self.namespace, self.zone = f"{bed.name}-n{number}", "cab"[number % 3]
         self.reporters: list[subprocess.Popen[bytes]] = []
         super().__init__(bed / f"n{number}", self.ip, f"ip netns exec {self.namespace}")
 
@@ -46,7 +46,8 @@ class Host(Agent):
 
     def start_agent(self) -> None:
         with (self.folder / "phi.log").open("a") as log:
-            self.launch("phi", "--seed", "10.77.0.1", "--seed", "10.77.0.2", log=log)
+            seeds = ["--seed", "10.77.0.1", "--seed", "10.77.0.2"]
+            self.launch("phi", *seeds, "--label", f"zone={self.zone}", log=log)
 
     def start_server(self, name: str, port: int, flags: str = "", script: str = "") -> int:
         """Starts one process that accepts connections, under `phi beat`. Returns its pid."""

@@ -216,7 +216,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__check__subcmd__config)
-            opts="-h --json --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --ephemeral --away-on-stop --forget-after --host-check --trust-refusals --insecure-plaintext --log --log-format --help"
+            opts="-h --json --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --ephemeral --away-on-stop --forget-after --host-check --trust-refusals --normal-loss --roving-probes --insecure-plaintext --log --log-format --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -334,6 +334,14 @@ _phi() {
                     COMPREPLY=($(compgen -W "true false" -- "${cur}"))
                     return 0
                     ;;
+                --normal-loss)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --roving-probes)
+                    COMPREPLY=($(compgen -W "true false" -- "${cur}"))
+                    return 0
+                    ;;
                 --insecure-plaintext)
                     COMPREPLY=($(compgen -W "true false" -- "${cur}"))
                     return 0
@@ -372,7 +380,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__events)
-            opts="-f -h --since --follow --json --services --exec --limit --socket --help"
+            opts="-f -h --since --follow --json --services --findings --exec --limit --socket --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -812,7 +820,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__run)
-            opts="-h --config --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --ephemeral --away-on-stop --forget-after --host-check --trust-refusals --insecure-plaintext --log --log-format --events --exit-with-parent --help"
+            opts="-h --config --bind --advertise --seed --name --cluster --label --keys --state-dir --socket --socket-group --metrics --profile --interval --model --threshold --false-alarms-per-day --tolerate-pause --window --min-std-dev --acceptable-pause --observers --members-max --members-per-address --ephemeral --away-on-stop --forget-after --host-check --trust-refusals --normal-loss --roving-probes --insecure-plaintext --log --log-format --events --exit-with-parent --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -934,6 +942,14 @@ _phi() {
                     COMPREPLY=($(compgen -W "true false" -- "${cur}"))
                     return 0
                     ;;
+                --normal-loss)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --roving-probes)
+                    COMPREPLY=($(compgen -W "true false" -- "${cur}"))
+                    return 0
+                    ;;
                 --insecure-plaintext)
                     COMPREPLY=($(compgen -W "true false" -- "${cur}"))
                     return 0
@@ -976,7 +992,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__simulate)
-            opts="-h --seed --seeds --nodes --duration --profile --scenario --without --sealed --jobs --json --story --table --quick --row --coverage --list --help"
+            opts="-h --seed --seeds --nodes --duration --profile --scenario --without --sealed --jobs --json --story --table --findings --quick --row --coverage --list --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

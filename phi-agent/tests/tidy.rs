@@ -33,8 +33,15 @@ const CORE: &[&[&str]] = &[
     &["ported", "detector"],
     &["snapshot", "peers"],
 ];
-const NODE: &[&[&str]] =
-    &[&["ident"], &["wire"], &["seal"], &["proto"], &["services"], &["driver", "sim"]];
+const NODE: &[&[&str]] = &[
+    &["ident"],
+    &["wire"],
+    &["seal"],
+    &["proto"],
+    &["services"],
+    &["findings"],
+    &["driver", "sim"],
+];
 const AGENT: &[&[&str]] =
     &[&["system", "views"], &["diagnosis"], &["api"], &["settings"], &["cli"]];
 

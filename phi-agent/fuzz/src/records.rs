@@ -106,8 +106,9 @@ impl Body {
                 let place = [part & 1, 1 + (part >> 1 & 1), record.len() as u8];
                 let owner = encoded_id(1 + owner % 3);
                 let list = [&[1, 1][..], &owner, &[1, 0, 252], &counter, &place, &record].concat();
-                // The last field says that the receiver's host answers the host check.
-                [&[0, 3, 2, 0, 4, list.len() as u8][..], &list, &[6, 0]].concat()
+                // Then a passed host check, an age, a survey and one round trip.
+                let rest = [6, 0, 7, 1, 5, 8, 0, 9, 3, 1, 7, 99];
+                [&[0, 6, 2, 0, 4, list.len() as u8][..], &list, &rest].concat()
             }
         }
     }
@@ -126,6 +127,8 @@ fn record() -> Vec<u8> {
         (8, Vec::new()),
         (9, Vec::new()),
         (10, Vec::new()),
+        (11, Vec::new()),
+        (12, about_absent(&[2, 200, 30, 20, 1])),
     ];
     let count = fields.len() as u8;
     let fields = fields.map(|(kind, value)| [vec![kind, value.len() as u8], value].concat());

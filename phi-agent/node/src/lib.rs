@@ -103,6 +103,8 @@
 mod log;
 
 pub mod driver;
+#[doc(hidden)]
+pub mod findings;
 pub mod ident;
 pub mod proto;
 pub mod seal;

@@ -18,6 +18,21 @@ tests:
               summary: db1/pg is down
               description: For the reason, run `phi status db1/pg`.
 
+  - name: a finding of several hosts is one alert
+    interval: 15s
+    input_series:
+      - { series: 'phi_finding{job="phi",instance="a",kind="lossy",subject="db7"}', values: _ 1x4 }
+      - { series: 'phi_finding{job="phi",instance="b",kind="lossy",subject="db7"}', values: _ 1x4 }
+    alert_rule_test:
+      - { eval_time: 0s, alertname: PhiFinding }
+      - eval_time: 30s
+        alertname: PhiFinding
+        exp_alerts:
+          - exp_labels: { severity: warning, job: phi, kind: lossy, subject: db7 }
+            exp_annotations:
+              summary: "db7: lossy"
+              description: For the evidence and what to do, run `phi` on any host.
+
   - name: A member that is down is reported once, and until it is back
     interval: 15s
     input_series:

@@ -40,6 +40,15 @@ groups:
           summary: "{{ $labels.member }}/{{ $labels.name }} is down"
           description: "For the reason, run `phi status {{ $labels.member }}/{{ $labels.name }}`."
 
+      - alert: PhiFinding
+        # All hosts give the same finding, and each keeps it for a minute.
+        expr: max by (job, cluster, kind, subject) (phi_finding) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.subject }}: {{ $labels.kind }}"
+          description: For the evidence and what to do, run `phi` on any host.
+
       - alert: PhiNotConnected
         expr: phi_connected == 0
         for: 1m

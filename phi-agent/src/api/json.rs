@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -10,8 +11,12 @@ use axum::response::{IntoResponse, Response};
 use futures_util::{Stream, StreamExt, future, stream};
 use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
 
+use super::line::GapView;
 use super::visible::visible;
+use crate::driver::Stopped;
 
 /// After this time without another line, the client gets [`KEEP_ALIVE`]. Only a failed write shows
 /// that a client has left after it closed its own side.
@@ -60,4 +65,29 @@ pub(super) fn stream(
     let lines = stream::once(future::ready(first)).chain(rest).map(Ok::<_, Infallible>);
     let headers = [(header::CONTENT_TYPE, "application/x-ndjson")];
     (headers, Body::from_stream(lines)).into_response()
+}
+
+/// Returns a stream of a snapshot and the events after it. A reader that has missed some gets a gap
+/// and a new snapshot.
+pub(super) async fn follow<E, F>(
+    subscribe: impl Fn() -> F + Send + 'static,
+    show: fn(&E) -> Vec<u8>,
+    place: OwnedSemaphorePermit,
+) -> Result<Response, Stopped>
+where
+    E: Send + Sync + 'static,
+    F: Future<Output = Result<(Vec<u8>, Receiver<Arc<E>>), Stopped>> + Send,
+{
+    let (first, events) = subscribe().await?;
+    let rest = stream::unfold((subscribe, events), move |(subscribe, mut events)| async move {
+        match events.recv().await {
+            Ok(event) => Some((show(&event), (subscribe, events))),
+            Err(RecvError::Lagged(missed)) => {
+                let (snapshot, events) = subscribe().await.ok()?;
+                Some(([line(&GapView::new(missed)), snapshot].concat(), (subscribe, events)))
+            }
+            Err(RecvError::Closed) => None,
+        }
+    });
+    Ok(stream(first, rest, place))
 }

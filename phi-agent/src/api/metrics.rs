@@ -51,6 +51,7 @@ impl Collector for Metrics {
         let mut out = Writer(encoder);
         self.write_cluster(&mut out)?;
         self.write_services(&mut out)?;
+        self.write_findings(&mut out)?;
         self.write_neighbours(&mut out)?;
         self.write_network(&mut out)
     }
@@ -98,6 +99,19 @@ impl Metrics {
         out.gauges("service_down", "Services that are down, until they return", None, down)?;
         let help = "Services with evidence of a failure, until they return";
         out.gauges("service_failed", help, None, series(|it| it.failed))
+    }
+
+    fn write_findings(&self, out: &mut Writer<'_>) -> fmt::Result {
+        let series = self.seen.findings.iter().filter(|it| !it.is_over).map(|it| {
+            let subject = it.subject.to_string();
+            ([("kind", it.kind.as_str().to_owned()), ("subject", subject)], 1.0)
+        });
+        out.gauges(
+            "finding",
+            "Hosts, links and labels with a fault, until it is over",
+            None,
+            series,
+        )
     }
 
     fn write_neighbours(&self, out: &mut Writer<'_>) -> fmt::Result {

@@ -15,6 +15,9 @@
 //! | `PUT /v1/services/{name}` | a heartbeat of a service on this host; `DELETE` removes it |
 //! | `GET /v1/service-events` | NDJSON: all services, then every change, numbered |
 //! | `GET /v1/verdict?who=db1/pg` | up, down or unknown, for a program that acts on it |
+//! | `GET /v1/findings` | the bad hosts, links and zones; `?history=true` adds their events |
+//! | `GET /v1/finding-events` | NDJSON: all findings, then each that begins or is over |
+//! | `GET /v1/links` | loss and round trip between the groups of each label |
 //! | `POST /v1/leave` | ends the agent after a good-bye, or after it announced a restart |
 //!
 //! - `/v1/members` and `/v1/events` take `?state=down,suspect` and `?label=KEY=VALUE`.
@@ -38,6 +41,7 @@ pub(crate) mod connections;
 pub(crate) mod events;
 mod exposition;
 mod find;
+mod findings;
 mod json;
 pub mod leave;
 pub mod line;

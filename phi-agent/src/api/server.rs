@@ -36,12 +36,13 @@ use super::past::{PastQuery, PastView};
 use super::peer::Peer;
 use super::problem::Problem;
 use super::view::{MemberView, MembersView};
-use super::{arrivals, events, services};
+use super::{arrivals, events, findings, services};
 use crate::diagnosis::Status;
 use crate::driver::{Handle, ListenError, Observation, Stopped};
 use crate::ident::Name;
 use crate::proto::ForgetError;
 use crate::views::filter::Filter;
+use crate::views::findings::FindingsView;
 use crate::views::services::ServicesView;
 
 /// The longest request line with all headers (bytes). Longer ones get status 431.
@@ -105,6 +106,7 @@ fn routes(agent: Handle) -> Router {
         .route("/v1/history", get(history))
         .route("/v1/leave", post(leave))
         .merge(services::routes())
+        .merge(findings::routes())
         .route("/metrics", get(metrics))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .fallback(async || Problem::NoSuchPath)
@@ -121,7 +123,7 @@ async fn close_connection(mut response: Response) -> Response {
 
 async fn status(State(agent): State<Handle>) -> Result<Json<Status>, Problem> {
     let (seen, recent) = (agent.observe().await?, agent.recent().await?);
-    let services = agent.service_snapshot().await?;
+    let (services, findings) = (agent.service_snapshot().await?, agent.findings().await?);
     // This reads the file of the time zone, and takes a while if many members are down.
     let status = spawn_blocking(move || {
         let members = MembersView::new(&seen, &Filter::default());
@@ -129,6 +131,7 @@ async fn status(State(agent): State<Handle>) -> Result<Json<Status>, Problem> {
         past.retain(|event| event.seq <= members.seq);
         Status::new(&members, &SelfView::new(&seen, None), &past)
             .with_services(&ServicesView::new(&services, false))
+            .with_findings(&FindingsView::new(&findings, false), &members)
     });
     status.await.map(Json).map_err(|_cancelled| Problem::Stopping)
 }

@@ -1,25 +1,42 @@
-//! The client's side of the routes for services and verdicts.
+//! The client's side of the routes for services, verdicts and findings.
 
 use hyper::Request;
-use serde::de::IgnoredAny;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::ask_error::AskError;
 use super::client::{ApiClient, Lines};
 use crate::ident::Name;
 use crate::services::verdict::{Question, Who};
+use crate::views::findings::{FindingsView, LinksView};
 use crate::views::services::{BeatRequest, ServicesView, VerdictView};
 
 impl ApiClient {
-    /// Sends `GET /v1/services`. An agent that lacks this route has no services.
     pub(crate) async fn services(&self, history: bool) -> Result<ServicesView, AskError> {
-        match self.get(&format!("/v1/services?history={history}")).await {
-            Err(AskError::Refused { status: 404, .. }) => Ok(ServicesView::default()),
+        self.get_or_none(&format!("/v1/services?history={history}")).await
+    }
+
+    pub(crate) async fn findings(&self, history: bool) -> Result<FindingsView, AskError> {
+        self.get_or_none(&format!("/v1/findings?history={history}")).await
+    }
+
+    pub(crate) async fn links(&self) -> Result<LinksView, AskError> {
+        self.get_or_none("/v1/links").await
+    }
+
+    /// An older agent lacks the route, and has nothing of that kind.
+    async fn get_or_none<T: DeserializeOwned + Default>(&self, path: &str) -> Result<T, AskError> {
+        match self.get(path).await {
+            Err(AskError::Refused { status: 404, .. }) => Ok(T::default()),
             answer => answer,
         }
     }
 
     pub(crate) async fn service_events<T>(&self) -> Result<Lines<T>, AskError> {
         self.lines(Request::get("/v1/service-events")).await.map_err(too_old)
+    }
+
+    pub(crate) async fn finding_events<T>(&self) -> Result<Lines<T>, AskError> {
+        self.lines(Request::get("/v1/finding-events")).await.map_err(too_old)
     }
 
     pub(crate) async fn beat(&self, name: &Name, beat: &BeatRequest) -> Result<(), AskError> {

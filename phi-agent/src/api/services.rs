@@ -9,12 +9,9 @@ use axum::extract::rejection::{BytesRejection, PathRejection, QueryRejection};
 use axum::extract::{Extension, Path, Query, State};
 use axum::response::Response;
 use axum::routing::{get, put};
-use futures_util::stream;
 use serde::{Deserialize, Serialize};
-use tokio::sync::broadcast::error::RecvError;
 
 use super::json::{self, Json, line};
-use super::line::GapView;
 use super::peer::Peer;
 use super::problem::Problem;
 use crate::driver::{Handle, ServiceEvents, Stopped};
@@ -25,8 +22,8 @@ use crate::views::services::{BeatRequest, ServiceEventView, ServicesView, Verdic
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-struct ListQuery {
-    history: bool,
+pub(super) struct ListQuery {
+    pub(super) history: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -153,22 +150,12 @@ async fn follow(
     State(agent): State<Handle>,
     Extension(peer): Extension<Peer>,
 ) -> Result<Response, Problem> {
-    let place = peer.place_for_stream()?;
-    let (first, events) = subscribe(&agent).await?;
-    let rest = stream::unfold((agent, events), |(agent, mut events)| async move {
-        match events.recv().await {
-            Ok(event) => Some((line(&ServiceEventView::new(&event)), (agent, events))),
-            Err(RecvError::Lagged(missed)) => {
-                let (snapshot, events) = subscribe(&agent).await.ok()?;
-                Some(([line(&GapView::new(missed)), snapshot].concat(), (agent, events)))
-            }
-            Err(RecvError::Closed) => None,
-        }
-    });
-    Ok(json::stream(first, rest, place))
+    let subscribe = move || subscribe(agent.clone());
+    Ok(json::follow(subscribe, |it| line(&ServiceEventView::new(it)), peer.place_for_stream()?)
+        .await?)
 }
 
-async fn subscribe(agent: &Handle) -> Result<(Vec<u8>, ServiceEvents), Stopped> {
+async fn subscribe(agent: Handle) -> Result<(Vec<u8>, ServiceEvents), Stopped> {
     let (seen, events) = agent.follow_services().await?;
     Ok((line(&Snapshot { services: ServicesView::new(&seen, false) }), events))
 }

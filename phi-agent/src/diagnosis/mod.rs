@@ -2,6 +2,7 @@
 //!
 //! The input is the documents of the local API. So a client can diagnose an agent of any version.
 
+mod findings;
 mod host;
 mod keys;
 mod member;

@@ -4,7 +4,9 @@ use std::net::SocketAddr;
 
 use serde::Serialize;
 
+use super::words::few;
 use crate::ident::Name;
+use crate::views::findings::FindingView;
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -25,13 +27,38 @@ pub(crate) struct Problem {
     pub(crate) what: String,
     /// What to do.
     pub(crate) advice: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) finding: Option<Box<FindingView>>,
+    /// The problems that this one explains.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) beneath: Vec<Self>,
 }
 
 impl Problem {
     /// Returns a problem that is about no member, or about this host.
     pub(crate) fn new(kind: Kind, what: String, advice: impl Into<String>) -> Self {
         let (name, id, addr, since, age_s) = (None, None, None, None, None);
-        Self { kind, name, id, addr, since, age_s, what, advice: advice.into() }
+        let (advice, finding, beneath) = (advice.into(), None, Vec::new());
+        Self { kind, name, id, addr, since, age_s, what, advice, finding, beneath }
+    }
+
+    /// Returns what it is about, for people.
+    pub(crate) fn subject(&self) -> Option<&str> {
+        let of_finding = self.finding.as_ref().map(|it| it.subject.as_str());
+        of_finding.or_else(|| self.name.as_ref().map(Name::as_str))
+    }
+
+    pub(crate) fn title(&self) -> &str {
+        self.finding.as_ref().map_or_else(|| self.kind.title(), |it| &it.title)
+    }
+
+    /// Lists the hosts and the services beneath it that are down.
+    pub(crate) fn victims(&self) -> Vec<String> {
+        let of = |kind| self.beneath.iter().filter(move |it| it.kind == kind);
+        let hosts: Vec<&str> = of(Kind::Down).filter_map(Self::subject).collect();
+        let services: Vec<&str> =
+            of(Kind::ServiceDown).filter_map(|it| it.what.split(": ").next()).collect();
+        [hosts, services].iter().filter(|it| !it.is_empty()).map(|it| few(it)).collect()
     }
 }
 
@@ -54,11 +81,19 @@ pub(crate) enum Kind {
     Refused,
     Disk,
     Reload,
+    Lost,
+    Cut,
+    Lossy,
+    Slow,
+    Stalling,
+    Flapping,
+    /// Of a kind that only a later version knows.
+    Finding,
 }
 
 impl Kind {
     /// Returns the heading for people.
-    pub(crate) const fn title(self) -> &'static str {
+    const fn title(self) -> &'static str {
         match self {
             Self::CutOff | Self::NotHeard => "CUT OFF",
             Self::Key => "KEY",
@@ -74,6 +109,13 @@ impl Kind {
             Self::Refused => "REFUSED",
             Self::Disk => "DISK",
             Self::Reload => "RELOAD FAILED",
+            Self::Lost
+            | Self::Cut
+            | Self::Lossy
+            | Self::Slow
+            | Self::Stalling
+            | Self::Flapping
+            | Self::Finding => "FINDING",
         }
     }
 }

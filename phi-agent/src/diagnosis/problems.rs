@@ -100,6 +100,8 @@ fn missed(
             (None, Some((advice, Some(otherwise)))) => format!("{advice}; {otherwise}"),
             (None, None) => advice(member),
         },
+        finding: None,
+        beneath: Vec::new(),
     })
 }
 

@@ -18,10 +18,8 @@ impl Status {
         let with = |state| all.iter().filter(move |it| it.state == state);
         self.problems.extend(all.iter().filter(|it| it.is_alarm()).map(problem));
         self.problems.extend(view.damaged_file.as_deref().map(loss));
-        (self.well, self.setup) = (self.problems.is_empty(), None);
-        if !self.well {
-            self.summary = self.summary.replacen("All is well: ", "", 1);
-        }
+        self.setup = None;
+        self.review();
         let states =
             [ServiceState::Up, ServiceState::Down, ServiceState::Unknown, ServiceState::Ended];
         let counts = states.into_iter().map(|state| (with(state).count(), state.as_str()));

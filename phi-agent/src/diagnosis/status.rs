@@ -51,6 +51,14 @@ impl Status {
         }
     }
 
+    /// Takes problems into account that were added later.
+    pub(super) fn review(&mut self) {
+        self.well = self.problems.is_empty();
+        if !self.well {
+            (self.summary, self.setup) = (self.summary.replacen("All is well: ", "", 1), None);
+        }
+    }
+
     /// Returns whether past events matter: only for a member that is down, or a missing seed.
     pub(crate) fn needs_history(members: &MembersView, own: &SelfView) -> bool {
         members.members.iter().any(|member| member.state == Liveness::Down)

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::key_folder::read_keys;
 use super::labels::{self, Label};
 use super::{
-    Advertise, Bind, HumanDuration, Level, LogFormat, LogLevels, ModelName, ProfileName,
+    Advertise, Bind, HumanDuration, Level, LogFormat, LogLevels, Loss, ModelName, ProfileName,
     SettingsError, Surroundings,
 };
 use crate::driver::{Options, PORT_DEFAULT, Seed};
@@ -180,6 +180,16 @@ layer! {
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub trust_refusals: Option<bool>,
 
+        /// The loss of a link that is no finding, from 0.01% to 10% [default: 0.1%]
+        #[arg(long, value_name = "PERCENT")]
+        pub normal_loss: Option<Loss>,
+
+        /// Probe a member that is no neighbour every ten intervals, to find cuts that heartbeats
+        /// do not show [default: true]
+        #[arg(long, num_args = 0..=1, default_missing_value = "true",
+              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+        pub roving_probes: Option<bool>,
+
         /// Listen beyond loopback, although messages can be forged
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
@@ -254,7 +264,11 @@ impl Layer {
 
     fn detection(&mut self, profile: Profile) -> Result<Detection, SettingsError> {
         let model = or_default(&mut self.model, ModelName::default());
+        let normal =
+            or_default(&mut self.normal_loss, Loss(Detection::default().normal_loss_ppm()));
         let mut detection = Detection::default()
+            .with_normal_loss_ppm(normal.0)
+            .with_roving_probes(or_default(&mut self.roving_probes, true))
             .with_model(model.into())
             .with_trusted_refusals(or_default(&mut self.trust_refusals, true))
             .with_tolerated_intervals(profile.tolerated_intervals());

@@ -48,4 +48,4 @@ pub(crate) use settings_file::read_text;
 pub use socket_path::{PrivateDirError, check_private_dir, create_private_dir};
 pub use sources::{FILE_DEFAULT, Origin, SourcedError, Sources};
 pub use surroundings::Surroundings;
-pub use value::{Advertise, HumanDuration, Level, ModelName, ParseValueError, ProfileName};
+pub use value::{Advertise, HumanDuration, Level, Loss, ModelName, ParseValueError, ProfileName};

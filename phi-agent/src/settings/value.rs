@@ -29,6 +29,11 @@ pub struct Advertise {
 #[serde(try_from = "f64", into = "f64")]
 pub struct Level(pub Threshold);
 
+/// A share of lost packets in millionths, written like `0.5%`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Loss(pub(super) u32);
+
 /// The name of a model.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
@@ -73,6 +78,9 @@ pub enum ParseValueError {
     /// The text is not a number.
     #[error("{0:?} is not a number")]
     Number(String),
+    /// The text is not a share of lost packets.
+    #[error("{0:?} is not a share from 0.01% to 10%, with its percent sign")]
+    Loss(String),
     /// The number is not a legal threshold.
     #[error(transparent)]
     Threshold(#[from] ConfigError),
@@ -105,6 +113,32 @@ impl FromStr for Level {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let value: f64 = text.parse().map_err(|_| ParseValueError::Number(text.to_owned()))?;
         Ok(Self(Threshold::new(value)?))
+    }
+}
+
+impl FromStr for Loss {
+    type Err = ParseValueError;
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is in range")]
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let percent = text.strip_suffix('%').and_then(|number| number.trim().parse::<f64>().ok());
+        let percent = percent.filter(|it| (0.01..=10.0).contains(it));
+        let loss = percent.map(|it| Self((it * 1e4).round() as u32));
+        loss.ok_or_else(|| ParseValueError::Loss(text.to_owned()))
+    }
+}
+
+impl TryFrom<String> for Loss {
+    type Error = ParseValueError;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse()
+    }
+}
+
+impl From<Loss> for String {
+    fn from(loss: Loss) -> Self {
+        format!("{}%", f64::from(loss.0) / 1e4)
     }
 }
 

@@ -2,6 +2,8 @@
 
 pub mod change;
 pub(crate) mod filter;
+mod finding_words;
+pub(crate) mod findings;
 pub mod keys;
 pub mod own;
 pub mod past;

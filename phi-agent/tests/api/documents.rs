@@ -146,6 +146,8 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("forget-after", "\"3days\""),
     ("host-check", "true"),
     ("trust-refusals", "true"),
+    ("normal-loss", "\"0.1%\""),
+    ("roving-probes", "true"),
     ("insecure-plaintext", "false"),
     ("log", "\"info\""),
     ("log-format", "\"text\""),

@@ -3,6 +3,7 @@
 mod agents;
 mod clients;
 mod documents;
+mod findings;
 mod handlers;
 mod openapi;
 mod released;

@@ -4,6 +4,7 @@
 mod behaviour;
 mod committed;
 mod effects;
+mod findings;
 mod program;
 mod runs;
 mod safeguards;

@@ -47,6 +47,7 @@ fn random_scenarios_cover_most_faults() {
         [
             "death-of-a-ring",
             "cut-from-its-ring",
+            "cut-from-the-others",
             "firewall",
             "forget",
             "copy-identity",

@@ -2,10 +2,18 @@
 
 import { h, symbol } from "./dom.js";
 import { link } from "./route.js";
-import { deadGroups } from "./tiles.js";
 
 /** Further problems and notes are folded, so that the tiles stay in sight. */
 const OPEN_MAX = 2;
+const OPEN_WIDE_MAX = 4;
+const wide = matchMedia("(width >= 60rem)");
+
+/**
+ * Shows what stands in backticks as code.
+ * @type {(text: string | null) => Child[]}
+ */
+const prose = (text) =>
+  (text ?? "").split(/`([^`]+)`/).map((part, place) => (place % 2 ? h("code", {}, part) : part));
 
 /** @type {(rows: [string, (string | null)[]][]) => View} */
 export const facts = (rows) =>
@@ -13,19 +21,28 @@ export const facts = (rows) =>
     "dl",
     {},
     rows.flatMap(([term, lines]) =>
-      lines.some(Boolean) ? [h("dt", {}, term), ...lines.map((line) => h("dd", {}, line))] : [],
+      lines.some(Boolean)
+        ? [h("dt", {}, term), ...lines.map((line) => h("dd", {}, prose(line)))]
+        : [],
     ),
   );
 
 /** @type {(finding: Finding) => View} */
-function finding({ title, since, problem: { name, id, what, advice } }) {
-  const subject = name && h("a", { href: link({ member: id ?? name }) }, name);
+function finding({ subject, title, since, victims, problem }) {
+  const { name, id, what, advice, finding } = problem;
+  const group = finding?.label ?? "";
+  /** @type {Route} */
+  const to = name
+    ? { member: id ?? name }
+    : { group, ...(finding?.kind !== "lost" && { view: "links" }) };
+  const about = subject && h("a", { href: link(to) }, subject);
   return h(
     "article",
     {},
-    h("h2", {}, subject, ` ${title} `, since && h("small", {}, `since ${since}`)),
+    h("h2", {}, about, ` ${title} `, since && h("small", {}, `since ${since}`)),
     facts([
       ["Why", [what]],
+      ["Down", victims],
       ["Do", [advice]],
     ]),
   );
@@ -54,7 +71,7 @@ export function headline({ summary, cut_off, problem_count: count }) {
 }
 
 /** @type {(state: State, isGone: boolean, isBrief: boolean) => View} */
-export function answerView({ answer, tiles }, isGone, isBrief) {
+export function answerView({ answer }, isGone, isBrief) {
   const tone = isGone ? "idle" : answer.problem_count ? "bad" : "good";
   const title = h(
     "h1",
@@ -65,25 +82,14 @@ export function answerView({ answer, tiles }, isGone, isBrief) {
   );
   const props = { id: "answer", class: `card ${tone}` };
   if (isBrief) return h("section", props, title);
-  const dead = deadGroups(tiles)
-    .slice(0, OPEN_MAX)
-    .map(({ key, value, size }) =>
-      h(
-        "p",
-        { class: "pattern" },
-        `All ${size} members with `,
-        h("a", { href: link({ group: key }) }, `${key}=${value}`),
-        " are down.",
-      ),
-    );
-  const notes = answer.notes.map((note) => h("p", {}, note));
+  const open = wide.matches ? OPEN_WIDE_MAX : OPEN_MAX;
+  const notes = answer.notes.map((note) => h("p", {}, prose(note)));
   return h(
     "section",
     props,
     title,
-    dead,
     answer.setup && h("pre", {}, answer.setup),
-    fold(answer.problems.map(finding), dead.length ? 1 : OPEN_MAX, answer.problem_count, "problem"),
-    fold(notes, OPEN_MAX, notes.length, "note"),
+    fold(answer.problems.map(finding), open, answer.problem_count, "problem"),
+    fold(notes, open, notes.length, "note"),
   );
 }

@@ -3,6 +3,7 @@
 import { answerView, headline } from "./answer.js";
 import { demoView } from "./demo.js";
 import { h, patch } from "./dom.js";
+import { linksView } from "./links.js";
 import { memberView } from "./member.js";
 import { current, link } from "./route.js";
 import { servicesView } from "./services.js";
@@ -37,6 +38,7 @@ function whyOld() {
 function content(state) {
   if (route.view === "timeline") return timelineView(state, route);
   if (route.view === "services") return servicesView(state, route);
+  if (route.view === "links") return linksView(state, route);
   const tile = chosen();
   if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail);
   // The name may belong to several members, or to none.
@@ -51,6 +53,9 @@ const tab = (name, to) =>
     { href: link(to), "aria-current": !route.member && route.view === to.view && "page" },
     name,
   );
+
+/** The matrix explains the findings, so they stay above it. */
+const isBrief = () => route.view !== "links" && !!(route.view ?? route.member);
 
 function render() {
   const old = whyOld();
@@ -67,6 +72,7 @@ function render() {
         {},
         tab("Members", {}),
         tab("Services", { view: "services" }),
+        tab("Links", { view: "links" }),
         tab("Timeline", { view: "timeline" }),
       ),
       h(
@@ -88,7 +94,7 @@ function render() {
           old.text && h("p", {}, old.text),
         ),
       state && [
-        answerView(state, isLost || !!state.outage, !!(route.view ?? route.member)),
+        answerView(state, isLost || !!state.outage, isBrief()),
         h("div", { id: "data", class: old && "old" }, content(state)),
       ],
     ),

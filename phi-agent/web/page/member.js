@@ -10,7 +10,7 @@ import { entryList } from "./timeline.js";
 const level = (phi) => phi.toFixed(phi < 100 ? 2 : 0);
 
 /** @type {(seconds: number) => string} */
-const length = (seconds) =>
+export const length = (seconds) =>
   seconds < 1 ? `${Number((seconds * 1e3).toPrecision(2))} ms` : `${seconds.toFixed(1)} s`;
 
 /** @type {(title: string, ...children: (Child | Child[])[]) => View} */
@@ -85,18 +85,27 @@ const charts = (detail, threshold) => [
     top: 2 * threshold,
     threshold,
   }),
+  detail.member.state === "up" &&
+    detail.samples.some((it) => it.phi >= threshold) &&
+    h(
+      "p",
+      { class: "wide" },
+      "φ was above its threshold, but that alone is no verdict. A member is down only if it is ",
+      "also silent for the time in “Counts after”, answers no probe, and most observers agree.",
+    ),
   chart(detail, { title: "Round trip", value: (it) => it.rtt_s, format: length, top: 0.001 }),
   chart(detail, {
-    title: "Lost heartbeats, in all",
-    value: (it) => it.lost,
-    format: String,
-    top: 4,
+    title: "Lost heartbeats",
+    value: (it) => it.loss,
+    format: (share) => `${Number((100 * share).toFixed(1))} %`,
+    top: 0.1,
   }),
 ];
 
 /** @type {(state: State, tile: Tile, detail: Detail) => View} */
 export function memberView({ answer }, tile, detail) {
   const { report } = detail;
+  const findings = answer.problems.filter((it) => it.problem.finding?.ids.includes(tile.id));
   const troubled = tile.services
     .filter((it) => it.tone === "bad")
     .map((it) => `${tile.name}/${it.name} ${it.state}`);
@@ -107,6 +116,7 @@ export function memberView({ answer }, tile, detail) {
       "div",
       { class: "card wide" },
       h("h2", {}, symbol(toneOf(tile)), report.headline),
+      findings.map((it) => h("p", { class: "pattern" }, `${it.title}: ${it.problem.what}.`)),
       troubled.length > 0 && h("p", { class: "pattern" }, `${troubled.join(", ")}.`),
       h(
         "p",

@@ -26,7 +26,7 @@ export function subscribe(onChange) {
       onSilence,
       source && known.lost && source.readyState === source.CLOSED ? RETRY_MS : SILENCE_MAX_MS,
     );
-    const isWhole = known.answer && known.tiles && known.timeline;
+    const isWhole = known.answer && known.tiles && known.timeline && known.links;
     onChange(isWhole && /** @type {State} */ (known), known.lost ?? false);
   }
 

@@ -9,7 +9,7 @@ const ROOMY_MAX = 60;
 /** The most services on a tile. */
 const SERVICES_MAX = 4;
 /** Labels that usually name what fails together. */
-const DOMAINS = ["rack", "zone", "dc", "region"];
+export const DOMAINS = ["rack", "zone", "dc", "region"];
 export const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /** @type {(tile: Tile) => string[]} */
@@ -50,20 +50,6 @@ const rank = (tile) => RANK[toneOf(tile)];
 
 /** @type {(tiles: Tile[]) => number} */
 const troubled = (tiles) => tiles.filter((tile) => rank(tile) < RANK.idle).length;
-
-/**
- * Returns the labels whose members are all down, the largest group first.
- * @type {(tiles: Tile[]) => { key: string, value: string | null, size: number }[]}
- */
-export const deadGroups = (tiles) =>
-  keysOf(tiles.filter((tile) => tile.tone === "bad"))
-    .flatMap((key) =>
-      groupBy(tiles, key)
-        .filter(([value, all]) => value !== null && all.every((tile) => tile.tone === "bad"))
-        .map(([value, all]) => ({ key, value, size: all.length })),
-    )
-    .filter(({ size }) => size > 1)
-    .sort((a, b) => b.size - a.size);
 
 /** @type {(tile: Tile, phi: number | undefined, threshold: number) => View} */
 const fullTile = (tile, phi, threshold) =>

@@ -2,6 +2,7 @@
 
 import { h, symbol } from "./dom.js";
 import { link, matches, searchField } from "./route.js";
+import { toneOf } from "./tiles.js";
 
 /** The number of events next to the tiles. */
 const LATEST = 6;
@@ -13,20 +14,41 @@ export function entryList(entries) {
       "li",
       {},
       h("small", {}, time),
-      h("span", {}, symbol(tone), h("a", { href: link({ member: id }) }, name)),
+      h(
+        "span",
+        {},
+        symbol(tone),
+        h("a", { href: link(id ? { member: id } : { view: "links" }) }, name),
+      ),
       h("span", {}, text),
     ),
   );
   return items.length ? h("ol", { class: "events" }, items) : h("p", {}, "No events.");
 }
 
+/**
+ * Folds repeats. The last bad news of members that are still in trouble stays in the list.
+ * @type {(state: State) => Entry[]}
+ */
+function latest({ timeline, tiles }) {
+  // Repeats differ in their accusers and their times.
+  const repeats = Map.groupBy(timeline.entries, (it) => it.name + it.text.split(/[(\d]/)[0]);
+  const all = [...repeats.values()].map(([newest, ...older]) =>
+    older.length ? { ...newest, text: `${newest.text} (${older.length + 1} times)` } : newest,
+  );
+  const troubled = new Set(tiles.filter((it) => toneOf(it) !== "good").map((it) => it.id));
+  const urgent = all.filter((it) => it.tone === "bad" && troubled.has(it.id)).slice(0, LATEST / 2);
+  const shown = new Set([...new Set([...urgent, ...all])].slice(0, LATEST));
+  return all.filter((it) => shown.has(it));
+}
+
 /** @type {(state: State) => View} */
-export const latestView = ({ timeline }) =>
+export const latestView = (state) =>
   h(
     "section",
     { id: "latest", class: "card" },
     h("h2", {}, "Latest events"),
-    entryList(timeline.entries.slice(0, LATEST)),
+    entryList(latest(state)),
   );
 
 /** @type {(state: State, route: Route) => View} */

@@ -6,6 +6,7 @@ interface State {
   answer: Answer;
   tiles: Tile[];
   timeline: { since: string; entries: Entry[] };
+  links: Matrix[];
   outage: string | null;
   demo?: Process[];
 }
@@ -24,10 +25,27 @@ interface Answer {
 }
 
 interface Finding {
+  subject: string | null;
   title: string;
   since: string | null;
-  problem: { name: string | null; id: string | null; what: string; advice: string };
+  victims: string[];
+  problem: {
+    name: string | null;
+    id: string | null;
+    what: string;
+    advice: string;
+    finding?: { kind: string; label: string | null; ids: string[] };
+  };
 }
+
+interface Matrix {
+  label: string | null;
+  groups: { value: string; members: number }[];
+  cells: Cell[];
+}
+
+type Cell = Record<"from" | "to" | "links" | "cut" | "lossy" | "slow", number> &
+  Record<"loss" | "rtt_s", number | null>;
 
 interface Tile {
   id: string;
@@ -84,7 +102,7 @@ interface Sample {
   age_s: number;
   phi: number;
   rtt_s: number | null;
-  lost: number | null;
+  loss: number | null;
 }
 
 interface Process {

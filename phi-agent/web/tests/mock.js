@@ -22,6 +22,24 @@ export async function mock(t) {
   const streams = new Set();
   let [seq, events] = [0, []];
 
+  const findings = [];
+  function find(fields) {
+    const [time, subject] = [new Date().toISOString(), `rack=${fields.values?.[0]}`];
+    const place = { scope: "label", subject, label: "rack", values: [], ids: [], bad: 40, of: 40 };
+    const times = { since: time, last_seen: time, age_s: 3, over: false };
+    findings.push({ ...place, ...times, what: "see the links", advice: "look", ...fields });
+  }
+  function matrix() {
+    const groups = Array.from({ length: 25 }, (_, n) => ({ value: `r${n + 1}`, members: 40 }));
+    const isSplit = findings.some((it) => it.kind === "cut");
+    const cell = (from, to) => {
+      const cut = isSplit && from + to === 1 ? 6 : 0;
+      return { from, to, links: 6, cut, lossy: 0, slow: 0, rtt_s: cut ? null : 0.0004 };
+    };
+    const cells = groups.flatMap((_, from) => groups.map((_, to) => cell(from, to)));
+    return { label: "rack", groups, cells };
+  }
+
   const server = createServer((request, response) => {
     const path = request.url.split("?")[0];
     if (path === "/v1/events") {
@@ -29,6 +47,8 @@ export async function mock(t) {
       return response.write('{"event":"keep-alive"}\n');
     }
     if (path === "/v1/service-events") return response.write('{"event":"keep-alive"}\n');
+    if (path === "/v1/findings") return response.end(JSON.stringify({ seq, findings, events: [] }));
+    if (path === "/v1/links") return response.end(JSON.stringify({ matrices: [matrix()] }));
     const document =
       { "/v1/self": own, "/v1/members": { ...list, members }, "/v1/history": { ...past, events } }[
         path
@@ -72,5 +92,5 @@ export async function mock(t) {
     events = [...events.slice(-299), event];
     streams.forEach((stream) => stream.write(`${JSON.stringify(event)}\n`));
   }
-  return { socket, streams, set };
+  return { socket, streams, set, find };
 }

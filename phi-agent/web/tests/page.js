@@ -52,7 +52,7 @@ test("five real agents", async (t) => {
   });
 
   await step("the keyboard finds a member, and its link shows all observers", async () => {
-    for (const key of ["Tab", "Tab", "Tab", "Tab", ..."web1", "Tab", "Tab", "Enter"])
+    for (const key of [...Array(5).fill("Tab"), ..."web1", "Tab", "Tab", "Enter"])
       await page.keyboard.press(key);
     await shows(page, "#member h2", "web1");
     await page.reload();
@@ -65,6 +65,16 @@ test("five real agents", async (t) => {
       ]),
     );
     for (const text of ["threshold 2.", "Round trip", "Lost"]) await shows(page, "figure", text);
+  });
+
+  await step("the matrix has round trips between the racks", async () => {
+    await page.click("nav >> text=Links");
+    await shows(page, "#links tbody tr:has(th:text-is('a')) td.good", /ms.*links/);
+    await shows(page, "#links th", HTML);
+    await page.selectOption("select", "(member)");
+    await eventually(async () => assert.equal(await page.locator("#links td.good").count(), 20));
+    await audit(page, "links");
+    await page.goBack();
   });
 
   await step("a kill shows with its reason in each view", async () => {
@@ -208,12 +218,19 @@ test("the buttons of the demo work", async (t) => {
 });
 
 test("a dead rack and a broken link stand out among 1,000 members", async (t) => {
-  const { socket, streams, set } = await mock(t);
+  const { socket, streams, set, find } = await mock(t);
   const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
   await shows(page, "h1", "All is well: 1000 up");
   set(3, "up", { link_fault: "not-heard" });
   for (let n = 640; n < 680; n++) set(n, "down");
-  await shows(page, "#answer", "All 40 members with rack=r17 are down");
+  find({
+    kind: "lost",
+    title: "IS LOST",
+    values: ["r17"],
+    what: "all 40 members with this label are down",
+  });
+  await shows(page, "#answer article", /rack=r17 IS LOST.*host-640, .* and 35 more/);
+  await shows(page, "h1", "2 problems");
   assert.equal(await page.textContent(".group h2"), "rack=r17 40 of 40 in trouble");
   assert.equal(await page.locator(".tile").count(), 1000);
   if (process.env.SHOTS) await audit(page, "large");
@@ -222,5 +239,27 @@ test("a dead rack and a broken link stand out among 1,000 members", async (t) =>
   await page.click(".tile.doubt");
   await shows(page, "#member", "host-3 → host-0: BROKEN");
   assert.equal(streams.size, 1);
+  assert.deepEqual(errors, []);
+});
+
+test("a lossy host and a split are named among 1,000 members", async (t) => {
+  const { socket, find, set } = await mock(t);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  set(9, "down");
+  for (let n = 100; n < 120; n++) set(n, "up");
+  for (let n = 0; n < 7; n++) set(50, "up");
+  await shows(page, "#latest li", /host-9DOWN/);
+  await shows(page, "#latest li", /host-50up.*7 times/);
+  const host = { scope: "host", name: "host-7", subject: "host-7", ids: ["7".padStart(32, "0")] };
+  find({ ...host, kind: "lossy", title: "LOSES PACKETS", what: "20 % of what it sends is lost" });
+  await shows(page, ".tile.doubt", "host-7up, LOSES PACKETS");
+  const split = { scope: "pair", values: ["r1", "r2"], subject: "rack=r1 and rack=r2" };
+  find({ ...split, kind: "cut", title: "CANNOT REACH EACH OTHER", advice: "run `mtr`" });
+  await shows(page, "#answer dd code", "mtr");
+  await shows(page, "#answer > article:nth-of-type(3)", "host-9 DOWN");
+  if (process.env.SHOTS) await audit(page, "large-findings");
+  await page.click("#answer >> text=rack=r1 and rack=r2");
+  await eventually(async () => assert.equal(await page.locator("#links td.bad").count(), 2));
+  if (process.env.SHOTS) await audit(page, "large-links");
   assert.deepEqual(errors, []);
 });

@@ -8,6 +8,7 @@ mod alarm;
 pub mod clock;
 mod ending;
 mod entropy;
+mod findings;
 mod history;
 mod host_check;
 mod inquiries;
@@ -42,6 +43,8 @@ pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
 #[doc(hidden)]
 pub use entropy::bits as random_bits;
 pub use entropy::new_key;
+#[doc(hidden)]
+pub use findings::{FindingEvents, FindingSnapshot};
 pub use history::Recent;
 pub use inquiries::Testimony;
 pub use interfaces::{LocalAddr, local_addrs};

@@ -8,6 +8,7 @@ use phi_core::{Detector, Phi, Timestamp};
 use super::keys::KeyObservation;
 use super::lateness::Lateness;
 use super::seed_watch::SeedObservation;
+use crate::findings::Finding;
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
     Config, Fault, Liveness, Majority, Member, Node, Patience, Standing, State, Stats, UnknownKey,
@@ -30,6 +31,8 @@ pub struct Observation {
     pub members: Vec<MemberObservation>,
     #[doc(hidden)]
     pub services: Listing,
+    #[doc(hidden)]
+    pub findings: Vec<Finding>,
 }
 
 /// The node itself.

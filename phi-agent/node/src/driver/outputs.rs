@@ -6,6 +6,7 @@ use std::sync::Arc;
 use phi_core::{Phi, Timestamp};
 use tokio::sync::broadcast;
 
+use super::findings::Findings;
 use super::history::{History, Recent};
 use super::host_check::HostChecks;
 use super::inquiries::{Inquiries, Testimony};
@@ -28,6 +29,7 @@ pub(super) struct Outputs {
     pub(super) seeds: SeedWatch,
     pub(super) host_checks: HostChecks,
     pub(super) inquiries: Inquiries,
+    pub(super) findings: Findings,
     history: History,
     socket: Arc<Socket>,
     events: broadcast::Sender<Arc<Event>>,
@@ -52,6 +54,7 @@ impl Outputs {
             seeds: SeedWatch::default(),
             host_checks,
             inquiries: Inquiries::default(),
+            findings: Findings::default(),
             history: History::new(now),
             socket,
             events,
@@ -115,7 +118,7 @@ impl Outputs {
                     self.send(to, from, &bytes, now);
                 }
                 Output::CheckHost(addr) => self.host_checks.start(addr, node.host_check_wait(addr)),
-                Output::Event(event) => self.publish(*event),
+                Output::Event(event) => self.publish(*event, node),
                 Output::Refused { by, reason } => {
                     let (what, advice) = explain_refusal(reason);
                     log!(warn, %by, "Another agent refuses this one: {what}; {advice}");
@@ -172,8 +175,9 @@ impl Outputs {
         }
     }
 
-    fn publish(&mut self, event: Event) {
+    fn publish(&mut self, event: Event, node: &Node) {
         log(&event);
+        self.findings.board.on_event(&event, node);
         let event = Arc::new(event);
         self.history.add(Arc::clone(&event));
         let _no_subscriber = self.events.send(event);

@@ -20,7 +20,7 @@ use super::resolver::{self, Resolved};
 use super::seeds::Seed;
 use super::services::{Request, Services};
 use super::socket::{Inbox, Socket};
-use super::{clock, interfaces};
+use super::{clock, findings, interfaces};
 use crate::ident::NodeId;
 use crate::proto::{Event, ForgetError, Heard, Input, Member, Memory, Node};
 use crate::seal::Ring;
@@ -36,6 +36,7 @@ const READ_MAX: Duration = Duration::from_millis(5);
 #[derive(Debug)]
 pub(super) enum Command {
     Services(Request),
+    Findings(findings::Request),
     Observe(oneshot::Sender<Observation>),
     Subscribe(oneshot::Sender<(Observation, broadcast::Receiver<Arc<Event>>)>),
     Listen(NodeId, oneshot::Sender<Result<mpsc::Receiver<Heard>, ListenError>>),
@@ -153,6 +154,7 @@ impl Runner {
             }
             self.services.connect(&mut self.node, &mut self.outputs.host_checks);
             self.services.report(&mut self.node, now);
+            self.outputs.findings.report(&self.node, self.services.history(), now);
             self.leave_if_due(now);
             if self.outputs.is_stopped() || now >= self.leave_by {
                 break;
@@ -220,6 +222,7 @@ impl Runner {
     fn on_command(&mut self, command: Command) {
         match command {
             Command::Services(it) => self.services.on_request(it, &mut self.node, clock::now()),
+            Command::Findings(it) => self.outputs.findings.on_request(it, &self.node, clock::now()),
             Command::Observe(reply) => {
                 let _asker_left = reply.send(self.observe());
             }
@@ -335,6 +338,7 @@ impl Runner {
             },
             members: MemberObservation::all(&self.node, now),
             services: self.services.listing(),
+            findings: self.outputs.findings.board.findings().to_vec(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a [`Handle`] offers for services, labels and the live members.
+//! What a [`Handle`] offers for services, findings, labels and the live members.
 
 use std::time::Duration;
 
@@ -6,9 +6,11 @@ use phi_core::Timestamp;
 use tokio::sync::{oneshot, watch};
 
 use super::agent::{Handle, Stopped};
+use super::findings::{self, FindingEvents, FindingSnapshot};
 use super::runner::Command;
 use super::services::{LiveMember, Request, ServiceEvents, ServiceSnapshot};
 use super::system;
+use crate::findings::Matrix;
 use crate::ident::Name;
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, ServiceError, ServiceObservation, ServiceReason};
@@ -150,6 +152,21 @@ impl Handle {
         question: Question,
     ) -> Result<(Verdict, Timestamp), Stopped> {
         self.request(|to| Request::Verdict(who, question, to)).await
+    }
+
+    #[doc(hidden)]
+    pub async fn findings(&self) -> Result<FindingSnapshot, Stopped> {
+        self.ask(|to| Command::Findings(findings::Request::List(to))).await
+    }
+
+    #[doc(hidden)]
+    pub async fn follow_findings(&self) -> Result<(FindingSnapshot, FindingEvents), Stopped> {
+        self.ask(|to| Command::Findings(findings::Request::Subscribe(to))).await
+    }
+
+    #[doc(hidden)]
+    pub async fn link_matrices(&self) -> Result<Vec<Matrix>, Stopped> {
+        self.ask(|to| Command::Findings(findings::Request::Matrices(to))).await
     }
 
     async fn request<T>(

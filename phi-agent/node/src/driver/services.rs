@@ -1,6 +1,6 @@
 //! The services in the loop of an agent: requests, publishing, events and the live members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -117,6 +117,10 @@ impl Services {
 
     pub(super) fn listing(&self) -> Listing {
         self.layer.board.listing().clone()
+    }
+
+    pub(super) const fn history(&self) -> &VecDeque<Arc<ServiceEvent>> {
+        self.layer.board.history()
     }
 
     /// Records that the loop runs `now`, and that its next timer was or is `due`.

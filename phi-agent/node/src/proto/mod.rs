@@ -5,7 +5,7 @@
 //! ```text
 //! node         Input ──▶ the layer that it concerns ──▶ Output
 //! session      opens datagrams; handshake, identity, keys
-//! records      services, labels and versions of all members
+//! records      services, labels, versions and complaints of all members
 //! detect       heartbeats, probes, accusations, verdicts
 //! diagnose     why a member is down
 //! membership   which claims are believed; turns changes into timers, gossip and events

@@ -95,6 +95,14 @@ pub enum Moment {
     Change(Change),
 }
 
+/// A finding of one member begins or ends.
+#[derive(Debug)]
+pub(super) struct Named {
+    pub(super) at: Duration,
+    pub(super) observer: usize,
+    pub(super) finding: crate::findings::Finding,
+}
+
 /// Something that checkers look at.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Observation<'a> {

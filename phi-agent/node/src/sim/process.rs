@@ -12,6 +12,7 @@ use phi_core::Timestamp;
 use zeroize::Zeroizing;
 
 use super::history::{NodeEvent, State, TableRow};
+use crate::findings::{Board, Finding};
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
     Change, Config, Detection, Input, Liveness, MembersMax, Node, Output, Profile, Safeguard,
@@ -90,6 +91,8 @@ pub(super) struct StartConfig {
     pub(super) seed: [u8; 32],
     /// The services on the disk, if the host runs programs.
     pub(super) services: Option<Vec<Saved>>,
+    /// If it has labels, it also looks for findings.
+    pub(super) labels: Option<[(&'static str, usize); 2]>,
 }
 
 /// What a process finds in its socket.
@@ -129,6 +132,8 @@ pub(super) struct Outputs {
     pub(super) saved: Option<Vec<Saved>>,
     pub(super) has_service_events: bool,
     pub(super) events: Vec<NodeEvent>,
+    /// The findings that began or ended.
+    pub(super) findings: Vec<Finding>,
     pub(super) stopped: bool,
     /// A new id and start counter for the disk.
     pub(super) persisted: Option<(NodeId, u64)>,
@@ -145,6 +150,7 @@ impl Outputs {
         self.dials.clear();
         (self.saved, self.has_service_events) = (None, false);
         self.events.clear();
+        self.findings.clear();
         self.remembered = None;
         (self.stopped, self.persisted, self.most) = (false, None, 0);
     }
@@ -155,6 +161,7 @@ impl Outputs {
 pub(super) struct Process {
     node: Node,
     services: Option<Layer>,
+    findings: Option<Board>,
     deadline: Timestamp,
 }
 
@@ -168,6 +175,9 @@ impl Process {
         let pause = member.tolerate_pause;
         let detection = pause.map_or(detection, |pause| detection.with_tolerated_pause(pause));
         let config = Config::new(member.id, name, incarnation, member.interval).ok()?;
+        let labels = member.labels.iter().flatten();
+        let labels = labels.filter_map(|(key, value)| Some((key.parse().ok()?, value.to_string())));
+        let config = config.with_labels(Labels::new(labels.collect()).ok()?);
         let config = Config {
             detection,
             safeguards: member.safeguards,
@@ -179,7 +189,12 @@ impl Process {
         node.become_witness(now);
         let registry = member.services.clone().map(|saved| Registry::restore(saved, calendar(now)));
         let services = registry.map(|registry| Layer::new(registry, &node));
-        Some(Self { node, services, deadline: now })
+        Some(Self {
+            node,
+            services,
+            findings: member.labels.map(|_| Board::default()),
+            deadline: now,
+        })
     }
 
     /// Notes that the process runs now, perhaps too late.
@@ -266,6 +281,8 @@ impl Process {
     /// Fires the timers that are due. All that arrived before `read_until` was read.
     pub(super) fn fire(&mut self, read_until: Timestamp, now: Timestamp, outputs: &mut Outputs) {
         self.handle(Input::Timer { read_until }, now, outputs);
+        let events = self.findings.iter_mut().flat_map(|board| board.update(&self.node, now));
+        outputs.findings.extend(events.map(|event| event.finding.clone()));
         outputs.dials.extend(self.node.take_connects());
         if let Some(layer) = &mut self.services {
             outputs.has_service_events |= !layer.take_events(&mut self.node, now).is_empty();
@@ -349,13 +366,16 @@ impl Process {
                     bytes.shrink_to_fit(); // millions are on their way when halves meet again
                     outputs.datagrams.push((to, bytes));
                 }
-                Output::Event(event) => outputs.events.push(NodeEvent {
-                    number: event.number,
-                    of_state: event.change == Change::State,
-                    id: event.id,
-                    state: event.liveness.into(),
-                    incarnation: event.incarnation,
-                }),
+                Output::Event(event) => {
+                    self.findings.iter_mut().for_each(|board| board.on_event(&event, &self.node));
+                    outputs.events.push(NodeEvent {
+                        number: event.number,
+                        of_state: event.change == Change::State,
+                        id: event.id,
+                        state: event.liveness.into(),
+                        incarnation: event.incarnation,
+                    });
+                }
                 Output::Remember(memory) => outputs.remembered = Some(memory),
                 Output::Heard(_)
                 | Output::Refused { .. }

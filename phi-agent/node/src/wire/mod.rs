@@ -17,6 +17,7 @@
 pub(crate) mod address;
 mod body;
 mod bounded;
+pub(crate) mod complaint;
 mod header;
 mod message;
 pub(crate) mod record;

@@ -9,6 +9,7 @@ use bincode::{Decode, Encode};
 
 use super::body::{self, DecodeBodyError};
 use super::bounded::{Labels, List};
+use super::complaint::{self, COMPLAINTS_MAX, Complaint, ROUND_TRIPS_MAX, RoundTrip};
 use super::report::Query;
 use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
 use super::trial::{PORTS_MAX, Trial};
@@ -20,6 +21,7 @@ pub(crate) const CHUNK_BYTES: usize = 1_000;
 pub(crate) const CHECKED_MAX: usize = 16;
 /// The most chunks of one record. The longest record of this version needs all.
 const CHUNKS_MAX: u8 = 8;
+const BYTES_MAX: usize = CHUNKS_MAX as usize * CHUNK_BYTES;
 /// The room for the messages of all services in one record (bytes).
 const MESSAGES_BYTES: usize = 720;
 /// The start of the padding of a [`Query`] that offers records. Older agents ignore the padding.
@@ -57,6 +59,10 @@ pub(crate) struct Content {
     pub(crate) trials: Vec<Trial>,
     /// The absent members without services whose hosts it asks the witnesses to check.
     pub(crate) asks: Vec<NodeId>,
+    /// Whether it complains about its links, and answers a survey.
+    pub(crate) measures: bool,
+    /// Their ages count from when the record was written.
+    pub(crate) complaints: Vec<Complaint>,
 }
 
 /// A result of host checks that other members need.
@@ -86,6 +92,11 @@ pub(crate) struct Packet {
     pub(crate) acks: Vec<(NodeId, Version)>,
     /// Says that the receiver's host answers the sender's host check.
     pub(crate) is_reached: bool,
+    /// For each chunk, how long ago its record was written (s). Only complaints need that.
+    pub(crate) ages: Vec<u8>,
+    /// Asks for the receiver's round trips.
+    pub(crate) is_survey: bool,
+    pub(crate) round_trips: Option<Vec<RoundTrip>>,
 }
 
 /// A Bloom filter of records.
@@ -112,7 +123,16 @@ impl Content {
             && self.checks.is_empty()
             && self.trials.is_empty()
             && self.asks.is_empty()
+            && self.complaints.is_empty()
             && !self.in_maintenance
+    }
+
+    /// Sets the complaints, as far as there is room for them.
+    pub(crate) fn complain(&mut self, complaints: Vec<Complaint>) {
+        self.complaints = complaints;
+        while !self.complaints.is_empty() && self.encode().len() > BYTES_MAX {
+            self.complaints.pop();
+        }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -134,6 +154,8 @@ impl Content {
             self.is_witness.then_some((8, Vec::new())),
             self.is_reached.then_some((9, Vec::new())),
             self.in_maintenance.then_some((10, Vec::new())),
+            self.measures.then_some((11, Vec::new())),
+            list(12, &self.complaints.iter().map(Complaint::encode).collect::<Vec<_>>()),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -152,6 +174,8 @@ impl Content {
                 8 => content.is_witness = true,
                 9 => content.is_reached = true,
                 10 => content.in_maintenance = true,
+                11 => content.measures = true,
+                12 => content.complaints = decode_complaints(&value)?,
                 _of_a_later_version => {}
             }
         }
@@ -160,6 +184,11 @@ impl Content {
         let ports: usize = content.trials.iter().map(|it| it.ports.len()).sum();
         (hosts <= CHECKED_MAX && ports <= PORTS_MAX).then_some(content).ok_or(DecodeBodyError)
     }
+}
+
+fn decode_complaints(bytes: &[u8]) -> Result<Vec<Complaint>, DecodeBodyError> {
+    let list: List<complaint::Encoded, COMPLAINTS_MAX> = body::decode(bytes)?;
+    Ok(list.as_slice().iter().copied().filter_map(Complaint::decode).collect())
 }
 
 fn decode_services(bytes: &[u8]) -> Result<Vec<Service>, DecodeBodyError> {
@@ -204,6 +233,9 @@ impl Packet {
             list(4, &self.chunks),
             list(5, &self.acks),
             self.is_reached.then_some((6, Vec::new())),
+            (!self.ages.is_empty()).then(|| (7, self.ages.clone())),
+            self.is_survey.then_some((8, Vec::new())),
+            self.round_trips.as_ref().map(|all| (9, bytes(all))),
         ];
         bytes(&(self.digest, fields.into_iter().flatten().collect::<Fields>()))
     }
@@ -219,6 +251,12 @@ impl Packet {
                 4 => packet.chunks = body::decode(&value)?,
                 5 => packet.acks = body::decode(&value)?,
                 6 => packet.is_reached = true,
+                7 => packet.ages = value,
+                8 => packet.is_survey = true,
+                9 => {
+                    let list: List<RoundTrip, ROUND_TRIPS_MAX> = body::decode(&value)?;
+                    packet.round_trips = Some(list.as_slice().to_vec());
+                }
                 _of_a_later_version => {}
             }
         }
@@ -267,6 +305,19 @@ mod tests {
     }
 
     #[test]
+    fn complaints_keep_their_format_and_skip_unknown_symptoms() {
+        let known = (NodeId::from_bits(1), 2, 200, 30, 20, 1);
+        let complaints = Vec::from_iter(Complaint::decode(known));
+        let content = Content { measures: true, complaints, ..Content::default() };
+        let record =
+            |all: &[complaint::Encoded]| bytes(&vec![(11_u8, Vec::new()), (12, bytes(&all))]);
+        assert_eq!(content.encode(), record(&[known]));
+        assert!(content.encode().ends_with(&[2, 200, 30, 20, 1]));
+        assert_eq!(Content::decode(&record(&[(known.0, 99, 0, 0, 0, 0), known])), Ok(content));
+        assert!(Content::decode(&record(&[known; COMPLAINTS_MAX + 1])).is_err());
+    }
+
+    #[test]
     fn a_finer_reason_is_the_nearest_one_for_older_agents() {
         for (finer, nearest) in ServiceReason::FINER {
             let services = vec![Service::new("a".parse().unwrap(), finer)];
@@ -299,7 +350,7 @@ mod tests {
             ports: vec![(NonZeroU16::MAX, Outcome::Lost); PORTS_MAX / CHECKED_MAX],
         };
         let labels = (0..8).map(|it| (it.to_string().parse().unwrap(), "x".repeat(31)));
-        let content = Content {
+        let mut content = Content {
             agent: Some("10.10.10".parse().unwrap()),
             labels: Some(Labels::new(labels.collect()).unwrap()),
             services: (0..SERVICES_MAX).map(service).collect(),
@@ -309,7 +360,11 @@ mod tests {
             is_witness: true,
             is_reached: true,
             in_maintenance: true,
+            measures: true,
+            complaints: Vec::new(),
         };
+        content
+            .complain(Complaint::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap());
         let bytes = content.encode();
         assert!(bytes.len() <= usize::from(CHUNKS_MAX) * CHUNK_BYTES, "{}", bytes.len());
         assert_eq!(Content::decode(&bytes).unwrap().trials, content.trials);

@@ -1,4 +1,4 @@
-//! `phi events` with `--services` or `--exec`: both streams, for a reader or for a handler.
+//! `phi events` with `--services`, `--findings` or `--exec`: for a reader or for a handler.
 
 mod handler;
 
@@ -18,6 +18,7 @@ use crate::api::client::{ApiClient, Lines};
 use crate::api::value::is_id;
 use crate::diagnosis::words;
 use crate::services::verdict::Who;
+use crate::views::findings::FindingView;
 use crate::views::services::ServiceView;
 
 #[derive(Debug, clap::Args)]
@@ -25,6 +26,10 @@ pub(super) struct FeedArgs {
     /// Add the events of services. A name such as db1/pg or /pg implies this
     #[arg(long)]
     services: bool,
+
+    /// Add an event when a finding about a host, a link or a zone begins, and when it is over
+    #[arg(long)]
+    findings: bool,
 
     /// Run this program for each new event, in order, also over restarts of the agent
     #[arg(long, value_name = "PROGRAM", requires = "follow",
@@ -40,7 +45,10 @@ pub(super) struct FeedArgs {
 impl FeedArgs {
     /// Returns whether the command needs more than the events of members on standard output.
     pub(super) fn applies(&self, name: Option<&str>) -> bool {
-        self.services || self.exec.is_some() || name.is_some_and(|name| name.contains('/'))
+        self.services
+            || self.findings
+            || self.exec.is_some()
+            || name.is_some_and(|name| name.contains('/'))
     }
 }
 
@@ -53,8 +61,8 @@ pub(super) struct Feed<'a> {
     pub(super) json: bool,
 }
 
-/// The stream about members and the one about services, as far as they are wanted.
-struct Streams([Option<Lines<Value>>; 2]);
+/// The streams about members, services and findings, as far as they are wanted.
+struct Streams([Option<Lines<Value>>; 3]);
 
 impl Feed<'_> {
     pub(super) async fn run(&self, since: Option<Duration>, follow: bool) -> Result<(), Exit> {
@@ -63,11 +71,14 @@ impl Feed<'_> {
         }
         // The streams begin before the history is read, so that no event falls between the two.
         let streams = if follow { Some(self.open().await?) } else { None };
-        let [members, services] = self.print_past(since).await?;
+        let [members, services, findings] = self.print_past(since).await?;
         let Some(mut streams) = streams else { return Ok(()) };
         while let Some(line) = streams.next().await {
-            let printed =
-                if text(&line, "event").starts_with("service-") { services } else { members };
+            let printed = match text(&line, "event").split_once('-') {
+                Some(("service", _)) => services,
+                Some(("finding", _)) => findings,
+                _ => members,
+            };
             if line.get("seq").and_then(Value::as_u64).is_none_or(|seq| seq > printed) {
                 self.print(line, 0.0)?;
             }
@@ -84,15 +95,23 @@ impl Feed<'_> {
         if only_services || self.args.services {
             services = Some(self.client.service_events().await?);
         }
-        Ok(Streams([members, services]))
+        let findings =
+            if self.args.findings { Some(self.client.finding_events().await?) } else { None };
+        Ok(Streams([members, services, findings]))
     }
 
-    /// Prints both histories in the order of time. Returns the last number of each.
-    async fn print_past(&self, since: Option<Duration>) -> Result<[u64; 2], Exit> {
+    /// Prints the histories in the order of time. Returns the last number of each.
+    async fn print_past(&self, since: Option<Duration>) -> Result<[u64; 3], Exit> {
         let (members, services) =
             (self.client.history(since).await?, self.client.services(true).await?);
         let mut all: Vec<_> = members.events.iter().map(|it| (it.mono_ns, json!(it))).collect();
-        all.extend(services.events.iter().map(|it| (it.mono_ns, json!(it))));
+        let has_services =
+            self.args.services || self.who.as_ref().is_some_and(|it| it.service.is_some());
+        all.extend(
+            services.events.iter().filter(|_| has_services).map(|it| (it.mono_ns, json!(it))),
+        );
+        let findings = self.client.findings(self.args.findings).await?;
+        all.extend(findings.events.iter().map(|it| (it.mono_ns, json!(it))));
         all.sort_by_key(|(at, _)| *at);
         for (at, line) in all {
             let age = Duration::from(members.as_of_ns.0.saturating_since(at.0));
@@ -100,12 +119,12 @@ impl Feed<'_> {
                 self.print(line, age.as_secs_f64())?;
             }
         }
-        Ok([members.seq, services.seq])
+        Ok([members.seq, services.seq, findings.seq])
     }
 
     /// Returns the part of a line that the reader asked for. Every reader gets snapshots and gaps.
     fn select(&self, mut line: Value) -> Option<Value> {
-        for list in ["members", "services"] {
+        for list in ["members", "services", "findings"] {
             if let Some(all) = line.get_mut(list).and_then(Value::as_array_mut) {
                 all.retain(|it| self.admits(it));
             }
@@ -124,6 +143,8 @@ impl Feed<'_> {
         let time = || words::time(text(line, "time"), age_s);
         let shown = if self.json {
             line.to_string()
+        } else if let Ok(it) = FindingView::deserialize(line) {
+            format!("{}  {:<16} {}", time(), it.subject, it.change())
         } else if let Ok(it) = ServiceView::deserialize(line) {
             format!("{}  {:<16} {}", time(), it.path(), services::change(&it))
         } else if let Ok(it) = EventView::deserialize(line) {
@@ -138,12 +159,13 @@ impl Feed<'_> {
 }
 
 impl Streams {
-    /// Returns the next line of either stream, or `None` when one has ended.
+    /// Returns the next line of any stream, or `None` when one has ended.
     async fn next(&mut self) -> Option<Value> {
-        let [members, services] = &mut self.0;
+        let [members, services, findings] = &mut self.0;
         tokio::select! {
             line = next_line(members.as_mut()) => line,
             line = next_line(services.as_mut()) => line,
+            line = next_line(findings.as_mut()) => line,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! `phi simulate`: runs many members in a simulated world, while checkers watch them.
 
+mod findings;
 mod report;
 mod sweep;
 mod table;
@@ -70,15 +71,20 @@ pub(super) struct SimulateArgs {
 
     /// Measure the goals of the protocol, and print them as a markdown table
     #[arg(long, conflicts_with_all = ["scenario", "seed", "nodes", "duration", "json", "story"],
-          conflicts_with = "profile")]
+          conflicts_with = "profile", group = "tables")]
     table: bool,
+
+    /// Measure how often and how soon a bad host or zone is named, and print a markdown table
+    #[arg(long, group = "tables", conflicts_with_all = ["scenario", "seed", "duration", "json"],
+          conflicts_with_all = ["story", "profile", "sealed", "without", "coverage"])]
+    findings: bool,
 
     /// With --table: use few seeds, and leave out clusters of 1,000 members
     #[arg(long, requires = "table")]
     quick: bool,
 
-    /// With --table: measure only this row; can be repeated
-    #[arg(long, value_name = "NAME", requires = "table")]
+    /// With --table or --findings: measure only this row; can be repeated
+    #[arg(long, value_name = "NAME", requires = "tables")]
     row: Vec<String>,
 
     /// Also fail if a kind of random fault, or an effect of the network, never occurred
@@ -115,6 +121,9 @@ fn try_run(args: &SimulateArgs, out: &mut impl Write) -> std::io::Result<Exit> {
     let jobs = jobs.unwrap_or(NonZeroUsize::MIN);
     if args.table {
         return table::run(args, jobs, out);
+    }
+    if args.findings {
+        return findings::run(args, jobs, out);
     }
     let scenario = match scenario(args) {
         Ok(scenario) => scenario,

@@ -51,7 +51,13 @@ pub(super) async fn status(
             exit,
         ));
     }
-    let report = MemberReport::new(&member, &all, &client.own().await?);
+    let mut report = MemberReport::new(&member, &all, &client.own().await?);
+    for it in client.findings(false).await?.findings {
+        if !it.over && it.ids.contains(&member.id) {
+            report.why.push(format!("{} {}: {}", it.subject, it.title, it.what));
+            report.advice.push(it.advice);
+        }
+    }
     Ok((text(&member, &events, &all, report), exit))
 }
 

@@ -128,6 +128,7 @@ async fn status(client: &ApiClient, json: bool) -> Result<(String, Exit), Exit> 
         Vec::new()
     };
     let status = Status::new(&members, &own, &past).with_services(&client.services(false).await?);
+    let status = status.with_findings(&client.findings(false).await?, &members);
     let exit = if !own.is_connected() {
         Exit::CutOff
     } else if status.well {
@@ -174,11 +175,14 @@ fn text(status: &Status) -> String {
 
 fn paragraph(problem: &Problem) -> String {
     let id = problem.id.as_ref().map(|id| format!(" ({})", short_id(id))).unwrap_or_default();
-    let about = problem.name.as_ref().map(|name| format!("{name}{id}  ")).unwrap_or_default();
-    let state = problem.kind.title();
+    let about = problem.subject().map(|name| format!("{name}{id}  ")).unwrap_or_default();
+    let state = problem.title();
     let since = problem.since.as_ref().zip(problem.age_s);
     let since = since.map(|(since, age)| format!(" since {} ({})", time(since, age), coarse(age)));
     let since = since.unwrap_or_default();
     let at = problem.addr.map(|addr| format!("   {}", address(addr))).unwrap_or_default();
-    format!("{about}{state}{since}{at}\n  Why  {}\n  Do   {}\n", problem.what, problem.advice)
+    let down =
+        problem.victims().iter().map(|it| format!("  Down {it}\n")).collect::<Vec<_>>().concat();
+    let Problem { what, advice, .. } = problem;
+    format!("{about}{state}{since}{at}\n  Why  {what}\n{down}  Do   {advice}\n")
 }

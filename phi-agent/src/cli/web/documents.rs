@@ -16,6 +16,7 @@ use crate::diagnosis::{Kind, MemberReport, Problem, Status, is_about, words};
 use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::services::ServiceState;
+use crate::views::findings::{FindingEventView, FindingView, FindingsView, LinksView};
 use crate::views::services::{ServiceEventView, ServiceView, ServicesView};
 use crate::views::terms::EventKind;
 
@@ -30,6 +31,9 @@ pub(super) struct Snapshot {
     pub(super) past: Arc<PastView>,
     /// This answer can be some seconds older, if no service has changed.
     pub(super) services: Arc<ServicesView>,
+    pub(super) findings: FindingsView,
+    /// With the time of this answer, which is asked for less often.
+    pub(super) links: (MonoNs, Arc<LinksView>),
 }
 
 #[derive(Serialize)]
@@ -49,7 +53,9 @@ struct Answer<'a> {
 
 #[derive(Serialize)]
 struct Finding<'a> {
-    title: &'static str,
+    subject: Option<&'a str>,
+    title: &'a str,
+    victims: Vec<String>,
     since: Option<String>,
     problem: &'a Problem,
 }
@@ -119,6 +125,7 @@ impl Snapshot {
         for problem in status.problems.iter_mut().filter(|it| it.kind == Kind::ServiceDown) {
             problem.age_s = problem.age_s.map(|age| age + self.age_s(self.services.as_of_ns));
         }
+        let status = status.with_findings(&self.findings, &self.members);
         let members = self.members.members.iter();
         json(&Answer {
             host: &self.own.name,
@@ -145,7 +152,18 @@ impl Snapshot {
             .members
             .iter()
             .map(|it| tile(it, services.get(it.id.as_str()).map_or(&[], Vec::as_slice)));
-        json(&tiles.collect::<Vec<_>>())
+        json(&tiles.map(|it| self.with_finding(it)).collect::<Vec<_>>())
+    }
+
+    /// Marks a member that is up although there is a finding about it.
+    fn with_finding<'a>(&self, tile: Tile<'a>) -> Tile<'a> {
+        let is_about = |it: &&FindingView| !it.over && it.scope == "host" && it.ids == [tile.id];
+        match self.findings.findings.iter().find(is_about) {
+            Some(it) if matches!(tile.tone, Tone::Good) => {
+                Tile { tone: Tone::Doubt, state: format!("up, {}", it.title), ..tile }
+            }
+            Some(_) | None => tile,
+        }
     }
 
     pub(super) fn timeline(&self) -> String {
@@ -165,20 +183,29 @@ impl Snapshot {
 
     /// Returns the events of one member or of all, the newest first.
     fn entries(&self, member: Option<&MemberView>) -> Vec<Entry<'_>> {
-        let events = self.past.events.iter().rev();
-        let events = events.filter(|event| member.is_none_or(|member| is_about(event, member)));
-        let services = self.services.events.iter().rev();
-        let mut services =
-            services.filter(|it| member.is_none_or(|member| it.service.id == member.id)).peekable();
-        let mut entries = Vec::new();
-        for event in events {
-            while let Some(newer) = services.next_if(|it| it.mono_ns >= event.mono_ns) {
-                entries.push(self.service_event(newer));
-            }
-            entries.push(self.entry(event));
+        let events =
+            self.past.events.iter().filter(|it| member.is_none_or(|member| is_about(it, member)));
+        let mut entries: Vec<_> = events.map(|it| (it.mono_ns, self.entry(it))).collect();
+        let services = self.services.events.iter();
+        let services = services.filter(|it| member.is_none_or(|member| it.service.id == member.id));
+        entries.extend(services.map(|it| (it.mono_ns, self.service_event(it))));
+        let findings = self.findings.events.iter();
+        let findings =
+            findings.filter(|it| member.is_none_or(|member| it.finding.ids.contains(&member.id)));
+        entries.extend(findings.map(|it| (it.mono_ns, self.finding_event(it))));
+        entries.sort_by_key(|(at, _)| *at);
+        entries.into_iter().rev().map(|(_, entry)| entry).collect()
+    }
+
+    fn finding_event<'a>(&self, event: &'a FindingEventView) -> Entry<'a> {
+        let it = &event.finding;
+        Entry {
+            time: words::exact_time(&event.time, self.age_s(event.mono_ns)),
+            id: it.ids.first().map_or("", String::as_str),
+            name: it.subject.clone(),
+            tone: if it.over { Tone::Good } else { Tone::Bad },
+            text: it.change(),
         }
-        entries.extend(services.map(|older| self.service_event(older)));
-        entries
     }
 
     fn service_event<'a>(&self, event: &'a ServiceEventView) -> Entry<'a> {
@@ -271,7 +298,13 @@ fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
 fn finding(problem: &Problem) -> Finding<'_> {
     let since = problem.since.as_ref().zip(problem.age_s);
     let since = since.map(|(at, age)| format!("{} ({})", words::time(at, age), words::coarse(age)));
-    Finding { title: problem.kind.title(), since, problem }
+    Finding {
+        subject: problem.subject(),
+        title: problem.title(),
+        victims: problem.victims(),
+        since,
+        problem,
+    }
 }
 
 fn tile<'a>(member: &'a MemberView, services: &[&'a ServiceView]) -> Tile<'a> {

@@ -15,8 +15,10 @@ use super::model::Model;
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::past::PastView;
+use crate::api::value::MonoNs;
 use crate::driver::clock;
 use crate::ident::Incarnation;
+use crate::views::findings::LinksView;
 use crate::views::services::ServicesView;
 
 /// The time between snapshots grows with their size: 1 ms per member, within these bounds.
@@ -25,6 +27,9 @@ const TICK_MAX: Duration = Duration::from_secs(1);
 
 /// The rest after each snapshot. A storm of events must not keep the agent busy.
 const REST: Duration = Duration::from_millis(40);
+
+/// The time between two questions about links. The agent walks all rings for each.
+const LINKS_SPACING: Duration = Duration::from_secs(2);
 
 /// The data counts as old if the agent needs longer than this.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
@@ -75,10 +80,12 @@ pub(super) struct Cache {
     run: (String, Incarnation),
     past: Arc<PastView>,
     services: Option<Arc<ServicesView>>,
+    links: (MonoNs, Arc<LinksView>),
 }
 
 async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_news: bool) {
-    let known = model.borrow().current().map(|Snapshot { own, past, services, .. }| Cache {
+    let known = model.borrow().current().map(|Snapshot { own, past, services, links, .. }| Cache {
+        links: links.clone(),
         run: (own.id.clone(), own.incarnation),
         past: Arc::clone(past),
         services: (!has_service_news).then(|| Arc::clone(services)),
@@ -105,6 +112,11 @@ pub(super) async fn snapshot(
     let (members, own) = (client.members().await?, client.own().await?);
     // The numbers of events start again with each run of the agent.
     let known = known.filter(|it| it.run.0 == own.id && it.run.1 == own.incarnation);
+    let is_new = |(at, _): &(MonoNs, _)| members.as_of_ns.0 < at.0.saturating_add(LINKS_SPACING);
+    let links = match known.as_ref().map(|it| it.links.clone()).filter(is_new) {
+        Some(links) => links,
+        None => (members.as_of_ns, Arc::new(client.links().await?)),
+    };
     let (past, services) = known.map(|it| (it.past, it.services)).unzip();
     let past = match past.filter(|past| past.seq == own.seq) {
         Some(past) => past,
@@ -114,7 +126,7 @@ pub(super) async fn snapshot(
         Some(services) => services,
         None => Arc::new(client.services(true).await?),
     };
-    Ok(Snapshot { members, own, past, services })
+    Ok(Snapshot { members, own, past, services, findings: client.findings(true).await?, links })
 }
 
 /// Asks the observers of member `id` in the background, unless that was just done.

@@ -24,7 +24,7 @@ pub(super) type Part = (&'static str, Arc<str>);
 #[derive(Debug)]
 pub(super) struct Model {
     snapshot: Snapshot,
-    parts: [Part; 3],
+    parts: [Part; 4],
     /// Why the agent does not answer. The snapshot is old then.
     outage: Option<String>,
     series: Series,
@@ -115,10 +115,11 @@ impl Model {
     }
 }
 
-fn parts(snapshot: &Snapshot) -> [Part; 3] {
+fn parts(snapshot: &Snapshot) -> [Part; 4] {
     [
         ("answer", snapshot.answer().into()),
         ("tiles", snapshot.tiles().into()),
         ("timeline", snapshot.timeline().into()),
+        ("links", json(&snapshot.links.1.matrices).into()),
     ]
 }

@@ -11,6 +11,9 @@ use crate::api::view::MemberView;
 /// How far back the charts reach.
 pub(super) const WINDOW: Duration = Duration::from_secs(60);
 
+/// Loss is the mean over this time, and over at least ten heartbeats.
+const LOSS_WINDOW: Duration = Duration::from_secs(30);
+
 /// The samples of all members within [`WINDOW`], the oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Series(VecDeque<(Timestamp, String, Sample)>);
@@ -20,7 +23,11 @@ pub(super) struct Sample {
     age_s: f64,
     phi: f64,
     rtt_s: Option<f64>,
-    lost: Option<u64>,
+    /// The share of heartbeats that were lost in the [`LOSS_WINDOW`] before.
+    loss: Option<f64>,
+    /// The heartbeats that were lost in all, and the time between two.
+    #[serde(skip)]
+    lost: Option<(u64, f64)>,
 }
 
 impl Sample {
@@ -31,13 +38,23 @@ impl Sample {
             age_s: 0.0,
             phi: member.phi?,
             rtt_s,
-            lost: member.observed.then_some(member.lost),
+            loss: None,
+            lost: member.observed.then_some((member.lost, member.mean_s)),
         })
     }
 }
 
 impl Series {
-    pub(super) fn record(&mut self, id: &str, sample: Sample, now: Timestamp) {
+    pub(super) fn record(&mut self, id: &str, mut sample: Sample, now: Timestamp) {
+        let from = now.saturating_sub(LOSS_WINDOW);
+        let first = self.0.iter().find(|(at, of, it)| of == id && *at >= from && it.lost.is_some());
+        sample.loss = sample.lost.map(|(lost, interval_s)| {
+            let (at, before) =
+                first.and_then(|(at, _, it)| Some((*at, it.lost?.0))).unwrap_or((now, lost));
+            let expected = Duration::from(now.saturating_since(at)).as_secs_f64() / interval_s;
+            let lost = u32::try_from(lost.saturating_sub(before)).unwrap_or(u32::MAX);
+            (f64::from(lost) / expected.max(10.0)).min(1.0)
+        });
         while self.0.front().is_some_and(|(at, ..)| *at < now.saturating_sub(WINDOW)) {
             self.0.pop_front();
         }
@@ -56,9 +73,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn loss_is_a_share_of_the_recent_heartbeats() {
+        let at = |second| Timestamp::ORIGIN.saturating_add(Duration::from_secs(second));
+        let mut series = Series::default();
+        for second in 0..=100 {
+            let lost = Some((1_000 + second / 5, 1.0));
+            series.record(
+                "a",
+                Sample { age_s: 0.0, phi: 1.0, rtt_s: None, loss: None, lost },
+                at(second),
+            );
+        }
+        assert_eq!(series.of("a", at(100)).last().unwrap().loss, Some(0.2));
+    }
+
+    #[test]
     fn samples_expire_also_if_their_member_is_gone() {
         let at = |second| Timestamp::ORIGIN.saturating_add(Duration::from_secs(second));
-        let sample = Sample { age_s: 0.0, phi: 1.0, rtt_s: None, lost: None };
+        let sample = Sample { age_s: 0.0, phi: 1.0, rtt_s: None, loss: None, lost: None };
         let mut series = Series::default();
         series.record("gone", sample, at(0));
         (1..=600).for_each(|second| series.record("here", sample, at(second)));

@@ -48,8 +48,8 @@ const FILES: &[(&str, &str, &str)] = files! {
     "text/html": "index.html",
     "text/css": "style.css",
     "image/svg+xml": "icon.svg",
-    "text/javascript": "answer.js" "chart.js" "demo.js" "dom.js" "main.js" "member.js" "route.js"
-        "services.js" "stream.js" "tiles.js" "timeline.js",
+    "text/javascript": "answer.js" "chart.js" "demo.js" "dom.js" "links.js" "main.js" "member.js"
+        "route.js" "services.js" "stream.js" "tiles.js" "timeline.js",
 };
 
 pub(super) struct Site {

@@ -70,6 +70,8 @@ pub struct Detection {
     tolerated: Tolerated,
     normal: NormalParameters,
     trusts_refusals: bool,
+    normal_loss_ppm: u32,
+    has_roving_probes: bool,
 }
 
 /// The pause of a member that does not lead to a report.
@@ -107,6 +109,8 @@ impl Default for Detection {
             tolerated: Tolerated::Intervals(TOLERATED_INTERVALS),
             normal: NormalParameters { window: WINDOW, min_std_dev: None, acceptable_pause: None },
             trusts_refusals: true,
+            normal_loss_ppm: 1_000,
+            has_roving_probes: true,
         }
     }
 }
@@ -204,6 +208,31 @@ impl Detection {
 
     pub(crate) const fn trusts_refusals(&self) -> bool {
         self.trusts_refusals
+    }
+
+    /// Sets the loss of a link that is no finding, in millionths. The default is 1,000: 0.1 %.
+    /// Values are limited to the range from 0.01 % to 10 %.
+    #[must_use]
+    pub fn with_normal_loss_ppm(mut self, ppm: u32) -> Self {
+        self.normal_loss_ppm = ppm.clamp(100, 100_000);
+        self
+    }
+
+    /// Returns the loss of a link that is no finding, in millionths.
+    #[must_use]
+    pub const fn normal_loss_ppm(&self) -> u32 {
+        self.normal_loss_ppm
+    }
+
+    /// Sets whether members that are no neighbours are probed now and then, as they are by default.
+    #[must_use]
+    pub const fn with_roving_probes(mut self, on: bool) -> Self {
+        self.has_roving_probes = on;
+        self
+    }
+
+    pub(crate) const fn has_roving_probes(&self) -> bool {
+        self.has_roving_probes
     }
 
     /// Returns the model.

@@ -39,6 +39,11 @@ impl Outbox {
         }
     }
 
+    /// Returns how many outputs this input has caused so far.
+    pub(crate) fn pending(&self) -> usize {
+        self.queue.len()
+    }
+
     pub(crate) const fn session(&self) -> SessionId {
         self.sealer.session()
     }

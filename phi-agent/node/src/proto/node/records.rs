@@ -12,6 +12,7 @@ use crate::proto::diagnose::host_check;
 use crate::proto::records::{Reading, Records};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
+use crate::wire::complaint::RoundTrip;
 use crate::wire::record::{self, Content};
 use crate::wire::service::Service;
 use crate::wire::{Labels, Message};
@@ -72,6 +73,11 @@ impl Node {
         Some(self.records.as_ref()?.read(&self.members, &self.net.cx))
     }
 
+    /// Returns the round trips that this node knows of, each with the member that measured it.
+    pub(crate) fn round_trips(&self) -> Vec<(NodeId, RoundTrip)> {
+        self.records.as_ref().map(|it| it.round_trips(&self.members)).unwrap_or_default()
+    }
+
     /// Returns whether this node has caught up with the records of the others.
     pub(crate) fn has_current_records(&self) -> bool {
         self.records.as_ref().is_some_and(|it| it.is_synced(&self.members, &self.net.cx))
@@ -124,6 +130,10 @@ impl Node {
             // Only an offer asks a member about itself.
             (Body::Message(Message::Report(it)), Some((records, by))) if it.subject == by.id => {
                 records.on_declined(by.id, members, net.cx.now);
+            }
+            (Body::Message(message @ Message::Ack(_)), Some((records, by))) => {
+                records.on_ack(by.id, net.cx.now);
+                self.on_message(Opened { from, member, message })?;
             }
             (Body::Message(message), _) => self.on_message(Opened { from, member, message })?,
         }

@@ -13,6 +13,8 @@ use crate::proto::session::sealing;
 
 /// The wait with a verdict or with news while datagrams that arrived before it are not read.
 const JUDGE_AGAIN: Duration = Duration::from_millis(10);
+/// After so many outputs for one input, and one for each member, further judgements wait as long.
+const BURST: usize = 64;
 
 impl Node {
     pub(super) fn on_timers(&mut self, read_until: Timestamp) {
@@ -23,7 +25,9 @@ impl Node {
         while let Some((timer, due)) = self.net.cx.timers.pop_due(now) {
             let waits_for_input =
                 matches!(timer, Timer::Judge(_) | Timer::Count(_) | Timer::Answer(_) | Timer::Tell);
-            if waits_for_input && due > read_until {
+            // Many judgements at once would overrun the receivers.
+            let is_burst = self.net.cx.outbox.pending() > BURST + self.members.len();
+            if waits_for_input && (due > read_until || is_burst && timer != Timer::Tell) {
                 // A sign of life may be among the datagrams that are not read yet. So may more
                 // news: a node that is behind sends fewer and fuller datagrams.
                 self.net.cx.timers.postpone(timer, due, now.saturating_add(JUDGE_AGAIN));
@@ -54,8 +58,11 @@ impl Node {
 
     /// Does all that is due once in each interval.
     fn on_beat(&mut self, due: Timestamp) {
-        let Self { sessions, members, net, .. } = self;
+        let Self { sessions, records, members, net, .. } = self;
         heartbeat::begin_beat(due, members, &mut net.cx);
+        if let Some(records) = records {
+            records.on_beat(due, members, net);
+        }
         isolation::check_unheard(members, net);
         sync::read_another(members, net);
         sessions.paths.expire(net.cx.now);

@@ -8,8 +8,8 @@ use crate::wire::record::{self, CHUNK_BYTES, Chunk, Version};
 
 /// The room for chunks in one datagram (bytes).
 const ROOM: usize = 1_120;
-/// What a chunk takes next to its owners and its bytes.
-const OVERHEAD: usize = 6;
+/// What a chunk takes next to its owners and its bytes, with its age.
+const OVERHEAD: usize = 7;
 /// The most datagrams of one answer, or for one neighbour at a time. Repair brings the rest.
 const DATAGRAMS_MAX: usize = 12;
 /// The most incomplete records. A further one replaces the oldest.

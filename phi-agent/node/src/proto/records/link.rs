@@ -11,7 +11,7 @@ use crate::ident::{NodeId, SessionId};
 use crate::proto::send::{Transport, messages, records};
 use crate::proto::table::Table;
 use crate::wire::Message;
-use crate::wire::record::{self, Packet};
+use crate::wire::record::{self, Chunk, Packet};
 
 /// The first wait for an acknowledgement, next to the round trip. Later waits are multiples.
 const RETRY: Duration = Duration::from_millis(25);
@@ -122,7 +122,7 @@ impl Link {
             self.sends = (sends, now.saturating_add((RETRY + net.slack()) * sends));
         }
         for chunks in chunks::pack(due.iter().copied(), store) {
-            let packet = Packet { is_news: true, chunks, ..summary(store) };
+            let packet = Packet { is_news: true, ..carrying(chunks, store, now) };
             records::send_within_budget(self.id, &packet, table, net);
         }
         self.unacked.append(&mut due);
@@ -164,4 +164,13 @@ impl Link {
 /// Returns a packet that has only the digest.
 pub(super) fn summary(store: &Store) -> Packet {
     Packet { digest: store.digest(), ..Packet::default() }
+}
+
+/// Returns a packet with these chunks.
+pub(super) fn carrying(chunks: Vec<Chunk>, store: &Store, now: Timestamp) -> Packet {
+    let records = || chunks.iter().map(|it| it.owners.first().and_then(|it| store.get(it.0)));
+    let is_needed = records().flatten().any(|it| !it.body.content.complaints.is_empty());
+    let ages = records().filter(|_| is_needed).map(|it| it.map_or(0, |it| it.age(now).as_secs()));
+    let ages = ages.map(|age| u8::try_from(age).unwrap_or(u8::MAX)).collect();
+    Packet { chunks, ages, ..summary(store) }
 }

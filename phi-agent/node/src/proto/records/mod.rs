@@ -10,10 +10,13 @@
 
 mod author;
 mod chunks;
+mod complainer;
 mod hosts;
 mod link;
+mod links;
 mod overlay;
 mod reading;
+mod rover;
 mod series;
 mod store;
 mod target;
@@ -23,6 +26,7 @@ mod witness;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use phi_core::Timestamp;
 
@@ -36,9 +40,11 @@ use crate::wire::record::{Chunk, Content, Filter, Packet, Version};
 use crate::wire::service::Service;
 use author::Author;
 use chunks::Incomplete;
-use link::summary;
+use complainer::Complainer;
+use link::{carrying, summary};
 use overlay::Overlay;
 pub(crate) use reading::Reading;
+use rover::Rover;
 use store::{Body, Store};
 use witness::Witness;
 
@@ -57,6 +63,8 @@ pub(crate) struct Records {
     author: Author,
     overlay: Overlay,
     witness: Witness,
+    complainer: Complainer,
+    rover: Rover,
     incomplete: Incomplete,
     /// The id under which the own record is stored.
     own: NodeId,
@@ -83,12 +91,15 @@ impl Records {
     pub(crate) fn new(cx: &Context) -> Self {
         let (mut author, mut overlay) = (Author::default(), Overlay::default());
         author.edit().agent = env!("CARGO_PKG_VERSION").parse().ok();
+        author.edit().measures = true;
         overlay.on_change(cx);
         Self {
             store: Store::default(),
             author,
             overlay,
             witness: Witness::default(),
+            complainer: Complainer::default(),
+            rover: Rover::default(),
             incomplete: Incomplete::default(),
             own: cx.me.id(),
             has_agreed: false,
@@ -199,9 +210,13 @@ impl Records {
         self.confirm(from, members);
         wake(&mut net.cx);
         let mut acks = Vec::new();
-        for chunk in &packet.chunks {
-            acks.extend(self.on_chunk(chunk, packet.is_news, members, net)?);
+        // Older agents pass on no ages. Their news is fresh, and the rest may be old.
+        let unknown = std::iter::repeat(if packet.is_news { 0 } else { u8::MAX });
+        for (chunk, age) in packet.chunks.iter().zip(packet.ages.iter().copied().chain(unknown)) {
+            let age = Duration::from_secs(age.into());
+            acks.extend(self.on_chunk(chunk, (packet.is_news, age), members, net)?);
         }
+        self.on_survey(from, packet, members, net);
         self.is_reached |= packet.is_reached;
         self.has_agreed |= packet.digest == self.store.digest();
         if let Some(link) = self.overlay.link(from) {
@@ -227,6 +242,7 @@ impl Records {
             self.audit_at = net.cx.now.saturating_add(net.cx.me.interval() * AUDIT);
             // A full table drops absent members without an event.
             self.store.retain(|id| id == self.own || members.get(id).is_some());
+            self.store.expire_complaints(net.cx.now);
             self.overlay.audit(members, &mut net.cx);
         }
         let check_at = self.check_hosts(members, net);
@@ -253,7 +269,7 @@ impl Records {
     fn on_chunk(
         &mut self,
         chunk: &Chunk,
-        is_news: bool,
+        (is_news, age): (bool, Duration),
         members: &mut Membership,
         net: &mut Transport,
     ) -> Result<Vec<(NodeId, Version)>, DropReason> {
@@ -278,6 +294,7 @@ impl Records {
             if !self.put((id, version), &bytes, members, net.cx.now)? {
                 continue;
             }
+            self.store.date(id, age);
             if is_news {
                 self.overlay.flood(id);
             }
@@ -351,7 +368,7 @@ impl Records {
             records::send(from, &summary(&self.store), table, net);
         }
         for chunks in chunks::pack(missing, &self.store) {
-            let packet = Packet { chunks, ..summary(&self.store) };
+            let packet = carrying(chunks, &self.store, net.cx.now);
             records::send_within_budget(from, &packet, table, net);
         }
         Ok(())
@@ -364,6 +381,7 @@ impl Records {
         if due > net.cx.now {
             return due;
         }
+        self.author.edit().complain(self.complainer.complaints(&self.rover, &net.cx));
         let Some(version) = self.author.write(held, incarnation, net.cx.now) else {
             refute::refute(incarnation, None, members, net); // a forger has used up the counter
             return net.cx.now.saturating_add(net.cx.me.interval());

@@ -1,5 +1,7 @@
 //! What a member's record means now, given the member's state and the checks of its host.
 
+use phi_core::Timestamp;
+
 use super::store::{Record, Store};
 use super::testimony::{Testimony, WITNESSES_MIN};
 use crate::ident::{Name, NodeId};
@@ -8,6 +10,7 @@ use crate::proto::context::Context;
 use crate::proto::io::Standing;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
+use crate::wire::complaint::Complaint;
 use crate::wire::record::{Check, Content};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::trial::{Outcome, Trial};
@@ -70,6 +73,21 @@ impl<'a> Reading<'a> {
     pub(crate) fn is_in_maintenance(self, id: NodeId) -> bool {
         self.table.get(id).is_some_and(|member| member.state.liveness == Liveness::Away)
             && self.current(id).is_some_and(|content| content.in_maintenance)
+    }
+
+    /// Returns whether `id` would complain about its links.
+    pub(crate) fn measures(self, id: NodeId) -> bool {
+        self.store.get(id).is_some_and(|it| it.body.content.measures)
+    }
+
+    /// Returns all complaints with their owners, and with their ages at `now`.
+    pub(crate) fn complaints(self, now: Timestamp) -> impl Iterator<Item = (NodeId, Complaint)> {
+        let records = self.store.complaining().filter(move |(id, _)| self.is_of_this_start(*id));
+        records.flat_map(move |(id, record)| {
+            let aged =
+                move |it: &Complaint| Complaint { ages: it.ages.after(record.age(now)), ..*it };
+            record.body.content.complaints.iter().map(move |it| (id, aged(it)))
+        })
     }
 
     /// Returns whether a neighbour cannot check the host of `id`.

@@ -9,6 +9,7 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::proto::rng::Rng;
 use crate::wire::DecodeBodyError;
+use crate::wire::complaint::{CURRENT, TOGETHER};
 use crate::wire::record::{CHUNK_BYTES, Content, Filter, Version};
 use crate::wire::service::Service;
 
@@ -19,6 +20,8 @@ pub(super) struct Store {
     digest: u64,
     /// The records that speak of another member's host: subject and owner.
     mentions: BTreeSet<(NodeId, NodeId)>,
+    /// The records with complaints that may still count.
+    complainers: BTreeSet<NodeId>,
     /// The last bare body. Most members share it.
     usual: Option<Arc<Body>>,
     /// The members whose services may be in another state now.
@@ -30,6 +33,8 @@ pub(super) struct Record {
     pub(super) version: Version,
     pub(super) body: Arc<Body>,
     pub(super) received: Timestamp,
+    /// How old it was then.
+    was: Duration,
     /// A hash of owner, version and body.
     mark: u64,
     /// Whether it is in the digest. Each node forgets absent members in its own time.
@@ -44,6 +49,11 @@ pub(super) struct Body {
 }
 
 impl Record {
+    /// Returns how long ago it was written. That is only known if it has complaints.
+    pub(super) fn age(&self, now: Timestamp) -> Duration {
+        self.was.saturating_add(now.saturating_since(self.received).into())
+    }
+
     /// Returns when the maintenance of a service ends at the latest. The record may be older than
     /// it seems.
     pub(super) fn maintenance_ends(&self, service: &Service) -> Option<Timestamp> {
@@ -88,9 +98,32 @@ impl Store {
         }
         self.remove(id);
         self.mentions.extend(subjects(&body.content).map(|subject| (subject, id)));
-        let mark = mark(id, version, bytes);
-        self.records.insert(id, Record { version, body, received, mark, is_counted: false });
+        self.complainers.extend((!body.content.complaints.is_empty()).then_some(id));
+        let (mark, was) = (mark(id, version, bytes), Duration::ZERO);
+        self.records.insert(id, Record { version, body, received, was, mark, is_counted: false });
         Ok(())
+    }
+
+    /// Records how old the record of `id` was when it came.
+    pub(super) fn date(&mut self, id: NodeId, age: Duration) {
+        self.records.entry(id).and_modify(|record| record.was = age);
+    }
+
+    /// Returns the records with complaints, of members that are present.
+    pub(super) fn complaining(&self) -> impl Iterator<Item = (NodeId, &Record)> {
+        self.complainers
+            .iter()
+            .filter_map(|id| Some((*id, self.get(*id).filter(|it| it.is_counted)?)))
+    }
+
+    /// Returns the members that have just complained.
+    pub(super) fn complainers(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
+        self.complaining().filter(move |(_, it)| it.age(now) < CURRENT).map(|it| it.0)
+    }
+
+    pub(super) fn expire_complaints(&mut self, now: Timestamp) {
+        let counts = |it: &Record| it.age(now) < CURRENT + TOGETHER;
+        self.complainers.retain(|id| self.records.get(id).is_some_and(counts));
     }
 
     /// Records that the member `id` or its record has changed.
@@ -117,6 +150,7 @@ impl Store {
 
     pub(super) fn remove(&mut self, id: NodeId) {
         self.touch(id, false);
+        self.complainers.remove(&id);
         let Some(record) = self.records.remove(&id) else { return };
         for subject in subjects(&record.body.content) {
             self.mentions.remove(&(subject, id));

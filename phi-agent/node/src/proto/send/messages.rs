@@ -71,12 +71,16 @@ pub(crate) fn tell_forgotten(id: NodeId, table: &Table, net: &mut Transport) {
 }
 
 pub(crate) fn send_probe(id: NodeId, table: &Table, net: &mut Transport) {
+    send_probe_with(id, net.riding(), table, net);
+}
+
+pub(crate) fn send_probe_with(id: NodeId, rumors: Rumors, table: &Table, net: &mut Transport) {
     let probe = Probe {
         subject: id,
         incarnation: net.cx.me.incarnation(),
         sent: net.cx.sent_at(),
         accused: table.get(id).and_then(Member::accused),
-        rumors: net.riding(),
+        rumors,
     };
     send(id, Message::Probe(probe), table, net);
 }

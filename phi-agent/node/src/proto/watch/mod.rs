@@ -5,6 +5,7 @@
 mod accusing;
 mod counts;
 mod duty;
+mod gauge;
 mod probing;
 mod schedule;
 mod signs;
@@ -23,6 +24,7 @@ use crate::wire::{Echo, Heartbeat, Interval, SentAt, Span};
 pub(crate) use accusing::Accusing;
 pub use counts::Counts;
 pub(crate) use duty::Duty;
+pub(crate) use gauge::{Gauge, Sighting};
 pub(crate) use probing::Probing;
 pub(crate) use schedule::{Case, PROBES_MIN, Schedule};
 pub(crate) use signs::Signs;
@@ -48,6 +50,7 @@ pub struct Watch {
     /// The fault of the link, while the member is known to be alive.
     pub fault: Option<Fault>,
     pub(crate) signs: Signs,
+    pub(crate) gauge: Gauge,
     /// This node's own accusation.
     pub(crate) accusing: Option<Accusing>,
     /// The longest stall that the member declared.
@@ -83,6 +86,7 @@ impl Watch {
             rtt: None,
             fault: None,
             signs: Signs::none_since(Timestamp::ORIGIN),
+            gauge: Gauge::new(detection.normal_loss_ppm()),
             accusing: None,
             stall: Duration::ZERO,
             duty: Duty::default(),
@@ -99,6 +103,7 @@ impl Watch {
         self.detector.resume(now);
         self.signs = Signs::none_since(now);
         (self.probing, self.accusing, self.new_fault) = (None, None, None);
+        self.gauge.reset();
         self.duty.begin();
         self.is_hello_due = true;
     }
@@ -157,6 +162,7 @@ impl Watch {
             self.detector.heartbeat(arrived)
         };
         self.counts.count(arrival);
+        self.gauge.count(arrival, arrived);
         if arrival == Arrival::Duplicate {
             return Err(DropReason::Duplicate);
         }

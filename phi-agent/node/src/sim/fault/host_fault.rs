@@ -20,6 +20,7 @@ pub(in crate::sim) enum HostFault {
     HostDeath,
     DeathOfRing,
     CutFromRing,
+    CutFromOthers,
     Firewall,
     Restart,
     RestartStorm { every: Duration },
@@ -118,6 +119,13 @@ pub(super) const HOST_FAULTS: &[FaultKind] = &[
         meaning: "nothing passes between the host and those that are its observers now",
         is_instant: false,
         read: |keys| Action::Host(keys.hosts(), HostFault::CutFromRing),
+        random: None,
+    },
+    FaultKind {
+        name: "cut-from-the-others",
+        meaning: "the host reaches only those that are its observers now",
+        is_instant: false,
+        read: |keys| Action::Host(keys.hosts(), HostFault::CutFromOthers),
         random: None,
     },
     FaultKind {

@@ -2,6 +2,8 @@
 //! them and says what each one shows.
 
 mod figures;
+mod grade;
+mod gray;
 mod rows;
 
 use std::time::Duration;
@@ -10,6 +12,8 @@ use super::scenario::{Scenario, UnknownSafeguard};
 use super::world::World;
 pub use figures::Figure;
 use figures::Run;
+pub use grade::Grade;
+pub use gray::{GRAY_CASES, GrayCase};
 pub use rows::rows;
 
 /// A row of the table: a scenario and its goals.

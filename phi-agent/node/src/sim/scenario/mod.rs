@@ -59,6 +59,8 @@ pub struct Scenario {
     pub(super) recorded: RecordedLink,
     pub(super) drift_ppm_max: u32,
     pub(super) faults: Faults,
+    /// Whether the members have labels, and look for findings.
+    pub(super) has_zones: bool,
 }
 
 /// Where the faults of a scenario come from.
@@ -153,6 +155,7 @@ impl Scenario {
             tolerate_pause: None,
             drift_ppm_max: 50,
             faults: Faults::Planned(Vec::new()),
+            has_zones: false,
         }
     }
 

@@ -94,7 +94,9 @@ impl World {
                     self.crash(host, Phase::Dead, number);
                 }
             }
-            (HostFault::CutFromRing, _) => self.cut_from_ring(id, number, begins),
+            (HostFault::CutFromRing | HostFault::CutFromOthers, _) => {
+                self.cut_from(id, number, fault, begins);
+            }
             (HostFault::Firewall, _) => self.set_firewall(id, begins),
             (HostFault::Forget, true) => self.forget(id),
             (HostFault::Restart, true) => self.restart(id),
@@ -142,12 +144,15 @@ impl World {
         }
     }
 
-    fn cut_from_ring(&mut self, id: HostId, number: usize, begins: bool) {
+    fn cut_from(&mut self, id: HostId, number: usize, fault: HostFault, begins: bool) {
         // Each host of the fault has a rule of its own.
         let number = number + self.faults.len() * (1 + id.index());
         if begins {
-            let ring = Hosts::of(self.observers(id).into_iter().map(HostId::index));
-            self.rings.insert(number, Ways::Both(Hosts::of([id.index()]), ring));
+            let ring = self.observers(id);
+            let is_cut =
+                |it: &usize| ring.contains(&HostId::new(*it)) == (fault == HostFault::CutFromRing);
+            let others = Hosts::of((0..self.hosts.len()).filter(is_cut));
+            self.rings.insert(number, Ways::Both(Hosts::of([id.index()]), others));
         }
         if let Some(ways) = self.rings.get(&number).cloned() {
             self.switch_rule(number, Rule::new(number, ways, Effect::Cut), begins);

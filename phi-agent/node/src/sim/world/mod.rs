@@ -17,7 +17,7 @@ use phi_core::Timestamp;
 use super::checkers::Checkers;
 use super::dice::Dice;
 use super::fault::{Fault, HostFault};
-use super::history::Moment;
+use super::history::{Moment, Named};
 use super::host::Host;
 use super::host_clock::{Clock, START};
 use super::liar::Liar;
@@ -64,6 +64,7 @@ pub(super) struct World {
     tally: Tally,
     trace: Trace,
     story: Option<Vec<Moment>>,
+    named: Vec<Named>,
 }
 
 impl World {
@@ -105,6 +106,7 @@ impl World {
             tally: Tally::default(),
             trace: Trace::new(),
             story: with_story.then(Vec::new),
+            named: Vec::new(),
             scenario: scenario.clone(),
             hosts,
             faults,
@@ -145,13 +147,23 @@ impl World {
 
     /// Handles all events. Returns the outcome and the story.
     pub(super) fn run(mut self) -> (Outcome, Vec<Moment>) {
+        self.handle_all();
+        self.finish()
+    }
+
+    /// Handles all events. Returns what the members have named.
+    pub(super) fn run_for_findings(mut self) -> Vec<Named> {
+        self.handle_all();
+        self.named
+    }
+
+    fn handle_all(&mut self) {
         while let Some((at, what)) = self.agenda.next(self.end) {
             (self.now, self.truth.now) = (at, at);
             self.handle(what);
         }
         (self.now, self.truth.now) = (self.end, self.end);
         self.look_at_all();
-        self.finish()
     }
 
     fn handle(&mut self, what: Event) {

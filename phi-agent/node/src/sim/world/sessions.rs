@@ -37,6 +37,10 @@ impl World {
             forget_after: self.scenario.forget_after,
             seed: self.dice.seed(),
             services: self.scenario.has_programs().then(|| host.saved.clone()),
+            labels: self
+                .scenario
+                .has_zones
+                .then_some([("zone", index % 3), ("role", index / 3 % 2)]),
         };
         let now = host.clock.shown(self.now);
         host.process = Process::start(&config, now);

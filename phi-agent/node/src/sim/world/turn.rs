@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use super::World;
 use super::agenda::{Event, Flight};
 use crate::sim::facts::Phase;
-use crate::sim::history::{Change, Observation};
+use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::{Arrival, GoodBye};
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{HostId, Place};
@@ -194,6 +194,12 @@ impl World {
                 host.id = id;
             }
         }
+        let at = self.elapsed();
+        self.named.extend(outputs.findings.drain(..).map(|finding| Named {
+            at,
+            observer: index,
+            finding,
+        }));
         self.transmit(from, &mut outputs);
         if outputs.has_service_events {
             self.ask_about_services(index);

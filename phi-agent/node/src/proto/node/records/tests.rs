@@ -55,6 +55,7 @@ impl Net {
     fn start(&mut self, number: u16, start: u64, is_new: bool) {
         let mut config = config(number);
         config.identity.incarnation = Incarnation::of_start(start);
+        config.detection = config.detection.with_roving_probes(false); // they would count as bytes
         let seed = std::array::from_fn(|_| self.rng.next().to_le_bytes()[0]);
         let mut node = Node::new(config, &seed, self.now);
         if is_new {

@@ -1,0 +1,276 @@
+//! The findings of one agent, and their changes as numbered events.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::evidence::{self, Evidence, Rings};
+use super::explain::{Cause, Link, Sign, Waits, explain};
+use super::finding::{Finding, Kind, Subject};
+use super::flaps::{Flaps, WINDOW};
+use super::map::Scope;
+use super::matrix::{self, Matrix};
+use crate::ident::NodeId;
+use crate::proto::{Change, Event, Liveness, Node, Standing};
+use crate::services::ServiceObservation;
+use crate::wire::complaint::{CURRENT, Complaint, Symptom, TOGETHER};
+
+/// The most findings that are kept, and the most events.
+const FINDINGS_MAX: usize = 128;
+const HISTORY_MAX: usize = 128;
+/// How much later than this agent another one may notice that a member is down.
+const NOTICE: Duration = Duration::from_secs(10);
+/// Loss from which a link may look cut, in thousandths.
+const HEAVY_LOSS: u32 = 500;
+
+/// A finding has begun, or is over. The numbers are apart from those of other events.
+#[derive(Debug)]
+pub struct FindingEvent {
+    pub number: u64,
+    pub at: Timestamp,
+    pub finding: Finding,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Board {
+    /// Those that are over stay for ten minutes.
+    findings: Vec<Finding>,
+    history: VecDeque<Arc<FindingEvent>>,
+    flaps: Flaps,
+    /// When members were last reported down. That explains the complaints until then.
+    gone: BTreeMap<NodeId, Timestamp>,
+    /// Kept from one update to the next while members complain.
+    rings: Option<Rings>,
+    /// When the last event came.
+    changed: Timestamp,
+    next_update: Timestamp,
+}
+
+impl Board {
+    pub(crate) fn findings(&self) -> &[Finding] {
+        &self.findings
+    }
+
+    pub(crate) const fn history(&self) -> &VecDeque<Arc<FindingEvent>> {
+        &self.history
+    }
+
+    pub(crate) fn on_event(&mut self, event: &Event, node: &Node) {
+        self.flaps.on_event(event, node.config().identity.id, node.majority().is_held());
+        if event.change == Change::State && event.liveness == Liveness::Down {
+            self.gone.insert(event.id, event.at);
+        }
+        (self.changed, self.rings) = (event.at, None);
+    }
+
+    pub(crate) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
+        self.flaps.on_service(service, now);
+    }
+
+    pub(crate) fn matrices(&self, node: &Node, now: Timestamp) -> Vec<Matrix> {
+        let evidence = Evidence::new(node, &evidence::rings(node), &self.complaints(node, now));
+        matrix::all(&evidence, &node.round_trips())
+    }
+
+    /// Judges the evidence again, if that is due. Returns the changes.
+    pub(crate) fn update(&mut self, node: &Node, now: Timestamp) -> Vec<Arc<FindingEvent>> {
+        if now < self.next_update {
+            return Vec::new();
+        }
+        // The work grows with the cluster.
+        self.next_update =
+            now.saturating_add(Duration::from_millis(900 + node.majority().known as u64));
+        self.flaps.expire(now);
+        self.gone.retain(|_, at| now < at.saturating_add(CURRENT + TOGETHER + NOTICE));
+        let mut found = self.find(node, now);
+        found.truncate(FINDINGS_MAX);
+        let mut events = Vec::new();
+        let before = std::mem::take(&mut self.findings);
+        for new in found.iter().filter(|new| !before.iter().any(|old| !old.is_over && old.is(new)))
+        {
+            events.push(self.emit(new.clone(), now));
+        }
+        for mut old in before {
+            let is_kept = found.len() < FINDINGS_MAX && now < old.seen.saturating_add(WINDOW);
+            if found.iter().any(|new| new.is(&old)) {
+                continue;
+            }
+            if !std::mem::replace(&mut old.is_over, true) {
+                events.push(self.emit(old.clone(), now));
+            }
+            found.extend(is_kept.then_some(old));
+        }
+        self.findings = found;
+        events
+    }
+
+    fn complaints(&self, node: &Node, now: Timestamp) -> Vec<(NodeId, Complaint)> {
+        let all = node.records().into_iter().flat_map(|records| records.complaints(now));
+        let counts = |(owner, it): &(NodeId, Complaint)| {
+            let gone = self.gone.get(owner).max(self.gone.get(&it.peer));
+            it.symptom == Symptom::Stalls
+                || gone
+                    .is_none_or(|at| now.saturating_sub(it.ages.seen) > at.saturating_add(NOTICE))
+        };
+        all.filter(|(_, it)| it.ages.seen < CURRENT + TOGETHER).filter(counts).collect()
+    }
+
+    /// Returns the findings that are current.
+    fn find(&mut self, node: &Node, now: Timestamp) -> Vec<Finding> {
+        let complaints = self.complaints(node, now);
+        let has_complaints = complaints.iter().any(|(_, it)| it.ages.seen < CURRENT);
+        let has_flaps = self.flaps.hosts(now).any(|(_, it)| it.ages.seen < CURRENT)
+            || self.flaps.services(now).next().is_some();
+        let majority = node.majority();
+        let may_be_lost = majority.is_held()
+            && majority.present + 1 < majority.known
+            && (now < self.changed.saturating_add(NOTICE)
+                || self.findings.iter().any(|it| it.kind == Kind::Lost && !it.is_over));
+        let rings = self.rings.take().filter(|_| has_complaints);
+        if node.standing().0 != Standing::Connected || !(has_complaints || has_flaps || may_be_lost)
+        {
+            return Vec::new();
+        }
+        self.rings = rings.or_else(|| has_complaints.then(|| evidence::rings(node)));
+        let evidence = Evidence::new(node, self.rings.as_ref().unwrap_or(&Vec::new()), &complaints);
+        let lost = evidence::lost(node, now).filter(|_| majority.is_held());
+        let kinds = [
+            (Kind::Lost, evidence.hosts(lost)),
+            (Kind::Stalling, evidence.links(Kind::Stalling)),
+            (Kind::Flapping, evidence.hosts(self.flaps.hosts(now))),
+            (Kind::Lossy, evidence.links(Kind::Lossy)),
+            (Kind::Cut, evidence.links(Kind::Cut)),
+            (Kind::Slow, evidence.links(Kind::Slow)),
+        ];
+        let mut found = self.name_causes(kinds, &evidence, now);
+        found.extend(self.flaps.services(now).filter_map(|((id, name), sign)| {
+            let host = evidence.map.hosts.get(evidence.host(*id)?)?;
+            Some(flapping(Subject::Service(host.who.clone(), name.clone()), sign, now))
+        }));
+        found
+    }
+
+    /// Explains one kind after the other. A fault of one kind may also explain signs of later ones.
+    fn name_causes(
+        &self,
+        kinds: [(Kind, Vec<Link>); 6],
+        evidence: &Evidence,
+        now: Timestamp,
+    ) -> Vec<Finding> {
+        let (mut causes, mut found) = (Vec::<(Kind, Cause)>::new(), Vec::new());
+        for (kind, mut links) in kinds {
+            links.retain(|link| {
+                let covers = |it: &Cause| evidence.map.side(it.scope, link.ends).is_some();
+                !causes.iter().any(|(first, it)| explains((*first, it), (kind, link)) && covers(it))
+            });
+            let all = explain(&evidence.map, &links, waits(kind)).into_iter();
+            let all = all.filter_map(|it| Some((it, finding((kind, &it), evidence, &links, now)?)));
+            for (cause, finding) in all {
+                let is_named = self.findings.iter().any(|it| !it.is_over && it.is(&finding));
+                let is_new = cause.is_settled && !self.is_remnant(&finding, now);
+                found.extend((is_new || is_named).then_some(finding));
+                causes.push((kind, cause));
+            }
+        }
+        found
+    }
+
+    /// Returns whether a link may only be the last one to show a larger fault.
+    fn is_remnant(&self, finding: &Finding, now: Timestamp) -> bool {
+        let Subject::Link(ends) = &finding.subject else { return false };
+        let is_recent = |it: &&Finding| now < it.seen.saturating_add(2 * TOGETHER + CURRENT);
+        let mut larger =
+            self.findings.iter().filter(is_recent).filter(|it| it.kind == finding.kind);
+        larger.any(|it| match &it.subject {
+            Subject::Host(host) => ends.contains(host),
+            Subject::Network | Subject::Label(..) | Subject::Pair(..) => it.is_over,
+            Subject::Link(_) | Subject::Service(..) => false,
+        })
+    }
+
+    fn emit(&mut self, finding: Finding, at: Timestamp) -> Arc<FindingEvent> {
+        let number = self.history.back().map_or(1, |last| last.number + 1);
+        let event = Arc::new(FindingEvent { number, at, finding });
+        if self.history.len() == HISTORY_MAX {
+            self.history.pop_front();
+        }
+        self.history.push_back(Arc::clone(&event));
+        event
+    }
+}
+
+/// Returns whether a cause also explains a sign of a later kind on one of its links.
+fn explains((first, cause): (Kind, &Cause), (kind, link): (Kind, &Link)) -> bool {
+    match first {
+        Kind::Stalling | Kind::Flapping => true,
+        Kind::Lossy => kind == Kind::Cut && (link.is_probed || cause.amount >= HEAVY_LOSS),
+        Kind::Lost | Kind::Cut | Kind::Slow => false,
+    }
+}
+
+/// Signs of loss come in over a minute, and those of other faults within seconds.
+fn waits(kind: Kind) -> Waits {
+    let seconds = match kind {
+        Kind::Lost | Kind::Flapping => [2, 4, 0],
+        Kind::Stalling | Kind::Cut | Kind::Slow => [8, 30, 30],
+        Kind::Lossy => [8, 60, 180],
+    };
+    let [short, long, link] = seconds.map(Duration::from_secs);
+    Waits { short, long, link }
+}
+
+fn finding(
+    (kind, cause): (Kind, &Cause),
+    evidence: &Evidence,
+    links: &[Link],
+    now: Timestamp,
+) -> Option<Finding> {
+    let Cause { scope, direction, amount, share, is_probed, ages, .. } = *cause;
+    // One member that is down is a problem already, and so is the loss of most.
+    if ages.seen >= CURRENT || kind == Kind::Lost && !matches!(scope, Scope::Group(_)) {
+        return None;
+    }
+    Some(Finding {
+        kind,
+        subject: evidence.map.subject(scope)?,
+        direction,
+        amount,
+        share,
+        is_probed,
+        bridges: bridges(scope, evidence, links),
+        seen: now.saturating_sub(ages.seen),
+        lasted: ages.began.saturating_sub(ages.seen),
+        is_over: false,
+    })
+}
+
+/// Returns the other groups whose links to both of a pair are good.
+fn bridges(scope: Scope, evidence: &Evidence, links: &[Link]) -> Vec<String> {
+    let Scope::Pair(a, b) = scope else { return Vec::new() };
+    let (map, mut good, mut bad) = (&evidence.map, BTreeSet::new(), BTreeSet::new());
+    for link in links {
+        let [from, to] = <[usize; 2]>::from(link.ends).map(|it| map.group_in(it, map.family(a)));
+        let set = if link.sign.is_some() { &mut bad } else { &mut good };
+        set.extend(from.zip(to).into_iter().chain(to.zip(from)));
+    }
+    let reaches = |other, group| good.contains(&(other, group)) && !bad.contains(&(other, group));
+    let all = map.groups.iter().enumerate().filter(|(it, _)| reaches(*it, a) && reaches(*it, b));
+    all.map(|(_, it)| it.value.clone()).collect()
+}
+
+fn flapping(subject: Subject, Sign { amount, ages, .. }: Sign, now: Timestamp) -> Finding {
+    Finding {
+        kind: Kind::Flapping,
+        subject,
+        direction: None,
+        amount,
+        share: (1, 1),
+        is_probed: false,
+        bridges: Vec::new(),
+        seen: now.saturating_sub(ages.seen),
+        lasted: ages.began.saturating_sub(ages.seen),
+        is_over: false,
+    }
+}

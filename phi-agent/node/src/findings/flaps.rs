@@ -1,0 +1,117 @@
+//! Counts the failures of hosts and services in the last ten minutes.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::explain::Sign;
+use crate::ident::{Name, NodeId};
+use crate::proto::{Change, Event, Liveness, Standing};
+use crate::services::{ServiceObservation, ServiceReason, ServiceState};
+use crate::wire::complaint::{Ages, CURRENT};
+
+/// So many failures in this time are flapping.
+const FLAPS: usize = 3;
+pub(super) const WINDOW: Duration = Duration::from_secs(600);
+/// The most failures that are counted for one subject.
+const COUNTED_MAX: usize = 200;
+/// The most services whose failures are counted.
+const SERVICES_MAX: usize = 4_096;
+/// A host that loses the majority takes back the failures of so much time before: it may be the
+/// one that was cut off.
+const DOUBTED: Duration = Duration::from_secs(15);
+
+#[derive(Debug, Default)]
+pub(super) struct Flaps {
+    hosts: BTreeMap<NodeId, Failures>,
+    services: BTreeMap<(NodeId, Name), Failures>,
+    /// The start of each suspect. One that returns with another start has crashed.
+    suspects: BTreeMap<NodeId, u64>,
+}
+
+#[derive(Debug, Default)]
+struct Failures {
+    times: VecDeque<Timestamp>,
+    /// Whether it has not been up since the last one.
+    is_failing: bool,
+}
+
+impl Flaps {
+    pub(super) fn on_event(&mut self, event: &Event, own: NodeId, has_majority: bool) {
+        let is_down = event.change == Change::State && event.liveness == Liveness::Down;
+        let is_cut_off = matches!(event.change, Change::Standing(it) if it != Standing::Connected);
+        if is_cut_off || matches!(event.change, Change::Majority(it) if !it.is_held()) {
+            let from = event.at.saturating_sub(DOUBTED);
+            let others = self.hosts.iter_mut().filter(|(id, _)| **id != own);
+            others.for_each(|(_, it)| it.times.retain(|at| *at < from));
+        }
+        let start = event.incarnation.start;
+        let suspected = if event.liveness == Liveness::Suspect {
+            self.suspects.insert(event.id, start)
+        } else {
+            self.suspects.remove(&event.id)
+        };
+        let has_crashed =
+            event.change == Change::Restarted || suspected.is_some_and(|it| it < start);
+        if is_cut_off || has_majority && (is_down || has_crashed) {
+            self.hosts.entry(event.id).or_default().add(event.at.saturating_sub(event.before));
+        }
+        let is_up = event.change == Change::State && event.liveness.is_present();
+        if is_up
+            || [Change::Restarted, Change::Standing(Standing::Connected)].contains(&event.change)
+        {
+            self.hosts.entry(event.id).and_modify(|it| it.is_failing = false);
+        }
+    }
+
+    pub(super) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
+        let key = (service.id, service.name.clone());
+        if service.state == ServiceState::Up {
+            self.services.entry(key).and_modify(|it| it.is_failing = false);
+        } else if service.reason == ServiceReason::Removed {
+            self.services.remove(&key);
+        } else if service.is_alarm()
+            && service.reason != ServiceReason::HostUnreachable
+            && (self.services.len() < SERVICES_MAX || self.services.contains_key(&key))
+        {
+            self.services.entry(key).or_default().add(now);
+        }
+    }
+
+    pub(super) fn expire(&mut self, now: Timestamp) {
+        self.hosts.retain(|_, it| it.keep(now));
+        self.services.retain(|_, it| it.keep(now));
+    }
+
+    pub(super) fn hosts(&self, now: Timestamp) -> impl Iterator<Item = (NodeId, Sign)> {
+        self.hosts.iter().filter_map(move |(id, it)| Some((*id, it.sign(now)?)))
+    }
+
+    pub(super) fn services(&self, now: Timestamp) -> impl Iterator<Item = (&(NodeId, Name), Sign)> {
+        let all = self.services.iter().filter_map(move |(key, it)| Some((key, it.sign(now)?)));
+        all.filter(|(_, sign)| sign.ages.seen < CURRENT)
+    }
+}
+
+impl Failures {
+    fn add(&mut self, at: Timestamp) {
+        if !std::mem::replace(&mut self.is_failing, true) {
+            self.times.drain(..(self.times.len() + 1).saturating_sub(COUNTED_MAX));
+            self.times.push_back(at);
+        }
+    }
+
+    /// Drops the old failures. Returns whether any are left.
+    fn keep(&mut self, now: Timestamp) -> bool {
+        self.times.retain(|at| at.saturating_add(WINDOW) > now);
+        !self.times.is_empty()
+    }
+
+    fn sign(&self, now: Timestamp) -> Option<Sign> {
+        let times = [self.times.front()?, self.times.get(FLAPS - 1)?, self.times.back()?];
+        let [began, raised, seen] = times.map(|at| now.saturating_since(*at).into());
+        let amount = u32::try_from(self.times.len()).unwrap_or(u32::MAX);
+        Some(Sign { amount, ages: Ages { began, raised, seen }, is_sure: true })
+    }
+}

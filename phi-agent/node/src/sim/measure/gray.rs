@@ -1,0 +1,212 @@
+//! Faults that kill no member, each with the finding that it must cause.
+//!
+//! Member `n` has the labels `zone` = `n mod 3`, and `role`, which no fault follows.
+
+use std::fmt::Write;
+use std::time::Duration;
+
+use super::grade::{Expected, Grade, Truth};
+use crate::findings::{Direction, Kind};
+use crate::sim::dice::Dice;
+use crate::sim::scenario::{ParseScenarioError, Scenario};
+use crate::sim::world::World;
+
+/// When the fault begins (s).
+const BEGIN_S: u64 = 20;
+/// The time after the fault in which its finding must end (s).
+const AFTER_S: u64 = 65;
+/// Larger worlds end with the fault.
+const SMALL: usize = 40;
+
+/// A kind of fault.
+#[derive(Clone, Copy, Debug)]
+pub struct GrayCase {
+    /// The name for `--row`.
+    pub name: &'static str,
+    /// All connected hosts must name it within this time.
+    pub goal_s: u64,
+    /// Whether the goal is a promise. If not, the result is only reported.
+    pub is_promised: bool,
+    draw: fn(&mut Plan),
+}
+
+/// The faults of one run, as the text of a scenario file, and the truth about them.
+struct Plan {
+    nodes: usize,
+    lasts_s: u64,
+    dice: Dice,
+    text: String,
+    truth: Truth,
+}
+
+const fn case(name: &'static str, goal_s: u64, draw: fn(&mut Plan)) -> GrayCase {
+    GrayCase { name, goal_s, is_promised: true, draw }
+}
+
+/// The rows of the table.
+pub const GRAY_CASES: &[GrayCase] = &[
+    case("host-loses-20", 75, |plan| plan.lossy_host(0.2)),
+    case("host-loses-80", 75, |plan| plan.lossy_host(0.8)),
+    case("host-loses-5", 180, |plan| plan.lossy_host(0.05)),
+    case("zone-lost", 10, Plan::lost_zone),
+    case("zones-split", 30, Plan::split),
+    case("zone-loses-30", 75, Plan::lossy_zone),
+    case("only-neighbours", 90, |plan| plan.cut_host("cut-from-the-others")),
+    case("all-but-neighbours", 30, |plan| plan.cut_host("cut-from-its-ring")),
+    // The third failure begins after 20 s, and after 8 s. Then it must be noticed.
+    case("cable-flaps", 30, Plan::flapping_cable),
+    case("agent-crashes", 15, Plan::crashing_agent),
+    case("agent-stalls", 30, Plan::stalling_agent),
+    case("host-slow", 30, Plan::slow_host),
+    case("all-lose-30", 75, Plan::lossy_network),
+    case("far-zone", 75, Plan::far_zone),
+    case("healthy", 3_000, Plan::healthy),
+    GrayCase { name: "two-faults", goal_s: 180, is_promised: false, draw: Plan::two_faults },
+];
+
+impl GrayCase {
+    /// Runs one seed with at least nine members.
+    ///
+    /// # Errors
+    ///
+    /// [`ParseScenarioError`] if the simulator cannot have so many members.
+    pub fn run(&self, nodes: usize, seed: u64) -> Result<Grade, ParseScenarioError> {
+        let lasts_s = self.goal_s + self.goal_s / 5 + 5;
+        let after_s = if nodes <= SMALL { AFTER_S } else { 0 };
+        let end_s = BEGIN_S + lasts_s + after_s;
+        let text = format!("title = ''\nnodes = {nodes}\nduration = '{end_s}s'\n");
+        let truth = Truth { has_ended: after_s > 0, ..Truth::default() };
+        let mut plan = Plan { nodes, lasts_s, dice: Dice::new(seed, 4), text, truth };
+        (self.draw)(&mut plan);
+        let scenario = Scenario { has_zones: true, ..Scenario::parse(self.name, &plan.text)? };
+        let named = World::new(&scenario, seed, false).without_checkers().run_for_findings();
+        Ok(Grade::of(&named, &plan.truth, &scenario, Duration::from_secs(BEGIN_S)))
+    }
+}
+
+impl Plan {
+    /// Adds a fault for the whole time.
+    fn fault(&mut self, name: &str, keys: &str) {
+        self.fault_at(name, keys, (0, 1_000 * self.lasts_s));
+    }
+
+    fn fault_at(&mut self, name: &str, keys: &str, (after_ms, for_ms): (u64, u64)) {
+        let at = 1_000 * BEGIN_S + after_ms;
+        let _is_text = writeln!(
+            self.text,
+            "[[fault]]\nfault = '{name}'\nat = '{at}ms'\nfor = '{for_ms}ms'\n{keys}"
+        );
+    }
+
+    /// Adds a fault that comes again and again.
+    fn repeated(&mut self, name: &str, host: usize, (for_ms, every_ms): (u64, u64)) {
+        for round in 0..1_000 * self.lasts_s / every_ms {
+            self.fault_at(name, &format!("nodes = [{host}]"), (round * every_ms, for_ms));
+        }
+    }
+
+    fn expect(&mut self, kind: Kind, subject: String, direction: Option<Direction>) {
+        self.truth.expected.push(Expected { kind, subject, direction });
+    }
+
+    /// Draws a host that has no fault yet, and expects a finding about it.
+    fn host(&mut self, kind: Kind, direction: Option<Direction>) -> usize {
+        let is_free =
+            |it: &usize| self.truth.expected.iter().all(|known| known.subject != format!("n{it}"));
+        let host = self.dice.choose(2, self.nodes).into_iter().find(is_free).unwrap_or(0);
+        self.expect(kind, format!("n{host}"), direction);
+        host
+    }
+
+    fn zone(&self, zone: usize) -> Vec<usize> {
+        (zone..self.nodes).step_by(3).collect()
+    }
+
+    fn lossy_host(&mut self, share: f64) {
+        let ways = [("from", Some(Direction::Out)), ("to", Some(Direction::In)), ("nodes", None)];
+        let (key, direction) = ways.get(self.dice.below(3)).copied().unwrap_or_default();
+        let host = self.host(Kind::Lossy, direction);
+        self.fault("loss", &format!("{key} = [{host}]\nshare = {share}"));
+    }
+
+    fn lost_zone(&mut self) {
+        let zone = self.dice.below(3);
+        self.expect(Kind::Lost, format!("zone={zone}"), None);
+        self.truth.excused = self.zone(zone);
+        self.fault("host-death", &format!("nodes = {:?}", self.zone(zone)));
+    }
+
+    fn split(&mut self) {
+        let [a, b] = [[0, 1], [0, 2], [1, 2]].get(self.dice.below(3)).copied().unwrap_or_default();
+        self.expect(Kind::Cut, format!("zone={a} and zone={b}"), None);
+        for (from, to) in [(a, b), (b, a)] {
+            self.fault("cut", &format!("from = {:?}\nto = {:?}", self.zone(from), self.zone(to)));
+        }
+    }
+
+    fn lossy_zone(&mut self) {
+        let zone = self.dice.below(3);
+        self.expect(Kind::Lossy, format!("zone={zone}"), None);
+        self.fault("loss", &format!("nodes = {:?}\nshare = 0.3", self.zone(zone)));
+    }
+
+    fn cut_host(&mut self, fault: &str) {
+        let host = self.host(Kind::Cut, None);
+        self.fault(fault, &format!("nodes = [{host}]"));
+    }
+
+    fn flapping_cable(&mut self) {
+        let host = self.host(Kind::Flapping, None);
+        self.truth.excused.push(host);
+        self.repeated("cut", host, (5_000, 10_000));
+    }
+
+    fn crashing_agent(&mut self) {
+        let host = self.host(Kind::Flapping, None);
+        self.truth.excused.push(host);
+        self.fault("restart-storm", &format!("nodes = [{host}]\nevery = '4s'"));
+    }
+
+    fn stalling_agent(&mut self) {
+        let host = self.host(Kind::Stalling, None);
+        self.repeated("pause", host, (4_000, 4_250));
+    }
+
+    fn slow_host(&mut self) {
+        let host = self.host(Kind::Slow, None);
+        self.fault("delay", &format!("nodes = [{host}]\nmedian = '600ms'\nsigma = 0.05"));
+    }
+
+    fn lossy_network(&mut self) {
+        self.expect(Kind::Lossy, "the network".to_owned(), None);
+        self.fault("loss", "share = 0.3");
+    }
+
+    fn far_zone(&mut self) {
+        let zone = self.dice.below(3);
+        self.fault(
+            "delay",
+            &format!("nodes = {:?}\nmedian = '120ms'\nsigma = 0.05", self.zone(zone)),
+        );
+    }
+
+    /// Normal loss, a crash in each five minutes, and a rolling upgrade.
+    fn healthy(&mut self) {
+        self.fault("loss", "share = 0.001");
+        for round in 0..self.lasts_s / 300 {
+            let host = self.dice.below(self.nodes);
+            self.fault_at("crash", &format!("nodes = [{host}]"), (round * 300_000, 5_000));
+        }
+        for (round, host) in (0..).zip(0..self.nodes) {
+            let keys = format!("nodes = [{host}]\nwithin = '5m'");
+            self.fault_at("away", &keys, (1_000_000 + round * 5_000, 3_000));
+        }
+    }
+
+    fn two_faults(&mut self) {
+        let second: [fn(&mut Self); 4] =
+            [|it| it.lossy_host(0.2), Self::split, Self::slow_host, Self::crashing_agent];
+        self.lossy_host(0.2);
+        second.get(self.dice.below(second.len())).into_iter().for_each(|draw| draw(self));
+    }
+}

@@ -1,0 +1,55 @@
+//! The routes for findings and links.
+
+use axum::Router;
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Extension, Query, State};
+use axum::response::Response;
+use axum::routing::get;
+use serde::Serialize;
+
+use super::json::{self, Json, line};
+use super::peer::Peer;
+use super::problem::Problem;
+use super::services::ListQuery;
+use crate::driver::{FindingEvents, Handle, Stopped};
+use crate::views::findings::{FindingEventView, FindingsView, LinksView};
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "event", rename = "finding-snapshot")]
+struct Snapshot {
+    #[serde(flatten)]
+    findings: FindingsView,
+}
+
+pub(super) fn routes() -> Router<Handle> {
+    Router::new()
+        .route("/v1/findings", get(list))
+        .route("/v1/finding-events", get(follow))
+        .route("/v1/links", get(links))
+}
+
+async fn list(
+    State(agent): State<Handle>,
+    query: Result<Query<ListQuery>, QueryRejection>,
+) -> Result<Json<FindingsView>, Problem> {
+    let with_history = query?.history;
+    Ok(Json(FindingsView::new(&agent.findings().await?, with_history)))
+}
+
+async fn links(State(agent): State<Handle>) -> Result<Json<LinksView>, Problem> {
+    Ok(Json(LinksView::new(agent.link_matrices().await?)))
+}
+
+async fn follow(
+    State(agent): State<Handle>,
+    Extension(peer): Extension<Peer>,
+) -> Result<Response, Problem> {
+    let subscribe = move || subscribe(agent.clone());
+    Ok(json::follow(subscribe, |it| line(&FindingEventView::new(it)), peer.place_for_stream()?)
+        .await?)
+}
+
+async fn subscribe(agent: Handle) -> Result<(Vec<u8>, FindingEvents), Stopped> {
+    let (seen, events) = agent.follow_findings().await?;
+    Ok((line(&Snapshot { findings: FindingsView::new(&seen, false) }), events))
+}

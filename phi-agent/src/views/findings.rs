@@ -1,0 +1,215 @@
+//! The JSON documents about findings and links.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+use phi_node::findings::{Cell, Direction, Finding, FindingEvent, Kind, Matrix, Subject};
+use serde::{Deserialize, Serialize};
+
+use super::finding_words;
+use super::value::{MonoNs, seconds, wall, wall_before};
+use crate::driver::FindingSnapshot;
+use crate::ident::Name;
+
+/// `GET /v1/findings`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct FindingsView {
+    /// The number of the last event that is included.
+    pub(crate) seq: u64,
+    pub(crate) findings: Vec<FindingView>,
+    /// The newest events, if the client asked for them.
+    pub(crate) events: Vec<FindingEventView>,
+}
+
+/// A [`Finding`]. Its names are text, because a later agent may know more of them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct FindingView {
+    pub(crate) kind: String,
+    pub(crate) scope: String,
+    /// What it is about, for people.
+    pub(crate) subject: String,
+    /// The host, also of a service.
+    pub(crate) name: Option<Name>,
+    pub(crate) service: Option<Name>,
+    /// The ids of the host, or of both ends of a link.
+    pub(crate) ids: Vec<String>,
+    pub(crate) label: Option<Name>,
+    pub(crate) values: Vec<String>,
+    pub(crate) direction: Option<String>,
+    /// A share of lost packets, a time in seconds, or a number of failures.
+    pub(crate) amount: Option<f64>,
+    pub(crate) bad: usize,
+    pub(crate) of: usize,
+    pub(crate) since: String,
+    pub(crate) age_s: f64,
+    pub(crate) last_seen: String,
+    pub(crate) over: bool,
+    pub(crate) title: String,
+    pub(crate) what: String,
+    pub(crate) advice: String,
+}
+
+/// A finding has begun, or is over.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FindingEventView {
+    pub(crate) event: String,
+    pub(crate) seq: u64,
+    pub(crate) time: String,
+    pub(crate) mono_ns: MonoNs,
+    #[serde(flatten)]
+    pub(crate) finding: FindingView,
+}
+
+/// `GET /v1/links`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct LinksView {
+    pub(crate) matrices: Vec<MatrixView>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct MatrixView {
+    /// `None` if each member is a group of its own.
+    label: Option<Name>,
+    groups: Vec<GroupView>,
+    cells: Vec<CellView>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct GroupView {
+    value: String,
+    members: usize,
+}
+
+/// The links from one group to another. `from` and `to` are places in the list of groups.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct CellView {
+    from: usize,
+    to: usize,
+    links: usize,
+    cut: usize,
+    lossy: usize,
+    slow: usize,
+    /// The median of the lossy links.
+    loss: Option<f64>,
+    /// The median of the slow links, or else of all that are known.
+    rtt_s: Option<f64>,
+}
+
+impl FindingsView {
+    pub(crate) fn new(seen: &FindingSnapshot, with_history: bool) -> Self {
+        let events = seen.history.iter().filter(|_| with_history);
+        Self {
+            seq: seen.history.last().map_or(0, |event| event.number),
+            findings: seen.findings.iter().map(|it| FindingView::new(it, seen.as_of)).collect(),
+            events: events.map(|event| FindingEventView::new(event)).collect(),
+        }
+    }
+}
+
+impl FindingView {
+    pub(crate) fn new(it: &Finding, now: Timestamp) -> Self {
+        let (scope, hosts, label, values): (_, &[_], _, &[_]) = match &it.subject {
+            Subject::Network => ("network", &[], None, &[]),
+            Subject::Label(key, value) => ("label", &[], Some(key), std::slice::from_ref(value)),
+            Subject::Pair(key, values) => ("pair", &[], Some(key), values),
+            Subject::Host(host) => ("host", std::slice::from_ref(host), None, &[]),
+            Subject::Link(ends) => ("link", ends, None, &[]),
+            Subject::Service(host, _) => ("service", std::slice::from_ref(host), None, &[]),
+        };
+        let direction = it.direction.map(|direction| match direction {
+            Direction::Out => "out",
+            Direction::In => "in",
+            Direction::Both => "both",
+        });
+        Self {
+            kind: it.kind.as_str().to_owned(),
+            scope: scope.to_owned(),
+            subject: it.subject.to_string(),
+            name: hosts.first().filter(|_| hosts.len() == 1).map(|host| host.name.clone()),
+            service: if let Subject::Service(_, name) = &it.subject {
+                Some(name.clone())
+            } else {
+                None
+            },
+            ids: hosts.iter().map(|host| host.id.to_string()).collect(),
+            label: label.cloned(),
+            values: values.to_vec(),
+            direction: direction.map(str::to_owned),
+            amount: match it.kind {
+                Kind::Lossy | Kind::Slow | Kind::Stalling => Some(f64::from(it.amount) / 1e3),
+                Kind::Flapping => Some(f64::from(it.amount)),
+                Kind::Lost | Kind::Cut => None,
+            },
+            bad: it.share.0,
+            of: it.share.1,
+            since: wall_before(it.seen, it.lasted),
+            age_s: seconds(it.lasted.saturating_add(now.saturating_since(it.seen).into())),
+            last_seen: wall(it.seen),
+            over: it.is_over,
+            title: finding_words::title(it).to_owned(),
+            what: finding_words::what(it),
+            advice: finding_words::advice(it),
+        }
+    }
+
+    /// Describes the event that it is part of.
+    pub(crate) fn change(&self) -> String {
+        if self.over {
+            format!("over: {}", self.title)
+        } else {
+            format!("{}  {}", self.title, self.what)
+        }
+    }
+}
+
+impl FindingEventView {
+    pub(crate) fn new(FindingEvent { number, at, finding }: &FindingEvent) -> Self {
+        Self {
+            event: if finding.is_over { "finding-over" } else { "finding-began" }.to_owned(),
+            seq: *number,
+            time: wall(*at),
+            mono_ns: MonoNs(*at),
+            finding: FindingView::new(finding, *at),
+        }
+    }
+}
+
+impl LinksView {
+    pub(crate) fn new(matrices: Vec<Matrix>) -> Self {
+        let view = |Matrix { key, groups, cells }| MatrixView {
+            label: key,
+            groups: groups
+                .into_iter()
+                .map(|(value, members)| GroupView { value, members })
+                .collect(),
+            cells: cells.into_iter().map(|(places, cell)| CellView::new(places, cell)).collect(),
+        };
+        Self { matrices: matrices.into_iter().map(view).collect() }
+    }
+}
+
+impl CellView {
+    fn new(
+        (from, to): (usize, usize),
+        Cell { links, cut, losses, slow, round_trips }: Cell,
+    ) -> Self {
+        let counts = (losses.len(), slow.len());
+        let rtt: Option<Duration> = median(slow).or_else(|| median(round_trips));
+        let loss = median(losses).map(|it| f64::from(it) / 1e3);
+        Self {
+            from,
+            to,
+            links,
+            cut,
+            lossy: counts.0,
+            slow: counts.1,
+            loss,
+            rtt_s: rtt.map(seconds),
+        }
+    }
+}
+
+fn median<T: Ord + Copy>(mut all: Vec<T>) -> Option<T> {
+    all.sort_unstable();
+    all.get(all.len() / 2).copied()
+}
