@@ -27,8 +27,8 @@ async fn main() -> anyhow::Result<()> {
         println!("{}: φ = {:.2} since {:?}", member.name, phi, member.last_heartbeat);
     }
 
-    // An agent that leaves tells the others. If it were just dropped, they would have to notice
-    // its silence, and would report it as down.
+    // An agent that leaves tells the others. So does one that is dropped with all its handles, but
+    // only if its runtime runs long enough. `leave` waits for that.
     second.leave().await?;
     let gone = events.recv().await?;
     println!("{} has {}", gone.name, gone.liveness.as_str());
