@@ -22,6 +22,9 @@ use crate::settings::{Layer, Settings};
 /// The maximum time for clients to read their last answers and events.
 const CLOSING_MAX: Duration = Duration::from_millis(300);
 
+/// How long a start may go on after a signal. If it takes longer, a disk hangs.
+const STARTING_MAX: Duration = Duration::from_secs(2);
+
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct RunArgs {
@@ -127,13 +130,17 @@ async fn run_until_end(
             }
         };
         if signal != Signal::SIGHUP {
-            tracing::info!(%signal, "Leaving");
-            systemd::report_stopping();
-            let _stopped_already = agent.handle().leave(away_on_stop).await;
-            return agent.ended().await;
+            return leave(agent, signal, away_on_stop).await;
         }
         reloader.reload(&agent.handle()).await;
     }
+}
+
+async fn leave(agent: &mut Agent, signal: Signal, away: Option<Duration>) -> Result<(), Broken> {
+    tracing::info!(%signal, "Leaving");
+    systemd::report_stopping();
+    let _stopped_already = agent.handle().leave(away).await;
+    agent.ended().await
 }
 
 /// Starts the agent. Returns `None` if a signal comes first.
@@ -151,6 +158,11 @@ async fn start_until_signal(
             },
         }
     };
+    // The agent runs before its thread reports that, so the others may list it already.
+    if let Ok(Ok((_server, mut agent))) = tokio::time::timeout(STARTING_MAX, start).await {
+        let left = leave(&mut agent, signal, settings.away_on_stop).await;
+        return left.map(|()| None).map_err(|error| Exit::Failed(error.to_string()));
+    }
     let state_dir = settings.options.state_dir.as_ref().map(|dir| display(dir.display()));
     tracing::warn!(
         state_dir,
