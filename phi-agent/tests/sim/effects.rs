@@ -126,7 +126,11 @@ fn every_fault_has_an_effect() {
     }
     let tested = |name: &str| EFFECTS.iter().any(|(tested, ..)| *tested == name);
     let untested: Vec<_> = faults().map(|kind| kind.name).filter(|name| !tested(name)).collect();
-    assert_eq!(untested, ["forget", "clock-step"], "they have tests of their own");
+    assert_eq!(
+        untested,
+        ["cut-from-the-others", "forget", "clock-step"],
+        "they have tests of their own"
+    );
 }
 
 /// Method: the wall clocks of all hosts jump, and the trace stays the same.

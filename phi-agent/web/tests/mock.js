@@ -53,6 +53,7 @@ export async function mock(t) {
       { "/v1/self": own, "/v1/members": { ...list, members }, "/v1/history": { ...past, events } }[
         path
       ] ?? members.find(({ id }) => path === `/v1/members/${id}`);
+    list.as_of_ns = String(process.hrtime.bigint());
     const majority = {
       present: members.filter((it) => it.state === "up").length,
       known: 1000,
