@@ -181,11 +181,11 @@ impl Board {
     fn is_remnant(&self, finding: &Finding, now: Timestamp) -> bool {
         let Subject::Link(ends) = &finding.subject else { return false };
         let is_recent = |it: &&Finding| now < it.seen.saturating_add(2 * TOGETHER + CURRENT);
-        let mut larger =
-            self.findings.iter().filter(is_recent).filter(|it| it.kind == finding.kind);
-        larger.any(|it| match &it.subject {
+        self.findings.iter().filter(is_recent).any(|it| match &it.subject {
             Subject::Host(host) => ends.contains(host),
-            Subject::Network | Subject::Label(..) | Subject::Pair(..) => it.is_over,
+            Subject::Network | Subject::Label(..) | Subject::Pair(..) => {
+                it.is_over && it.kind == finding.kind
+            }
             Subject::Link(_) | Subject::Service(..) => false,
         })
     }
@@ -205,7 +205,10 @@ impl Board {
 fn explains((first, cause): (Kind, &Cause), (kind, link): (Kind, &Link)) -> bool {
     match first {
         Kind::Stalling | Kind::Flapping => true,
-        Kind::Lossy => kind == Kind::Cut && (link.is_probed || cause.amount >= HEAVY_LOSS),
+        Kind::Lossy => {
+            let is_host = matches!(cause.scope, Scope::Host(_));
+            kind == Kind::Cut && (is_host || link.is_probed || cause.amount >= HEAVY_LOSS)
+        }
         Kind::Lost | Kind::Cut | Kind::Slow => false,
     }
 }

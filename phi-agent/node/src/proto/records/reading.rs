@@ -77,7 +77,7 @@ impl<'a> Reading<'a> {
 
     /// Returns whether `id` would complain about its links.
     pub(crate) fn measures(self, id: NodeId) -> bool {
-        self.store.get(id).is_some_and(|it| it.body.content.measures)
+        self.store.get(id).is_some_and(|it| it.body.content.measures) && self.agent(id).is_some()
     }
 
     /// Returns all complaints with their owners, and with their ages at `now`.

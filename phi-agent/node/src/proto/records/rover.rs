@@ -6,6 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::link::summary;
+use super::reading::Reading;
 use super::store::Store;
 use crate::ident::NodeId;
 use crate::proto::send::{Transport, messages, records};
@@ -23,6 +24,9 @@ const HURRIED: usize = 2;
 const LOOKS: u32 = 10;
 /// The looks between two probes after that.
 const AGAIN: u32 = 5;
+/// After a rollback, the record of a member names a newer agent for up to so many intervals. Until
+/// then, it gets only probes that all versions can decode.
+const ROLLBACK_KNOWN: u32 = 64;
 /// The most members that have not answered. The oldest makes room.
 const OPEN_MAX: usize = 8;
 /// The most answers that are kept.
@@ -123,7 +127,8 @@ impl Rover {
         let drawn = table.draw(1, &mut net.cx.rng, is_free);
         let Some(member) = drawn.first().and_then(|id| table.get(*id)) else { return };
         let (peer, start) = (member.id, member.state.incarnation.start);
-        if member.is_met() && store.get(peer).is_some_and(|it| it.body.content.measures) {
+        let is_known = net.cx.since(member.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
+        if member.is_met() && is_known && (Reading { store, table, cx: &net.cx }).measures(peer) {
             records::send(peer, &Packet { is_survey: true, ..summary(store) }, table, net);
         } else {
             probe(peer, table, net);

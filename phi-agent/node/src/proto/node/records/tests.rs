@@ -28,6 +28,8 @@ struct Net {
     rng: Rng,
     /// The Ethernet bytes of all offers and records, as if they were encrypted.
     bytes: usize,
+    /// Whether nodes that start have roving probes. Those count as bytes.
+    roves: bool,
 }
 
 fn addr(number: u16) -> SocketAddr {
@@ -46,6 +48,7 @@ impl Net {
             loss_percent: 0,
             rng,
             bytes: 0,
+            roves: false,
         };
         (1..=count).for_each(|number| net.start(number, 1, is_new(number)));
         net.run(15_000);
@@ -55,7 +58,7 @@ impl Net {
     fn start(&mut self, number: u16, start: u64, is_new: bool) {
         let mut config = config(number);
         config.identity.incarnation = Incarnation::of_start(start);
-        config.detection = config.detection.with_roving_probes(false); // they would count as bytes
+        config.detection = config.detection.with_roving_probes(self.roves);
         let seed = std::array::from_fn(|_| self.rng.next().to_le_bytes()[0]);
         let mut node = Node::new(config, &seed, self.now);
         if is_new {
@@ -164,6 +167,21 @@ fn records_pass_older_agents_and_never_reach_them() {
     net.start(9, 2, false);
     net.run(10_000);
     assert_eq!(net.knowing_version_of(9), 0, "after a rollback");
+    assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
+}
+
+#[test]
+fn roving_probes_send_no_records_after_a_rollback() {
+    let mut net = Net::new(12, |_| true);
+    net.roves = true;
+    (1..=12).for_each(|number| net.start(number, 2, true));
+    net.run(100_000);
+    assert!(net.run(20_000) > 200, "surveys are under way");
+    for number in 3..=10 {
+        net.start(number, 3, false);
+        net.run(15_000);
+    }
+    net.run(100_000);
     assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
 }
 
