@@ -2,6 +2,14 @@
 
 use phi_agent::sim::GRAY_CASES;
 
+/// Method: with this seed, all neighbours of one host are in the other zone.
+#[test]
+fn a_host_that_a_split_cuts_from_its_neighbours_is_not_blamed() {
+    let split = GRAY_CASES.iter().find(|it| it.name == "zones-split").unwrap();
+    let grade = split.run(12, 32).unwrap();
+    assert!(grade.wrong.is_empty(), "{grade:?}");
+}
+
 /// `phi simulate --findings` has more seeds, the long row without a fault, and larger clusters.
 #[test]
 fn each_fault_is_named() {

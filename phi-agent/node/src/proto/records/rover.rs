@@ -25,7 +25,7 @@ const LOOKS: u32 = 10;
 /// The looks between two probes after that.
 const AGAIN: u32 = 5;
 /// After a rollback, the record of a member names a newer agent for up to so many intervals. Until
-/// then, it gets only probes that all versions can decode.
+/// then, it gets only probes that all versions can decode, unless this node needs its records.
 const ROLLBACK_KNOWN: u32 = 64;
 /// The most members that have not answered. The oldest makes room.
 const OPEN_MAX: usize = 8;
@@ -111,13 +111,13 @@ impl Rover {
         self.idle += 1;
         if self.idle >= pause && table.present_count() > 1 {
             self.idle = 0;
-            self.begin(neighbours, store, table, net);
+            self.begin(is_stranded, store, table, net);
         }
     }
 
-    fn begin(&mut self, neighbours: usize, store: &Store, table: &Table, net: &mut Transport) {
+    fn begin(&mut self, is_stranded: bool, store: &Store, table: &Table, net: &mut Transport) {
         // In a small cluster, the answer of a neighbour still tells of its other links.
-        let has_others = table.present_count() > neighbours;
+        let has_others = table.present_count() > table.neighbours().count();
         let is_free = |it: &Member| {
             it.state.liveness == Liveness::Up
                 && it.is_reported()
@@ -127,7 +127,8 @@ impl Rover {
         let drawn = table.draw(1, &mut net.cx.rng, is_free);
         let Some(member) = drawn.first().and_then(|id| table.get(*id)) else { return };
         let (peer, start) = (member.id, member.state.incarnation.start);
-        let is_known = net.cx.since(member.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
+        let is_known =
+            is_stranded || net.cx.since(member.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
         if member.is_met() && is_known && (Reading { store, table, cx: &net.cx }).measures(peer) {
             records::send(peer, &Packet { is_survey: true, ..summary(store) }, table, net);
         } else {
