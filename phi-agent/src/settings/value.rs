@@ -78,12 +78,12 @@ pub enum ParseValueError {
     /// The text is not a number.
     #[error("{0:?} is not a number")]
     Number(String),
-    /// The text is not a share of lost packets.
-    #[error("{0:?} is not a share from 0.01% to 10%, with its percent sign")]
-    Loss(String),
     /// The number is not a legal threshold.
     #[error(transparent)]
     Threshold(#[from] ConfigError),
+    /// The text is not a share of lost packets.
+    #[error("{0:?} is not a share from 0.01% to 10%, with its percent sign")]
+    Loss(String),
 }
 
 impl FromStr for HumanDuration {
