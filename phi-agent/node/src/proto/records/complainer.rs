@@ -1,4 +1,4 @@
-//! Collects the faults that this node sees, and decides when its record tells of them.
+//! Collects the faults that this node sees, and decides when to write them into its record.
 //!
 //! A complaint is repeated while its fault shows, and is never withdrawn: readers know its age. So
 //! the traffic ends with the fault.

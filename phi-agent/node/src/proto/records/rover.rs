@@ -116,7 +116,7 @@ impl Rover {
     }
 
     fn begin(&mut self, is_stranded: bool, store: &Store, table: &Table, net: &mut Transport) {
-        // In a small cluster, the answer of a neighbour still tells of its other links.
+        // In a small cluster all are neighbours. Their answers still bring their round trips.
         let has_others = table.present_count() > table.neighbours().count();
         let is_free = |it: &Member| {
             it.state.liveness == Liveness::Up
