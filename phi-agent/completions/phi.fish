@@ -140,7 +140,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l window -d 'Model normal:
 complete -c phi -n "__fish_phi_using_subcommand run" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l acceptable-pause -d 'Model normal: tolerated extra silence [default: 2 intervals]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l observers -d 'Observers per member, the same on all hosts: an even number from 2 to 16 [default: 4]' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l members-max -d 'Maximum number of members that this agent keeps, 1 to 2048 [default: 2048]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l members-max -d 'Maximum number of members that this agent keeps, 1 to 10000 [default: 10000]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l members-per-address -d 'Maximum number of members behind one IP address, except loopback [default: 8]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l ephemeral -d 'This host does not return, as with autoscaling: SIGTERM means that it has left, and it is forgotten 5m after it is gone [default: false]' -r -f -a "true\t''
 false\t''"
@@ -185,7 +185,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l window -d 'Mode
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l acceptable-pause -d 'Model normal: tolerated extra silence [default: 2 intervals]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l observers -d 'Observers per member, the same on all hosts: an even number from 2 to 16 [default: 4]' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l members-max -d 'Maximum number of members that this agent keeps, 1 to 2048 [default: 2048]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l members-max -d 'Maximum number of members that this agent keeps, 1 to 10000 [default: 10000]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l members-per-address -d 'Maximum number of members behind one IP address, except loopback [default: 8]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l ephemeral -d 'This host does not return, as with autoscaling: SIGTERM means that it has left, and it is forgotten 5m after it is gone [default: false]' -r -f -a "true\t''
 false\t''"

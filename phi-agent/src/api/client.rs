@@ -27,11 +27,11 @@ use super::past::PastView;
 use super::problem::ProblemDocument;
 use super::view::{MemberView, MembersView};
 use crate::driver::clock;
-use crate::proto::Liveness;
+use crate::proto::{Liveness, MembersMax};
 
-/// The longest response, and the longest line of a stream (bytes). A thousand members take half a
-/// megabyte.
-const RESPONSE_BYTES_MAX: usize = 16 << 20;
+/// The longest response, and the longest line of a stream (bytes). A member takes 700, and a service
+/// 500.
+const RESPONSE_BYTES_MAX: usize = MembersMax::MAX * (8 << 10);
 
 /// The seconds without a line after which an agent counts as frozen: two keep-alives, and more.
 const SILENT_SECONDS_MAX: u8 = 12;
@@ -252,13 +252,15 @@ impl<T: DeserializeOwned> Lines<T> {
     /// [`AskError::Garbled`] when the connection breaks or the line is invalid.
     /// [`AskError::TimedOut`] when the agent has sent nothing for 12 s, not even a keep-alive.
     pub async fn next(&mut self) -> Result<Option<T>, AskError> {
+        let mut searched = 0; // a snapshot comes in many frames
         loop {
-            if let Some(end) = self.bytes.iter().position(|byte| *byte == b'\n') {
-                let line: Vec<u8> = self.bytes.drain(..=end).collect();
+            if let Some(end) = self.bytes.iter().skip(searched).position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = self.bytes.drain(..=searched + end).collect();
                 let view = serde_json::from_slice(&line);
                 return view.map(Some).map_err(|error| self.client.garbled(&error));
             }
-            if self.bytes.len() > RESPONSE_BYTES_MAX {
+            searched = self.bytes.len();
+            if searched > RESPONSE_BYTES_MAX {
                 return Err(self.client.garbled(&"a line is too long"));
             }
             let second = || clock::now().saturating_add(Duration::from_secs(1));

@@ -215,7 +215,7 @@ mod tests {
             ("false-alarms-per-day = 0", &["false-alarms-per-day", "0"]),
             ("false-alarms-per-day = 100", &["false-alarms-per-day", "24"]),
             ("away-on-stop = '2d'", &["away-on-stop", "1day"]),
-            ("members-max = 0", &["members-max", "2048"]),
+            ("members-max = 0", &["members-max", "10000"]),
             ("advertise = '::1'", &["advertise", "bind"]),
             ("bind = '10.0.0.1:7'", &["bind", "insecure-plaintext"]),
             ("bind = '[::]:7'", &["bind", "insecure-plaintext"]),

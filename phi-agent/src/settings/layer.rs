@@ -145,7 +145,7 @@ layer! {
         #[arg(long, value_name = "N")]
         pub observers: Option<usize>,
 
-        /// Maximum number of members that this agent keeps, 1 to 2048 [default: 2048]
+        /// Maximum number of members that this agent keeps, 1 to 10000 [default: 10000]
         #[arg(long, value_name = "N")]
         pub members_max: Option<usize>,
 

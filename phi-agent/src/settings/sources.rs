@@ -246,6 +246,6 @@ mod tests {
             (window.flag.as_str(), window.variable.as_str()),
             ("--members-max", "PHI_MEMBERS_MAX")
         );
-        assert_eq!((window.is_list, window.default.as_deref()), (false, Some("2048")));
+        assert_eq!((window.is_list, window.default.as_deref()), (false, Some("10000")));
     }
 }

@@ -139,7 +139,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("min-std-dev", "\"250ms\""),
     ("acceptable-pause", "\"2s\""),
     ("observers", "4"),
-    ("members-max", "2048"),
+    ("members-max", "10000"),
     ("members-per-address", "8"),
     ("ephemeral", "false"),
     ("away-on-stop", "\"5m\""),

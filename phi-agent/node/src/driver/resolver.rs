@@ -19,6 +19,10 @@ use crate::proto::SEEDS_MAX;
 /// The time between two look-ups of a name.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 
+/// A name with more addresses than this is looked up only in one of so many intervals. It may list
+/// all hosts of a large cluster, and each of them asks for it.
+const MANY: (usize, usize) = (16, 30);
+
 /// What is known about the addresses of a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Resolved {
@@ -89,7 +93,8 @@ async fn keep_resolving(seeds: Vec<Seed>, local: Reach, resolved: mpsc::Sender<V
 }
 
 /// The position of a seed in the list, and the result of one look-up.
-type Answer = (usize, io::Result<Vec<SocketAddr>>);
+type Answer = (usize, Addrs);
+type Addrs = io::Result<Vec<SocketAddr>>;
 
 /// Resolves one name repeatedly until the receiver of `answers` is dropped.
 async fn keep_looking_up(index: usize, host: String, port: u16, answers: mpsc::Sender<Answer>) {
@@ -101,11 +106,22 @@ async fn keep_looking_up(index: usize, host: String, port: u16, answers: mpsc::S
     };
     loop {
         let found = tokio::net::lookup_host((host.as_str(), port)).await;
-        if answers.send((index, found.map(Iterator::collect).map(shuffled))).await.is_err() {
-            return;
+        let found = found.map(Iterator::collect).map(shuffled);
+        // The addresses take turns each time that they are sent.
+        for answer in repeated(found) {
+            if answers.send((index, answer)).await.is_err() {
+                return;
+            }
+            tokio::time::sleep(LOOKUP_INTERVAL).await;
         }
-        tokio::time::sleep(LOOKUP_INTERVAL).await;
     }
+}
+
+/// Returns the answer for each interval until the next look-up.
+fn repeated(found: Addrs) -> impl Iterator<Item = Addrs> {
+    let many = found.as_ref().ok().filter(|addrs| addrs.len() > MANY.0).cloned();
+    let again = many.into_iter().flat_map(|addrs| std::iter::repeat_n(addrs, MANY.1 - 1));
+    std::iter::once(found).chain(again.map(Ok))
 }
 
 impl Resolved {
@@ -143,6 +159,13 @@ impl Resolved {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_name_with_many_addresses_is_looked_up_less_often() {
+        let intervals = |count| repeated(Ok(vec![([127, 0, 0, 1], 1).into(); count])).count();
+        assert_eq!([1, 16, 17, 5_000].map(intervals), [1, 1, 30, 30]);
+        assert_eq!(repeated(Err(io::ErrorKind::NotFound.into())).count(), 1);
+    }
 
     /// Goal: seeds with an address are sent once. An agent that finds itself or an unreachable
     /// address in the list asks neither.

@@ -11,11 +11,11 @@ use phi_core::Timestamp;
 
 use super::interfaces::source_for;
 use super::socket::Arrival;
-use crate::proto::Node;
+use crate::proto::{MembersMax, Node};
 use crate::wire::{Header, Kind};
 
 /// The most peers that are remembered, twice as many as there can be members.
-const PEERS_MAX: usize = 4_096;
+const PEERS_MAX: usize = 2 * MembersMax::MAX;
 
 /// How long an address counts as primary before the kernel is asked again.
 const PRIMARY_FOR: Duration = Duration::from_secs(1);

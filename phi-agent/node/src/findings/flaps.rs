@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 
 use super::explain::Sign;
 use crate::ident::{Name, NodeId};
-use crate::proto::{Change, Event, Liveness, Standing};
+use crate::proto::{Change, Event, Liveness, MembersMax, Standing};
 use crate::services::{ServiceObservation, ServiceReason, ServiceState};
 use crate::wire::complaint::{Ages, CURRENT};
 
@@ -17,7 +17,7 @@ pub(super) const WINDOW: Duration = Duration::from_secs(600);
 /// The most failures that are counted for one subject.
 const COUNTED_MAX: usize = 200;
 /// The most services whose failures are counted.
-const SERVICES_MAX: usize = 4_096;
+const SERVICES_MAX: usize = 2 * MembersMax::MAX;
 /// A host that loses the majority takes back the failures of so much time before: it may be the
 /// one that was cut off.
 const DOUBTED: Duration = Duration::from_secs(15);

@@ -70,19 +70,19 @@ pub const MEMBERS_PER_ADDRESS: usize = 8;
 /// How long a member that is down or left stays in the list, unless the operator sets another time.
 pub const FORGET_AFTER: Duration = Duration::from_secs(72 * 3_600);
 
-/// The most members that a node keeps in its table: 1 to 2,048.
+/// The most members that a node keeps in its table: 1 to 10,000.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MembersMax(usize);
 
 impl MembersMax {
-    /// Twice the size of the largest cluster that was measured.
-    pub const MAX: usize = 2_048;
+    /// Twice the Nodes that Kubernetes allows. All limits that grow with a cluster follow from it.
+    pub const MAX: usize = 10_000;
 
     /// Returns the limit of this many members.
     ///
     /// # Errors
     ///
-    /// [`NodeConfigError::MembersMax`] unless it is 1 to 2,048.
+    /// [`NodeConfigError::MembersMax`] unless it is 1 to 10,000.
     pub const fn new(members: usize) -> Result<Self, NodeConfigError> {
         if members == 0 || members > Self::MAX {
             return Err(NodeConfigError::MembersMax { members });

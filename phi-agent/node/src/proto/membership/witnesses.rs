@@ -9,10 +9,11 @@ use std::net::SocketAddr;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
+use crate::proto::config::MembersMax;
 use crate::wire::{Presence, Span};
 
 /// The most processes at a time.
-const TOLD_MAX: usize = 2_048;
+const TOLD_MAX: usize = MembersMax::MAX;
 
 /// The first witness of each process.
 #[derive(Debug, Default)]

@@ -14,11 +14,12 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::answers::Answers;
+use crate::proto::config::MembersMax;
 use crate::proto::io::SeedState;
 use crate::proto::rng::Rng;
 
 /// The most addresses at a time. Seeds always find room.
-const CONTACTS_MAX: usize = 2_048;
+const CONTACTS_MAX: usize = MembersMax::MAX;
 
 /// The wait after the first hello. It is longer than a round trip on nearly all networks.
 pub(super) const BACKOFF_FIRST: Duration = Duration::from_millis(200);
@@ -59,6 +60,8 @@ pub(crate) struct Contacts {
     by_addr: BTreeMap<SocketAddr, Contact>,
     /// Addresses that wait for the budget: for their first hello, and for another one.
     waiting: [Vec<SocketAddr>; 2],
+    /// Until then, a flood of introductions causes no further search for room.
+    full_until: Timestamp,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -110,12 +113,16 @@ impl Contacts {
             return was_silent && !known.is_silent();
         }
         if self.by_addr.len() >= CONTACTS_MAX && reason != Purpose::Seed {
+            if reason == Purpose::Introduced && now < self.full_until {
+                return false;
+            }
             let is_old = |contact: &Contact| {
                 contact.reason != Purpose::Seed && contact.last.saturating_add(SILENT_FOR) < now
             };
             let spare =
                 |(_, contact): &(&SocketAddr, &Contact)| contact.reason < reason || is_old(contact);
             let Some(spare) = self.by_addr.iter().find(spare).map(|(addr, _)| *addr) else {
+                self.full_until = now.saturating_add(BACKOFF_FIRST);
                 return false;
             };
             self.by_addr.remove(&spare);
@@ -348,8 +355,8 @@ mod tests {
         assert_eq!(greet(&mut contacts, addr(500)).len(), 100);
         greet(&mut contacts, addr(1));
         let later = NOW.saturating_add(SILENT_FOR * 2);
-        assert!(!contacts.add(addr(5_000), Purpose::Introduced, NOW));
-        assert!(contacts.add(addr(5_000), Purpose::Introduced, later));
+        assert!(!contacts.add(addr(50_000), Purpose::Introduced, NOW));
+        assert!(contacts.add(addr(50_000), Purpose::Introduced, later));
         assert!(!contacts.is_silent(addr(1)), "forgotten");
     }
 

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
+use crate::proto::config::MembersMax;
 
 /// The most members at a time. It is that of the largest table.
-const FORGOTTEN_MAX: usize = 2_048;
+const FORGOTTEN_MAX: usize = MembersMax::MAX;
 
 /// The last incarnation of each forgotten member, and when it was forgotten.
 #[derive(Debug, Default)]
@@ -52,14 +53,15 @@ mod tests {
     fn the_oldest_makes_room() {
         let mut forgotten = Forgotten::default();
         let id = |number| NodeId::from_bits(number);
-        for number in 0..3_000_u32 {
+        let last = u32::try_from(FORGOTTEN_MAX).unwrap() + 9;
+        for number in 0..=last {
             let now = Timestamp::from_nanos(number.into());
             forgotten.add(id(number.into()), Incarnation::of_start(1), now);
         }
         assert_eq!(forgotten.by_id.len(), FORGOTTEN_MAX);
         assert_eq!(forgotten.incarnation(id(0)), None);
-        assert_eq!(forgotten.incarnation(id(2_999)), Some(Incarnation::of_start(1)));
-        forgotten.remove(id(2_999));
-        assert_eq!(forgotten.incarnation(id(2_999)), None);
+        assert_eq!(forgotten.incarnation(id(last.into())), Some(Incarnation::of_start(1)));
+        forgotten.remove(id(last.into()));
+        assert_eq!(forgotten.incarnation(id(last.into())), None);
     }
 }
