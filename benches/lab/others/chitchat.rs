@@ -1,17 +1,32 @@
 //! An agent over chitchat: heartbeats spread by gossip, and φ is the level of suspicion.
 //!
-//! It gossips once a second and has no key-values. All other settings are defaults.
+//! It has no key-values. By default, it gossips once a second and keeps the library's settings.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, UNIX_EPOCH};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use chitchat::transport::UdpTransport;
 use chitchat::{ChitchatConfig, ChitchatId, FailureDetectorConfig, ProtocolVersion};
 
-use super::{Args, Event, report};
+use super::{Args, Event, Setting, report};
+
+/// Returns the time between two rounds of gossip, the detector for it, and the wire format.
+fn timing(setting: Setting) -> Result<(Duration, FailureDetectorConfig, ProtocolVersion)> {
+    let (second, defaults) = (Duration::from_secs(1), FailureDetectorConfig::default());
+    let seconds = match setting {
+        Setting::Lan => return Ok((second, defaults, ProtocolVersion::V0)),
+        Setting::Tuned => 1,
+        Setting::Slow => 5,
+        _ => bail!("chitchat has the settings lan, tuned and slow"),
+    };
+    let (initial_interval, max_interval) = (second * seconds, defaults.max_interval * seconds);
+    let detector = FailureDetectorConfig { max_interval, initial_interval, ..defaults };
+    Ok((second * seconds, detector, ProtocolVersion::V1))
+}
 
 pub(super) async fn run(args: Args) -> Result<()> {
+    let (gossip_interval, failure_detector_config, protocol_version) = timing(args.setting)?;
     let own = ChitchatId {
         node_id: args.name.as_str().into(),
         generation_id: UNIX_EPOCH.elapsed()?.as_millis() as u64,
@@ -21,14 +36,14 @@ pub(super) async fn run(args: Args) -> Result<()> {
     let config = ChitchatConfig {
         chitchat_id: own.clone(),
         cluster_id: "phi-lab".into(),
-        gossip_interval: Duration::from_secs(1),
+        gossip_interval,
         listen_addr: args.bind,
         seed_nodes: seeds.map(ToString::to_string).collect(),
-        failure_detector_config: FailureDetectorConfig::default(),
+        failure_detector_config,
         marked_for_deletion_grace_period: Duration::from_secs(900),
         catchup_callback: None,
         extra_liveness_predicate: None,
-        protocol_version: ProtocolVersion::V0,
+        protocol_version,
     };
     let handle = chitchat::spawn_chitchat(config, Vec::new(), &UdpTransport).await?;
     let mut live = handle.with_chitchat(|chitchat| chitchat.live_nodes_watcher()).await;

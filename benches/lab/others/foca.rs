@@ -1,13 +1,13 @@
 //! An agent over foca, an implementation of SWIM without clock and socket. This file provides both.
 //!
-//! It uses the settings that foca recommends for a LAN and for this number of members.
+//! By default, it uses the settings that foca recommends for a LAN of this size.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::net::SocketAddr;
 use std::time::{Duration, UNIX_EPOCH};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use foca::{AccumulatingRuntime, Config, Foca, Identity, NoCustomBroadcast, OwnedNotification};
 use foca::{PostcardCodec, Timer};
 use rand::rngs::StdRng;
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::net::UdpSocket;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
-use super::{Args, Event, report};
+use super::{Args, Event, FAST_ROUND_TRIP, Setting, report};
 
 /// The identity of a member: name, address, and an incarnation that grows each time it returns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,8 +52,23 @@ struct Agent {
     timers: BinaryHeap<Reverse<(Instant, Timer<Id>)>>,
 }
 
+fn config(args: &Args) -> Result<Config> {
+    let lan = Config::new_lan(args.nodes);
+    Ok(match args.setting {
+        Setting::Fast => {
+            let probe_period = FAST_ROUND_TRIP * 3;
+            let periods = lan.suspect_to_down_after.div_duration_f64(lan.probe_period);
+            let suspect_to_down_after = probe_period.mul_f64(periods);
+            Config { probe_period, probe_rtt: FAST_ROUND_TRIP, suspect_to_down_after, ..lan }
+        }
+        Setting::Lan => lan,
+        Setting::Wan => Config::new_wan(args.nodes),
+        _ => bail!("foca has the settings fast, lan and wan"),
+    })
+}
+
 pub(super) async fn run(args: Args) -> Result<()> {
-    let config = Config::new_lan(args.nodes);
+    let config = config(&args)?;
     let mut bytes = vec![0; config.max_packet_size.get()];
     let incarnation = UNIX_EPOCH.elapsed()?.as_millis() as u64;
     let id = Id { name: args.name, addr: args.bind, incarnation };

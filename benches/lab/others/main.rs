@@ -12,6 +12,7 @@ mod memberlist;
 use std::io::{self, Write as _};
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
+use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 
@@ -34,7 +35,25 @@ struct Args {
     /// The number of agents in the cluster; some libraries scale their timeouts with it
     #[arg(long)]
     nodes: NonZeroU32,
+    /// The timing; each library has three
+    #[arg(long, value_enum, default_value = "lan")]
+    setting: Setting,
 }
+
+/// `benches/docs/laboratory.md` explains them.
+#[derive(Clone, Copy, ValueEnum)]
+enum Setting {
+    Fast,
+    Local,
+    Lan,
+    Wan,
+    Tuned,
+    Slow,
+}
+
+/// The wait for the answer to a probe in the setting `fast`. A probe is sent every three of them,
+/// which costs about as much traffic as phi's default.
+const FAST_ROUND_TRIP: Duration = Duration::from_millis(125);
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Library {

@@ -12,17 +12,27 @@ use serde_json::Value;
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 
 /// The longest answer that is accepted (bytes).
-const ANSWER_BYTES_MAX: u64 = 4 << 20;
+const ANSWER_BYTES_MAX: u64 = 64 << 20;
 
 /// Returns the JSON document at `path` of the agent with this socket.
 pub(crate) fn get(socket: &Path, path: &str) -> Result<Value> {
-    ask(socket, path).with_context(|| format!("{}: {path}", socket.display()))
+    ask(socket, "GET", path, "").with_context(|| format!("{}: {path}", socket.display()))
 }
 
-fn ask(socket: &Path, path: &str) -> Result<Value> {
+/// Sends a JSON document to `path`, and returns the answer.
+pub(crate) fn put(socket: &Path, path: &str, body: &Value) -> Result<Value> {
+    let answer = ask(socket, "PUT", path, &body.to_string());
+    answer.with_context(|| format!("{}: {path}", socket.display()))
+}
+
+fn ask(socket: &Path, method: &str, path: &str, body: &str) -> Result<Value> {
     let mut stream = UnixStream::connect(socket)?;
     stream.set_read_timeout(Some(ANSWER_MAX))?;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: agent\r\nConnection: close\r\n\r\n");
+    let request = format!(
+        "{method} {path} HTTP/1.1\r\nHost: agent\r\nConnection: close\r\n\
+         Content-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
     stream.write_all(request.as_bytes())?;
     let mut answer = String::new();
     stream.take(ANSWER_BYTES_MAX).read_to_string(&mut answer)?;

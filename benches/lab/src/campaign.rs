@@ -20,6 +20,7 @@ use anyhow::{Context as _, Result, anyhow};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::clock::monotonic_ns;
+use crate::features;
 use crate::goals::failures;
 use crate::leftovers;
 use crate::measure::receive_drops;
@@ -163,14 +164,7 @@ impl Campaign {
         stand.watch(after)?;
         trial.started_s = self.began.elapsed().as_secs_f64().round();
         let origin_ns = monotonic_ns()?;
-        let outcome = scenarios::play(scenario, &mut stand, &mut trial)
-            .and_then(|()| finish(&mut stand, &mut trial));
-        match outcome {
-            Err(error) if error.is::<Refusal>() => return Err(error),
-            Err(error) => trial.failures.push(format!("{error:#}")),
-            Ok(()) => {}
-        }
-        trial.failures.extend(failures(scenario, &trial));
+        play(scenario, &mut stand, &mut trial)?;
         let (kind, rep) =
             (format!("{}-{nodes}-{}", word(&program.name), word(&scenario)), trial.rep);
         if let Some(out) = &self.out {
@@ -218,6 +212,31 @@ fn batches(reps: u32, at_once: u8) -> impl Iterator<Item = Range<u32>> {
     let at_once = u32::from(at_once);
     let batch = move |turn: u32| 1 + turn * at_once..1 + reps.min((turn + 1) * at_once);
     (0..reps.div_ceil(at_once)).map(batch)
+}
+
+/// Creates a network for each of `count` simultaneous trials, and tests on the first that the
+/// kernel has all features.
+pub(crate) fn networks(count: u8) -> Result<Vec<Network>> {
+    let new = |cluster| Network::new(RunName::own(), cluster);
+    let networks = (1..=count).map(new).collect::<Result<Vec<_>>>();
+    let mut networks = networks.map_err(|error| features::explain(&error))?;
+    if let Some(first) = networks.first_mut() {
+        first.grow(1)?;
+        features::probe(first)?;
+    }
+    Ok(networks)
+}
+
+/// Runs one trial to its end. What the agents are to blame for is a failure of the trial, and no
+/// error.
+pub(crate) fn play(scenario: ScenarioName, stand: &mut Stand<'_>, trial: &mut Trial) -> Result<()> {
+    match scenarios::play(scenario, stand, trial).and_then(|()| finish(stand, trial)) {
+        Err(error) if error.is::<Refusal>() => return Err(error),
+        Err(error) => trial.failures.push(format!("{error:#}")),
+        Ok(()) => {}
+    }
+    trial.failures.extend(failures(scenario, trial));
+    Ok(())
 }
 
 /// Ends a trial: records lost datagrams, and checks that each `phi-agent` ends correctly.

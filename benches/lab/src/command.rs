@@ -9,18 +9,18 @@ use anyhow::{Error, Result};
 use clap::{ValueEnum as _, value_parser};
 use nix::sys::utsname::uname;
 
-use crate::campaign::{APART, Campaign};
-use crate::features;
+use crate::campaign::{APART, Campaign, networks};
 use crate::form;
+use crate::idle;
 use crate::leftovers;
 use crate::machine;
 use crate::names::{NODES_MAX, RunName, SEEDS};
-use crate::net::Network;
 use crate::programs::Program;
 use crate::requirements::{self, Interrupt, Refusal};
 use crate::results::{AgentName, Results, ScenarioName, VERSION};
 use crate::scenarios;
 use crate::table::{render, word};
+use crate::tradeoff;
 
 /// Run real agents in network namespaces, cause faults, and measure what the agents report (needs
 /// root)
@@ -103,6 +103,8 @@ pub(crate) struct Args {
 #[derive(clap::Subcommand)]
 enum Command {
     Form(form::Args),
+    Idle(idle::Args),
+    Tradeoff(tradeoff::Args),
 }
 
 /// Where the results go.
@@ -118,9 +120,15 @@ struct Output {
 }
 
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
-    if let Some(Command::Form(args)) = &args.command {
-        return form::run(args);
+    match &args.command {
+        Some(Command::Form(args)) => form::run(args),
+        Some(Command::Idle(args)) => idle::run(args),
+        Some(Command::Tradeoff(args)) => tradeoff::run(args),
+        None => run_scenarios(args),
     }
+}
+
+fn run_scenarios(args: &Args) -> Result<ExitCode> {
     refuse_crowds(args)?;
     requirements::check()?;
     let interrupt = Interrupt::install()?;
@@ -200,19 +208,6 @@ fn chosen(args: &Args) -> Vec<ScenarioName> {
     } else {
         args.scenario.clone()
     }
-}
-
-/// Creates a network for each of `count` simultaneous trials, and tests on the first that the
-/// kernel has all features.
-fn networks(count: u8) -> Result<Vec<Network>> {
-    let new = |cluster| Network::new(RunName::own(), cluster);
-    let networks = (1..=count).map(new).collect::<Result<Vec<_>>>();
-    let mut networks = networks.map_err(|error| features::explain(&error))?;
-    if let Some(first) = networks.first_mut() {
-        first.grow(1)?;
-        features::probe(first)?;
-    }
-    Ok(networks)
 }
 
 /// Plans the trials.

@@ -15,7 +15,9 @@
 //!   scenarios/              single trials
 //!   texts                   a test of what `phi` tells an operator
 //!   campaign                all trials
+//!   queue                   trials of different agents side by side
 //!   form/                   the start of a large cluster on loopback
+//!   idle · tradeoff/        the cost of idle agents; detection time against traffic
 //!   command · roles         commands for users and helpers
 //! ```
 
@@ -30,6 +32,7 @@ mod features;
 mod form;
 mod goals;
 mod helper;
+mod idle;
 mod judge;
 mod leftovers;
 mod machine;
@@ -38,6 +41,7 @@ mod metric;
 mod names;
 mod net;
 mod programs;
+mod queue;
 mod requirements;
 mod results;
 mod roles;
@@ -47,6 +51,7 @@ mod table;
 #[cfg(test)]
 mod texts;
 mod tool;
+mod tradeoff;
 
 use std::env;
 use std::ffi::OsString;

@@ -20,10 +20,10 @@ impl Metric {
             | Self::LinkShown
             | Self::ReceiveDrops => "",
             Self::BulkDropped | Self::PairsReported => "%",
-            Self::SentBytes | Self::SentBytesMax => "B/s",
+            Self::SentBytes | Self::SentBytesLasting | Self::SentBytesMax => "B/s",
             Self::SentPackets => "/s",
             Self::Cpu | Self::RunDelay => "s/min",
-            Self::Resident | Self::Proportional => "MiB",
+            Self::Resident | Self::Private | Self::Proportional => "MiB",
         }
     }
 
@@ -57,10 +57,12 @@ impl Metric {
             Self::LinkShown => "agents that show the link",
             Self::BulkDropped => "bulk traffic dropped",
             Self::SentBytes => "sent by a node",
+            Self::SentBytesLasting => "sent by a node after days",
             Self::SentBytesMax => "sent by the busiest node",
             Self::SentPackets => "packets sent by a node",
             Self::Cpu => "processor time of an agent",
             Self::Resident => "resident memory of an agent",
+            Self::Private => "private memory of an agent",
             Self::Proportional => "proportional memory (PSS)",
             Self::RunDelay => "waited for a processor",
             Self::ReceiveDrops => "datagrams dropped by receivers",

@@ -211,6 +211,8 @@ pub(crate) enum Metric {
     /// Ethernet bytes that a node sends per second, without the checksum: the median over the
     /// nodes.
     SentBytes,
+    /// The same for phi once its counters have grown to their lasting length.
+    SentBytesLasting,
     /// Ethernet bytes per second of the node that sends most.
     SentBytesMax,
     /// Packets that a node sends per second: the median over the nodes.
@@ -219,6 +221,8 @@ pub(crate) enum Metric {
     Cpu,
     /// Resident memory of an agent: the median (MiB).
     Resident,
+    /// Resident memory that no other process shares: the median (MiB).
+    Private,
     /// Resident memory with shared pages divided among their users: the median (MiB).
     Proportional,
     /// The time that an agent waits for a processor per minute: the mean (s).

@@ -59,7 +59,7 @@ fn trials(cell: &Cell, metric: Metric) -> String {
 }
 
 /// Returns `value` with three significant digits. Whole numbers are not changed.
-fn number(value: f64) -> String {
+pub(crate) fn number(value: f64) -> String {
     if value.fract() == 0.0 {
         return format!("{value}");
     }

@@ -1,7 +1,8 @@
 //! Many agents on the loopback device of a new network namespace, and what they have cost so far.
 
 use std::fs;
-use std::path::Path;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
 use std::process::id;
 use std::time::Duration;
 
@@ -10,12 +11,12 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use serde::Serialize;
 
-use super::process::{Process, cpu_s};
+use super::process::Process;
 use super::views::Views;
 use crate::events::Parse;
-use crate::measure::processes::{memory, receive_drops};
+use crate::measure::processes::{Memory, cpu_time, memory, receive_drops};
 use crate::names::{SEEDS, loopback_address, node_name};
-use crate::programs::{Place, Program};
+use crate::programs::{Place, Program, phi_socket};
 use crate::tool;
 
 /// How often events are read. This is the resolution of all times.
@@ -30,6 +31,7 @@ pub(super) struct Cluster {
     own_cpu_before_s: f64,
     /// The priority that this program was started with.
     nice: String,
+    folder: PathBuf,
 }
 
 /// The totals since the start. Traffic and processor time are means per agent.
@@ -69,7 +71,8 @@ impl Cluster {
         let agents = (1..=nodes).map(prepare).collect::<Result<_>>()?;
         set_own_nice("-20");
         let (views, own_cpu_before_s) = (Views::new(nodes), cpu_s(id())?);
-        Ok(Self { agents, started: 0, parse: program.parse, views, own_cpu_before_s, nice })
+        let (parse, folder) = (program.parse, folder.to_owned());
+        Ok(Self { agents, started: 0, parse, views, own_cpu_before_s, nice, folder })
     }
 
     /// Starts agents until `count` run. Returns whether all run.
@@ -77,6 +80,44 @@ impl Cluster {
         self.agents.iter_mut().take(count).for_each(Process::start);
         self.started = count;
         count >= self.agents.len()
+    }
+
+    /// Asks these agents to end. Until [`Self::expect_all`], reports that they are down are true.
+    pub(super) fn stop(&mut self, nodes: &RangeInclusive<u16>) -> Result<()> {
+        self.views.stopped = Some(nodes.clone());
+        self.some(nodes).try_for_each(Process::stop)
+    }
+
+    pub(super) fn have_ended(&mut self, nodes: &RangeInclusive<u16>) -> Result<bool> {
+        self.some(nodes).try_fold(true, |all, agent| Ok(agent.has_ended()? && all))
+    }
+
+    /// Starts agents that have ended, all at once.
+    pub(super) fn start_again(&mut self, nodes: &RangeInclusive<u16>) -> Result<()> {
+        self.read()?;
+        for node in nodes.clone() {
+            self.views.clear(node);
+        }
+        set_own_nice(&self.nice);
+        self.some(nodes).try_for_each(Process::prepare_again)?;
+        set_own_nice("-20");
+        self.some(nodes).for_each(Process::start);
+        Ok(())
+    }
+
+    /// From now on, each report that an agent is down is false.
+    pub(super) fn expect_all(&mut self) {
+        self.views.stopped = None;
+    }
+
+    fn some(&mut self, nodes: &RangeInclusive<u16>) -> impl Iterator<Item = &mut Process> {
+        let all = (1..).zip(&mut self.agents);
+        all.filter(|(node, _)| nodes.contains(node)).map(|(_, agent)| agent)
+    }
+
+    /// Returns the local socket of an agent of phi.
+    pub(super) fn socket(&self, node: u16) -> PathBuf {
+        phi_socket(&self.folder.join(node_name(node)))
     }
 
     /// Reads the new events. Returns whether all agents see each other.
@@ -116,9 +157,9 @@ impl Cluster {
         })
     }
 
-    /// Returns the mean resident memory of an agent.
-    pub(super) fn resident_mib(&self) -> Result<f64> {
-        self.mean(|pid| Ok(memory(pid)?.resident as f64 / 1024.0))
+    /// Returns the mean of one kind of memory of an agent.
+    pub(super) fn memory_mib(&self, kib: fn(Memory) -> u64) -> Result<f64> {
+        self.mean(|pid| Ok(kib(memory(pid)?) as f64 / 1024.0))
     }
 
     fn mean(&self, of: impl Fn(u32) -> Result<f64>) -> Result<f64> {
@@ -133,6 +174,10 @@ impl Drop for Cluster {
         self.agents.iter_mut().for_each(Process::kill);
         set_own_nice(&self.nice);
     }
+}
+
+fn cpu_s(pid: u32) -> Result<f64> {
+    Ok(cpu_time(pid)?.as_secs_f64())
 }
 
 /// A container may forbid this. Times can then only come out longer.

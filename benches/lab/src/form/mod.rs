@@ -3,6 +3,7 @@
 mod cluster;
 mod heal;
 mod process;
+mod restart;
 mod views;
 
 use std::fmt;
@@ -20,6 +21,7 @@ use serde::Serialize;
 
 use self::cluster::{Cluster, READ_EVERY, Sample};
 use self::heal::{Healing, Plan};
+use self::restart::Restart;
 use crate::names::{RunName, SEEDS};
 use crate::programs::Program;
 use crate::requirements::{self, Interrupt};
@@ -34,7 +36,8 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 /// The agents share a new network namespace, and join through the first three. phi uses a key.
 /// The exit code is 1 if phi reaches no full view or reports a false down. With --cut, it is
 /// also 1 if a member of the majority reports another as down, or if the full view takes more than
-/// 10 s to return.
+/// 10 s to return. With --restart, it is also 1 after a false down, or if a member or a service
+/// stays missing.
 #[derive(clap::Args)]
 #[command(args_override_self = true)]
 pub(crate) struct Args {
@@ -51,7 +54,7 @@ pub(crate) struct Args {
     /// The profile of phi and serf; the other agents keep their settings for a LAN
     #[arg(long, default_value = "lan", value_parser = ["local", "lan", "wan"])]
     profile: String,
-    /// The longest wait for a full view after the last start, or after the healing
+    /// The longest wait for a full view after the last start, the healing or a batch
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     limit: Duration,
     /// How long to keep watching after the full view
@@ -60,6 +63,13 @@ pub(crate) struct Args {
     /// Then cut off a third of the agents for this long, and heal the cut
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     cut: Option<Duration>,
+    /// Then restart all agents in this many batches, each after the full view has returned
+    #[arg(long, value_name = "BATCHES", value_parser = value_parser!(u16).range(1..))]
+    restart: Option<u16>,
+    /// The services that each agent of phi gets before the restart
+    #[arg(long, value_name = "N", default_value_t = 0, requires = "restart")]
+    #[arg(value_parser = value_parser!(u8).range(..=64))]
+    services: u8,
     /// The program phi [default: in the folder of this program]
     #[arg(long = "agent", value_name = "PATH")]
     phi_agent: Option<PathBuf>,
@@ -87,9 +97,13 @@ struct Outcome<'a> {
     end_s: f64,
     at_end: Sample,
     resident_mib: f64,
+    private_mib: f64,
     /// What followed, with `--cut`.
     #[serde(skip_serializing_if = "Option::is_none")]
     healing: Option<Healing>,
+    /// What followed, with `--restart`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    restart: Option<Restart>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
@@ -160,12 +174,20 @@ fn measure<'a>(
         at_full_view,
         end_s: began.elapsed().as_secs_f64(),
         at_end: cluster.sample()?,
-        resident_mib: cluster.resident_mib()?,
+        resident_mib: cluster.memory_mib(|memory| memory.resident)?,
+        private_mib: cluster.memory_mib(|memory| memory.private)?,
         healing: None,
+        restart: None,
     };
     if let Some(cut) = args.cut.filter(|_| full_view_s.is_some()) {
         let plan = Plan { nodes: args.nodes, cut, limit: args.limit, settle: args.settle };
         outcome.healing = Some(heal::measure(&plan, &mut cluster, interrupt)?);
+    }
+    if let Some(batches) = args.restart.filter(|_| full_view_s.is_some()) {
+        let Args { nodes, limit, settle, .. } = *args;
+        let services = if program.is_phi { args.services } else { 0 };
+        let plan = restart::Plan { nodes, batches, services, limit, settle };
+        outcome.restart = Some(restart::measure(&plan, &mut cluster, interrupt)?);
     }
     Ok(outcome)
 }
@@ -175,6 +197,7 @@ impl Outcome<'_> {
         self.full_view_s.is_some()
             && self.at_end.false_downs + self.at_end.unreadable_lines == 0
             && self.healing.as_ref().is_none_or(Healing::meets_goals)
+            && self.restart.as_ref().is_none_or(Restart::meets_goals)
     }
 }
 
@@ -208,6 +231,7 @@ impl fmt::Display for Outcome<'_> {
         }
         row(&format!("per agent, in all {:.0} s", self.end_s), cost(at_end))?;
         row("resident memory per agent", format!("{:.1} MiB", self.resident_mib))?;
+        row("private memory per agent", format!("{:.2} MiB", self.private_mib))?;
         row("false downs", at_end.false_downs.to_string())?;
         if self.agent.agent == AgentName::Phi {
             row("suspicions", at_end.suspicions.to_string())?;
@@ -217,6 +241,7 @@ impl fmt::Display for Outcome<'_> {
             row("gaps in the events", at_end.unreadable_lines.to_string())?;
         }
         row("CPU of the laboratory", format!("{:.2} s", at_end.laboratory_cpu_s))?;
-        self.healing.iter().try_for_each(|healing| write!(f, "{healing}"))
+        self.healing.iter().try_for_each(|healing| write!(f, "{healing}"))?;
+        self.restart.iter().try_for_each(|restart| write!(f, "{restart}"))
     }
 }

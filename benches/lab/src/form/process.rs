@@ -3,11 +3,10 @@
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::path::PathBuf;
-use std::process::{Child, Stdio};
-use std::time::Duration;
+use std::process::{Child, Command, Stdio};
 
 use anyhow::{Result, bail};
-use nix::time::clock_getcpuclockid;
+use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::agent::last_line;
@@ -16,6 +15,7 @@ use crate::tool;
 
 /// An agent. It is killed when this is dropped.
 pub(super) struct Process {
+    command: Command,
     child: Child,
     /// A file, because a full pipe would make the agent wait for the laboratory.
     events: BufReader<File>,
@@ -32,7 +32,23 @@ impl Process {
         command.args(["sh", "-c", r#"read -r _; exec "$@""#, "sh"]).args(program.command(place));
         command.stdin(Stdio::piped()).stdout(File::create(&events)?).stderr(File::create(&log)?);
         let events = BufReader::new(File::open(events)?);
-        Ok(Self { child: command.spawn()?, events, line: Vec::new(), log })
+        Ok(Self { child: command.spawn()?, command, events, line: Vec::new(), log })
+    }
+
+    /// Asks the agent to end.
+    pub(super) fn stop(&mut self) -> Result<()> {
+        self.check()?;
+        Ok(kill(Pid::from_raw(self.pid().cast_signed()), Signal::SIGTERM)?)
+    }
+
+    pub(super) fn has_ended(&mut self) -> Result<bool> {
+        Ok(self.child.try_wait()?.is_some())
+    }
+
+    /// Creates the successor of an agent that has ended. It continues the same files.
+    pub(super) fn prepare_again(&mut self) -> Result<()> {
+        self.child = self.command.spawn()?;
+        Ok(())
     }
 
     pub(super) fn start(&mut self) {
@@ -71,10 +87,4 @@ impl Drop for Process {
         self.kill();
         self.child.wait().ok();
     }
-}
-
-/// Returns the processor time of a process (s), including threads that have ended.
-pub(super) fn cpu_s(pid: u32) -> Result<f64> {
-    let clock = clock_getcpuclockid(Pid::from_raw(pid.cast_signed()))?;
-    Ok(Duration::from(clock.now()?).as_secs_f64())
 }

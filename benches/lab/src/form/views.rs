@@ -1,16 +1,20 @@
 //! Which members each agent sees. An event costs the same for any size of cluster.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use crate::events::{Line, Verdict};
 
-/// The views of nodes 1 to `nodes`, which are all alive.
+/// The views of nodes 1 to `nodes`.
 pub(super) struct Views {
     /// One row for each observer, with one column for each subject.
     sees: Vec<Vec<bool>>,
     missing: usize,
     /// The downs, by the higher one of observer and subject.
     downs: BTreeMap<u16, u64>,
+    /// The nodes that are being restarted. All others are alive.
+    pub(super) stopped: Option<RangeInclusive<u16>>,
+    pub(super) true_downs: u64,
     pub(super) false_downs: u64,
     pub(super) suspicions: u64,
     pub(super) unreadable: u64,
@@ -22,7 +26,16 @@ impl Views {
         let row = |observer| (0..nodes).map(|subject| subject == observer).collect();
         let sees = (0..nodes).map(row).collect();
         let (missing, downs) = (nodes * (nodes - 1), BTreeMap::new());
-        Self { sees, missing, downs, false_downs: 0, suspicions: 0, unreadable: 0 }
+        Self {
+            sees,
+            missing,
+            downs,
+            stopped: None,
+            true_downs: 0,
+            false_downs: 0,
+            suspicions: 0,
+            unreadable: 0,
+        }
     }
 
     pub(super) fn record(&mut self, observer: u16, line: Line) {
@@ -31,7 +44,10 @@ impl Views {
         let index = |node| usize::from(node).wrapping_sub(1);
         let cell = self.sees.get_mut(index(observer)).and_then(|row| row.get_mut(index(subject)));
         let Some(sees) = cell.filter(|_| subject != observer) else { return };
-        if verdict == Verdict::Down {
+        let is_stopped = self.stopped.as_ref().is_some_and(|nodes| nodes.contains(&subject));
+        if verdict == Verdict::Down && is_stopped {
+            self.true_downs += 1;
+        } else if verdict == Verdict::Down {
             self.false_downs += 1;
             *self.downs.entry(observer.max(subject)).or_default() += 1;
         }
@@ -44,6 +60,13 @@ impl Views {
         };
         self.missing = self.missing + usize::from(*sees) - usize::from(now);
         *sees = now;
+    }
+
+    /// Empties the view of an observer that starts again.
+    pub(super) fn clear(&mut self, observer: u16) {
+        for subject in 1..=self.sees.len() as u16 {
+            self.record(observer, Line::Report { subject, verdict: Verdict::Left });
+        }
     }
 
     /// Returns how often one of the nodes 1 to `last` has reported another of them as down.
@@ -88,6 +111,22 @@ mod tests {
             assert_eq!(views.is_full(), is_full, "{observer} {subject} {verdict:?}");
         }
         assert_eq!((views.false_downs, views.suspicions, views.sizes()), (2, 1, [1, 2]));
+    }
+
+    #[test]
+    fn a_restarted_agent_sees_nobody_and_only_its_own_down_is_true() {
+        let report = |subject, verdict| Line::Report { subject, verdict };
+        let mut views = Views::new(2);
+        views.stopped = Some(2..=2);
+        for verdict in [Verdict::Down, Verdict::Up] {
+            views.record(1, report(2, verdict));
+            views.record(2, report(1, verdict));
+        }
+        assert_eq!((views.is_full(), views.true_downs, views.false_downs), (true, 1, 1));
+        views.clear(2);
+        assert!(!views.is_full());
+        views.record(2, report(1, Verdict::Up));
+        assert!(views.is_full());
     }
 
     #[test]

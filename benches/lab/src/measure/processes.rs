@@ -5,8 +5,11 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use nix::time::clock_getcpuclockid;
+use nix::unistd::Pid;
 
 /// The processor time of a process since its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -17,16 +20,20 @@ pub(crate) struct Usage {
     pub(crate) waited_ns: u64,
 }
 
-/// Returns the usage of process `pid`, without threads that have ended.
+/// Returns the processor time of a process to the nanosecond, with threads that have ended.
+pub(crate) fn cpu_time(pid: u32) -> Result<Duration> {
+    Ok(clock_getcpuclockid(Pid::from_raw(pid.cast_signed()))?.now()?.into())
+}
+
+/// Returns the usage of process `pid`. The waiting time lacks threads that have ended.
 pub(crate) fn usage(pid: u32) -> Result<Usage> {
     let threads = format!("/proc/{pid}/task");
-    let mut sum = Usage::default();
+    let mut sum = Usage { ran_ns: cpu_time(pid)?.as_nanos() as u64, waited_ns: 0 };
     for thread in fs::read_dir(&threads).context(threads)? {
         // A thread may end in the meantime.
         let Ok(text) = fs::read_to_string(thread?.path().join("schedstat")) else { continue };
         let mut numbers = text.split_whitespace().map_while(|word| word.parse::<u64>().ok());
-        sum.ran_ns += numbers.next().unwrap_or(0);
-        sum.waited_ns += numbers.next().unwrap_or(0);
+        sum.waited_ns += numbers.nth(1).unwrap_or(0);
     }
     Ok(sum)
 }
@@ -36,6 +43,8 @@ pub(crate) fn usage(pid: u32) -> Result<Usage> {
 pub(crate) struct Memory {
     /// All resident pages, including those of libraries.
     pub(crate) resident: u64,
+    /// The resident pages that no other process maps.
+    pub(crate) private: u64,
     /// The resident pages, each divided by the number of processes that share it.
     pub(crate) proportional: u64,
 }
@@ -43,12 +52,13 @@ pub(crate) struct Memory {
 /// Returns the memory of process `pid`.
 pub(crate) fn memory(pid: u32) -> Result<Memory> {
     let text = read(pid, "smaps_rollup")?;
-    let kib = |name: &str| {
+    let kib = |name: &str| -> Result<u64> {
         let line = text.lines().find_map(|line| line.strip_prefix(name));
         let kib = line.and_then(|rest| rest.split_whitespace().next()?.parse().ok());
         kib.with_context(|| format!("process {pid} has no {name}"))
     };
-    Ok(Memory { resident: kib("Rss:")?, proportional: kib("Pss:")? })
+    let private = kib("Private_Clean:")? + kib("Private_Dirty:")?;
+    Ok(Memory { resident: kib("Rss:")?, private, proportional: kib("Pss:")? })
 }
 
 /// Returns the number of datagrams that were dropped because a receive buffer was full, for all
@@ -92,6 +102,7 @@ mod tests {
         }
         let memory = memory(own).expect("own");
         assert!(memory.resident > 500 && memory.proportional <= memory.resident, "{memory:?}");
+        assert!((1..=memory.proportional).contains(&memory.private), "{memory:?}");
         receive_drops(own).expect("UDP is there");
         assert!(load_average().expect("Linux") >= 0.0);
     }

@@ -22,7 +22,7 @@ pub(super) fn parse(line: &[u8]) -> Line {
         Some("up") => Verdict::Up,
         Some("suspect") => Verdict::Suspect,
         Some("down") => Verdict::Down,
-        Some("left") => Verdict::Left,
+        Some("left" | "away") => Verdict::Left,
         Some("link-not-heard" | "link-not-hearing") => Verdict::LinkFault,
         Some("gap") | None => return Line::Unreadable,
         Some(_) => return Line::Other,
@@ -46,6 +46,7 @@ mod tests {
             ("suspect", Verdict::Suspect),
             ("down", Verdict::Down),
             ("left", Verdict::Left),
+            ("away", Verdict::Left),
             ("link-not-heard", Verdict::LinkFault),
             ("link-not-hearing", Verdict::LinkFault),
         ] {

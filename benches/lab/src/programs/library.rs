@@ -5,9 +5,11 @@
 
 use std::env;
 use std::ffi::OsString;
+use std::sync::Arc;
 
 use anyhow::Result;
 
+use super::settings::usual;
 use super::{Place, Program, json};
 use crate::names::node_name;
 use crate::requirements::Refusal;
@@ -61,6 +63,8 @@ pub(super) fn find(library: &Library) -> Result<Program> {
         version: version.to_owned(),
         configuration,
         is_phi: false,
+        setting: usual(name),
+        growth: Arc::default(),
     })
 }
 

@@ -2,23 +2,29 @@
 //!
 //! There is one file for `phi-agent`, one for serf, and one for the agents over libraries.
 
+mod growth;
 mod json;
 mod library;
 mod phi;
 mod serf;
+mod settings;
 
 use std::ffi::OsString;
+use std::io::{self, Write as _};
 use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 
 use anyhow::Result;
 
 pub(crate) use phi::socket as phi_socket;
+pub(crate) use settings::{LEAN, Setting, settings};
 
 use crate::events::Parse;
 use crate::results::{AgentName, AgentVersion};
 
 /// The program of an agent, installed on this host.
+#[derive(Clone)]
 pub(crate) struct Program {
     pub(crate) name: AgentName,
     path: PathBuf,
@@ -31,6 +37,9 @@ pub(crate) struct Program {
     /// Whether it is `phi-agent`. It must end with exit code 0 on SIGTERM, and it answers on a
     /// local socket.
     pub(crate) is_phi: bool,
+    pub(crate) setting: Setting,
+    /// The result of [`Self::growth`], for all settings of this program.
+    growth: Arc<OnceLock<Option<f64>>>,
 }
 
 /// Where an agent runs.
@@ -68,7 +77,23 @@ impl Program {
     pub(crate) fn command(&self, place: &Place<'_>) -> Vec<OsString> {
         let mut command = vec![self.path.clone().into_os_string(), self.subcommand.into()];
         command.extend((self.arguments)(place));
+        command.extend(self.setting.arguments.iter().map(Into::into));
         command
+    }
+
+    /// Returns the same program with another setting.
+    pub(crate) fn with(&self, setting: Setting) -> Self {
+        Self { setting, ..self.clone() }
+    }
+
+    /// Returns the bytes by which each datagram of phi grows with uptime. `None` for other agents,
+    /// and for a phi without its simulator. The first call takes some seconds.
+    pub(crate) fn growth(&self) -> Option<f64> {
+        let warn = |error: &anyhow::Error| {
+            writeln!(io::stderr(), "phi-lab: cannot measure the lasting traffic: {error:#}").ok();
+        };
+        let measure = || growth::per_datagram(&self.path).inspect_err(warn).ok();
+        *self.growth.get_or_init(|| self.is_phi.then(measure).flatten())
     }
 
     /// Describes it for the results.

@@ -6,9 +6,11 @@ use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::Result;
 
+use super::settings::usual;
 use super::{Place, Program, json};
 use crate::names::node_name;
 use crate::requirements::Refusal;
@@ -56,6 +58,8 @@ pub(super) fn find(named: Option<&Path>) -> Result<Program> {
         version: version.trim().to_owned(),
         configuration: "defaults; encrypted",
         is_phi: true,
+        setting: usual(AgentName::Phi),
+        growth: Arc::default(),
     })
 }
 

@@ -7,9 +7,11 @@
 //! ```
 
 use std::ffi::OsString;
+use std::sync::Arc;
 
 use anyhow::Result;
 
+use super::settings::usual;
 use super::{Place, Program};
 use crate::events::{Line, Verdict};
 use crate::names::{node_name, node_of};
@@ -34,6 +36,8 @@ pub(super) fn find() -> Result<Program> {
         version: format!("{}{package}", version.lines().next().unwrap_or_default()),
         configuration: "defaults; not encrypted",
         is_phi: false,
+        setting: usual(AgentName::Serf),
+        growth: Arc::default(),
     })
 }
 

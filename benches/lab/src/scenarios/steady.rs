@@ -32,8 +32,10 @@ pub(super) fn play(stand: &mut Stand<'_>, trial: &mut Trial) -> Result<()> {
     };
     let bytes = per_second(|sent| sent.bytes);
     set(trial, Metric::SentBytesMax, Data::new(bytes.clone()).max());
-    set(trial, Metric::SentBytes, Data::new(bytes).median());
-    set(trial, Metric::SentPackets, Data::new(per_second(|sent| sent.packets)).median());
+    let (bytes, packets) = (Data::new(bytes).median(), per_second(|sent| sent.packets));
+    let packets = Data::new(packets).median();
+    set(trial, Metric::SentBytes, bytes);
+    set(trial, Metric::SentPackets, packets);
 
     let per_minute = |count: fn(&Usage) -> u64| {
         let pairs = used_after.iter().zip(&used_before);
@@ -49,7 +51,11 @@ pub(super) fn play(stand: &mut Stand<'_>, trial: &mut Trial) -> Result<()> {
         Data::new(kib).median() / 1_024.0
     };
     set(trial, Metric::Resident, mebibytes(|memory| memory.resident));
+    set(trial, Metric::Private, mebibytes(|memory| memory.private));
     set(trial, Metric::Proportional, mebibytes(|memory| memory.proportional));
     set_false_downs(stand, trial, (since_ns, u64::MAX), |_| false);
+    if let Some(growth) = stand.program.growth() {
+        set(trial, Metric::SentBytesLasting, packets.mul_add(growth, bytes));
+    }
     Ok(())
 }
