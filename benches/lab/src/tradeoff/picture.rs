@@ -99,7 +99,9 @@ fn label_all(frame: &mut Frame, points: &[&Point]) {
             frame.drawn.extend([-CLEAR / 2.0, 0.0, CLEAR / 2.0].map(hatch));
         }
         let text = format!("{} ({})", point.setting, point.false_downs);
-        names::add(frame, class(point.agent), &text, &[place(point)]);
+        // The second choice is half a line lower.
+        let lower = (point.bytes(), point.seconds() / 1.08);
+        names::add(frame, class(point.agent), &text, &[lower, place(point)]);
         frame.drawn.truncate(lines);
     }
 }
