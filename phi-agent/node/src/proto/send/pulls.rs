@@ -23,6 +23,9 @@ const TABLES: usize = 3;
 /// The most members that wait to be asked. A difference that lasts shows again in heartbeats.
 const WAITING_MAX: usize = 8;
 
+/// An answer with so many pages may have been cut short.
+const LONG_PAGES: u32 = 48;
+
 /// How often the pause doubles.
 const DOUBLINGS_MAX: u32 = 6;
 
@@ -48,6 +51,7 @@ struct Pull {
     end: Timestamp,
     /// The entries of the answer that were no news.
     known: u32,
+    pages: u32,
 }
 
 impl Pulls {
@@ -82,7 +86,8 @@ impl Pulls {
     /// Records a pull from `id` that is given up at `timeout`.
     pub(crate) fn begin(&mut self, id: NodeId, timeout: Timestamp) {
         self.fruitless = (self.fruitless + 1).min(DOUBLINGS_MAX);
-        self.last = Some(Pull { from: id, is_initial: self.is_unread(id), end: timeout, known: 0 });
+        let is_initial = self.is_unread(id);
+        self.last = Some(Pull { from: id, is_initial, end: timeout, known: 0, pages: 0 });
     }
 
     /// Records a page of `id` with so many entries that were news, and that were known. `ends_gone`
@@ -96,6 +101,7 @@ impl Pulls {
     ) {
         let Some(last) = self.last.as_mut().filter(|last| last.from == id) else { return };
         (last.end, last.known) = (last.end.min(now), last.known.saturating_add(known));
+        last.pages = last.pages.saturating_add(1);
         if last.is_initial && ends_gone {
             self.read.insert(id);
         }
@@ -110,6 +116,13 @@ impl Pulls {
         if self.waiting.is_empty() && self.last.is_none_or(|last| last.end < calm_from) {
             self.fruitless = 0;
         }
+    }
+
+    /// Returns who gave the last answer, if it was long and had news, and no pull follows it. The
+    /// neighbours would show that more is missing, but this node may not know them yet.
+    pub(crate) fn unfinished(&self) -> Option<NodeId> {
+        let is_long = |last: &Pull| last.pages >= LONG_PAGES && self.fruitless == 0;
+        self.last.filter(|last| is_long(last) && self.waiting.is_empty()).map(|last| last.from)
     }
 
     /// Returns whether the initial sync needs more tables.

@@ -19,14 +19,22 @@ use crate::wire::{
     Digest, Finding, Message, PRESENCES_MAX, Page, Presence, Pull, Welcome, fit_page,
 };
 
-/// The most pages that answer one pull. The rest comes with the next pull.
-const PAGES_MAX: usize = 64;
+/// Returns the most pages that answer one pull. The rest comes with the next pull. A newcomer
+/// needs each entry twice, and pauses for each that it knows. So large tables get more.
+pub(crate) fn pages_max(members: usize) -> usize {
+    (members / 32).clamp(64, 256)
+}
 
-/// Asks one more member for its whole table, until a few have answered since the start.
+/// Asks one more member for its whole table, until a few have answered since the start. After a
+/// long answer, asks another one for the rest.
 pub(crate) fn read_another(table: &Table, net: &mut Transport) {
     if net.pulls.is_syncing() {
         let is_unread = |member: &Member| member.is_met() && net.pulls.is_unread(member.id);
         for id in table.draw(1, &mut net.cx.rng, is_unread) {
+            pull(id, net);
+        }
+    } else if let Some(last) = net.pulls.unfinished() {
+        for id in table.draw(1, &mut net.cx.rng, |member| member.is_met() && member.id != last) {
             pull(id, net);
         }
     }
@@ -73,7 +81,7 @@ pub(crate) fn on_pull(
 ) -> Result<(), DropReason> {
     let asker = from.id;
 
-    // A table is up to 64 datagrams, so no member gets it too often.
+    // A table is many datagrams, so no member gets it too often.
     if !net.may(Limit::Pages, asker, pace::PAGES_SPACING) {
         return Err(DropReason::Overtaken);
     }
@@ -112,7 +120,7 @@ fn send_pages(
     net: &mut Transport,
 ) {
     let mut next: Vec<Presence> = entries.by_ref().take(PRESENCES_MAX).collect();
-    for _ in 0..PAGES_MAX {
+    for _ in 0..pages_max(table.len()) {
         let (members, count) = fit_page(&next, LIST_BYTES);
         next.drain(..count);
         next.extend(entries.by_ref().take(count));
