@@ -65,17 +65,17 @@ fn explains(finding: &FindingView, problem: &Problem, all: &MembersView) -> bool
         return false;
     }
     let is_it =
-        |it: &&MemberView| Some(&it.name) == problem.name.as_ref() && Some(it.addr) == problem.addr;
+        |it: &&MemberView| Some(it.addr) == problem.addr && Some(&it.name) == problem.name.as_ref();
     let Some(member) = all.members.iter().find(is_it) else { return false };
     let is_inside = |it: &MemberView| {
         let value = finding.label.as_ref().and_then(|key| it.labels.get(key));
         finding.ids.contains(&it.id) || value.is_some_and(|value| finding.values.contains(value))
     };
-    let is_own_inside = all.members.iter().any(|it| it.is_self && is_inside(it));
+    let is_own_inside = || all.members.iter().any(|it| it.is_self && is_inside(it));
     match finding.scope.as_str() {
         _ if is_lost => is_inside(member) && member.state.is_accused(),
-        "link" | "pair" => is_inside(member) && is_own_inside,
-        "host" | "label" => is_inside(member) || is_own_inside,
+        "link" | "pair" => is_inside(member) && is_own_inside(),
+        "host" | "label" => is_inside(member) || is_own_inside(),
         scope => scope == "network",
     }
 }

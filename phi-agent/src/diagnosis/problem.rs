@@ -81,6 +81,7 @@ pub(crate) enum Kind {
     Refused,
     Disk,
     Reload,
+    Size,
     Lost,
     Cut,
     Lossy,
@@ -109,6 +110,7 @@ impl Kind {
             Self::Refused => "REFUSED",
             Self::Disk => "DISK",
             Self::Reload => "RELOAD FAILED",
+            Self::Size => "TOO MANY MEMBERS",
             Self::Lost
             | Self::Cut
             | Self::Lossy

@@ -7,7 +7,7 @@ use super::problem::{Kind, Problem};
 use super::words::{
     FEW, MISSING, accusers, address, advice, bearer, coarse, doubt, few, later, reason, time,
 };
-use super::{keys, seeds};
+use super::{keys, seeds, size};
 use crate::proto::Liveness;
 use crate::views::change::{EventName, EventView, WhyView};
 use crate::views::own::SelfView;
@@ -36,6 +36,7 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
         return problems; // what this host knows about the others is old
     }
     problems.extend(not_met_yet(own, view));
+    problems.extend(size::problems(view, own));
     let mut members: Vec<&MemberView> = view.members.iter().collect();
     members.sort_by_key(|member| member.state != Liveness::Down);
     problems.extend(members.iter().filter_map(|member| missed(member, view, own, past)));
@@ -119,14 +120,19 @@ fn away_since(member: &MemberView, past: &[EventView]) -> Option<String> {
 /// Returns the living member that has the name or the address of one that is gone. One of them may
 /// be a copy, or may have replaced the other one.
 pub(super) fn heir<'a>(member: &MemberView, view: &'a MembersView) -> Option<&'a MemberView> {
-    let heir = bearer(&member.name, &view.members).or_else(|| tenant(member, view));
-    heir.filter(|_| !member.state.is_present())
+    if member.state.is_present() {
+        return None;
+    }
+    // One that has left lists no namesakes.
+    let may_share = member.same_name_count > 0 || member.state == Liveness::Left;
+    let bearer = may_share.then(|| bearer(&member.name, &view.members)).flatten();
+    bearer.or_else(|| tenant(member, view))
 }
 
 /// Returns the living member that has the address of one that is gone.
 fn tenant<'a>(member: &MemberView, view: &'a MembersView) -> Option<&'a MemberView> {
     let is_tenant =
-        |it: &&MemberView| it.id != member.id && it.addr == member.addr && it.state.is_present();
+        |it: &&MemberView| it.addr == member.addr && it.id != member.id && it.state.is_present();
     view.members.iter().find(is_tenant)
 }
 

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use super::problem::Problem;
-use super::problems;
 use super::words::{address, due, is_missing, is_new, just_connected, since};
+use super::{problems, size};
 use crate::driver::PORT_DEFAULT;
 use crate::ident::Name;
 use crate::proto::Liveness;
@@ -119,7 +119,7 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
     let new = just_connected(members).filter(|_| own.not_met.is_empty()).map(str::to_owned);
     let insecure = "INSECURE: anyone on the network can forge messages";
     let insecure = own.insecure_plaintext.then(|| insecure.to_owned());
-    away.chain(absent(members)).chain(new).chain(insecure).collect()
+    away.chain(absent(members)).chain(size::note(members, own)).chain(new).chain(insecure).collect()
 }
 
 /// Warns once a quarter of the members are absent. Half of them cost the majority, and then none

@@ -39,6 +39,9 @@ pub struct SelfView {
     pub interval_s: f64,
     /// The number of members that watch each member.
     pub observers: usize,
+    /// The most other members that it keeps. Agents of version 0.2.0 do not tell.
+    #[serde(default)]
+    pub members_max: Option<usize>,
     /// The model that computes φ: `calibrated` or `normal`.
     pub model: String,
     /// The φ at which silence counts, for a member with the same interval as this agent.
@@ -230,6 +233,7 @@ impl SelfView {
             incarnation: identity.incarnation,
             interval_s: seconds(identity.interval.get()),
             observers: node.config.observers.get(),
+            members_max: Some(node.config.members_max.get()),
             model: node.config.detection.model().as_str().to_owned(),
             patience_s: seconds(node.config.detection.patience(identity.interval)),
             threshold: node.config.detection.threshold(identity.interval).value(),
