@@ -31,9 +31,9 @@ agent:
   # More flags of `phi run`, such as --profile=wan.
   extraArgs: []
   priorityClassName: system-node-critical
-  # There is no CPU limit, because throttling delays heartbeats.
+  # There is no CPU limit, because throttling delays heartbeats. The memory is for 5,000 Nodes.
   resources:
-    requests: { cpu: 10m, memory: 16Mi }
+    requests: { cpu: 10m, memory: 32Mi }
     limits: { memory: 128Mi }
 
 controller:
@@ -49,8 +49,9 @@ controller:
   dryRun: false
   priorityClassName: system-cluster-critical
   tolerations: []
+  # The memory is for 5,000 Nodes.
   resources:
-    requests: { cpu: 10m, memory: 32Mi }
+    requests: { cpu: 10m, memory: 96Mi }
     limits: { memory: 256Mi }
 
 # PodMonitors and a PrometheusRule, for the Prometheus Operator.
