@@ -80,6 +80,14 @@ export async function open(t, url, screen = { viewport: { width: 1280, height: 8
   return { page, context, errors };
 }
 
+/** Runs in the page. Returns the time after the first frame with so many such elements. */
+export async function painted([selector, count]) {
+  do await new Promise(requestAnimationFrame);
+  while (document.querySelectorAll(selector).length < count);
+  await new Promise((resolve) => setTimeout(resolve));
+  return Date.now();
+}
+
 export const shows = (page, selector, hasText) =>
   page.locator(selector, { hasText }).first().waitFor();
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { agent, firstLine, open, shows, start } from "./harness.js";
+import { agent, firstLine, open, painted, shows, start } from "./harness.js";
 import { mock } from "./mock.js";
 
 const MINUTES = Number(process.env.MINUTES ?? 10);
@@ -15,14 +15,6 @@ async function report(what, measure) {
   for (let run = 0; run < RUNS; run++) times.push(Math.round(await measure(run)));
   times.sort((a, b) => a - b);
   console.log(`${what}: median ${times[RUNS >> 1]} ms, ${times[0]} to ${times.at(-1)} ms`);
-}
-
-/** Runs in the page. Returns the time after the first frame with so many such elements. */
-async function painted([selector, count]) {
-  do await new Promise(requestAnimationFrame);
-  while (document.querySelectorAll(selector).length < count);
-  await new Promise((resolve) => setTimeout(resolve));
-  return Date.now();
 }
 
 test("real agents", async (t) => {

@@ -28,6 +28,9 @@ mod farewell;
 mod fixture;
 mod io;
 mod membership;
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub mod mocks;
 mod node;
 mod pace;
 mod records;

@@ -14,6 +14,8 @@ mod complainer;
 mod hosts;
 mod link;
 mod links;
+#[cfg(feature = "sim")]
+pub(crate) mod mock;
 mod overlay;
 mod reading;
 mod rover;

@@ -5,7 +5,7 @@ use crate::proto::rng::Rng;
 use crate::wire::Digest;
 
 /// Adds a member to a digest. Adding it again removes it.
-pub(super) fn add(digest: &mut Digest, id: NodeId, incarnation: Incarnation) {
+pub(crate) fn add(digest: &mut Digest, id: NodeId, incarnation: Incarnation) {
     if let Some(hash) = digest.0.get_mut(part(id)) {
         *hash ^= mark(id, incarnation);
     }

@@ -11,7 +11,7 @@ mod forgotten;
 mod jury;
 mod member;
 mod member_mut;
-mod rings;
+pub(crate) mod rings;
 mod seals;
 mod telling;
 mod transition;

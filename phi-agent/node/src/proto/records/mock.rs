@@ -1,0 +1,79 @@
+//! The records of [mock members](crate::proto::mocks). They share one store.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::chunks::{self, Incomplete};
+use super::link::{carrying, summary};
+use super::store::Store;
+use crate::ident::NodeId;
+use crate::proto::rng::Rng;
+use crate::wire::record::{Content, Packet, Version};
+
+/// The time between two pulls of the agent's record.
+const PULL_SPACING: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(crate) struct MockRecords {
+    store: Store,
+    incomplete: Incomplete,
+    pull_at: Timestamp,
+    /// The last digest of the agent.
+    theirs: Option<u64>,
+}
+
+impl MockRecords {
+    pub(crate) fn add(&mut self, (id, version): (NodeId, Version), content: &Content) {
+        self.put((id, version), &content.encode(), Timestamp::ORIGIN);
+    }
+
+    pub(crate) fn on_down(&mut self, id: NodeId) {
+        self.store.touch(id, false);
+    }
+
+    /// Returns whether the agent had all records when it last sent its digest.
+    pub(crate) fn agree(&self) -> bool {
+        self.theirs == Some(self.store.digest())
+    }
+
+    pub(crate) fn summary(&self) -> Packet {
+        summary(&self.store)
+    }
+
+    /// Returns the answers to a packet of the agent.
+    pub(crate) fn answer(&mut self, packet: &Packet, rng: &mut Rng, now: Timestamp) -> Vec<Packet> {
+        let mut acks = Vec::new();
+        for (owner, chunk) in packet.chunks.iter().filter_map(|it| Some((*it.owners.first()?, it)))
+        {
+            if let Some(bytes) = self.incomplete.add(owner, chunk) {
+                self.put(owner, &bytes, now);
+                acks.extend(packet.is_news.then_some(owner));
+            }
+        }
+        self.theirs = Some(packet.digest);
+        let mut missing = packet.pull.as_ref().map(|it| self.store.missing(it)).unwrap_or_default();
+        let first = rng.below(missing.len());
+        missing.rotate_left(first);
+        let datagrams = chunks::pack(missing, &self.store).into_iter();
+        let mut answers: Vec<Packet> = datagrams.map(|it| carrying(it, &self.store, now)).collect();
+        let is_asked = packet.asks || packet.is_survey || packet.pull.is_some();
+        if is_asked && answers.is_empty() || !acks.is_empty() {
+            let round_trips = packet.is_survey.then(Vec::new);
+            answers.push(Packet { acks, round_trips, ..self.summary() });
+        }
+        if !self.agree() && !packet.is_survey && now >= self.pull_at {
+            self.pull_at = now.saturating_add(PULL_SPACING);
+            answers.push(Packet { pull: Some(self.store.filter(rng.next())), ..self.summary() });
+        }
+        answers
+    }
+
+    fn put(&mut self, (id, version): (NodeId, Version), bytes: &[u8], now: Timestamp) {
+        if self.store.is_newer(id, version, bytes)
+            && self.store.put(id, version, bytes, now).is_ok()
+        {
+            self.store.touch(id, true);
+        }
+    }
+}
