@@ -29,8 +29,8 @@ use super::view::{MemberView, MembersView};
 use crate::driver::clock;
 use crate::proto::{Liveness, MembersMax};
 
-/// The longest response, and the longest line of a stream (bytes). A member takes 700, and a service
-/// 500.
+/// The longest response, and the longest line of a stream (bytes). A member takes 700, and a
+/// service 500.
 const RESPONSE_BYTES_MAX: usize = MembersMax::MAX * (8 << 10);
 
 /// The seconds without a line after which an agent counts as frozen: two keep-alives, and more.
