@@ -74,20 +74,26 @@ def pods_version(cluster: RealCluster) -> str:
     return str(cluster.api("GET", f"{CORE}/shop/pods")["metadata"]["resourceVersion"])
 
 
+def readiness_when_broken(cluster: RealCluster, version: str) -> list[bool]:
+    """Returns `Ready` of each state since `version` in which the kubelet calls the pod broken."""
+    path = f"{CORE}/shop/pods?watch=true&timeoutSeconds=1&resourceVersion={version}"
+    with cluster.api.open("GET", f"{path}&fieldSelector=metadata.name=real", None, 10) as events:
+        states = [json.loads(line)["object"] for line in events]
+    return [holds("Ready", it) for it in states if not holds("ContainersReady", it)]
+
+
 def compare(cluster: RealCluster, case: str, start: float, version: str) -> Rows:
     """Judges the time since `start` and `version`, in which neither pod worked.
 
     The kubelet reports its pods in any order, and seconds apart. So the twin cannot tell when
-    this pod had to stop being ready. The kubelet's own report does.
+    this pod had to stop being ready. The kubelet's own report does. After a slow boot, that
+    comes later than the verdict of stock Kubernetes.
     """
+    until(lambda: readiness_when_broken(cluster, version), "the kubelet reports the pod", 400)
     end = time.monotonic()
     own, stock = (it.ready_s(start, end) for it in cluster.services)
     last = cluster.shop.became(False, start)[-1]
-    path = f"{CORE}/shop/pods?watch=true&timeoutSeconds=1&resourceVersion={version}"
-    with cluster.api.open("GET", f"{path}&fieldSelector=metadata.name=real", None, 10) as events:
-        states = [json.loads(line)["object"] for line in events]
-    reported = [it for it in states if not holds("ContainersReady", it)]
-    is_obeyed = bool(reported) and not any(holds("Ready", it) for it in reported)
+    is_obeyed = not any(readiness_when_broken(cluster, version))
     result = f"ready for {own:.1f} s, last at {last:.1f} s; stock {stock:.1f} s; {load()}"
     yield case, "ready no longer than stock", result, own <= stock and is_obeyed
 
