@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, spawn_blocking};
 
+use super::memory_file::Lines;
 use super::services_file;
 use super::state_dir::{State, StateDir};
 use crate::ident::NodeId;
@@ -43,7 +44,7 @@ struct Writer {
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Changes {
     start: Option<(NodeId, u64)>,
-    memory: Option<Arc<Memory>>,
+    memory: Option<Arc<Lines>>,
     services: Option<Arc<[Saved]>>,
     has_left: bool,
 }
@@ -71,9 +72,9 @@ impl Keeper {
     }
 
     /// Saves what the next process should know about the cluster. A failure is only logged.
-    pub(super) fn save_memory(&self, memory: Memory) {
+    pub(super) fn save_memory(&self, memory: &Memory) {
         if let Some(writer) = &self.0 {
-            writer.newest.send_modify(|newest| newest.memory = Some(Arc::new(memory)));
+            writer.newest.send_modify(|newest| newest.memory = Some(Arc::new(Lines::new(memory))));
         }
     }
 
@@ -153,7 +154,7 @@ async fn wait_for_work(
     last: &Changes,
     is_failing: bool,
 ) -> bool {
-    let members = last.memory.as_ref().map_or(0, |memory| memory.members.len());
+    let members = last.memory.as_ref().map_or(0, |memory| memory.members);
     let pause = PAUSE_PER_MEMBER * u32::try_from(members).unwrap_or(u32::MAX);
     // The identity and the end of the agent do not wait. A clone leaves the changes unseen.
     let is_urgent = |new: &Changes| (new.start, new.has_left) != (last.start, last.has_left);
@@ -211,9 +212,9 @@ mod tests {
         let keeper = Keeper::start(state);
         for start in 2..100 {
             keeper.save_start(id, start);
-            keeper.save_memory(memory(3));
+            keeper.save_memory(&memory(3));
         }
-        keeper.save_memory(memory(2));
+        keeper.save_memory(&memory(2));
         keeper.finish_within(LIMIT).await;
         let next = State::open(dir.path()).expect("unlocked");
         assert_eq!((next.id, next.incarnation), (id, Incarnation::of_start(100)));
@@ -223,10 +224,11 @@ mod tests {
     #[tokio::test]
     async fn only_news_of_members_waits_for_the_pause() {
         use futures_util::FutureExt as _;
-        let last = Changes { memory: Some(Arc::new(memory(2_000))), ..Changes::default() };
+        let lines = |members| Some(Arc::new(Lines::new(&memory(members))));
+        let last = Changes { memory: lines(2_000), ..Changes::default() };
         let (sender, mut newest) = watch::channel(last.clone());
         let mut is_due = || wait_for_work(&mut newest, &last, false).now_or_never();
-        sender.send_modify(|new| new.memory = Some(Arc::new(memory(1))));
+        sender.send_modify(|new| new.memory = lines(1));
         assert_eq!(is_due(), None);
         sender.send_modify(|new| new.has_left = true);
         assert_eq!(is_due(), Some(true));
@@ -246,7 +248,7 @@ mod tests {
         let pipe = dir.path().join("members.new");
         nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).expect("Linux");
         for known in 1..100 {
-            keeper.save_memory(memory(known));
+            keeper.save_memory(&memory(known));
             tokio::task::yield_now().await;
         }
         let finished = tokio::time::timeout(LIMIT, keeper.finish()).await;

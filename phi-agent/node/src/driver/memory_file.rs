@@ -21,20 +21,32 @@ use crate::wire::{Finding, Presence, Span};
 /// The largest valid file (bytes). Each member takes less than a datagram.
 pub(super) const BYTES_MAX: u64 = 2 * 1_200 * MembersMax::MAX as u64;
 
-/// Returns the content of the file that is written at `now`.
-pub(super) fn text(memory: &Memory, now: SystemTime) -> String {
-    let mut lines = format!("{}\n", since_1970(now).as_secs_f64());
-    for member in &memory.members {
-        if let Ok(bytes) = member.to_bytes() {
-            lines += &STANDARD.encode(bytes);
-            lines.push('\n');
+/// A [`Memory`] as the lines of its file. They take a third of the room.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Lines {
+    text: Box<str>,
+    pub(super) members: usize,
+}
+
+impl Lines {
+    pub(super) fn new(memory: &Memory) -> Self {
+        let mut text = String::new();
+        for bytes in memory.members.iter().filter_map(|member| member.to_bytes().ok()) {
+            STANDARD.encode_string(bytes, &mut text);
+            text.push('\n');
         }
+        for (id, last) in &memory.forgotten {
+            // Writing to a string cannot fail.
+            let _ = writeln!(text, "- {id} {last}");
+        }
+        Self { text: text.into(), members: memory.members.len() }
     }
-    for (id, last) in &memory.forgotten {
-        // Writing to a string cannot fail.
-        let _ = writeln!(lines, "- {id} {last}");
+
+    /// Returns the content of the file that is written at `now`.
+    pub(super) fn file(&self, now: SystemTime) -> String {
+        let lines = format!("{}\n{}", since_1970(now).as_secs_f64(), self.text);
+        format!("{}\n{lines}", checksum(lines.as_bytes()))
     }
-    format!("{}\n{lines}", checksum(lines.as_bytes()))
 }
 
 /// Returns what the file says at `now`. A damaged file says nothing, because a member that never
@@ -102,7 +114,7 @@ pub(super) mod tests {
             member.finding = Finding::Down;
         }
         let at = |ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
-        let text = text(&written, at(1_999));
+        let text = Lines::new(&written).file(at(1_999));
         let mut read = parse(&text, at(2_001)).expect("valid");
         let lasted = read.members.iter().map(|it| it.lasted.get().as_millis());
         assert_eq!(lasted.collect::<Vec<_>>(), [2, 0]);
@@ -115,7 +127,7 @@ pub(super) mod tests {
     #[test]
     fn a_damaged_file_says_nothing() {
         let now = SystemTime::UNIX_EPOCH;
-        let text = text(&memory(1), now);
+        let text = Lines::new(&memory(1)).file(now);
         assert!(parse(&text, now).is_some());
         for place in 0..text.len() {
             let mut bytes = text.clone().into_bytes();

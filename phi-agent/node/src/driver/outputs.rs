@@ -132,7 +132,7 @@ impl Outputs {
                     testimony.for_each(|it| self.inquiries.answer(report.subject, it));
                 }
                 Output::Persist { id, start } => self.keeper.save_start(id, start),
-                Output::Remember(memory) => self.keeper.save_memory(memory),
+                Output::Remember(memory) => self.keeper.save_memory(&memory),
                 Output::Stopped => self.stopped = true,
                 Output::Timeout(at) => {
                     self.next_timer = at;

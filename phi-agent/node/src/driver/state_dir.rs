@@ -198,8 +198,8 @@ impl StateDir {
     }
 
     /// Saves what the next process should know about the cluster.
-    pub(super) fn save_memory(&self, memory: &Memory) -> io::Result<()> {
-        let text = memory_file::text(memory, clock::wall_time(clock::now()));
+    pub(super) fn save_memory(&self, memory: &memory_file::Lines) -> io::Result<()> {
+        let text = memory.file(clock::wall_time(clock::now()));
         self.replace(MEMBERS_FILE, text.as_bytes())
     }
 
@@ -465,7 +465,7 @@ mod tests {
         let mut state_dir = StateDir::lock(dir.path()).expect("free");
         assert_eq!(state_dir.load_memory().expect("resources"), Memory::default());
         let memory = memory_file::tests::memory(40);
-        state_dir.save_memory(&memory).expect("writable");
+        state_dir.save_memory(&memory_file::Lines::new(&memory)).expect("writable");
         assert_eq!(state_dir.load_memory().expect("resources"), memory);
         fs::write(dir.path().join(MEMBERS_FILE), "10.0.0.1:7\nx\n").expect("writable");
         assert_eq!(state_dir.load_memory().expect("resources"), Memory::default());

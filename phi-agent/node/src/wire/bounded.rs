@@ -96,7 +96,7 @@ impl<Context> Decode<Context> for Name {
 
 /// The labels that an operator gives a member: up to 8 keys with values, 256 bytes in total.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Labels(Arc<BTreeMap<Name, String>>); // shared, because tables are copied often
+pub struct Labels(Arc<[(Name, String)]>); // sorted; shared, because tables are copied often
 
 /// The most labels of one member.
 pub const LABELS_MAX: usize = 8;
@@ -125,7 +125,7 @@ impl Labels {
         let dirty = |value: &String| value.chars().any(char::is_control);
         match labels.iter().find(|(_, value)| dirty(value)) {
             Some((key, _)) => Err(LabelsError::Control(key.clone())),
-            None => Ok(Self(Arc::new(labels))),
+            None => Ok(Self(labels.into_iter().collect())),
         }
     }
 
@@ -136,7 +136,7 @@ impl Labels {
     ///
     /// [`LabelsError`] if there is no room for one more label.
     pub fn ephemeral(self) -> Result<Self, LabelsError> {
-        let (mut labels, (key, value)) = (Arc::unwrap_or_clone(self.0), EPHEMERAL);
+        let (mut labels, (key, value)) = (BTreeMap::from_iter(self.0.to_vec()), EPHEMERAL);
         labels.extend(key.parse().map(|key| (key, value.to_owned())));
         Self::new(labels)
     }

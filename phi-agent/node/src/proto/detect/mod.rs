@@ -27,7 +27,7 @@ mod tests {
         let accusation =
             Accusation { subject: id(4), incarnation: FIRST, round: 1, grounds: Grounds::Silent };
         let states = [1, 1, 2, 3].map(|by| {
-            assert!(members.get(id(4)).expect("known").hearsay.is_none(), "no quorum yet");
+            assert!(members.get(id(4)).expect("known").hearsay().is_none(), "no quorum yet");
             assert_eq!(
                 accuse::on_accusation(from(by), &accusation, &mut members, &mut net),
                 Ok(())

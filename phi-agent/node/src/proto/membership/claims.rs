@@ -86,7 +86,7 @@ fn on_refutation_of_heard(
     net: &mut Transport,
 ) {
     let Some(mut member) = members.get_mut(id) else { return };
-    let before = member.hearsay.map(|hearsay| hearsay.state.incarnation);
+    let before = member.hearsay().map(|hearsay| hearsay.state.incarnation);
     if before.is_some_and(|before| claim.incarnation > before) {
         hearsay::end(&mut member, &mut net.cx);
     }

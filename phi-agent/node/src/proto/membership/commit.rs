@@ -96,7 +96,7 @@ impl Membership {
         net: &mut Transport,
     ) -> Option<Transition> {
         let origin = Origin { now: net.cx.now, waited: net.cx.waited, is_reported };
-        let was_open = self.get(id).is_some_and(|member| member.hearsay.is_some());
+        let was_open = self.get(id).is_some_and(|member| member.hearsay().is_some());
         let change = self.table.apply(id, claim, origin)?;
         if was_open && change.is_renewed() {
             self.refuted_at = net.cx.now;

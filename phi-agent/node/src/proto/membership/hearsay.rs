@@ -38,7 +38,7 @@ pub(crate) fn check(
     net: &mut Transport,
 ) -> bool {
     let Some(mut member) = members.get_mut(id) else { return false };
-    let (before, now) = (member.hearsay, net.cx.now);
+    let (before, now) = (member.hearsay(), net.cx.now);
     if before.is_some_and(|before| before.urgency >= urgency) {
         return false;
     }
@@ -76,7 +76,7 @@ pub(super) fn check_return(
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let refuted_at = members.refuted_at();
     let Some(mut member) = members.get_mut(id) else { return };
-    let Some(mut hearsay) = member.hearsay else { return };
+    let Some(mut hearsay) = member.hearsay() else { return };
     let has_answered = member.active_watch().is_some_and(|watch| {
         let hears = net.cx.since(watch.signs.last_heard_us());
         watch.signs.life().is_some_and(|life| life >= hearsay.since)
@@ -112,7 +112,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
 /// Sends one more question to `id`.
 fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(mut member) = members.get_mut(id) else { return };
-    let Some(hearsay) = member.hearsay_mut().as_mut() else { return };
+    let Some(hearsay) = member.hearsay_mut().as_deref_mut() else { return };
     (hearsay.asked, hearsay.waits_from) = (hearsay.asked + 1, net.cx.now);
     let hearsay = *hearsay;
     let due = due_at(&member, hearsay, net);
@@ -140,7 +140,7 @@ fn due_at(member: &Member, hearsay: Hearsay, net: &Transport) -> Timestamp {
 
 /// Records that the host of `id` has refused a datagram. So a verdict is true, however old it is.
 pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let held = members.get(id).and_then(|member| member.hearsay);
+    let held = members.get(id).and_then(|member| member.hearsay());
     if let Some(held) = held.filter(|held| held.state.liveness == Liveness::Down) {
         check(id, held.state, Urgency::Verdict, members, net);
     }
@@ -148,7 +148,7 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
 
 /// Records that `member` has answered a question that was sent at `asked`.
 pub(crate) fn on_answer(member: &mut MemberMut<'_>, asked: Timestamp, cx: &mut Context) {
-    if member.hearsay.is_some_and(|hearsay| asked >= hearsay.since) {
+    if member.hearsay().is_some_and(|hearsay| asked >= hearsay.since) {
         end(member, cx);
     }
 }
@@ -194,7 +194,7 @@ mod tests {
         let (mut members, mut net) = layers(3);
         net.cx.now = NOW.saturating_add(Duration::from_secs(1));
         check(id(1), State::down(FIRST), Urgency::Old, &mut members, &mut net);
-        while members.get(id(1)).is_some_and(|member| member.hearsay.is_some()) {
+        while members.get(id(1)).is_some_and(|member| member.hearsay().is_some()) {
             net.cx.now = net.cx.timers.next().expect("the claim is open");
             on_due(id(1), &mut members, &mut net);
         }

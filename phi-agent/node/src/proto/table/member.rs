@@ -73,8 +73,8 @@ pub struct Member {
     pub(crate) introduced: Timestamp,
     /// The accusations against it.
     pub(crate) jury: Jury,
-    /// What others say about it, while it can still answer.
-    pub(crate) hearsay: Option<Hearsay>,
+    /// What others say about it, while it can still answer. Like `word`, it is large and rare.
+    pub(super) hearsay: Option<Box<Hearsay>>,
     /// Since when it is in this other state, according to others.
     pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
     /// Questions that its host has not refused, since the member is down.
@@ -84,7 +84,7 @@ pub struct Member {
     /// Another process wants to take its place.
     pub(super) contest: Option<Contest>,
     /// What the last other member said about it.
-    word: Option<(State, NodeId)>,
+    word: Option<Box<(State, NodeId)>>,
 }
 
 impl Member {
@@ -267,7 +267,7 @@ impl Member {
 
     /// Records what `teller` says about the member. Returns what two others agree on.
     pub(crate) fn hear_say(&mut self, claim: State, teller: NodeId) -> Option<State> {
-        let (before, other) = self.word.replace((claim, teller))?;
+        let (before, other) = *self.word.replace(Box::new((claim, teller)))?;
         let incarnation = before.incarnation.min(claim.incarnation);
         (other != teller && before.liveness == claim.liveness)
             .then_some(State { incarnation, ..claim })
@@ -275,7 +275,12 @@ impl Member {
 
     /// Returns whether the last word about the member was this one.
     pub(crate) fn was_said(&self, claim: State, teller: NodeId) -> bool {
-        self.word == Some((claim, teller))
+        self.word.as_deref() == Some(&(claim, teller))
+    }
+
+    /// Returns what others say about the member, while it can still answer.
+    pub(crate) fn hearsay(&self) -> Option<Hearsay> {
+        self.hearsay.as_deref().copied()
     }
 
     /// Keeps what others have said about the member since `arrived`, while it can answer.
@@ -284,7 +289,7 @@ impl Member {
         let since =
             self.told_since(hearsay.state).unwrap_or(Age { was: Duration::ZERO, then: arrived });
         self.told_since = Some((incarnation, liveness, since));
-        self.hearsay = Some(hearsay);
+        self.hearsay = Some(Box::new(hearsay));
     }
 
     /// Returns since when the member is in `state`, if others have said so.

@@ -41,7 +41,7 @@ impl MemberMut<'_> {
         addr_mut => addr: SocketAddr,
         advertises_mut => advertises: bool,
         cause_mut => cause: Option<Cause>,
-        hearsay_mut => hearsay: Option<Hearsay>,
+        hearsay_mut => hearsay: Option<Box<Hearsay>>,
         is_confirmed_mut => is_confirmed: bool,
         is_translated_mut => is_translated: bool,
         jury_mut => jury: Jury,
