@@ -118,9 +118,19 @@ pub(crate) struct Chunk {
 impl Content {
     /// Returns whether it says only what its agent is. Such a record is never urgent.
     pub(crate) const fn is_bare(&self) -> bool {
-        self.labels.is_none()
-            && self.services.is_empty()
-            && self.checks.is_empty()
+        self.labels.is_none() && self.services.is_empty() && self.has_no_evidence()
+    }
+
+    /// Returns whether no alarm and no verdict can wait for it.
+    pub(crate) fn is_calm(&self) -> bool {
+        use ServiceReason::{AgentRestarted, Alive, Starting};
+        self.services.iter().all(|it| matches!(it.reason, Alive | Starting | AgentRestarted))
+            && self.has_no_evidence()
+    }
+
+    /// Returns whether it says nothing about hosts, links or maintenance.
+    const fn has_no_evidence(&self) -> bool {
+        self.checks.is_empty()
             && self.trials.is_empty()
             && self.asks.is_empty()
             && self.complaints.is_empty()

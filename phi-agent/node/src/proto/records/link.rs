@@ -6,7 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::chunks;
-use super::store::Store;
+use super::store::{Record, Store};
 use crate::ident::{NodeId, SessionId};
 use crate::proto::send::{Transport, messages, records};
 use crate::proto::table::Table;
@@ -15,6 +15,8 @@ use crate::wire::record::{self, Chunk, Packet};
 
 /// The first wait for an acknowledgement, next to the round trip. Later waits are multiples.
 const RETRY: Duration = Duration::from_millis(25);
+/// After any news, calm records wait so long and then go together. Each restart writes several.
+const BATCH: Duration = Duration::from_millis(250);
 /// How often news is sent. After that, it is left to repair.
 const SENDS_MAX: u32 = 8;
 /// The longest pause between two attempts at repair, in intervals.
@@ -30,6 +32,8 @@ pub(super) struct Link {
     /// The attempts at repair since the last progress, and when the last one was.
     attempts: (u32, Timestamp),
     unsent: BTreeSet<NodeId>,
+    /// Until then, unsent records wait if all are calm.
+    batch_at: Timestamp,
     unacked: BTreeSet<NodeId>,
     /// How often the unacknowledged news was sent, and when it is due again.
     sends: (u32, Timestamp),
@@ -52,6 +56,7 @@ impl Link {
             agreement: Agreement::Unknown,
             attempts: (0, Timestamp::ORIGIN),
             unsent: BTreeSet::new(),
+            batch_at: Timestamp::ORIGIN,
             unacked: BTreeSet::new(),
             sends: (0, Timestamp::ORIGIN),
         }
@@ -104,12 +109,16 @@ impl Link {
         self.is_capable && !self.unsent.contains(&owner) && !self.unacked.contains(&owner)
     }
 
-    /// Sends the news that is due. Returns when to repeat it.
+    /// Sends the news that is due. Returns when to call again.
     pub(super) fn flush(&mut self, store: &Store, table: &Table, net: &mut Transport) -> Timestamp {
         if !self.is_capable {
             return Timestamp::MAX;
         }
-        let (mut due, now) = (std::mem::take(&mut self.unsent), net.cx.now);
+        let (mut due, now) = (BTreeSet::new(), net.cx.now);
+        let is_due = |it: &Record| now >= self.batch_at || !it.body.content.is_calm();
+        if self.unsent.iter().any(|id| store.get(*id).is_none_or(is_due)) {
+            (due, self.batch_at) = (std::mem::take(&mut self.unsent), now.saturating_add(BATCH));
+        }
         if now >= self.sends.1 && self.sends.0 >= SENDS_MAX {
             self.unacked.clear();
         }
@@ -126,7 +135,9 @@ impl Link {
             records::send_within_budget(self.id, &packet, table, net);
         }
         self.unacked.append(&mut due);
-        if self.unacked.is_empty() { Timestamp::MAX } else { self.sends.1 }
+        let retry_at = (!self.unacked.is_empty()).then_some(self.sends.1);
+        let batch_at = (!self.unsent.is_empty()).then_some(self.batch_at);
+        retry_at.into_iter().chain(batch_at).min().unwrap_or(Timestamp::MAX)
     }
 
     /// Returns when repair is due. News that is on its way comes first.
@@ -150,15 +161,22 @@ impl Link {
             messages::send(self.id, Message::Query(offer), table, net);
         } else if !self.must_pull(store) {
             records::send(self.id, &Packet { asks: true, ..summary(store) }, table, net);
-        } else if records::begin_pull(self.id, net) {
-            let pull = Some(store.filter(net.cx.rng.next()));
-            records::send(self.id, &Packet { pull, ..summary(store) }, table, net);
-        } else {
+        } else if !pull(self.id, store, table, net) {
             return;
         }
         self.agreement = Agreement::Unknown;
         self.attempts = (self.attempts.0.saturating_add(1), net.cx.now);
     }
+}
+
+/// Asks `id` for the records that are missing here. Returns whether the budget allowed that.
+pub(super) fn pull(id: NodeId, store: &Store, table: &Table, net: &mut Transport) -> bool {
+    let may = records::begin_pull(id, net);
+    if may {
+        let pull = Some(store.filter(net.cx.rng.next()));
+        records::send(id, &Packet { pull, ..summary(store) }, table, net);
+    }
+    may
 }
 
 /// Returns a packet that has only the digest.

@@ -2,7 +2,7 @@
 
 use phi_core::Timestamp;
 
-use super::link::{carrying, summary};
+use super::link::{carrying, pull, summary};
 use super::rover::Answer;
 use super::{Records, chunks};
 use crate::ident::NodeId;
@@ -67,10 +67,7 @@ impl Records {
                 let news = Packet { is_news: true, ..carrying(chunks, &self.store, now) };
                 records::send_within_budget(peer, &news, table, net);
             }
-            if records::begin_pull(peer, net) {
-                let pull = Some(self.store.filter(net.cx.rng.next()));
-                records::send(peer, &Packet { pull, ..summary(&self.store) }, table, net);
-            }
+            pull(peer, &self.store, table, net);
         }
     }
 }

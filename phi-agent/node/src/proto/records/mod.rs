@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! offer    a ── Query("records") ──▶ b   b sends its digest; an older agent sends a Report
-//! news     a ── record ────────────▶ b   at once, until b acknowledges it; b passes it on
+//! news     a ── record ────────────▶ b   soon, until b acknowledges it; b passes it on
 //! repair   a ── Bloom filter ──────▶ b   while the digests differ; b sends what a lacks
 //! ```
 //!

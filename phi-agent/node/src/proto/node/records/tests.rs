@@ -147,6 +147,24 @@ fn the_longest_record_arrives_at_once_and_despite_loss() {
 }
 
 #[test]
+fn calm_records_go_together_and_a_failure_does_not_wait() {
+    let mut net = Net::new(12, |_| true);
+    net.report(1, Reason::Starting);
+    net.run(10_000);
+    net.report(1, Reason::Alive);
+    assert!(net.run(10) > 0);
+    for count in 2..=4 {
+        net.report(count, Reason::Alive);
+        assert_eq!(net.run(10), 0);
+    }
+    net.run(250);
+    net.assert_all_see(4, Reason::Alive);
+    net.report(4, Reason::Killed);
+    net.run(0);
+    net.assert_all_see(4, Reason::Killed);
+}
+
+#[test]
 fn versions_cost_nothing_when_idle_and_little_at_a_restart() {
     let mut net = Net::new(32, |_| true);
     assert!((1..=32).all(|number| net.knowing_version_of(number) == 32));
