@@ -5,10 +5,10 @@ use super::gossip::News;
 use super::messages::{self, LIST_BYTES};
 use super::transport::Transport;
 use crate::ident::NodeId;
-use crate::proto::context::Timer;
+use crate::proto::context::{Context, Timer};
 use crate::proto::pace;
-use crate::proto::table::Table;
-use crate::wire::{Rumor, Span, fit_rumors};
+use crate::proto::table::{Member, Table};
+use crate::wire::{Rumor, fit_rumors};
 
 /// Sends all news of this input to the neighbours, around broken links, and to some of the members
 /// that are just back. No member gets its own news back.
@@ -49,20 +49,24 @@ pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
 pub(crate) fn announce(table: &Table, net: &mut Transport) {
     for (id, sources) in net.gossip.take_newcomers(net.cx.after(pace::ANNOUNCE_SPACING)) {
         let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
-        let is_old = member.runs_for(net.cx.now).is_some_and(|it| !net.cx.is_new(it));
-        if is_old && net.cx.is_new(net.cx.runs_for().get()) {
-            continue; // it is news only to this node
+        if is_known_anyway(member, table, &net.cx) {
+            continue;
         }
         let rumor = Rumor::Presence(Box::new(member.presence(net.cx.now)));
         net.gossip.tell(News { rumor, sources }, net.cx.after(pace::RUMOR_AGE));
     }
 }
 
-/// Records that `id` has begun the handshake. A new process greets all members by itself, so an
-/// announcement is faster only in a large cluster.
-pub(crate) fn on_greeted(id: NodeId, runs_for: Span, table: &Table, net: &mut Transport) {
-    if net.cx.is_new(runs_for.get()) && table.len() < addresses::REPAIR_MAX {
-        net.gossip.withdraw(id);
+/// Returns whether the others learn of `member` as soon without an announcement.
+fn is_known_anyway(member: &Member, table: &Table, cx: &Context) -> bool {
+    match member.runs_for(cx.now) {
+        // A new process greets all members by itself, and in a small cluster at once.
+        Some(time) if cx.is_new(time) => {
+            member.is_met() && member.placed.refutation == 0 && table.len() < addresses::REPAIR_MAX
+        }
+        // It is news only to this node.
+        Some(_) => cx.is_new(cx.runs_for().get()),
+        None => false,
     }
 }
 

@@ -90,11 +90,6 @@ impl Broadcasts {
         is_first.then_some(self.announce_from)
     }
 
-    /// Takes `id` out of the next announcement.
-    pub(crate) fn withdraw(&mut self, id: NodeId) {
-        self.newcomers.remove(&id);
-    }
-
     /// Records that `source` needs no announcement of `id`.
     pub(crate) fn on_known(&mut self, id: NodeId, source: NodeId) {
         if let Some(sources) = self.newcomers.get_mut(&id).filter(|it| it.len() < SOURCES_MAX) {

@@ -15,9 +15,7 @@ use crate::proto::config::Safeguard;
 use crate::proto::pace;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
-use crate::wire::{
-    Digest, Finding, Message, PRESENCES_MAX, Page, Presence, Pull, Welcome, fit_page,
-};
+use crate::wire::{Digest, Finding, Message, PRESENCES_MAX, Page, Presence, Pull, fit_page};
 
 /// Returns the most pages that answer one pull. The rest comes with the next pull. A newcomer
 /// needs each entry twice, and pauses for each that it knows. So large tables get more.
@@ -151,12 +149,9 @@ pub(crate) fn on_agreement(net: &mut Transport) {
 }
 
 /// Lets a newcomer learn the whole table now, not one heartbeat later.
-pub(crate) fn on_welcome(welcome: &Welcome, is_seed: bool, table: &Table, net: &mut Transport) {
-    let id = welcome.identity.id;
+pub(crate) fn on_welcome(id: NodeId, is_seed: bool, net: &mut Transport) {
     // A seed may know another part of the cluster. With all others, heartbeats show differences.
-    let is_news = net.pulls.is_unread(id)
-        || is_seed && welcome.table != table.digest(net.cx.me.incarnation());
-    if is_news && net.cx.has(Safeguard::HelloPull) {
+    if (is_seed || net.pulls.is_unread(id)) && net.cx.has(Safeguard::HelloPull) {
         pull(id, net);
     }
 }

@@ -27,12 +27,13 @@ use crate::ident::NodeId;
 use crate::proto::detect::{duties, heartbeat};
 use crate::proto::membership::{Membership, claims, refute};
 use crate::proto::pace;
-use crate::proto::send::{Limit, Transport, broadcast, greet, messages, sync};
+use crate::proto::send::{Limit, Transport, greet, messages, sync};
 use crate::proto::state::{STARTS_MAX, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Passes, Table};
 use crate::wire::{
-    Challenge, Identity, Join, Message, Pass, Presence, Refusal, Refused, SEAL_BYTES, Span, Welcome,
+    Challenge, Digest, Identity, Join, Message, Pass, Presence, Refusal, Refused, SEAL_BYTES, Span,
+    Welcome,
 };
 
 /// The length of a challenge in plaintext (bytes): header and proof.
@@ -137,11 +138,10 @@ pub(crate) fn on_join(
         runs_for: net.cx.runs_for(),
         accused: members.get(id).and_then(Member::accused).or(before),
         seen_at: members.get(id).map_or(from.addr, Member::host),
-        table: members.digest(net.cx.me.incarnation()),
+        table: Digest::default(),
     };
     from.answer(Message::Welcome(welcome), &mut net.cx);
     if accepted == Ok(true) {
-        broadcast::on_greeted(id, join.runs_for, members, net);
         messages::tell_forgotten(id, members, net);
     }
     Ok(())
@@ -223,7 +223,7 @@ pub(crate) fn on_welcome(
     if members.get(id).and_then(Member::accused).is_some() {
         claims::notify(id, pace::NOTICE_SPACING, members, net);
     }
-    sync::on_welcome(welcome, is_seed, members, net);
+    sync::on_welcome(id, is_seed, net);
     Ok(())
 }
 
