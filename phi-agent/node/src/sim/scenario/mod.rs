@@ -83,7 +83,7 @@ pub(super) enum Draw {
     Services,
 }
 
-/// The limits that checkers apply. `docs/simulator.md` gives the reasons for the defaults.
+/// The limits that checkers apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Bounds {
