@@ -32,7 +32,7 @@ complete -c phi -n "__fish_phi_needs_command" -f -a "status" -d 'Say whether all
 complete -c phi -n "__fish_phi_needs_command" -f -a "members" -d 'List all members, the troubled ones first'
 complete -c phi -n "__fish_phi_needs_command" -f -a "services" -d 'List the services of all members, the troubled ones first'
 complete -c phi -n "__fish_phi_needs_command" -f -a "beat" -d 'Report a service on this host: a process, a check or one heartbeat'
-complete -c phi -n "__fish_phi_needs_command" -f -a "wait" -d 'Wait until a host or a service is up or down, for a script that acts on it'
+complete -c phi -n "__fish_phi_needs_command" -f -a "wait" -d 'Wait until a host or a service is up, down or has failed, for a script that acts on it'
 complete -c phi -n "__fish_phi_needs_command" -f -a "events" -d 'Say what happened, and why'
 complete -c phi -n "__fish_phi_needs_command" -f -a "watch" -d 'Show φ of one member or of all, live'
 complete -c phi -n "__fish_phi_needs_command" -f -a "web" -d 'Show the cluster on a live page in the browser'
@@ -122,7 +122,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l seed -d 'Address of an a
 complete -c phi -n "__fish_phi_using_subcommand run" -l name -d 'Name of this agent, up to 253 characters [default: the host name]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l cluster -d 'Cluster; agents of other clusters are refused [default: phi]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l label -d 'Label that all members see; repeat the flag for more, up to 8' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name seals [default: /etc/phi/keys.d]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand run" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name encrypts [default: /etc/phi/keys.d]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l state-dir -d 'Directory for the identity of this agent [default: /var/lib/phi for root, else ~/.local/state/phi]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l socket -d 'Socket for local commands such as `members` [default: /run/phi/phi.sock for root, else in the user\'s runtime directory]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l socket-group -d 'Group of users that may ask the agent, next to its own group' -r
@@ -150,8 +150,8 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l host-check -d 'Ask the h
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand run" -l trust-refusals -d 'Take ICMP "port unreachable" for a crash. Turn it off on all hosts if firewalls reject for a moment [default: true]' -r -f -a "true\t''
 false\t''"
-complete -c phi -n "__fish_phi_using_subcommand run" -l normal-loss -d 'The loss of a link that is no finding, from 0.01% to 10% [default: 0.1%]' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l roving-probes -d 'Probe a member that is no neighbour every ten intervals, to find cuts that heartbeats do not show [default: true]' -r -f -a "true\t''
+complete -c phi -n "__fish_phi_using_subcommand run" -l normal-loss -d 'Packet loss that is normal and causes no finding, from 0.01% to 10% [default: 0.1%]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l roving-probes -d 'Probe one non-neighbour every ten intervals, to find cuts that heartbeats do not show [default: true]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand run" -l insecure-plaintext -d 'Listen beyond loopback, although messages can be forged' -r -f -a "true\t''
 false\t''"
@@ -167,7 +167,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l seed -d 'Addres
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l name -d 'Name of this agent, up to 253 characters [default: the host name]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l cluster -d 'Cluster; agents of other clusters are refused [default: phi]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l label -d 'Label that all members see; repeat the flag for more, up to 8' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name seals [default: /etc/phi/keys.d]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name encrypts [default: /etc/phi/keys.d]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l state-dir -d 'Directory for the identity of this agent [default: /var/lib/phi for root, else ~/.local/state/phi]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket -d 'Socket for local commands such as `members` [default: /run/phi/phi.sock for root, else in the user\'s runtime directory]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket-group -d 'Group of users that may ask the agent, next to its own group' -r
@@ -195,8 +195,8 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l host-check -d '
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l trust-refusals -d 'Take ICMP "port unreachable" for a crash. Turn it off on all hosts if firewalls reject for a moment [default: true]' -r -f -a "true\t''
 false\t''"
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l normal-loss -d 'The loss of a link that is no finding, from 0.01% to 10% [default: 0.1%]' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l roving-probes -d 'Probe a member that is no neighbour every ten intervals, to find cuts that heartbeats do not show [default: true]' -r -f -a "true\t''
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l normal-loss -d 'Packet loss that is normal and causes no finding, from 0.01% to 10% [default: 0.1%]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l roving-probes -d 'Probe one non-neighbour every ten intervals, to find cuts that heartbeats do not show [default: true]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l insecure-plaintext -d 'Listen beyond loopback, although messages can be forged' -r -f -a "true\t''
 false\t''"
@@ -238,7 +238,7 @@ complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcom
 complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, the troubled ones first'
 complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "services" -d 'List the services of all members, the troubled ones first'
 complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "beat" -d 'Report a service on this host: a process, a check or one heartbeat'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "wait" -d 'Wait until a host or a service is up or down, for a script that acts on it'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "wait" -d 'Wait until a host or a service is up, down or has failed, for a script that acts on it'
 complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Say what happened, and why'
 complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show φ of one member or of all, live'
 complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "web" -d 'Show the cluster on a live page in the browser'

@@ -694,7 +694,7 @@ fn the_next_steps_are_shown_without_an_agent() {
     }
     let (code, help, _) = outcome(&["--help"]);
     assert!(code == 0 && help.contains("phi status db3"), "{help}");
-    assert!(!help.contains("simulate") && !help.contains("trace"), "{help}");
+    assert!(help.contains("simulate") && help.contains("trace"), "{help}");
 }
 
 /// Goal: without an agent, client commands print one clear line, and end with exit code 69.

@@ -78,7 +78,7 @@ enum Command {
     Services(services::ServicesArgs),
     /// Report a service on this host: a process, a check or one heartbeat
     Beat(beat::BeatArgs),
-    /// Wait until a host or a service is up or down, for a script that acts on it
+    /// Wait until a host or a service is up, down or has failed, for a script that acts on it
     Wait(wait::WaitArgs),
     /// Say what happened, and why
     Events(events::EventsArgs),
@@ -97,13 +97,11 @@ enum Command {
     /// Check the settings, and print each value with its origin
     CheckConfig(check_config::CheckConfigArgs),
     /// Record when the heartbeats of a member arrive, for `phi-bench`
-    #[command(hide = true)]
     Trace(trace::TraceArgs),
     /// Run five agents on this machine, let some fail, and show who notices
     Demo(demo::DemoArgs),
     /// Simulate a cluster with faults, and check its promises
     #[cfg(feature = "sim")]
-    #[command(hide = true)]
     Simulate(simulate::SimulateArgs),
 }
 

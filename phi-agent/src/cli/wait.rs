@@ -62,7 +62,7 @@ Examples:
   phi wait --majority --timeout 0s
 
 /SERVICE is up if one instance is up, and down only if all are down or have ended. It has failed if
-all are, and the one that was up last has failed.
+it is down, and the instance that was up last has failed.
 
 Warning: a service is also down after a planned end, or if only `phi beat` is lost, and a host if
 only its agent is. To fail over, wait for `failed`. Failed is not fenced.

@@ -82,7 +82,7 @@ layer! {
         #[serde(default, with = "labels::as_table", skip_serializing_if = "Option::is_none")]
         pub labels: Option<Vec<Label>>,
 
-        /// Folder with the keys of the cluster: all are accepted, and the last by name seals
+        /// Folder with the keys of the cluster: all are accepted, and the last by name encrypts
         /// [default: /etc/phi/keys.d]
         #[arg(long, value_name = "DIR")]
         pub keys: Option<PathBuf>,
@@ -180,12 +180,12 @@ layer! {
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub trust_refusals: Option<bool>,
 
-        /// The loss of a link that is no finding, from 0.01% to 10% [default: 0.1%]
+        /// Packet loss that is normal and causes no finding, from 0.01% to 10% [default: 0.1%]
         #[arg(long, value_name = "PERCENT")]
         pub normal_loss: Option<Loss>,
 
-        /// Probe a member that is no neighbour every ten intervals, to find cuts that heartbeats
-        /// do not show [default: true]
+        /// Probe one non-neighbour every ten intervals, to find cuts that heartbeats do not show
+        /// [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub roving_probes: Option<bool>,
