@@ -2,6 +2,11 @@
 
 use std::process::ExitCode;
 
+/// The allocator of musl takes a sixth of a busy agent's processor time.
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
+
 fn main() -> ExitCode {
     phi_agent::cli::main()
 }

@@ -1,9 +1,11 @@
 //! The only place that calls bincode: it encodes bodies, and limits what decoding may allocate.
 //!
 //! bincode is not developed any more. Its format is small and documented. If it must go, another
-//! crate for the same format, or 200 lines, can replace it behind these two functions.
+//! crate for the same format, or 200 lines, can replace it behind these functions.
 
 use bincode::config::{Configuration, Limit, LittleEndian, Varint};
+use bincode::enc::write::{SizeWriter, Writer};
+use bincode::error::EncodeError;
 use bincode::{Decode, Encode};
 use thiserror::Error;
 
@@ -20,7 +22,29 @@ const FORMAT: Configuration<LittleEndian, Varint, Limit<DECODED_BYTES_MAX>> =
 ///
 /// [`EncodeBodyError`] if it is longer than any body may be.
 pub(super) fn encode(body: &impl Encode) -> Result<Vec<u8>, EncodeBodyError> {
-    bincode::encode_to_vec(body, FORMAT).map_err(|_| EncodeBodyError)
+    let mut bytes = Bytes(Vec::with_capacity(len(body)?));
+    bincode::encode_into_writer(body, &mut bytes, FORMAT).map_err(|_| EncodeBodyError)?;
+    Ok(bytes.0)
+}
+
+/// Returns the length that [`encode`] would return, with the same errors.
+pub(super) fn len(body: &impl Encode) -> Result<usize, EncodeBodyError> {
+    let mut size = SizeWriter::default();
+    bincode::encode_into_writer(body, &mut size, FORMAT).map_err(|_| EncodeBodyError)?;
+    Ok(size.bytes_written)
+}
+
+/// Collects a body. Most writes have one byte, and the `memcpy` of musl is slow for those.
+struct Bytes(Vec<u8>);
+
+impl Writer for Bytes {
+    fn write(&mut self, bytes: &[u8]) -> Result<(), EncodeError> {
+        match bytes {
+            [byte] => self.0.push(*byte),
+            _ => self.0.extend_from_slice(bytes),
+        }
+        Ok(())
+    }
 }
 
 /// Decodes a body from all of `bytes`.

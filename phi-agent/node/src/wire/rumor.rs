@@ -254,7 +254,7 @@ impl Rumor {
     /// Returns its length on the wire (bytes).
     #[must_use]
     pub fn wire_len(&self) -> usize {
-        body::encode(self).map_or(usize::MAX, |bytes| bytes.len())
+        body::len(self).unwrap_or(usize::MAX)
     }
 }
 
@@ -272,7 +272,7 @@ pub fn fit_rumors<'a>(rumors: impl IntoIterator<Item = &'a Rumor>, bytes: usize)
 pub fn fit_page(members: &[Presence], bytes: usize) -> (List<Presence, PRESENCES_MAX>, usize) {
     let mut left = bytes;
     let fits = |member: &&Presence| {
-        let len = body::encode(*member).map_or(usize::MAX, |bytes| bytes.len());
+        let len = body::len(*member).unwrap_or(usize::MAX);
         let rest = left.checked_sub(len);
         left = rest.unwrap_or(left);
         rest.is_some()

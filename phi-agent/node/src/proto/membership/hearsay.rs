@@ -140,7 +140,7 @@ fn due_at(member: &Member, hearsay: Hearsay, net: &Transport) -> Timestamp {
 
 /// Records that the host of `id` has refused a datagram. So a verdict is true, however old it is.
 pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let held = members.get(id).and_then(|member| member.hearsay());
+    let held = members.get(id).and_then(Member::hearsay);
     if let Some(held) = held.filter(|held| held.state.liveness == Liveness::Down) {
         check(id, held.state, Urgency::Verdict, members, net);
     }

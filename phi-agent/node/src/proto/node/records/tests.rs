@@ -149,16 +149,19 @@ fn the_longest_record_arrives_at_once_and_despite_loss() {
 #[test]
 fn calm_records_go_together_and_a_failure_does_not_wait() {
     let mut net = Net::new(12, |_| true);
-    net.report(1, Reason::Starting);
-    net.run(10_000);
-    net.report(1, Reason::Alive);
-    assert!(net.run(10) > 0);
-    for count in 2..=4 {
-        net.report(count, Reason::Alive);
-        assert_eq!(net.run(10), 0);
-    }
-    net.run(250);
-    net.assert_all_see(4, Reason::Alive);
+    let mut burst = |reason| {
+        net.run(10_000);
+        let mut bytes = 0;
+        for count in 1..=6 {
+            net.report(count, reason);
+            bytes += net.run(10);
+        }
+        bytes += net.run(250);
+        net.assert_all_see(6, reason);
+        bytes
+    };
+    let (urgent, calm) = (burst(Reason::Failed), burst(Reason::Alive));
+    assert!(3 * calm < 2 * urgent, "{calm} and {urgent} bytes");
     net.report(4, Reason::Killed);
     net.run(0);
     net.assert_all_see(4, Reason::Killed);
