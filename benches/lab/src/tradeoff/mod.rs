@@ -36,7 +36,8 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with_all = ["agents", "reps", "phi_agent"])]
     redraw: bool,
     /// The number of hosts that die for each point, each in a new cluster
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 3)]
+    #[arg(value_parser = value_parser!(u32).range(1..))]
     reps: u32,
     /// The program phi [default: in the folder of this program]
     #[arg(long = "agent", value_name = "PATH")]
