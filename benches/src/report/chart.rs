@@ -1,6 +1,6 @@
 //! A picture as data: lines, marks and axes in pixels. The template `chart.html` turns it into SVG.
 //!
-//! [`scatter`](super::scatter) decides what to draw.
+//! The caller decides what to draw.
 
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;

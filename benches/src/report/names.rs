@@ -1,6 +1,6 @@
 //! Places the name of a line next to it, where it covers as little as possible.
 //!
-//! [`scatter`](super::scatter) decides which lines have names.
+//! The caller decides which lines have names.
 
 use super::chart::{Frame, Word};
 
