@@ -263,6 +263,12 @@ impl Membership {
         self.table.get_mut(id)
     }
 
+    /// Records that others reach `id` at `addr`, and reports a move. Returns whether it was one.
+    pub(crate) fn relist(&mut self, id: NodeId, addr: SocketAddr, cx: &mut Context) -> bool {
+        let moved = self.table.relist(id, addr).zip(self.table.get(id));
+        moved.inspect(|&(from, member)| cx.emit(member, Change::Moved { from })).is_some()
+    }
+
     pub(crate) fn watch_mut(&mut self, id: NodeId) -> Option<&mut Watch> {
         self.table.watch_mut(id)
     }

@@ -11,7 +11,6 @@ use super::witnesses::Support;
 use super::{claims, evidence, forget, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::io::Change;
 use crate::proto::pace;
 use crate::proto::send::{Limit, Purpose, Transport, greet, messages, sync};
 use crate::proto::state::{Liveness, STARTS_MAX, State};
@@ -174,10 +173,7 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
     *member.may_have_moved_mut() |= member.source != presence.addr;
     if from.id == id {
         *member.placed_mut() = presence.placed;
-        let from = std::mem::replace(member.addr_mut(), presence.addr);
-        if from != presence.addr {
-            net.cx.emit(&member, Change::Moved { from });
-        }
+        members.relist(id, presence.addr, &mut net.cx);
         net.announce(id, None);
     } else if !member.is_observed() {
         visit(presence.addr, members, net); // if it is there, it will prove it

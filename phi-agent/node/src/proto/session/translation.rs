@@ -22,7 +22,6 @@ use phi_core::Timestamp;
 
 use super::peer::Stranger;
 use crate::ident::NodeId;
-use crate::proto::io::Change;
 use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Member, Table};
@@ -150,9 +149,7 @@ impl Translations {
 fn list_at(addr: SocketAddr, id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(mut member) = members.get_mut(id) else { return };
     *member.is_translated_mut() = addr != member.source;
-    let from = std::mem::replace(member.addr_mut(), addr);
-    if from != addr {
-        net.cx.emit(&member, Change::Moved { from });
+    if members.relist(id, addr, &mut net.cx) {
         members.request_saving();
     }
 }

@@ -15,6 +15,8 @@ pub(super) struct Entries {
     by_session: BTreeMap<SessionId, NodeId>,
     by_name: BTreeSet<(Name, NodeId)>,
     by_source: BTreeSet<(SocketAddr, NodeId)>,
+    /// The few members whose address differs from their source.
+    by_other_addr: BTreeSet<(SocketAddr, NodeId)>,
     /// The number of members in each state.
     counts: BTreeMap<Liveness, usize>,
     len_max: usize,
@@ -32,6 +34,7 @@ impl Entries {
             by_session,
             by_name,
             by_source: BTreeSet::new(),
+            by_other_addr: BTreeSet::new(),
             counts: BTreeMap::new(),
             len_max,
         }
@@ -71,6 +74,7 @@ impl Entries {
         self.by_session.insert(member.session, member.id);
         self.by_name.insert((member.name.clone(), member.id));
         self.by_source.insert((member.source, member.id));
+        self.by_other_addr.extend(other_addr(&member));
         self.recount(None, Some(member.state.liveness));
         self.by_id.insert(member.id, Box::new(member));
         Ok(gone)
@@ -81,6 +85,7 @@ impl Entries {
         if let Some(old) = self.by_id.remove(&id) {
             self.by_session.remove(&old.session);
             self.by_source.remove(&(old.source, id));
+            self.by_other_addr.remove(&(old.addr, id));
             self.recount(Some(old.state.liveness), None);
             self.by_name.remove(&(old.name, old.id));
         }
@@ -95,11 +100,20 @@ impl Entries {
         self.by_session.insert(session, id);
     }
 
-    /// Records that the datagrams of `id` come from `source`.
-    pub(super) fn set_source(&mut self, id: NodeId, source: SocketAddr) {
+    /// Records that others reach `id` at `addr`, and that its datagrams come from `source`.
+    pub(super) fn set_place(&mut self, id: NodeId, addr: SocketAddr, source: SocketAddr) {
         let Some(member) = self.by_id.get_mut(&id) else { return };
+        self.by_other_addr.remove(&(std::mem::replace(&mut member.addr, addr), id));
         self.by_source.remove(&(std::mem::replace(&mut member.source, source), id));
+        self.by_other_addr.extend(other_addr(member));
         self.by_source.insert((source, id));
+    }
+
+    /// Returns the members that others reach at `addr`.
+    pub(super) fn listed_at(&self, addr: SocketAddr) -> impl Iterator<Item = &Member> {
+        let there = (addr, NodeId::from_bits(0))..=(addr, NodeId::from_bits(u128::MAX));
+        let there = self.by_source.range(there.clone()).chain(self.by_other_addr.range(there));
+        there.filter_map(|(_, id)| self.get(*id)).filter(move |member| member.addr == addr)
     }
 
     /// Returns the members in order of their source addresses, from `first` on.
@@ -158,4 +172,8 @@ impl Entries {
         gone.min_by_key(|member| (Reverse(member.state.liveness), member.since))
             .map(|member| member.id)
     }
+}
+
+fn other_addr(member: &Member) -> Option<(SocketAddr, NodeId)> {
+    (member.addr != member.source).then_some((member.addr, member.id))
 }

@@ -1,6 +1,5 @@
 //! What the layers may change in a member.
 
-use std::net::SocketAddr;
 use std::ops::Deref;
 
 use phi_core::Timestamp;
@@ -18,7 +17,7 @@ use crate::wire::{Cause, Labels, Presence};
 /// A member in the table. All its fields can be read, but only those below can be written.
 ///
 /// The indexes, the rings and the digest depend on the others, such as its state, name, session and
-/// source. They change only through the table.
+/// addresses. They change only through the table.
 #[derive(Debug)]
 pub(crate) struct MemberMut<'a>(pub(super) &'a mut Member);
 
@@ -38,7 +37,6 @@ macro_rules! writable {
 
 impl MemberMut<'_> {
     writable! {
-        addr_mut => addr: SocketAddr,
         advertises_mut => advertises: bool,
         cause_mut => cause: Option<Cause>,
         hearsay_mut => hearsay: Option<Box<Hearsay>>,

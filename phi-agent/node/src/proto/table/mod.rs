@@ -274,8 +274,8 @@ impl Table {
 
     /// Returns the member that a check of the host at `addr` is about.
     pub(crate) fn on_host(&self, addr: SocketAddr) -> Option<NodeId> {
-        let translated = self.iter().find(|member| member.is_translated && member.addr == addr);
-        let translated = translated.map(|member| member.id);
+        let translated = self.entries.listed_at(addr).filter(|member| member.is_translated);
+        let translated = translated.map(|member| member.id).min();
         translated.filter(|id| self.is_present(*id)).or_else(|| self.at(addr)).or(translated)
     }
 
@@ -296,8 +296,8 @@ impl Table {
 
     /// Returns whether a member that is present has proved that it is at `addr`.
     pub(crate) fn is_met_at(&self, addr: SocketAddr) -> bool {
-        self.all_at(addr).any(|member| member.is_present() && member.is_met())
-            || self.met().any(|member| member.addr == addr)
+        let mut there = self.all_at(addr).chain(self.entries.listed_at(addr));
+        there.any(|member| member.is_present() && member.is_met())
     }
 
     /// Returns the observers of `subject`. The subject watches them, too.
@@ -413,15 +413,22 @@ impl Table {
             (member.passes, member.is_confirmed, member.introduced) = (None, false, now);
         }
         member.interval = presence.interval;
-        (member.addr, member.placed) = (presence.addr, presence.placed);
+        member.placed = presence.placed;
         if is_new_process {
             member.watch.iter_mut().for_each(|watch| watch.restart(now));
             member.contest = None;
             member.labels = presence.labels.clone(); // from now on, only its record changes them
             self.entries.set_session(id, presence.session);
         }
-        self.entries.set_source(id, source);
+        self.entries.set_place(id, presence.addr, source);
         self.index_watch(id);
+    }
+
+    /// Records that others reach `id` at `addr`. Returns its former address, if it has moved.
+    pub(crate) fn relist(&mut self, id: NodeId, addr: SocketAddr) -> Option<SocketAddr> {
+        let &Member { addr: from, source, .. } = self.get(id).filter(|it| it.addr != addr)?;
+        self.entries.set_place(id, addr, source);
+        Some(from)
     }
 
     pub(crate) fn rename(&mut self, id: NodeId, name: &Name) {
@@ -500,5 +507,25 @@ mod tests {
             (table.digest(FIRST), table.count(Liveness::Up), table.present_count()),
             (empty, 0, 0)
         );
+    }
+
+    #[test]
+    fn members_are_found_under_their_current_address() {
+        let [a, b, c] = [1, 2, 3].map(|number| presence(number).addr);
+        let listed = |table: &Table| [a, b, c].map(|addr| table.entries.listed_at(addr).count());
+        let mut table = Table::new(&config(0));
+        assert_eq!(table.insert(Member::new(&presence(1), b, NOW)), Ok(None));
+        assert_eq!(listed(&table), [1, 0, 0]);
+        assert!(table.relist(id(1), a).is_none());
+        assert_eq!(table.relist(id(1), b), Some(a));
+        assert_eq!(listed(&table), [0, 1, 0]);
+        assert_eq!(table.relist(id(1), c), Some(b));
+        assert_eq!((listed(&table), table.on_host(c)), ([0, 0, 1], None));
+        *table.get_mut(id(1)).expect("known").is_translated_mut() = true;
+        assert_eq!(table.on_host(c), Some(id(1)));
+        table.update(&presence(1), c, NOW);
+        assert_eq!(listed(&table), [1, 0, 0]);
+        table.remove(id(1));
+        assert_eq!(listed(&table), [0, 0, 0]);
     }
 }
