@@ -158,7 +158,7 @@ impl ServiceReason {
         let text = match self {
             Self::Alive => "its heartbeats arrive",
             Self::Ended => "it ended as planned",
-            Self::Starting => "it is starting",
+            Self::Starting => "it is starting or stopping",
             Self::Failed => "it reported a failure",
             Self::Exited => "its process exited",
             Self::Killed => "its process was killed",
