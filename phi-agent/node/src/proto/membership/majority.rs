@@ -45,17 +45,17 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
 /// member only seems to be there.
 fn heard_since(since: Timestamp, table: &Table, cx: &Context) -> usize {
     // This node has met the others, or has seen them return.
-    let is_unheard = |member: &&Member| {
-        member.state.liveness == Liveness::Up
-            && member.since <= since
-            && member.active_watch().is_none_or(|watch| watch.signs.to_tell().0 < Some(since))
+    let is_old = |member: &&Member| member.state.liveness == Liveness::Up && member.since <= since;
+    let is_heard = |member: &&Member| {
+        member.active_watch().is_some_and(|watch| watch.signs.to_tell().0 >= Some(since))
     };
     let unheard = if since == cx.started() {
         0
     } else if cx.since(since) < pace::HOLD.of(cx.me.interval()) {
-        table.iter().filter(is_unheard).count()
+        let watched = table.watched().into_iter().filter_map(|id| table.get(id));
+        table.count_up_since(since) - watched.filter(is_old).filter(is_heard).count()
     } else {
-        table.neighbours().filter(is_unheard).count()
+        table.neighbours().filter(is_old).filter(|member| !is_heard(member)).count()
     };
     table.count(Liveness::Up) - unheard
 }
