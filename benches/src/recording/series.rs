@@ -146,7 +146,7 @@ fn interval_ns(log: &Log, apart_min: u64) -> Option<i128> {
 
 fn valid(period_ns: Option<i128>) -> Result<u64> {
     let ns =
-        period_ns.context("there are too few times to find the period. Set it with --period")?;
+        period_ns.context("too few times. Name their column with --arrival, or set --period")?;
     ensure!(ns >= 0, "times fall as numbers rise. Check --sequence and --arrival");
     u64::try_from(ns).ok().filter(|ns| (1..=INTERVAL_MAX.get()).contains(ns)).with_context(|| {
         format!("the median interval is {ns} ns. Check --unit, or set the interval with --period")

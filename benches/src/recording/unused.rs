@@ -82,11 +82,12 @@ impl Unused {
             return true;
         }
         // A measurement that would be too steady to matter, even if it were the delay. Whole
-        // numbers without a unit can be codes or hosts.
+        // numbers without a unit can be codes or hosts, and a counter can be a clock in any unit.
         let unit = it.unit.or_else(|| names::unit(names.get(index)?));
         let likely = unit.unwrap_or(if least < 2.0 { Unit::S } else { Unit::Ms });
         let spread_s = (most - least) * likely.ns() as f64 / 1e9;
-        let is_steady = (unit.is_some() || it.has_fractions) && spread_s < interval_s / 4.0;
+        let is_measured = (unit.is_some() || it.has_fractions) && !it.series.is_counter();
+        let is_steady = is_measured && spread_s < interval_s / 4.0;
         least > 0.0 && (is_steady || is_named(HARMLESS, names, index))
     }
 

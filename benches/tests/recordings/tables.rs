@@ -78,6 +78,22 @@ fn a_time_limit_among_the_delays_is_a_doubt() {
 }
 
 #[test]
+fn an_unused_clock_with_a_gap_is_a_doubt_in_any_unit() {
+    // Milliseconds, seconds, hours, and the days of a spreadsheet.
+    for step in [1e3, 1.0, 1.0 / 3_600.0, 1.0 / 86_400.0] {
+        for (missing, has_doubt) in [(50..56, true), (0..0, false)] {
+            let rows = (0..120).filter(|k| !missing.contains(k));
+            let rows = rows.map(|k| format!("{:.8},12.5\n", 46_095.4 + f64::from(k) * step));
+            let table = format!("when,rtt_ms\n{}", rows.collect::<Vec<_>>().concat());
+            assert!(run_on(&table, "whatif in").1.contains("--arrival"));
+            let said = run_on(&table, "whatif in --period 1s").1;
+            assert_eq!(said.contains("use --arrival when"), has_doubt, "{said}");
+            assert_eq!(said.contains("No change is needed"), !has_doubt, "{said}");
+        }
+    }
+}
+
+#[test]
 fn a_row_of_units_is_no_loss() {
     let facts = &json_of("time,rtt_ms\n,(ms)\n1,5\n2,5\n", "traces show in")[0];
     assert_eq!(json!([facts["arrived"], facts["lost"]]), json!([2, null]));
