@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import IO, Any
 
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", Path(__file__).resolve().parents[1] / "target"))
-PROGRAM = Path(os.environ.get("PROGRAMS", TARGET / "release")) / "phi"
+PROGRAMS = Path(os.environ.get("PROGRAMS", TARGET / "release"))
+PROGRAM = Path(os.environ.get("PHI_CURRENT", PROGRAMS / "phi"))
 ALARMS = {"suspect", "down", "cut-off", "not-heard", "link-not-heard", "link-not-hearing"}
 
 
