@@ -71,7 +71,11 @@ def trial(goal_s: float, absent: str = "") -> Callable[[Fault], Fault]:
                 found = [named(it) for it in asked]
                 print(*problems(asked[0]), sep="\n", file=sys.stderr)
             last = max(it.get(expected, math.inf) for it in found) - begin
-            return {"named_s": (last, goal_s), "wrong": (len(set().union(*found) - {expected}), 0)}
+            wrong = set().union(*found) - {expected}
+            for name in wrong:
+                times = [round(it[name] - begin, 1) for it in found if name in it]
+                print(f"  wrong: {name}, after {times} s", file=sys.stderr)
+            return {"named_s": (last, goal_s), "wrong": (len(wrong), 0)}
 
         measure.__name__ = fault.__name__
         GRAY.append(measure)
