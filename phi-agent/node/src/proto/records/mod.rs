@@ -178,7 +178,7 @@ impl Records {
         if member.is_present() && self.store.get(id).is_none_or(|it| !it.body.content.is_bare()) {
             self.overlay.doubt();
         } else if !member.is_present() && self.store.get(id).is_none() {
-            self.overlay.pull_once(&self.store); // so no digest shows that it is missing
+            self.overlay.begin_search(&self.store, cx); // so no digest shows that it is missing
         }
     }
 
@@ -249,7 +249,10 @@ impl Records {
         }
         let check_at = self.check_hosts(members, net);
         let write_at = self.write(members, net);
-        match self.overlay.proceed(&self.store, members, net).min(check_at).min(write_at) {
+        let is_missing = || self.witness.absent().any(|id| self.store.get(id).is_none());
+        let search_at = self.overlay.search(&self.store, &net.cx, is_missing);
+        let send_at = self.overlay.proceed(&self.store, members, net);
+        match send_at.min(search_at).min(check_at).min(write_at) {
             Timestamp::MAX => net.cx.timers.cancel(Timer::Records),
             due => net.cx.timers.set(Timer::Records, due.max(net.cx.now)),
         }

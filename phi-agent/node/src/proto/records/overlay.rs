@@ -13,6 +13,8 @@ use crate::proto::table::Table;
 
 /// How many intervals bare records wait for a calm moment.
 const DEFERRED_MAX: u32 = 16;
+/// The most pulls for a missing record. The member may never have had one.
+const SEARCHES_MAX: usize = 6;
 
 #[derive(Debug, Default)]
 pub(super) struct Overlay {
@@ -27,6 +29,8 @@ pub(super) struct Overlay {
     /// When the table counts as calm, and until when the next round waits for that.
     calm_at: Timestamp,
     deferred_until: Option<Timestamp>,
+    /// The pulls that are left to find a missing record, and when the next one is due.
+    searches: (usize, Timestamp),
 }
 
 impl Overlay {
@@ -70,12 +74,33 @@ impl Overlay {
         self.links.values_mut().for_each(Link::doubt);
     }
 
-    /// Pulls although the digests may agree, if the cluster has services.
-    pub(super) fn pull_once(&mut self, store: &Store) {
-        let link = self.links.values_mut().find(|link| self.is_urgent && link.is_capable());
-        if let Some(link) = link {
-            link.on_digest(!store.digest(), store.digest());
+    /// Begins to search for a record whose lack no digest shows.
+    pub(super) fn begin_search(&mut self, store: &Store, cx: &Context) {
+        self.searches = (SEARCHES_MAX, Timestamp::ORIGIN);
+        self.search(store, cx, || true);
+    }
+
+    /// Pulls from the next neighbour while a record `is_missing`, if the cluster has services. One
+    /// pull is not enough: that neighbour may lack the record too, or the filter may hide it.
+    /// Returns when to call again.
+    pub(super) fn search(
+        &mut self,
+        store: &Store,
+        cx: &Context,
+        is_missing: impl FnOnce() -> bool,
+    ) -> Timestamp {
+        let (left, due) = self.searches;
+        if left > 0 && cx.now >= due {
+            let left = if is_missing() { left } else { 0 };
+            let capable = self.links.values_mut().filter(|it| self.is_urgent && it.is_capable());
+            let mut capable: Vec<_> = capable.filter(|_| left > 0).collect();
+            let turn = (SEARCHES_MAX - left).checked_rem(capable.len());
+            if let Some(link) = turn.and_then(|turn| capable.get_mut(turn)) {
+                link.on_digest(!store.digest(), store.digest());
+            }
+            self.searches = (left.saturating_sub(1), cx.now.saturating_add(cx.me.interval()));
         }
+        if self.searches.0 > 0 { self.searches.1 } else { Timestamp::MAX }
     }
 
     /// Compares the digests with one neighbour, and drops members that the table has dropped.

@@ -17,6 +17,8 @@ pub(super) struct Pace {
     /// While the outcome is open.
     pub(super) open: Duration,
     pub(super) settled: Duration,
+    /// Whether members hear this node. If none does, failures say nothing about the address.
+    pub(super) is_heard: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -51,7 +53,9 @@ impl Series {
     pub(super) fn take_turn(&mut self, pace: Pace, in_health: bool, now: Timestamp) -> bool {
         let is_due = self.due_at(pace) <= now;
         if is_due {
-            (self.last, self.unanswered) = (Some(now), self.unanswered.saturating_add(1));
+            let counts = pace.is_heard || self.unanswered == 0;
+            (self.last, self.unanswered) =
+                (Some(now), self.unanswered.saturating_add(counts.into()));
             self.is_blocked |= in_health && self.unanswered > MISSES;
             self.has_worked &= !self.is_blocked;
         }
@@ -72,5 +76,24 @@ impl Series {
             _ if self.has_worked || can_work && !self.is_blocked => Outcome::Lost,
             _ => Outcome::Exhausted,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failures_count_only_while_members_hear_this_node() {
+        let mut series = Series::default();
+        series.on_answer();
+        let mut fail = |times, is_heard| {
+            let pace = Pace { open: Duration::ZERO, settled: Duration::ZERO, is_heard };
+            (0..times).for_each(|_| assert!(series.take_turn(pace, false, Timestamp::ORIGIN)));
+            series.outcome(false)
+        };
+        assert_eq!(fail(MISSES, true), Outcome::Tried);
+        assert_eq!(fail(100, false), Outcome::Tried);
+        assert_eq!(fail(1, true), Outcome::Lost);
     }
 }

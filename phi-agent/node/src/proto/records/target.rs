@@ -138,14 +138,16 @@ impl Target {
         self.heard_until.take_if(|until| now >= *until || !is_missed);
         let interval = member.interval.get().max(STEADY);
         let answer = net.answer_wait(member.active_watch());
+        let is_heard = !net.cx.health.seems_unheard(interval.saturating_add(QUICK), now);
         let pace = |series: &Series| {
             if !member.is_present() || is_missed && has_services && series.has_worked() {
                 let open = QUICK.max(interval / 4).max(net.slack()).max(answer);
-                return Pace { open, settled: interval.max(answer) };
+                return Pace { open, settled: interval.max(answer), is_heard };
             }
             Pace {
                 open: interval.max(answer),
                 settled: if has_services { RARE } else { RARE_BARE },
+                is_heard,
             }
         };
         let mut due = self.heard_until.unwrap_or(Timestamp::MAX);
