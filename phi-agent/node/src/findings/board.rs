@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::evidence::{self, Evidence, Rings};
+use super::evidence::{self, Evidence};
 use super::explain::{Cause, Link, Sign, Waits, explain};
 use super::finding::{Finding, Kind, Subject};
 use super::flaps::{Flaps, WINDOW};
@@ -41,8 +41,6 @@ pub(crate) struct Board {
     flaps: Flaps,
     /// When members were last reported down. That explains the complaints until then.
     gone: BTreeMap<NodeId, Timestamp>,
-    /// Kept from one update to the next while members complain.
-    rings: Option<Rings>,
     /// When the last event came.
     changed: Timestamp,
     next_update: Timestamp,
@@ -62,7 +60,7 @@ impl Board {
         if event.change == Change::State && event.liveness == Liveness::Down {
             self.gone.insert(event.id, event.at);
         }
-        (self.changed, self.rings) = (event.at, None);
+        self.changed = event.at;
     }
 
     pub(crate) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
@@ -70,7 +68,7 @@ impl Board {
     }
 
     pub(crate) fn matrices(&self, node: &Node, now: Timestamp) -> Vec<Matrix> {
-        let evidence = Evidence::new(node, &evidence::rings(node), &self.complaints(node, now));
+        let evidence = Evidence::new(node, &node.links(), &self.complaints(node, now));
         matrix::all(&evidence, &node.round_trips())
     }
 
@@ -118,9 +116,10 @@ impl Board {
     }
 
     /// Returns the findings that are current.
-    fn find(&mut self, node: &Node, now: Timestamp) -> Vec<Finding> {
+    fn find(&self, node: &Node, now: Timestamp) -> Vec<Finding> {
         let complaints = self.complaints(node, now);
-        let has_complaints = complaints.iter().any(|(_, it)| it.ages.seen < CURRENT);
+        let current = || complaints.iter().map(|it| it.1).filter(|it| it.ages.seen < CURRENT);
+        let has_complaints = current().next().is_some();
         let has_flaps = self.flaps.hosts(now).any(|(_, it)| it.ages.seen < CURRENT)
             || self.flaps.services(now).next().is_some();
         let majority = node.majority();
@@ -128,13 +127,13 @@ impl Board {
             && majority.present + 1 < majority.known
             && (now < self.changed.saturating_add(NOTICE)
                 || self.findings.iter().any(|it| it.kind == Kind::Lost && !it.is_over));
-        let rings = self.rings.take().filter(|_| has_complaints);
         if node.standing().0 != Standing::Connected || !(has_complaints || has_flaps || may_be_lost)
         {
             return Vec::new();
         }
-        self.rings = rings.or_else(|| has_complaints.then(|| evidence::rings(node)));
-        let evidence = Evidence::new(node, self.rings.as_ref().unwrap_or(&Vec::new()), &complaints);
+        let has_bad_links = current().any(|it| it.symptom != Symptom::Stalls);
+        let links = if has_bad_links { node.links() } else { Vec::new() };
+        let evidence = Evidence::new(node, &links, &complaints);
         let lost = evidence::lost(node, now).filter(|_| majority.is_held());
         let kinds = [
             (Kind::Lost, evidence.hosts(lost)),

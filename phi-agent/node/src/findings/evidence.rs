@@ -12,9 +12,6 @@ use crate::ident::NodeId;
 use crate::proto::{Liveness, Member, Node};
 use crate::wire::complaint::{Ages, CROWD, CURRENT, Complaint, Symptom, TOGETHER};
 
-/// One direction of each watched link, by id.
-pub(super) type Rings = Vec<(NodeId, NodeId)>;
-
 #[derive(Debug)]
 pub(super) struct Evidence {
     pub(super) map: Map,
@@ -26,15 +23,13 @@ pub(super) struct Evidence {
     speakers: Vec<usize>,
 }
 
-/// Returns who sends heartbeats to whom.
-pub(super) fn rings(node: &Node) -> Rings {
-    let present = node.members().filter(|it| it.is_present()).map(|it| it.id);
-    let all = present.chain([node.config().identity.id]);
-    all.flat_map(|to| node.observers(to).into_iter().map(move |from| (from, to))).collect()
-}
-
 impl Evidence {
-    pub(super) fn new(node: &Node, rings: &Rings, complaints: &[(NodeId, Complaint)]) -> Self {
+    /// `links` has each direction of the watched links that matter.
+    pub(super) fn new(
+        node: &Node,
+        links: &[(NodeId, NodeId)],
+        complaints: &[(NodeId, Complaint)],
+    ) -> Self {
         let own = &node.config().identity;
         let counts = |liveness: Liveness| liveness.is_present() || liveness == Liveness::Down;
         let members = node.members().filter(|it| counts(it.state.liveness));
@@ -62,7 +57,7 @@ impl Evidence {
         } else {
             (0..).zip(&hosts).filter(|(_, (who, _))| measures(who.id)).map(|it| it.0).collect()
         };
-        let watched = rings.iter().filter_map(|(from, to)| it.host(*from).zip(it.host(*to)));
+        let watched = links.iter().filter_map(|(from, to)| it.host(*from).zip(it.host(*to)));
         it.watched = watched.filter(|(_, to)| it.speakers.binary_search(to).is_ok()).collect();
         it
     }

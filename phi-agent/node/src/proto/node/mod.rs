@@ -195,6 +195,11 @@ impl Node {
         self.members.observers(subject)
     }
 
+    /// Returns who sends heartbeats to whom, as this node sees it.
+    pub(crate) fn links(&self) -> Vec<(NodeId, NodeId)> {
+        self.members.links()
+    }
+
     /// Returns whether this node can reach the others, and since when that is so. If it is cut off,
     /// it accuses no member.
     #[must_use]

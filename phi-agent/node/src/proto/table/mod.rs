@@ -310,6 +310,11 @@ impl Table {
         self.rings.observers(subject, &|_| false)
     }
 
+    /// Returns who sends heartbeats to whom.
+    pub(crate) fn links(&self) -> Vec<(NodeId, NodeId)> {
+        self.rings.links()
+    }
+
     /// Returns the neighbours that this node would have without the members that are `left_out`.
     pub(crate) fn neighbours_without(
         &self,

@@ -93,6 +93,17 @@ impl Rings {
         observers.into_iter().collect()
     }
 
+    /// Returns each member with each of its observers, sorted. That is a tenth of the work of asking
+    /// for the observers of all members.
+    pub(crate) fn links(&self) -> Vec<(NodeId, NodeId)> {
+        let picks = |id| self.pick(id, &|_| false).into_iter().map(move |other| (id, other));
+        let mut links: Vec<_> =
+            self.round(0).flat_map(picks).flat_map(|(a, b)| [(a, b), (b, a)]).collect();
+        links.sort_unstable();
+        links.dedup();
+        links
+    }
+
     /// Returns the members that `observer` might watch if those left out were skipped: all between
     /// it and the members that it reaches then.
     pub(crate) fn candidates(
@@ -196,6 +207,15 @@ mod tests {
                 let range = most.min(4)..=most.min(9);
                 assert!(range.contains(&observers.len()), "{a}: {observers:?}");
             }
+        }
+    }
+
+    #[test]
+    fn the_links_are_those_to_the_observers() {
+        for members in (0..12).chain([200]) {
+            let rings = rings(members);
+            let of = |a| rings.observers(a, &|_| false).into_iter().map(move |b| (a, b));
+            assert_eq!(rings.links(), (0..members).map(id).flat_map(of).collect::<Vec<_>>());
         }
     }
 
