@@ -22,6 +22,8 @@ const FINDINGS_MAX: usize = 128;
 const HISTORY_MAX: usize = 128;
 /// How much later than this agent another one may notice that a member is down.
 const NOTICE: Duration = Duration::from_secs(10);
+/// An agent with such a stall is short of processor time.
+const STARVED: Duration = Duration::from_millis(500);
 /// Loss from which a link may look cut, in thousandths.
 const HEAVY_LOSS: u32 = 500;
 
@@ -77,9 +79,10 @@ impl Board {
         if now < self.next_update {
             return Vec::new();
         }
-        // The work grows with the cluster.
-        self.next_update =
-            now.saturating_add(Duration::from_millis(900 + node.majority().known as u64));
+        // The work grows with the cluster. A starved agent needs its time for heartbeats.
+        let per_member = if node.longest_stall() < STARVED { 1 } else { 8 };
+        let pause = Duration::from_millis(900 + per_member * node.majority().known as u64);
+        self.next_update = now.saturating_add(pause);
         self.flaps.expire(now);
         self.gone.retain(|_, at| now < at.saturating_add(CURRENT + TOGETHER + NOTICE));
         let mut found = self.find(node, now);

@@ -216,6 +216,11 @@ impl Node {
         member.active_watch().map(|watch| self.net.cx.patience(watch))
     }
 
+    /// Returns the longest stall of this node that it still remembers.
+    pub(crate) fn longest_stall(&self) -> Duration {
+        self.net.cx.longest_stall()
+    }
+
     /// Returns how long the host at `addr` may take to answer an [`Output::CheckHost`].
     pub(crate) fn host_check_wait(&self, addr: SocketAddr) -> Duration {
         let member = self.members.on_host(addr).and_then(|id| self.members.get(id));
