@@ -13,7 +13,7 @@ use crate::wire::service::ServiceReason;
 use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
 
 /// An agent that is so late has stalled, …
-const STALL: Duration = Duration::from_millis(500);
+const STALL: Duration = Duration::from_secs(1);
 /// … and needs this time to learn what it missed.
 const CATCH_UP: Duration = Duration::from_secs(1);
 /// The intervals in which a minority notices all members that it has lost, or finds them again.
