@@ -1,13 +1,15 @@
-//! Questions of people about a member that this node does not watch: its observers answer them.
+//! Questions about a member that this node does not watch: its observers answer them.
 
 use super::questions::Questions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::Output;
+use crate::proto::membership::{Membership, hearsay};
 use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
+use crate::proto::state::State;
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Sender, Table};
+use crate::proto::table::{Member, Sender, Table, Urgency};
 use crate::wire::{Level, Message, Query, Report, Sight, Span};
 
 /// Asks the observers of `subject` what they know.
@@ -20,25 +22,29 @@ pub(crate) fn ask(subject: NodeId, questions: &mut Questions, table: &Table, net
         if !questions.ask(subject, observer, net.cx.now) {
             return net.cx.outbox.count_drop(DropReason::Busy);
         }
-        let incarnation = net.cx.me.incarnation();
-        let query = Query { incarnation, subject, padding: [0; Query::PADDING] };
-        messages::send(observer, Message::Query(query), table, net);
+        messages::send_query(observer, subject, table, net);
     }
 }
 
+/// Answers a question. If this node does not watch the member, perhaps nobody does. So it asks the
+/// member, and keeps its doubt to itself.
 pub(crate) fn on_query(
     from: Sender,
     query: &Query,
-    table: &Table,
+    members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     if !net.may(Limit::Report, from.id, pace::REPORT_SPACING) {
         return Err(DropReason::Busy);
     }
     let subject = query.subject;
-    let sight = table.get(subject).and_then(|member| sight(member, &net.cx));
+    let sight = members.get(subject).and_then(|member| sight(member, &net.cx));
     let report = Report { incarnation: net.cx.me.incarnation(), subject, sight };
-    messages::send(from.id, Message::Report(report), table, net);
+    messages::send(from.id, Message::Report(report), members, net);
+    let can_ask = |it: &&Member| it.is_present() && it.is_met() && !it.is_observed();
+    if let Some(known) = members.get(subject).filter(can_ask).map(|it| it.state.incarnation) {
+        hearsay::check(subject, State::down(known), Urgency::Old, members, net);
+    }
     Ok(())
 }
 

@@ -151,7 +151,23 @@ fn on_new_process(
     if is_alive {
         visit(addr, members, net);
     }
-    if support == Support::Repeated && !is_believed { Err(DropReason::Stale) } else { Ok(()) }
+    if support != Support::Repeated || is_believed {
+        return Ok(());
+    }
+    if is_alive && is_unwatched(id, from.id, members, net) && net.may_question() {
+        // A notice would spread, and members that have not met a slow newcomer would believe it.
+        messages::send_query(from.id, id, members, net);
+    }
+    Err(DropReason::Stale)
+}
+
+/// Returns whether only `teller` seems to know a process that does not answer. Then its observers
+/// do not watch it, and the teller must find out whether it lives.
+fn is_unwatched(id: NodeId, teller: NodeId, members: &Membership, net: &Transport) -> bool {
+    let then = net.cx.now.saturating_sub(pace::RUMOR_AGE.of(net.cx.me.interval()));
+    let place = members.witnesses.place(id, teller, then);
+    // While a cluster forms, all tables differ, and a second source is only late.
+    place.is_some_and(|addr| net.contacts().is_silent(addr)) && sync::has_agreed_since(then, net)
 }
 
 /// Says hello soon where a process is said to be.

@@ -19,9 +19,12 @@ pub(crate) use commit::Membership;
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::proto::fixture::*;
-    use crate::wire::{List, Page, Presence};
+    use crate::proto::send::sync;
+    use crate::wire::{List, Message, Page, Presence};
 
     /// Goal: one source adds no member, and no detail that only one source gave is passed on.
     #[test]
@@ -36,5 +39,26 @@ mod tests {
         assert_eq!([1, 1, 2].map(|by| report(by, presence(7))), [None, None, Some(true)]);
         assert_eq!(report(1, presence(8)), None);
         assert_eq!(report(2, Presence { name: presence(9).name, ..presence(8) }), Some(false));
+    }
+
+    #[test]
+    fn the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree() {
+        let (mut members, mut net) = layers(3);
+        let mut queries = |second, is_silent, agrees| {
+            net.cx.now = NOW.saturating_add(Duration::from_secs(second));
+            for _ in 0..if is_silent { 3 } else { 0 } {
+                net.greet(presence(7).addr);
+            }
+            if agrees {
+                sync::on_agreement(&mut net);
+            }
+            let _counted = learn::learn(from(1), &presence(7), &mut members, &mut net);
+            let asks = |it: &&Message| matches!(it, Message::Query(it) if it.subject == id(7));
+            drain(&mut net).0.iter().filter(asks).count()
+        };
+        assert_eq!(queries(0, false, true), 0);
+        assert_eq!(queries(4, false, true), 0, "it may answer the hellos");
+        assert_eq!(queries(8, true, false), 0, "all tables differ");
+        assert_eq!(queries(9, true, true), 1);
     }
 }

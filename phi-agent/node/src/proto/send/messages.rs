@@ -5,7 +5,9 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::pace;
 use crate::proto::table::{Member, Table};
 use crate::seal::Receiver;
-use crate::wire::{Finding, Gossip, Leave, List, Message, Probe, Relay, Rumor, Rumors, Span};
+use crate::wire::{
+    Finding, Gossip, Leave, List, Message, Probe, Query, Relay, Rumor, Rumors, Span,
+};
 
 /// The room on a page, or for rumors that are sent at once (bytes): a datagram without its header,
 /// its seal, and the fields before the list.
@@ -48,6 +50,13 @@ pub(crate) fn send_notice(
     net: &mut Transport,
 ) {
     send_rumor(id, Rumor::Notice { id, incarnation }, table, net);
+}
+
+/// Asks `id` what it knows about `subject`.
+pub(crate) fn send_query(id: NodeId, subject: NodeId, table: &Table, net: &mut Transport) {
+    let incarnation = net.cx.me.incarnation();
+    let query = Query { incarnation, subject, padding: [0; Query::PADDING] };
+    send(id, Message::Query(query), table, net);
 }
 
 /// Says good-bye to `id`, if this node is leaving.

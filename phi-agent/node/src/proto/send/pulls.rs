@@ -41,6 +41,8 @@ pub(crate) struct Pulls {
     fruitless: u32,
     /// The members that have answered the initial sync.
     read: BTreeSet<NodeId>,
+    /// When a neighbour last had the same table.
+    pub(super) agreed_at: Option<Timestamp>,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -6,6 +6,8 @@
 //!  a ── page, page, … ──────▶ b    what is in the parts that differ
 //! ```
 
+use phi_core::Timestamp;
+
 use super::budget::Request;
 use super::limit::Limit;
 use super::messages::{self, LIST_BYTES};
@@ -146,6 +148,12 @@ pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut 
 pub(crate) fn on_agreement(net: &mut Transport) {
     // A difference that lasts shows in each interval.
     net.pulls.on_agreement(net.cx.now.saturating_sub(net.cx.me.interval() * 2));
+    net.pulls.agreed_at = Some(net.cx.now);
+}
+
+/// Returns whether a neighbour had the same table at any time after `then`.
+pub(crate) fn has_agreed_since(then: Timestamp, net: &Transport) -> bool {
+    net.pulls.agreed_at > Some(then)
 }
 
 /// Lets a newcomer learn the whole table now, not one heartbeat later.
