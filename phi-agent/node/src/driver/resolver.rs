@@ -19,8 +19,9 @@ use crate::proto::SEEDS_MAX;
 /// The time between two look-ups of a name.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// A name with more addresses than this is looked up only in one of so many intervals. It may list
-/// all hosts of a large cluster, and each of them asks for it.
+/// A name with more addresses than this is looked up less and less often, at last only in one of so
+/// many intervals. It may list all hosts of a large cluster, and each of them asks for it. But its
+/// first answers may lack the hosts that have just started, and list only dead ones.
 const MANY: (usize, usize) = (16, 30);
 
 /// What is known about the addresses of a seed.
@@ -104,11 +105,11 @@ async fn keep_looking_up(index: usize, host: String, port: u16, answers: mpsc::S
         addrs.sort_by_key(|addr| BuildHasherDefault::<DefaultHasher>::new().hash_one((salt, addr)));
         addrs
     };
-    loop {
+    for earlier in 0.. {
         let found = tokio::net::lookup_host((host.as_str(), port)).await;
         let found = found.map(Iterator::collect).map(shuffled);
         // The addresses take turns each time that they are sent.
-        for answer in repeated(found) {
+        for answer in repeated(found, earlier) {
             if answers.send((index, answer)).await.is_err() {
                 return;
             }
@@ -117,10 +118,11 @@ async fn keep_looking_up(index: usize, host: String, port: u16, answers: mpsc::S
     }
 }
 
-/// Returns the answer for each interval until the next look-up.
-fn repeated(found: Addrs) -> impl Iterator<Item = Addrs> {
+/// Returns the answer for each interval until the next look-up, after so many `earlier` ones.
+fn repeated(found: Addrs, earlier: u32) -> impl Iterator<Item = Addrs> {
+    let intervals = 2_usize.saturating_pow(earlier).min(MANY.1);
     let many = found.as_ref().ok().filter(|addrs| addrs.len() > MANY.0).cloned();
-    let again = many.into_iter().flat_map(|addrs| std::iter::repeat_n(addrs, MANY.1 - 1));
+    let again = many.into_iter().flat_map(move |addrs| std::iter::repeat_n(addrs, intervals - 1));
     std::iter::once(found).chain(again.map(Ok))
 }
 
@@ -162,9 +164,11 @@ mod tests {
 
     #[test]
     fn only_a_name_with_many_addresses_is_looked_up_less_often() {
-        let intervals = |count| repeated(Ok(vec![([127, 0, 0, 1], 1).into(); count])).count();
-        assert_eq!([1, 16, 17, 5_000].map(intervals), [1, 1, 30, 30]);
-        assert_eq!(repeated(Err(io::ErrorKind::NotFound.into())).count(), 1);
+        let intervals =
+            |count, earlier| repeated(Ok(vec![([127, 0, 0, 1], 1).into(); count]), earlier).count();
+        assert_eq!([1, 16, 17, 5_000].map(|count| intervals(count, 99)), [1, 1, 30, 30]);
+        assert_eq!([0, 1, 2, 4, 5].map(|earlier| intervals(300, earlier)), [1, 2, 4, 16, 30]);
+        assert_eq!(repeated(Err(io::ErrorKind::NotFound.into()), 99).count(), 1);
     }
 
     /// Goal: seeds with an address are sent once. An agent that finds itself or an unreachable
