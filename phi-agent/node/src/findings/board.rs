@@ -45,6 +45,7 @@ pub(crate) struct Board {
     gone: BTreeMap<NodeId, Timestamp>,
     /// When the last event came.
     changed: Timestamp,
+    last_update: Timestamp,
     next_update: Timestamp,
 }
 
@@ -86,6 +87,7 @@ impl Board {
         self.flaps.expire(now);
         self.gone.retain(|_, at| now < at.saturating_add(CURRENT + TOGETHER + NOTICE));
         let mut found = self.find(node, now);
+        self.last_update = now;
         found.truncate(FINDINGS_MAX);
         let mut events = Vec::new();
         let before = std::mem::take(&mut self.findings);
@@ -126,9 +128,10 @@ impl Board {
         let has_flaps = self.flaps.hosts(now).any(|(_, it)| it.ages.seen < CURRENT)
             || self.flaps.services(now).next().is_some();
         let majority = node.majority();
+        // However rare the updates are, one comes after a loss has settled.
         let may_be_lost = majority.is_held()
             && majority.present + 1 < majority.known
-            && (now < self.changed.saturating_add(NOTICE)
+            && (self.last_update < self.changed.saturating_add(NOTICE)
                 || self.findings.iter().any(|it| it.kind == Kind::Lost && !it.is_over));
         if node.standing().0 != Standing::Connected || !(has_complaints || has_flaps || may_be_lost)
         {
