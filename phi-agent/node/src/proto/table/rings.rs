@@ -93,8 +93,8 @@ impl Rings {
         observers.into_iter().collect()
     }
 
-    /// Returns each member with each of its observers, sorted. That is a tenth of the work of asking
-    /// for the observers of all members.
+    /// Returns each member with each of its observers, sorted. That is a tenth of the work of
+    /// asking for the observers of all members.
     pub(crate) fn links(&self) -> Vec<(NodeId, NodeId)> {
         let picks = |id| self.pick(id, &|_| false).into_iter().map(move |other| (id, other));
         let mut links: Vec<_> =
