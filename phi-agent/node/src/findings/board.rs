@@ -282,3 +282,69 @@ fn flapping(subject: Subject, Sign { amount, ages, .. }: Sign, now: Timestamp) -
         is_over: false,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+    use std::ops::Range;
+
+    use super::*;
+    use crate::ident::Incarnation;
+    use crate::proto::{Config, Input, Output};
+    use crate::wire::Labels;
+
+    fn addr(index: usize) -> SocketAddr {
+        ([127, 0, 0, 1], u16::try_from(index + 1).unwrap()).into()
+    }
+
+    fn at(tenths: u64) -> Timestamp {
+        Timestamp::from_nanos(tenths * 100_000_000)
+    }
+
+    fn node(number: u8, zone: &str) -> Node {
+        let (id, name) = (NodeId::from_bits(number.into()), format!("n{number}").parse().unwrap());
+        let config = Config::new(id, name, Incarnation::of_start(1), Duration::from_secs(1));
+        let mut node = Node::new(config.unwrap(), &[number; 32], at(0));
+        node.set_labels(
+            Labels::new([("zone".parse().unwrap(), zone.into())].into()).unwrap(),
+            at(0),
+        );
+        node
+    }
+
+    /// Gives an input to one node, and delivers all datagrams that follow.
+    fn handle(nodes: &mut [Node], index: usize, input: Input<'_>, now: Timestamp) {
+        let Some(node) = nodes.get_mut(index) else { return };
+        node.handle(input, now).unwrap();
+        let outputs = std::iter::repeat_with(|| node.poll_output());
+        for output in outputs.take_while(|it| !matches!(it, Output::Timeout(_))).collect::<Vec<_>>()
+        {
+            if let Output::Transmit { to, bytes } = output {
+                let input = Input::Datagram { from: addr(index), arrived: now, bytes: &bytes };
+                handle(nodes, usize::from(to.port()) - 1, input, now);
+            }
+        }
+    }
+
+    fn run(nodes: &mut [Node], tenths: Range<u64>) {
+        for now in tenths.map(at) {
+            for index in 0..nodes.len() {
+                handle(nodes, index, Input::Timer { read_until: now }, now);
+            }
+        }
+    }
+
+    /// Goal: an agent in a large cluster, which judges rarely, does not miss a finding.
+    #[test]
+    fn a_lost_zone_is_named_however_late_the_next_update_comes() {
+        let mut nodes: Vec<_> =
+            (1..=7).map(|it| node(it, if it > 5 { "b" } else { "a" })).collect();
+        (1..7).for_each(|index| handle(&mut nodes, index, Input::Seeds(&[addr(0)]), at(0)));
+        run(&mut nodes, 0..200);
+        nodes.truncate(5);
+        run(&mut nodes, 200..800);
+        let events = Board::default().update(&nodes[0], at(800));
+        let subjects: Vec<_> = events.iter().map(|it| it.finding.subject.to_string()).collect();
+        assert_eq!(subjects, ["zone=b"]);
+    }
+}

@@ -8,13 +8,11 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::findings::Board;
 use crate::ident::Incarnation;
 use crate::proto::fixture::{NOW, config, id};
 use crate::proto::membership::refute::refute;
 use crate::proto::rng::Rng;
 use crate::proto::{DropReason, Input, Memory, Node, Output};
-use crate::wire::Labels;
 use crate::wire::record::{Chunk, Content, Packet, Version};
 use crate::wire::service::{Service, ServiceReason as Reason};
 
@@ -297,21 +295,4 @@ fn a_host_behind_a_slow_link_gets_longer_for_its_check() {
         [2, 3].map(|host| node.host_check_wait(addr(host)).as_millis())
     });
     assert_eq!(waits, [[1_000, 1_000], [2_700, 1_000], [5_000, 1_000]]);
-}
-
-/// Goal: an agent in a large cluster, which judges rarely, does not miss a finding.
-#[test]
-fn a_lost_zone_is_named_however_late_the_next_update_comes() {
-    let mut net = Net::new(7, |_| true);
-    for (number, node) in &mut net.nodes {
-        let zone = if *number > 5 { "b" } else { "a" };
-        let labels = BTreeMap::from([("zone".parse().unwrap(), zone.to_owned())]);
-        node.set_labels(Labels::new(labels).unwrap(), net.now);
-    }
-    net.run(5_000);
-    net.nodes.retain(|number, _| *number <= 5);
-    net.run(60_000);
-    let events = Board::default().update(&net.nodes[&1], net.now);
-    let subjects: Vec<_> = events.iter().map(|it| it.finding.subject.to_string()).collect();
-    assert_eq!(subjects, ["zone=b"]);
 }
