@@ -93,4 +93,4 @@ jobs:
       TMPDIR: /tmp # the usual folder is too deep for the paths of sockets
     steps:
       - uses: actions/checkout@v5
-      - run: cargo test --locked --no-fail-fast -p phi-agent -p phi-bench
+      - run: cargo test --locked --no-fail-fast -p phi-node -p phi-agent -p phi-bench

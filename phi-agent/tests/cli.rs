@@ -8,6 +8,9 @@ mod hosts;
 mod limits;
 #[path = "cli/pods.rs"]
 mod pods;
+#[cfg(feature = "sim")]
+#[path = "cli/simulate.rs"]
+mod simulate;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};

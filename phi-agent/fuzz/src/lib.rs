@@ -8,7 +8,7 @@ mod lies;
 mod node;
 mod records;
 mod services;
-#[path = "../../tests/node/world.rs"]
+#[path = "../../node/tests/protocol/node/world.rs"]
 #[expect(dead_code, reason = "the tests of the node use all of it")]
 mod world;
 

@@ -5,19 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::faults::{alarms, assert_all_up};
-use crate::hostile::{FIRST, send_rumor};
-use crate::world::{World, addr, config, id};
-use phi_agent::ident::Incarnation;
-use phi_agent::proto::{
+use super::faults::{alarms, assert_all_up};
+use super::hostile::{FIRST, send_rumor};
+use super::world::{World, addr, config, id};
+use phi_core::Timestamp;
+use phi_node::ident::Incarnation;
+use phi_node::proto::{
     Change, Config, DropReason, Event, ForgetError, Input, Liveness, Member, MembersMax, Memory,
     Node, NotDrained, Observers, Output, SeedState, Watch,
 };
-use phi_agent::wire::{
+use phi_node::wire::{
     DATAGRAM_BYTES_MAX, Datagram, Farewell, Finding, Kind, Labels, Message, Reason, Refusal, Rumor,
     Span,
 };
-use phi_core::Timestamp;
 
 const SECOND: Duration = Duration::from_secs(1);
 const MS: Duration = Duration::from_millis(1);
@@ -865,7 +865,7 @@ fn strangers_get_no_more_bytes_than_they_send() {
         std::mem::take(&mut world.transmissions).into_iter().map(|(_, _, bytes)| bytes).collect();
     let stranger = SocketAddr::from(([10, 9, 9, 9], 1));
     let mut hello = Datagram::decode(captured.iter().next().expect("captured")).expect("legal");
-    hello.session = phi_agent::ident::SessionId::from_bits(77);
+    hello.session = phi_node::ident::SessionId::from_bits(77);
     for message in handshake_messages() {
         hello.message = message;
         world.transmissions.clear();

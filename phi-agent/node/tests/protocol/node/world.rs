@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use phi_agent::ident::{Incarnation, NodeId, SessionId};
-use phi_agent::proto::{Config, Event, Heard, Input, Liveness, Memory, Node, Output, SeedState};
-use phi_agent::seal::Ring;
-use phi_agent::wire::{
+use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, NodeId, SessionId};
+use phi_node::proto::{Config, Event, Heard, Input, Liveness, Memory, Node, Output, SeedState};
+use phi_node::seal::Ring;
+use phi_node::wire::{
     Datagram, Envelope, Header, Join, Kind, Message, Pass, Refusal, Report, Welcome,
 };
-use phi_core::Timestamp;
 
 /// The time from sender to receiver.
 const LATENCY: Duration = Duration::from_micros(300);

@@ -11,8 +11,8 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use phi_agent::proto::Profile;
-use phi_agent::sim::{Moment, NAMED, Scenario, run_with_story, safeguard_names};
+use phi_node::proto::Profile;
+use phi_node::sim::{Moment, NAMED, Scenario, run_with_story, safeguard_names};
 
 use super::committed::compare;
 use super::{is_full, sweep};
@@ -116,7 +116,7 @@ fn digests(cases: &[Case]) -> String {
 fn behaviour_is_as_recorded() {
     let mut cases = cases();
     if is_full() {
-        return compare("tests/sim/behaviour.txt", &digests(&cases));
+        return compare("tests/protocol/sim/behaviour.txt", &digests(&cases));
     }
     cases.retain(|case| case.scenario.nodes < 100);
     for line in digests(&cases).lines() {

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::faults::{alarms, events_about};
-use crate::sealed::ring;
-use crate::world::{World, addr, config, id};
-use phi_agent::proto::{Change, Config, ForgetError, Input, Liveness, Standing};
-use phi_agent::wire::Reason;
+use super::faults::{alarms, events_about};
+use super::sealed::ring;
+use super::world::{World, addr, config, id};
 use phi_core::Timestamp;
+use phi_node::proto::{Change, Config, ForgetError, Input, Liveness, Standing};
+use phi_node::wire::Reason;
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);

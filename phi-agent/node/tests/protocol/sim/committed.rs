@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use phi_agent::sim::faults;
+use phi_node::sim::faults;
 
 const FAULTS: &str = "\
 # Faults of the simulator
@@ -38,5 +38,5 @@ fn the_list_of_faults_is_up_to_date() {
     for fault in faults() {
         writeln!(text, "| `{}` | {} |", fault.name, fault.meaning).expect("memory");
     }
-    compare("docs/faults.md", &text);
+    compare("../docs/faults.md", &text);
 }

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::faults::{alarms, assert_all_up};
-use crate::world::{World, addr, config, id};
-use phi_agent::proto::{Config, Detection, Liveness};
-use phi_agent::wire::Interval;
+use super::faults::{alarms, assert_all_up};
+use super::world::{World, addr, config, id};
+use phi_node::proto::{Config, Detection, Liveness};
+use phi_node::wire::Interval;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use phi_agent::ident::{Incarnation, KeyId, SessionId};
-use phi_agent::proto::{DropReason, Input, Liveness};
-use phi_agent::seal::{Key, Ring};
-use phi_agent::wire::{Envelope, Kind, Refusal};
+use phi_node::ident::{Incarnation, KeyId, SessionId};
+use phi_node::proto::{DropReason, Input, Liveness};
+use phi_node::seal::{Key, Ring};
+use phi_node::wire::{Envelope, Kind, Refusal};
 use zeroize::Zeroizing;
 
 use super::world::{OnArrival, World, addr, config, id};
@@ -81,7 +81,7 @@ fn change_every_bit(world: &mut World, from: SocketAddr, to: SocketAddr, bytes: 
 /// Lets everything happen that makes members send all kinds of message.
 fn make_trouble(world: &mut World) {
     let foreign =
-        phi_agent::proto::Config { cluster: "other".parse().expect("a name"), ..config(6, 1) };
+        phi_node::proto::Config { cluster: "other".parse().expect("a name"), ..config(6, 1) };
     world.start(6, foreign, &[addr(1)]);
     world.power_off(3);
     world.run(seconds(10));
@@ -266,7 +266,7 @@ fn a_process_that_was_put_back_returns_and_blames_no_member() {
             assert_eq!(world.holds(observer, 2), Some(Liveness::Up), "{age} s, n{observer}");
         }
         world.run(seconds(30));
-        let is_blame = |event: &&phi_agent::proto::Event| !event.liveness.is_present();
+        let is_blame = |event: &&phi_node::proto::Event| !event.liveness.is_present();
         let blames: Vec<_> = world.host(2).events.iter().filter(is_blame).collect();
         assert!(blames.is_empty(), "{age} s: {blames:?}");
         for observer in [1, 3, 4, 5] {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::faults::assert_all_up;
-use crate::world::{World, addr, config, id};
-use phi_agent::proto::{Change, Event, Member};
+use super::faults::assert_all_up;
+use super::world::{World, addr, config, id};
 use phi_core::Timestamp;
+use phi_node::proto::{Change, Event, Member};
 
 const SECOND: Duration = Duration::from_secs(1);
 const ALL: [u8; 5] = [1, 2, 3, 4, 5];
@@ -13,7 +13,7 @@ const ALL: [u8; 5] = [1, 2, 3, 4, 5];
 /// Starts five members with a common key. The last moment of the start is `offset` later.
 fn sealed_cluster(offset: Duration) -> World {
     let mut world = World::new();
-    world.keys = Some(crate::sealed::ring(&[1]));
+    world.keys = Some(super::sealed::ring(&[1]));
     for index in ALL {
         world.start(index, config(index, 1), &[addr(1)]);
     }

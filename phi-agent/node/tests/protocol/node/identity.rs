@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use crate::faults::alarms;
-use crate::world::{World, addr, config, id};
-use phi_agent::ident::{NodeId, SessionId};
-use phi_agent::proto::{Change, Liveness};
-use phi_agent::wire::{Challenge, Datagram, Message, Pass, Proof, Refusal, Refused};
+use super::faults::alarms;
+use super::world::{World, addr, config, id};
+use phi_node::ident::{NodeId, SessionId};
+use phi_node::proto::{Change, Liveness};
+use phi_node::wire::{Challenge, Datagram, Message, Pass, Proof, Refusal, Refused};
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use phi_agent::proto::Profile;
-use phi_agent::sim::{Death, NAMED, Scenario, check_determinism, faults, run, run_with_story};
+use phi_node::proto::Profile;
+use phi_node::sim::{Death, NAMED, Scenario, check_determinism, faults, run, run_with_story};
 
 use super::sweep;
 
@@ -142,7 +142,7 @@ fn a_slow_start_stays_calm() {
 /// Method: run the rows about partitions that heal under load, or that leave a way around.
 #[test]
 fn a_partition_ends_without_false_verdicts() {
-    let rows = phi_agent::sim::rows().expect("legal");
+    let rows = phi_node::sim::rows().expect("legal");
     for (name, seeds) in [("heal-busy-60", 10), ("two-sites-41", 10), ("two-sites-death-41", 10)] {
         let row = rows.iter().find(|row| row.name == name).expect("a row of the table");
         assert!(super::safeguards::is_met(row, sweep(seeds).end), "{name}");

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use crate::faults::alarms;
-use crate::hostile::{FIRST, from_member};
-use crate::world::{World, addr, config, id};
-use phi_agent::proto::{Change, Config, DropReason, Event, Liveness};
-use phi_agent::wire::{Datagram, Kind, Level, Message, Query, Reason, Report, Sight, Staller};
+use super::faults::alarms;
+use super::hostile::{FIRST, from_member};
+use super::world::{World, addr, config, id};
+use phi_node::proto::{Change, Config, DropReason, Event, Liveness};
+use phi_node::wire::{Datagram, Kind, Level, Message, Query, Reason, Report, Sight, Staller};
 
 const SECOND: Duration = Duration::from_secs(1);
 

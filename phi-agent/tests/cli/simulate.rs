@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-pub(crate) fn simulate(args: &[&str]) -> (i32, String, String) {
+fn simulate(args: &[&str]) -> (i32, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
     let output = command.arg("simulate").args(args).output().expect("it runs");
     let text = |bytes| String::from_utf8(bytes).expect("text");

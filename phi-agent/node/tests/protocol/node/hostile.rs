@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use crate::faults::{alarms, assert_all_up};
-use crate::world::{World, addr, config, id};
-use phi_agent::ident::{Incarnation, KeyId, NodeId, SessionId};
-use phi_agent::proto::{DropReason, Event, Liveness};
-use phi_agent::wire::{
+use super::faults::{alarms, assert_all_up};
+use super::world::{World, addr, config, id};
+use phi_node::ident::{Incarnation, KeyId, NodeId, SessionId};
+use phi_node::proto::{DropReason, Event, Liveness};
+use phi_node::wire::{
     Accusation, Challenge, Datagram, Digest, Echo, Farewell, Finding, Gossip, Grounds, Header,
     Heartbeat, Hello, Interval, Join, Kind, Labels, Leave, List, Message, Page, Pass, Presence,
     Proof, Pull, Refusal, Refused, Relay, Rumor, SentAt, Span,
@@ -672,7 +672,7 @@ fn a_session_cannot_be_stolen() {
         let answer = world.transmissions.iter().find(|(_, to, _)| *to == thief);
         answer.map(|(_, _, bytes)| Datagram::decode(bytes).expect("legal").message)
     };
-    let cluster: phi_agent::ident::Name = "phi".parse().expect("a name");
+    let cluster: phi_node::ident::Name = "phi".parse().expect("a name");
     let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
     let Some(Message::Challenge(challenge)) = request(&mut world, hello) else {
         panic!("a hello must be answered with a challenge")
@@ -728,7 +728,7 @@ fn one_address_has_few_members() {
             let (_, _, answer) = world.transmissions.iter().rfind(|(_, to, _)| *to == from)?;
             Some(Datagram::decode(answer).expect("legal").message)
         };
-        let cluster: phi_agent::ident::Name = "phi".parse().expect("a name");
+        let cluster: phi_node::ident::Name = "phi".parse().expect("a name");
         let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
         let Some(Message::Challenge(Challenge { proof })) = send(hello) else { panic!("no proof") };
         let identity = config(100 + number, 1).identity;

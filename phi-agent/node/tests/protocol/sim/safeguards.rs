@@ -3,7 +3,7 @@
 //!
 //! Method: run a few seeds with all safeguards, and the same seeds without one.
 
-use phi_agent::sim::{Row, Scenario, Summary, rows, run, safeguard_names};
+use phi_node::sim::{Row, Scenario, Summary, rows, run, safeguard_names};
 
 /// Safeguard, the row that misses a goal without it, and the number of seeds. Rare failures need
 /// many.

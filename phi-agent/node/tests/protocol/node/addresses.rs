@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use phi_agent::wire::{Header, Kind};
+use phi_node::wire::{Header, Kind};
 
-use crate::faults::{alarms, assert_all_up};
-use crate::identity::assert_all_are_members;
-use crate::sealed::ring;
-use crate::world::{World, addr, config, id, second};
+use super::faults::{alarms, assert_all_up};
+use super::identity::assert_all_are_members;
+use super::sealed::ring;
+use super::world::{World, addr, config, id, second};
 
 const SECOND: Duration = Duration::from_secs(1);
 const ALL: [u8; 5] = [1, 2, 3, 4, 5];

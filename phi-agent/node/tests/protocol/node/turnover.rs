@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::identity::assert_all_are_members;
-use crate::world::{World, addr, config};
-use phi_agent::proto::{Config, Liveness, Standing};
-use phi_agent::wire::Labels;
+use super::identity::assert_all_are_members;
+use super::world::{World, addr, config};
+use phi_node::proto::{Config, Liveness, Standing};
+use phi_node::wire::Labels;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -12,9 +12,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use phi_agent::ident::Incarnation;
-use phi_agent::proto::{Liveness, State};
-use phi_agent::wire::Farewell;
+use phi_node::ident::Incarnation;
+use phi_node::proto::{Liveness, State};
+use phi_node::wire::Farewell;
 
 const MEMBERS: usize = 3;
 

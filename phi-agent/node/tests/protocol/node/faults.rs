@@ -4,13 +4,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::world::{INTERVAL, World, addr, config, id};
-use phi_agent::ident::Incarnation;
-use phi_agent::proto::{
+use super::world::{INTERVAL, World, addr, config, id};
+use phi_core::Timestamp;
+use phi_node::ident::Incarnation;
+use phi_node::proto::{
     Change, Config, Detection, Event, Fault, Liveness, Majority, Memory, Standing,
 };
-use phi_agent::wire::Reason;
-use phi_core::Timestamp;
+use phi_node::wire::Reason;
 
 const SECOND: Duration = Duration::from_secs(1);
 const MS: Duration = Duration::from_millis(1);

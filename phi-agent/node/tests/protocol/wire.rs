@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use phi_agent::ident::{Incarnation, NodeId, SessionId};
-use phi_agent::wire::{
+use phi_core::Phi;
+use phi_node::ident::{Incarnation, NodeId, SessionId};
+use phi_node::wire::{
     Accusation, Ack, Cause, Challenge, DATAGRAM_BYTES_MAX, Datagram, DecodeError, Digest, Echo,
     Farewell, Finding, Gossip, Grounds, HEADER_LEN, Heartbeat, Hello, Identity, Interval, Join,
     LABEL_BYTES_MAX, LABELS_MAX, Labels, LabelsError, Leave, LeaveAck, Level, List, Message,
@@ -14,7 +15,6 @@ use phi_agent::wire::{
     Reason, Refusal, Refused, Relay, Report, Rumor, Rumors, SentAt, Sight, Span, Stall, Staller,
     Welcome, fit_page, fit_rumors,
 };
-use phi_core::Phi;
 use proptest::prelude::*;
 
 const SESSION: u128 = 0x0011_2233_4455_6677_8899_aabb_ccdd_eeff;
@@ -321,7 +321,7 @@ fn encoded_messages_match_the_sample_bytes() {
 #[test]
 fn datagrams_of_earlier_versions_are_understood() {
     let samples: Vec<_> = golden().into_iter().map(|(_, message, _)| datagram(message)).collect();
-    let released = include_str!("released/b5d95de/datagrams.txt");
+    let released = include_str!("../../../tests/released/b5d95de/datagrams.txt");
     assert_eq!(released.lines().count(), 18);
     for line in released.lines() {
         let decoded = Datagram::decode(&unhex(line)).expect(line);
