@@ -95,7 +95,7 @@ impl Agent {
         let remembered = std::mem::take(&mut state.remembered);
         let checks = HostChecks::new(local_addr.ip(), options.host_check);
         if options.host_check {
-            node.become_witness(now);
+            node.edit_record(now).is_witness = true;
         }
         let services = Services::new(services.unwrap_or_default(), &node, local_addr, now);
         let outputs = Outputs::new(socket, events, Keeper::start(state), checks, now);

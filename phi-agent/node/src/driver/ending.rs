@@ -5,7 +5,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 use tokio::task::AbortHandle;
 
-use crate::proto::Node;
+use crate::proto::{Node, Reading};
 
 /// The time in which a restarted agent gets its first table, …
 const REJOIN: Duration = Duration::from_millis(250);
@@ -37,7 +37,7 @@ pub(super) struct GoodBye {
 impl GoodBye {
     /// Returns when it may begin. A node that leaves sends no more records.
     pub(super) fn due_at(self, node: &Node) -> Timestamp {
-        let unheard = self.announced.filter(|_| !node.is_record_delivered());
+        let unheard = self.announced.filter(|_| !node.records().is_none_or(Reading::is_delivered));
         good_bye_at(node).max(unheard.map_or(Timestamp::ORIGIN, |at| at.saturating_add(NOTICE_MAX)))
     }
 }

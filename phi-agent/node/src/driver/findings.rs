@@ -71,7 +71,7 @@ impl Findings {
         let snapshot = || FindingSnapshot {
             as_of: now,
             findings: self.board.findings().to_vec(),
-            history: self.board.history().iter().cloned().collect(),
+            history: self.board.log.events().iter().cloned().collect(),
         };
         let _asker_left = match request {
             Request::List(to) => to.send(snapshot()).is_err(),

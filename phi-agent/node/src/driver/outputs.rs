@@ -7,7 +7,7 @@ use phi_core::{Phi, Timestamp};
 use tokio::sync::broadcast;
 
 use super::findings::Findings;
-use super::history::{History, Recent};
+use super::history::Recent;
 use super::host_check::HostChecks;
 use super::inquiries::{Inquiries, Testimony};
 use super::keeper::Keeper;
@@ -17,6 +17,7 @@ use super::routes::Routes;
 use super::seed_watch::SeedWatch;
 use super::socket::{Arrival, Socket};
 use super::unsent::Unsent;
+use crate::event_log::EventLog;
 use crate::proto::{Change, Event, Input, Liveness, Majority, Node, NotDrained, Output, Standing};
 use crate::wire::Refusal;
 
@@ -30,7 +31,7 @@ pub(super) struct Outputs {
     pub(super) host_checks: HostChecks,
     pub(super) inquiries: Inquiries,
     pub(super) findings: Findings,
-    history: History,
+    history: EventLog<Event>,
     socket: Arc<Socket>,
     events: broadcast::Sender<Arc<Event>>,
     overflow: Overflow,
@@ -55,7 +56,7 @@ impl Outputs {
             host_checks,
             inquiries: Inquiries::default(),
             findings: Findings::default(),
-            history: History::new(now),
+            history: EventLog::default(),
             socket,
             events,
             overflow: Overflow::default(),
@@ -158,8 +159,8 @@ impl Outputs {
     }
 
     /// Returns the newest events.
-    pub(super) fn recent(&self, now: Timestamp) -> Recent {
-        self.history.recent(now)
+    pub(super) fn recent(&self, started: Timestamp, now: Timestamp) -> Recent {
+        Recent::of(&self.history, started, now)
     }
 
     /// Returns how many datagrams could not be sent.
@@ -178,8 +179,7 @@ impl Outputs {
     fn publish(&mut self, event: Event, node: &Node) {
         log(&event);
         self.findings.board.on_event(&event, node);
-        let event = Arc::new(event);
-        self.history.add(Arc::clone(&event));
+        let event = self.history.add(|_numbered_by_the_node| event);
         let _no_subscriber = self.events.send(event);
     }
 }

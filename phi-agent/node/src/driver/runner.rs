@@ -254,7 +254,8 @@ impl Runner {
                 let _asker_left = reply.send(self.ask(id));
             }
             Command::Recent(reply) => {
-                let _asker_left = reply.send(self.outputs.recent(clock::now()));
+                let _asker_left =
+                    reply.send(self.outputs.recent(self.node.started(), clock::now()));
             }
             Command::IsLeaving(reply) => {
                 let is_leaving = self.good_bye.is_some() || self.leave_by < Timestamp::MAX;
@@ -274,7 +275,7 @@ impl Runner {
             Command::LeaveForMaintenance(_) if self.good_bye.is_some() => {}
             Command::LeaveForMaintenance(time) => {
                 let now = clock::now();
-                self.node.announce_maintenance(now);
+                self.node.edit_record(now).in_maintenance = true;
                 self.good_bye = Some(GoodBye { back_within: Some(time), announced: Some(now) });
             }
         }

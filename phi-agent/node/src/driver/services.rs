@@ -14,7 +14,7 @@ use super::keeper::Keeper;
 use super::services_file::Loaded;
 use super::{clock, interfaces, system};
 use crate::ident::{Name, NodeId};
-use crate::proto::Node;
+use crate::proto::{Node, Reading};
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{
     Beat, Calendar, Layer, Listing, Registry, Reporter, Saved, ServiceError, ServiceEvent,
@@ -112,7 +112,7 @@ impl Services {
     }
 
     pub(super) fn due_at(&self) -> Timestamp {
-        self.layer.registry.due_at()
+        self.layer.due_at()
     }
 
     pub(super) fn listing(&self) -> Listing {
@@ -120,7 +120,7 @@ impl Services {
     }
 
     pub(super) const fn history(&self) -> &VecDeque<Arc<ServiceEvent>> {
-        self.layer.board.history()
+        self.layer.board.log.events()
     }
 
     /// Records that the loop runs `now`, and that its next timer was or is `due`.
@@ -143,7 +143,10 @@ impl Services {
                 reply(to, (snapshot, events.subscribe()));
             }
             Request::Verdict(who, question, to) => {
-                reply(to, (self.layer.verdict(who.as_ref(), question, node, now), now));
+                if let Some(who) = who.as_ref().filter(|_| question == Question::Failure) {
+                    Layer::ask_for_checks(who, node, now);
+                }
+                reply(to, (self.layer.verdict((who.as_ref(), question), node, now), now));
             }
             Request::Watch(to) => {
                 self.update_live(node);
@@ -191,7 +194,9 @@ impl Services {
             log(&event.service, node);
             let _no_subscriber = self.events.as_ref().map(|events| events.send(event));
         }
-        if self.generation != node.generation() && !self.live.is_closed() {
+        if self.generation != node.records().map_or(0, Reading::generation)
+            && !self.live.is_closed()
+        {
             self.update_live(node);
         }
     }
@@ -199,7 +204,7 @@ impl Services {
     fn snapshot(&self, node: &Node, now: Timestamp) -> ServiceSnapshot {
         ServiceSnapshot {
             as_of: now,
-            history: self.layer.board.history().iter().cloned().collect(),
+            history: self.layer.board.log.events().iter().cloned().collect(),
             damaged: self.damaged.clone(),
             listing: self.listing(),
             own: (node.config().identity.id, self.own_addr(node)),
@@ -212,7 +217,7 @@ impl Services {
     }
 
     fn update_live(&mut self, node: &Node) {
-        self.generation = node.generation();
+        self.generation = node.records().map_or(0, Reading::generation);
         let (own, addr) = (&node.config().identity, self.own_addr(node));
         let present = node.members().filter(|it| it.state.liveness.is_present());
         let mut live: Vec<_> = present

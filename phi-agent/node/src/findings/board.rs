@@ -1,6 +1,6 @@
 //! The findings of one agent, and their changes as numbered events.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,14 +12,14 @@ use super::finding::{Finding, Kind, Subject};
 use super::flaps::{Flaps, WINDOW};
 use super::map::Scope;
 use super::matrix::{self, Matrix};
+use crate::event_log::{EventLog, Logged};
 use crate::ident::NodeId;
 use crate::proto::{Change, Event, Liveness, Node, Standing};
 use crate::services::ServiceObservation;
 use crate::wire::complaint::{CURRENT, Complaint, Symptom, TOGETHER};
 
-/// The most findings that are kept, and the most events.
+/// The most findings that are kept.
 const FINDINGS_MAX: usize = 128;
-const HISTORY_MAX: usize = 128;
 /// How much later than this agent another one may notice that a member is down.
 const NOTICE: Duration = Duration::from_secs(10);
 /// An agent with such a stall is short of processor time.
@@ -35,11 +35,15 @@ pub struct FindingEvent {
     pub finding: Finding,
 }
 
+impl Logged for FindingEvent {
+    const ROOM: usize = 128;
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Board {
     /// Those that are over stay for ten minutes.
     findings: Vec<Finding>,
-    history: VecDeque<Arc<FindingEvent>>,
+    pub(crate) log: EventLog<FindingEvent>,
     flaps: Flaps,
     /// When members were last reported down. That explains the complaints until then.
     gone: BTreeMap<NodeId, Timestamp>,
@@ -52,10 +56,6 @@ pub(crate) struct Board {
 impl Board {
     pub(crate) fn findings(&self) -> &[Finding] {
         &self.findings
-    }
-
-    pub(crate) const fn history(&self) -> &VecDeque<Arc<FindingEvent>> {
-        &self.history
     }
 
     pub(crate) fn on_event(&mut self, event: &Event, node: &Node) {
@@ -196,13 +196,7 @@ impl Board {
     }
 
     fn emit(&mut self, finding: Finding, at: Timestamp) -> Arc<FindingEvent> {
-        let number = self.history.back().map_or(1, |last| last.number + 1);
-        let event = Arc::new(FindingEvent { number, at, finding });
-        if self.history.len() == HISTORY_MAX {
-            self.history.pop_front();
-        }
-        self.history.push_back(Arc::clone(&event));
-        event
+        self.log.add(|number| FindingEvent { number, at, finding })
     }
 }
 
@@ -218,14 +212,17 @@ fn explains((first, cause): (Kind, &Cause), (kind, link): (Kind, &Link)) -> bool
     }
 }
 
-/// Signs of loss come in over a minute, and those of other faults within seconds.
+/// Returns how long a cause of this kind waits for more signs before it is named.
 fn waits(kind: Kind) -> Waits {
-    let seconds = match kind {
-        Kind::Lost | Kind::Flapping => [2, 4, 0],
-        Kind::Stalling | Kind::Cut | Kind::Slow => [8, 30, 30],
-        Kind::Lossy => [8, 60, 180],
+    let (short, long, link) = match kind {
+        // These follow from verdicts, which all members reach within a second or two.
+        Kind::Lost | Kind::Flapping => (2, 4, 0),
+        // Each neighbour notices these within a few intervals, but may then wait 10 s to complain.
+        Kind::Stalling | Kind::Cut | Kind::Slow => (8, 30, 30),
+        // Light loss takes each link a minute or more to prove.
+        Kind::Lossy => (8, 60, 180),
     };
-    let [short, long, link] = seconds.map(Duration::from_secs);
+    let [short, long, link] = [short, long, link].map(Duration::from_secs);
     Waits { short, long, link }
 }
 
@@ -285,65 +282,22 @@ fn flapping(subject: Subject, Sign { amount, ages, .. }: Sign, now: Timestamp) -
 
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddr;
-    use std::ops::Range;
-
     use super::*;
-    use crate::ident::Incarnation;
-    use crate::proto::{Config, Input, Output};
+    use crate::proto::test_network::Net;
     use crate::wire::Labels;
-
-    fn addr(index: usize) -> SocketAddr {
-        ([127, 0, 0, 1], u16::try_from(index + 1).unwrap()).into()
-    }
-
-    fn at(tenths: u64) -> Timestamp {
-        Timestamp::from_nanos(tenths * 100_000_000)
-    }
-
-    fn node(number: u8, zone: &str) -> Node {
-        let (id, name) = (NodeId::from_bits(number.into()), format!("n{number}").parse().unwrap());
-        let config = Config::new(id, name, Incarnation::of_start(1), Duration::from_secs(1));
-        let mut node = Node::new(config.unwrap(), &[number; 32], at(0));
-        node.set_labels(
-            Labels::new([("zone".parse().unwrap(), zone.into())].into()).unwrap(),
-            at(0),
-        );
-        node
-    }
-
-    /// Gives an input to one node, and delivers all datagrams that follow.
-    fn handle(nodes: &mut [Node], index: usize, input: Input<'_>, now: Timestamp) {
-        let Some(node) = nodes.get_mut(index) else { return };
-        node.handle(input, now).unwrap();
-        let outputs = std::iter::repeat_with(|| node.poll_output());
-        for output in outputs.take_while(|it| !matches!(it, Output::Timeout(_))).collect::<Vec<_>>()
-        {
-            if let Output::Transmit { to, bytes } = output {
-                let input = Input::Datagram { from: addr(index), arrived: now, bytes: &bytes };
-                handle(nodes, usize::from(to.port()) - 1, input, now);
-            }
-        }
-    }
-
-    fn run(nodes: &mut [Node], tenths: Range<u64>) {
-        for now in tenths.map(at) {
-            for index in 0..nodes.len() {
-                handle(nodes, index, Input::Timer { read_until: now }, now);
-            }
-        }
-    }
 
     /// Goal: an agent in a large cluster, which judges rarely, does not miss a finding.
     #[test]
     fn a_lost_zone_is_named_however_late_the_next_update_comes() {
-        let mut nodes: Vec<_> =
-            (1..=7).map(|it| node(it, if it > 5 { "b" } else { "a" })).collect();
-        (1..7).for_each(|index| handle(&mut nodes, index, Input::Seeds(&[addr(0)]), at(0)));
-        run(&mut nodes, 0..200);
-        nodes.truncate(5);
-        run(&mut nodes, 200..800);
-        let events = Board::default().update(&nodes[0], at(800));
+        let mut net = Net::new(7, |_| true);
+        for (number, node) in &mut net.nodes {
+            let zone = ("zone".parse().unwrap(), if *number > 5 { "b" } else { "a" }.into());
+            node.set_labels(Labels::new([zone].into()).unwrap(), net.now);
+        }
+        net.run(5_000);
+        net.nodes.retain(|number, _| *number <= 5);
+        net.run(60_000);
+        let events = Board::default().update(&net.nodes[&1], net.now);
         let subjects: Vec<_> = events.iter().map(|it| it.finding.subject.to_string()).collect();
         assert_eq!(subjects, ["zone=b"]);
     }

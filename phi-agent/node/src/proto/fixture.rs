@@ -16,7 +16,7 @@ use crate::wire::{self, Datagram, Message, Pass, Presence};
 pub(super) const NOW: Timestamp = Timestamp::from_nanos(1 << 40);
 pub(super) const FIRST: Incarnation = Incarnation::of_start(1);
 
-pub(super) fn id(number: u16) -> NodeId {
+pub(crate) fn id(number: u16) -> NodeId {
     NodeId::from_bits(number.into())
 }
 

@@ -5,7 +5,9 @@
 //! ```text
 //! node         Input ──▶ the layer that it concerns ──▶ Output
 //! session      opens datagrams; handshake, identity, keys
-//! records      services, labels, versions and complaints of all members
+//! hosts        checks the host of an absent agent, and the ports of its services
+//! links        measures and probes links, and complains about bad ones
+//! records      replicates what each member says about itself and its surroundings
 //! detect       heartbeats, probes, accusations, verdicts
 //! diagnose     why a member is down
 //! membership   which claims are believed; turns changes into timers, gossip and events
@@ -26,7 +28,9 @@ mod diagnose;
 mod farewell;
 #[cfg(test)]
 mod fixture;
+mod hosts;
 mod io;
+mod links;
 mod membership;
 #[cfg(feature = "sim")]
 #[doc(hidden)]
@@ -47,11 +51,15 @@ pub use config::{
     ModelKind, NodeConfigError, Observers, Places, Profile, Safeguard, Safeguards,
 };
 pub use context::Patience;
+pub(crate) use hosts::results::{CheckResults, is_check_blocked};
 pub use io::{
     Change, Event, Fault, ForgetError, Heard, Input, LISTENED_MAX, Majority, Memory, NotDrained,
     Output, REMEMBERED_MAX, SEEDS_MAX, SeedState, Standing,
 };
 pub use node::Node;
+#[cfg(test)]
+pub(crate) use node::test_network;
+pub(crate) use records::Reading;
 #[cfg(feature = "sim")]
 pub(crate) use rng::Rng;
 pub use send::UnknownKey;

@@ -1,17 +1,17 @@
 //! The services of all members, and their changes as numbered events.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
 
+use super::failure;
+use super::reading::services_of;
+use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Node};
+use crate::proto::{CheckResults, Liveness, Node, is_check_blocked};
 use crate::wire::service::{Service, ServiceReason, ServiceState};
-
-/// The most events that are kept for later questions.
-const HISTORY_MAX: usize = 512;
 
 /// A service, as the local agent sees it.
 #[derive(Clone, Debug)]
@@ -66,6 +66,10 @@ pub struct ServiceEvent {
     pub service: ServiceObservation,
 }
 
+impl Logged for ServiceEvent {
+    const ROOM: usize = 512;
+}
+
 /// The services of all members. A copy is cheap.
 #[derive(Clone, Debug, Default)]
 #[doc(hidden)]
@@ -87,9 +91,11 @@ impl Listing {
 #[derive(Debug, Default)]
 pub(crate) struct Board {
     listing: Listing,
-    history: VecDeque<Arc<ServiceEvent>>,
+    pub(crate) log: EventLog<ServiceEvent>,
     /// Whether the host of an absent member has failed, and since when that is known.
     hosts: BTreeMap<NodeId, (bool, Timestamp)>,
+    /// When the next maintenance of a service of an absent member ends.
+    maintenance: BTreeMap<NodeId, Timestamp>,
 }
 
 impl Board {
@@ -97,8 +103,14 @@ impl Board {
         &self.listing
     }
 
-    pub(crate) const fn history(&self) -> &VecDeque<Arc<ServiceEvent>> {
-        &self.history
+    /// Returns when time alone changes the services of a member.
+    pub(super) fn due_at(&self) -> Timestamp {
+        self.maintenance.values().copied().min().unwrap_or(Timestamp::MAX)
+    }
+
+    /// Returns the members for which that time has come.
+    pub(super) fn due(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
+        self.maintenance.iter().filter(move |(_, ends)| now >= **ends).map(|(id, _)| *id)
     }
 
     /// Returns the members about whose services or hosts it says something.
@@ -118,13 +130,7 @@ impl Board {
         node: &Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
-        let absent = node
-            .member(id)
-            .filter(|it| matches!(it.state.liveness, Liveness::Away | Liveness::Down));
-        let known = self.hosts.remove(&id);
-        if let Some(failed) = absent.and_then(|member| node.records()?.has_host_failed(member)) {
-            self.hosts.insert(id, known.filter(|it| it.0 == failed).unwrap_or((failed, now)));
-        }
+        self.update_host(id, node, now);
         let before = self.listing.0.remove(&id).unwrap_or_default();
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
         for new in &mut after {
@@ -145,14 +151,25 @@ impl Board {
         events
     }
 
-    fn emit(&mut self, service: ServiceObservation, at: Timestamp) -> Arc<ServiceEvent> {
-        let number = self.history.back().map_or(1, |last| last.number + 1);
-        let event = Arc::new(ServiceEvent { number, at, service });
-        if self.history.len() == HISTORY_MAX {
-            self.history.pop_front();
+    /// Notes what only matters while the agent of `id` is absent.
+    fn update_host(&mut self, id: NodeId, node: &Node, now: Timestamp) {
+        let known = self.hosts.remove(&id);
+        self.maintenance.remove(&id);
+        let Some((member, records)) = node.member(id).zip(node.records()) else { return };
+        if !matches!(member.state.liveness, Liveness::Away | Liveness::Down) {
+            return;
         }
-        self.history.push_back(Arc::clone(&event));
-        event
+        let results = CheckResults::of(member, records);
+        if let Some(failed) = failure::of_host(&results, records.is_in_maintenance(id)) {
+            self.hosts.insert(id, known.filter(|it| it.0 == failed).unwrap_or((failed, now)));
+        }
+        let Some(record) = records.get(id) else { return };
+        let ends = record.body.content.services.iter().filter_map(|it| record.maintenance_ends(it));
+        self.maintenance.extend(ends.filter(|at| *at > now).min().map(|at| (id, at)));
+    }
+
+    fn emit(&mut self, service: ServiceObservation, at: Timestamp) -> Arc<ServiceEvent> {
+        self.log.add(|number| ServiceEvent { number, at, service })
     }
 }
 
@@ -168,6 +185,7 @@ impl ServiceObservation {
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
         let ((start, count), (old_start, old_count)) = (self.changes, old.changes);
+        // Two or more changes since the last record: the rate limit has hidden a time that it was up.
         let has_flapped = start == old_start && count.wrapping_sub(old_count) > 1;
         self.last_up =
             if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };
@@ -196,11 +214,9 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         }
         None => return Vec::new(),
     };
-    let (host_check, is_away) = (!records.is_check_blocked(id), records.is_in_maintenance(id));
-    let has_majority = node.majority().is_held();
-    let observe = |Service { name, reason, code, changes, failed, message, .. }| {
-        let failed = failed.filter(|_| has_majority);
-        ServiceObservation {
+    let (host_check, is_away) = (!is_check_blocked(records, id), records.is_in_maintenance(id));
+    let observe =
+        |Service { name, reason, code, changes, failed, message, .. }| ServiceObservation {
             member: member.clone(),
             id,
             addr,
@@ -211,14 +227,13 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
             since,
             host_check,
             phi: None,
-            failed: failed == Some(true) && reason.state() == ServiceState::Down,
+            failed: failed == Some(true),
             maintenance: is_away || reason == ServiceReason::Maintenance,
             message: Some(message).filter(|it| !it.is_empty()),
             has_evidence: failed.is_some(),
             failed_since: since,
             last_up: None,
             changes: (start, changes),
-        }
-    };
-    records.services(id).into_iter().map(observe).collect()
+        };
+    services_of(id, node, since).into_iter().map(observe).collect()
 }

@@ -10,7 +10,7 @@ use super::verdict::{Question, Trust, Verdict, Who};
 use crate::proto::{Liveness, Node, Safeguard};
 use crate::wire::service::Service;
 
-/// All that an agent decides about services. The driver and the simulator do the IO.
+/// All that an agent decides about services.
 #[derive(Debug)]
 pub(crate) struct Layer {
     pub(crate) registry: Registry,
@@ -26,14 +26,20 @@ impl Layer {
         Self { registry, board: Board::default(), trust: Trust::default(), published: None }
     }
 
+    /// Returns when time alone can next change the state of a service, here or on another host.
+    pub(crate) fn due_at(&self) -> Timestamp {
+        self.registry.due_at().min(self.board.due_at())
+    }
+
     /// Judges the services of this host, and passes changes to the node. Returns whether the disk
     /// may have to change.
     pub(crate) fn judge(&mut self, node: &mut Node, now: Timestamp) -> bool {
         self.registry.inherit(node.take_inherited(), now);
         self.registry.judge(now);
         let Some(services) = self.registry.take_news(now) else { return false };
+        // Some news is only for the disk, such as the next deadline of a job.
         if self.published.as_ref() != Some(&services) {
-            node.set_services(services.clone(), now);
+            node.edit_record(now).services.clone_from(&services);
             self.published = Some(services);
         }
         true
@@ -46,29 +52,33 @@ impl Layer {
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
         let mut hosts = node.take_changed_hosts();
+        hosts.extend(self.board.due(now));
+        // Nothing counts as failed in a minority, so each verdict may change with the majority.
         if self.trust.on_majority(node.majority().is_held(), now) {
             hosts.extend(self.board.hosts());
         }
         hosts.into_iter().flat_map(|id| self.board.update(id, node, now)).collect()
     }
 
+    /// Lets the witnesses check the hosts that `who` names. Without services, they do that only on
+    /// demand.
+    pub(crate) fn ask_for_checks(who: &Who, node: &mut Node, now: Timestamp) {
+        let absent = node.members().filter(|it| {
+            matches!(it.state.liveness, Liveness::Away | Liveness::Down)
+                && who.covers(&it.name, None)
+        });
+        for id in absent.map(|member| member.id).collect::<Vec<_>>() {
+            node.ask_for_check(id, now);
+        }
+    }
+
     /// Returns the answer about `who`, or about the majority.
     pub(crate) fn verdict(
         &self,
-        who: Option<&Who>,
-        question: Question,
-        node: &mut Node,
+        asked: (Option<&Who>, Question),
+        node: &Node,
         now: Timestamp,
     ) -> Verdict {
-        if let (Some(who @ Who { service: None, .. }), Question::Failure) = (who, question) {
-            let absent = node.members().filter(|it| {
-                who.covers(&it.name, None)
-                    && matches!(it.state.liveness, Liveness::Away | Liveness::Down)
-            });
-            for id in absent.map(|member| member.id).collect::<Vec<_>>() {
-                node.ask_for_check(id, now);
-            }
-        }
-        self.trust.verdict((who, question), node, &self.board, now)
+        self.trust.verdict(asked, node, &self.board, now)
     }
 }

@@ -5,8 +5,10 @@
 
 mod board;
 mod entry;
+mod failure;
 mod layer;
 mod port;
+mod reading;
 mod registry;
 mod report;
 mod saved;
@@ -18,6 +20,8 @@ pub use board::ServiceObservation;
 #[doc(hidden)]
 pub use board::{Listing, ServiceEvent};
 pub(crate) use layer::Layer;
+#[cfg(any(test, feature = "sim"))]
+pub(crate) use reading::services_of;
 pub(crate) use registry::Registry;
 pub use report::ServiceError;
 #[doc(hidden)]

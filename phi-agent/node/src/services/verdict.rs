@@ -8,7 +8,7 @@ use phi_core::Timestamp;
 
 use super::board::{Board, ServiceObservation};
 use crate::ident::{Name, ParseNameError};
-use crate::proto::{Liveness, Member, Node};
+use crate::proto::{Liveness, Member, Node, Reading};
 use crate::wire::service::ServiceReason;
 use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
 
@@ -117,7 +117,7 @@ impl Trust {
             _ if !has_majority => unknown(Ground::Minority),
             _ if now < since => unknown(Ground::CatchingUp),
             None => Verdict::new(Up, Ground::Majority, since),
-            Some(who) if needs_records(who) && !node.has_current_records() => {
+            Some(who) if needs_records(who) && !node.records().is_some_and(Reading::is_synced) => {
                 unknown(Ground::CatchingUp)
             }
             Some(who) => match who.look_up(question, node, board) {
@@ -190,7 +190,7 @@ impl Who {
             return Some(found);
         }
         // An instance that is not listed any more may have been up.
-        let removed = board.history().iter().map(|event| &event.service).filter(|it| {
+        let removed = board.log.events().iter().map(|event| &event.service).filter(|it| {
             it.reason == ServiceReason::Removed && self.covers(&it.member, Some(&it.name))
         });
         let since = removed.clone().map(|it| it.since).fold(found.since, Timestamp::max);
@@ -200,7 +200,7 @@ impl Who {
         }
         let is_listed = |gone: &ServiceObservation| all().any(|it| it.id == gone.id);
         let removed = removed.filter(|it| it.last_up.is_some() && !is_listed(it));
-        Some(failure(found, &all().chain(removed).collect::<Vec<_>>()))
+        Some(of_last_instance(found, &all().chain(removed).collect::<Vec<_>>()))
     }
 
     fn look_up_host(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
@@ -215,8 +215,10 @@ impl Who {
     }
 }
 
-/// Returns whether the instance that was up last has failed. All instances are down.
-fn failure(down: Verdict, instances: &[&ServiceObservation]) -> Verdict {
+/// Returns the answer about the instance that was up last. All instances are down.
+///
+/// If this agent has seen none of them up, all count as the last one, and must agree.
+fn of_last_instance(down: Verdict, instances: &[&ServiceObservation]) -> Verdict {
     let last_up = instances.iter().filter_map(|it| it.last_up).max();
     let last = || instances.iter().filter(|it| it.last_up == last_up);
     if let Some(it) = last().max_by_key(|it| it.failed_since).filter(|_| last().all(|it| it.failed))

@@ -20,7 +20,7 @@ use crate::proto::{
 pub(super) use crate::proto::{Memory, Safeguards};
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
-use crate::services::{Beat, Calendar, Layer, Registry, Saved};
+use crate::services::{Beat, Calendar, Layer, Registry, Saved, services_of};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{HEADER_LEN, Header, Labels};
 
@@ -185,8 +185,7 @@ impl Process {
             ..config
         };
         let mut node = Node::new(config, &member.seed, now);
-        node.set_services(Vec::new(), now);
-        node.become_witness(now);
+        node.edit_record(now).is_witness = true;
         let registry = member.services.clone().map(|saved| Registry::restore(saved, calendar(now)));
         let services = registry.map(|registry| Layer::new(registry, &node));
         Some(Self {
@@ -231,7 +230,8 @@ impl Process {
         now: Timestamp,
     ) -> Option<bool> {
         let who = Who { host: Some(host.clone()), service: service.cloned() };
-        self.services.as_ref()?.verdict(Some(&who), Question::Failure, &mut self.node, now).failed()
+        Layer::ask_for_checks(&who, &mut self.node, now);
+        self.services.as_ref()?.verdict((Some(&who), Question::Failure), &self.node, now).failed()
     }
 
     /// Gives the member the services or labels that `roll` stands for. Some fill several datagrams.
@@ -241,7 +241,7 @@ impl Process {
         if roll < 192 {
             let reason = if roll % 8 < 4 { ServiceReason::Alive } else { ServiceReason::Failed };
             let services = names.map(|name| Service::new(name, reason));
-            self.node.set_services(services.collect(), now);
+            self.node.edit_record(now).services = services.collect();
         } else {
             let labels = Labels::new(names.map(|name| (name, roll.to_string())).collect());
             self.node.set_labels(labels.unwrap_or_default(), now);
@@ -252,8 +252,12 @@ impl Process {
     /// Returns whether this member sees the record of `owner` as that does, if it is up here.
     pub(super) fn knows_record(&self, owner: &Self) -> bool {
         let own = &owner.node.config().identity;
-        let [seen, written] = [self, owner]
-            .map(|it| it.node.records().map(|all| (all.agent(own.id), all.services(own.id))));
+        let services = |it: &Self| {
+            let all = services_of(own.id, &it.node, Timestamp::ORIGIN).into_iter();
+            all.map(|it| Service { failed: None, ..it }).collect::<Vec<_>>()
+        };
+        let [seen, written] =
+            [self, owner].map(|it| it.node.records().map(|all| (all.agent(own.id), services(it))));
         let member = self.node.member(own.id).filter(|it| it.state.liveness == Liveness::Up);
         member.is_none_or(|member| member.labels == own.labels && seen == written)
     }
@@ -326,7 +330,7 @@ impl Process {
 
     /// Returns when the process must run next.
     pub(super) fn deadline(&self) -> Timestamp {
-        self.services.as_ref().map_or(self.deadline, |it| it.registry.due_at().min(self.deadline))
+        self.services.as_ref().map_or(self.deadline, |it| it.due_at().min(self.deadline))
     }
 
     pub(super) const fn incarnation(&self) -> Incarnation {

@@ -168,7 +168,7 @@ fn is_unmet_and_silent(
     let Accusation { subject, incarnation, .. } = *accusation;
     let is_later = members.last_incarnation(subject).is_none_or(|it| it.start < incarnation.start);
     let then = net.cx.now.saturating_sub(verdict::UNMET);
-    let place = members.witnesses().place(subject, from.id, then);
+    let place = members.sources().place(subject, from.id, then);
     let is_silent = place.is_some_and(|addr| net.contacts().is_silent(addr));
     !members.is_present(subject) && is_later && is_silent
 }

@@ -94,7 +94,7 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     // A member that many others greet may have no address left for this node.
     let reachable_from = if member.is_met() {
         member.introduced
-    } else if members.len() + members.witnesses().len() < CROWD {
+    } else if members.len() + members.sources().len() < CROWD {
         watch.signs.since()
     } else {
         watch.signs.since().saturating_add(addresses::WINDOW)

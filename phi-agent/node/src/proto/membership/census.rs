@@ -25,7 +25,7 @@ pub(crate) struct Census {
     /// … and when the first living one did.
     met: Option<Timestamp>,
     /// Whether a member was there all the time. Its table is better than old notes.
-    has_witness: bool,
+    has_survivor: bool,
     /// Whether this node saw a majority at its last beat, and since when that is so.
     held: Option<(bool, Timestamp)>,
     /// How this node stood when it counted last, and how many members were present.
@@ -67,14 +67,14 @@ impl Census {
             self.met.get_or_insert(now);
             // A host that was installed again is a new member. It may have a new name.
             self.missing.retain(|_, it| it.addr != member.addr);
-            self.has_witness |=
+            self.has_survivor |=
                 before.is_some_and(|it| it.incarnation.start >= member.incarnation.start);
         }
     }
 
     /// Records that a member has known this node before its start.
-    pub(crate) const fn on_witness(&mut self) {
-        self.has_witness = true;
+    pub(crate) const fn on_survivor(&mut self) {
+        self.has_survivor = true;
     }
 
     /// Forgets the missing members called `name`. Without any of them, the seeds do not count
@@ -106,7 +106,7 @@ impl Census {
     /// A node that has met none may be cut off, so it misses none.
     pub(crate) fn take_missing(&mut self, wait: Duration, now: Timestamp) -> Vec<Presence> {
         let is_due = self.met.is_some_and(|met| now >= met.saturating_add(wait));
-        if !is_due || self.has_witness {
+        if !is_due || self.has_survivor {
             return Vec::new();
         }
         std::mem::take(&mut self.missing).into_values().collect()

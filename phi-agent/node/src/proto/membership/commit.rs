@@ -7,7 +7,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::census::Census;
-use super::witnesses::Witnesses;
+use super::sources::Sources;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::config::Detection;
@@ -29,7 +29,7 @@ const FORGET_EPHEMERAL: Duration = Duration::from_secs(300);
 pub(crate) struct Membership {
     table: Table,
     pub(super) census: Census,
-    pub(super) witnesses: Witnesses,
+    pub(super) sources: Sources,
     /// Whether a change may have given this node other members to watch.
     is_review_due: bool,
     /// Whether the driver must save the table again.
@@ -51,7 +51,7 @@ impl Membership {
         Self {
             table: Table::new(config),
             census: Census::default(),
-            witnesses: Witnesses::default(),
+            sources: Sources::default(),
             is_review_due: false,
             has_news: false,
             refuted_at: Timestamp::ORIGIN,
@@ -295,7 +295,7 @@ impl Membership {
 
     /// Records a handshake with `id`. Returns whether it is the first one with its process.
     pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
-        self.witnesses.forget(id);
+        self.sources.forget(id);
         self.table.meet(id, passes, now)
     }
 
@@ -329,8 +329,8 @@ impl Membership {
         &self.census
     }
 
-    pub(crate) const fn witnesses(&self) -> &Witnesses {
-        &self.witnesses
+    pub(crate) const fn sources(&self) -> &Sources {
+        &self.sources
     }
 
     /// Records that there is at least one other member.
@@ -344,8 +344,8 @@ impl Membership {
     }
 
     /// Records that a member has known this node before its start.
-    pub(crate) const fn on_witness(&mut self) {
-        self.census.on_witness();
+    pub(crate) const fn on_survivor(&mut self) {
+        self.census.on_survivor();
     }
 }
 

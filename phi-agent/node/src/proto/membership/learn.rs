@@ -7,7 +7,7 @@
 use std::net::SocketAddr;
 
 use super::commit::Membership;
-use super::witnesses::Support;
+use super::sources::Support;
 use super::{claims, evidence, forget, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
@@ -134,7 +134,7 @@ fn on_new_process(
         let new_until = net.cx.started().saturating_add(pace::RETURNED.of(net.cx.me.interval()));
         is_only_source || net.cx.now < new_until
     };
-    let support = members.witnesses.confirm(presence, from.id, net.cx.now);
+    let support = members.sources.confirm(presence, from.id, net.cx.now);
     let is_confirmed = matches!(support, Support::Second { .. });
     // Only a handshake shows which of two namesakes has the address.
     let is_taken = is_alive && members.namesakes_at(addr, (id, &presence.name)).any(Member::is_met);
@@ -165,7 +165,7 @@ fn on_new_process(
 /// do not watch it, and the teller must find out whether it lives.
 fn is_unwatched(id: NodeId, teller: NodeId, members: &Membership, net: &Transport) -> bool {
     let then = net.cx.now.saturating_sub(pace::RUMOR_AGE.of(net.cx.me.interval()));
-    let place = members.witnesses.place(id, teller, then);
+    let place = members.sources.place(id, teller, then);
     // While a cluster forms, all tables differ, and a second source is only late.
     place.is_some_and(|addr| net.contacts().is_silent(addr)) && sync::has_agreed_since(then, net)
 }

@@ -13,7 +13,7 @@ pub(crate) mod leave;
 pub(crate) mod majority;
 pub(crate) mod memory;
 pub(crate) mod refute;
-mod witnesses;
+mod sources;
 
 pub(crate) use commit::Membership;
 

@@ -30,7 +30,7 @@ impl Stage {
         let config = Config::new(id, "real".parse().unwrap(), start, second).unwrap();
         let now = Timestamp::from_nanos(1 << 30);
         let mut node = Node::new(config, &[seed; 32], now);
-        node.become_witness(now);
+        node.edit_record(now).is_witness = true;
         let mocks = Mocks::new(count, 1, key.clone(), 2).unwrap();
         let mut stage = Self { node, mocks, now, sent_bytes: 0, alarms: BTreeSet::new() };
         stage.drain();

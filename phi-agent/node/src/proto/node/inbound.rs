@@ -27,9 +27,7 @@ impl Node {
             self.net.cx.outbox.count_drop(reason);
             log!(trace, %from, ?reason, "Dropped a datagram");
         }
-        if let Some(records) = &mut self.records {
-            records.on_datagram(from, bytes, &self.members, &mut self.net.cx);
-        }
+        self.overhear(from, bytes);
         self.net.cx.waited = Duration::ZERO;
     }
 

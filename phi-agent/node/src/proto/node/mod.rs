@@ -3,6 +3,8 @@
 mod inbound;
 mod records;
 mod rumors;
+#[cfg(test)]
+pub(crate) mod test_network;
 mod tick;
 
 use std::collections::BTreeSet;
@@ -18,13 +20,13 @@ use crate::proto::detect::{Relays, duties, probe};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, forget, leave, majority, memory};
-use crate::proto::records::Records;
 use crate::proto::send::{Transport, UnknownKey, broadcast, greet, repair};
 use crate::proto::session::{Sessions, sealing};
 use crate::proto::stats::Stats;
 use crate::proto::table::Member;
 use crate::seal::Ring;
 use crate::wire::{Presence, Refusal};
+use records::RecordLayers;
 
 /// The shortest wait for a host check. The kernel repeats its question after this time.
 const HOST_ANSWER_MIN: Duration = Duration::from_secs(1);
@@ -33,7 +35,7 @@ const HOST_ANSWER_MIN: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct Node {
     sessions: Sessions,
-    records: Option<Records>,
+    layers: Option<RecordLayers>,
     relays: Relays,
     questions: Questions,
     /// A good-bye that waits for the first Welcome.
@@ -54,7 +56,7 @@ impl Node {
         cx.timers.set(Timer::Beat, now.saturating_add(first));
         Self {
             sessions: Sessions::new(seed, now),
-            records: None,
+            layers: None,
             relays: Relays::default(),
             questions: Questions::default(),
             good_bye: None,
@@ -162,8 +164,12 @@ impl Node {
     /// Returns the next thing to do. [`Output::Timeout`] means that nothing more is due before
     /// then.
     pub fn poll_output(&mut self) -> Output {
-        let next = || Output::Timeout(self.net.cx.timers.next().unwrap_or(Timestamp::MAX));
-        self.net.cx.outbox.poll().unwrap_or_else(next)
+        self.net.cx.outbox.poll().unwrap_or_else(|| Output::Timeout(self.deadline()))
+    }
+
+    /// Returns when the next [`Input::Timer`] is due.
+    pub(crate) fn deadline(&self) -> Timestamp {
+        self.net.cx.timers.next().unwrap_or(Timestamp::MAX)
     }
 
     /// Returns who this node is and how it works. The identity is the current one.

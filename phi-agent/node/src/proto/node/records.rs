@@ -1,4 +1,5 @@
-//! Connects the layer of records. It is off until the driver writes this node's record.
+//! Connects the layers of records, host checks and link probes. All three are off until the driver
+//! writes this node's record.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -7,15 +8,25 @@ use phi_core::Timestamp;
 
 use super::Node;
 use crate::ident::NodeId;
-use crate::proto::context::Context;
+use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::host_check;
-use crate::proto::records::{Reading, Records};
+use crate::proto::hosts::HostChecks;
+use crate::proto::links::LinkProbes;
+use crate::proto::records::{Reading, Records, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::wire::complaint::RoundTrip;
 use crate::wire::record::{self, Content};
 use crate::wire::service::Service;
 use crate::wire::{Labels, Message};
+
+/// The records, and the two layers that write into the own one.
+#[derive(Debug)]
+pub(super) struct RecordLayers {
+    pub(super) records: Records,
+    pub(super) hosts: HostChecks,
+    pub(super) links: LinkProbes,
+}
 
 impl Node {
     /// Replaces the labels of this node. Call [`poll_output`](Self::poll_output) next.
@@ -24,115 +35,121 @@ impl Node {
     /// Those datagrams have no [`Kind`](crate::wire::Kind). Older agents never get them.
     pub fn set_labels(&mut self, labels: Labels, now: Timestamp) {
         self.net.cx.me.set_labels(labels.clone());
-        self.own_record(now).labels = Some(labels);
+        self.edit_record(now).labels = Some(labels);
     }
 
-    /// Replaces the services of this node. They are sorted by name.
-    pub(crate) fn set_services(&mut self, services: Vec<Service>, now: Timestamp) {
-        self.own_record(now).services = services;
+    /// Returns the own record, to change it. The next timer writes it.
+    pub(crate) fn edit_record(&mut self, now: Timestamp) -> &mut Content {
+        let (layers, cx) = self.layers(now);
+        wake(cx);
+        layers.records.edit()
     }
 
-    /// Says that the driver checks hosts, and serves [`take_connects`](Self::take_connects).
-    pub(crate) fn become_witness(&mut self, now: Timestamp) {
-        self.own_record(now).is_witness = true;
-    }
-
-    /// Says that the next absence of this node is maintenance.
-    pub(crate) fn announce_maintenance(&mut self, now: Timestamp) {
-        self.own_record(now).in_maintenance = true;
-    }
-
-    /// Returns whether a neighbour has the newest record of this node.
-    pub(crate) fn is_record_delivered(&self) -> bool {
-        self.records.as_ref().is_none_or(Records::is_delivered)
+    pub(crate) fn records(&self) -> Option<Reading<'_>> {
+        Some(self.layers.as_ref()?.records.read(&self.members, &self.net.cx))
     }
 
     /// Returns the addresses of services on other hosts to make a TCP connection to.
     pub(crate) fn take_connects(&mut self) -> Vec<SocketAddr> {
-        self.records.as_mut().map(Records::take_connects).unwrap_or_default()
+        self.layers.as_mut().map(|it| it.hosts.take_connects()).unwrap_or_default()
     }
 
     /// Records that such a connection was made.
     pub(crate) fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
-        let (records, cx) = self.layer(now);
-        records.on_connected(addr, cx);
+        let (layers, cx) = self.layers(now);
+        wake(cx);
+        layers.hosts.witness.on_connected(addr);
     }
 
     /// Asks the witnesses to check the host of the absent member `id`, also without services.
     pub(crate) fn ask_for_check(&mut self, id: NodeId, now: Timestamp) {
-        let (records, cx) = self.layer(now);
-        records.ask_for(id, cx);
+        let (layers, cx) = self.layers(now);
+        if layers.hosts.ask_for(id, &layers.records, cx) {
+            wake(cx);
+        }
     }
 
     /// Returns the services that others knew of an earlier process, if they have just said so.
     pub(crate) fn take_inherited(&mut self) -> Vec<Service> {
-        self.records.as_mut().map(Records::take_inherited).unwrap_or_default()
-    }
-
-    pub(crate) fn records(&self) -> Option<Reading<'_>> {
-        Some(self.records.as_ref()?.read(&self.members, &self.net.cx))
-    }
-
-    /// Returns the round trips that this node knows of, each with the member that measured it.
-    pub(crate) fn round_trips(&self) -> Vec<(NodeId, RoundTrip)> {
-        self.records.as_ref().map(|it| it.round_trips(&self.members)).unwrap_or_default()
-    }
-
-    /// Returns whether this node has caught up with the records of the others.
-    pub(crate) fn has_current_records(&self) -> bool {
-        self.records.as_ref().is_some_and(|it| it.is_synced(&self.members, &self.net.cx))
-    }
-
-    /// Returns a number that changes when a member or a record does.
-    pub(crate) fn generation(&self) -> u64 {
-        self.records.as_ref().map_or(0, Records::generation)
+        self.layers.as_mut().map(|it| it.records.take_inherited()).unwrap_or_default()
     }
 
     /// Returns the members whose services may have changed since the last call.
     pub(crate) fn take_changed_hosts(&mut self) -> BTreeSet<NodeId> {
-        self.records.as_mut().map(Records::take_changed).unwrap_or_default()
+        let Some(layers) = &mut self.layers else { return BTreeSet::new() };
+        layers.records.take_changed(layers.hosts.witness.absent())
     }
 
-    fn own_record(&mut self, now: Timestamp) -> &mut Content {
-        let (records, cx) = self.layer(now);
-        records.edit(cx)
+    /// Returns the round trips that this node knows of, each with the member that measured it.
+    pub(crate) fn round_trips(&self) -> Vec<(NodeId, RoundTrip)> {
+        let of = |it: &RecordLayers| it.links.round_trips(self.net.cx.me.id(), &self.members);
+        self.layers.as_ref().map(of).unwrap_or_default()
     }
 
-    fn layer(&mut self, now: Timestamp) -> (&mut Records, &mut Context) {
+    fn layers(&mut self, now: Timestamp) -> (&mut RecordLayers, &mut Context) {
         let cx = &mut self.net.cx;
         cx.now = cx.now.max(now);
-        (self.records.get_or_insert_with(|| Records::new(cx)), cx)
+        let new = || RecordLayers {
+            records: Records::new(cx),
+            hosts: HostChecks::default(),
+            links: LinkProbes::default(),
+        };
+        (self.layers.get_or_insert_with(new), cx)
     }
 
-    /// Passes on the events of this input. Only a timer lets the layer send.
+    /// Passes on the events and the new records of this input. Only a timer lets the layers send.
     pub(super) fn update_records(&mut self, is_timer: bool) {
-        let Self { records: Some(records), members, net, .. } = self else { return };
+        let Self { layers: Some(layers), members, net, .. } = self else { return };
+        let RecordLayers { records, hosts, links } = layers;
         for id in net.cx.outbox.subjects() {
             records.on_event(id, members, &net.cx);
+            hosts.witness.on_change(id, members);
         }
-        if is_timer {
-            records.proceed(members, net);
+        for id in records.take_stored() {
+            hosts.witness.on_change(id, members);
+        }
+        if !is_timer || !net.cx.me.is_running() {
+            return;
+        }
+        records.audit(members, &mut net.cx);
+        let check_at = hosts.proceed(records, members, net);
+        if records.write_at(&net.cx) <= net.cx.now {
+            records.edit().complain(links.complaints(&net.cx));
+        }
+        match records.proceed(hosts.witness.absent(), members, net).min(check_at) {
+            Timestamp::MAX => net.cx.timers.cancel(Timer::Records),
+            due => net.cx.timers.set(Timer::Records, due.max(net.cx.now)),
+        }
+    }
+
+    /// Looks at the links in a beat that was due at `due`.
+    pub(super) fn look_at_links(&mut self, due: Timestamp) {
+        let Self { layers: Some(layers), members, net, .. } = self else { return };
+        if layers.links.on_beat(due, &layers.records, members, net) {
+            self.edit_record(self.net.cx.now); // the complaints are filled in when it is written
         }
     }
 
     /// Handles a datagram about records, and passes on all others.
     pub(super) fn on_opened(&mut self, opened: Opened<Body>) -> Result<(), DropReason> {
         let Opened { from, member, message } = opened;
-        let Self { records, members, net, .. } = self;
-        match (message, records.as_mut().zip(member)) {
-            (Body::Records(it), Some((records, by))) => {
-                records.on_packet(by.id, &it, members, net)?;
+        let Self { layers, members, net, .. } = self;
+        match (message, layers.as_mut().zip(member)) {
+            (Body::Records(it), Some((layers, by))) => {
+                layers.records.on_packet(by.id, &it, members, net)?;
+                layers.hosts.on_packet(&it);
+                layers.links.on_packet((by.id, &it), &layers.records, members, net);
             }
             (Body::Records(_), None) => return Err(DropReason::Kind),
-            (Body::Message(Message::Query(it)), Some((records, by))) if record::is_offer(&it) => {
-                records.on_offer(by.id, members, net);
+            (Body::Message(Message::Query(it)), Some((layers, by))) if record::is_offer(&it) => {
+                layers.records.on_offer(by.id, members, net);
             }
             // Only an offer asks a member about itself.
-            (Body::Message(Message::Report(it)), Some((records, by))) if it.subject == by.id => {
-                records.on_declined(by.id, members, net.cx.now);
+            (Body::Message(Message::Report(it)), Some((layers, by))) if it.subject == by.id => {
+                layers.records.on_declined(by.id, members, net.cx.now);
             }
-            (Body::Message(message @ Message::Ack(_)), Some((records, by))) => {
-                records.on_ack(by.id, net.cx.now);
+            (Body::Message(message @ Message::Ack(_)), Some((layers, by))) => {
+                layers.links.on_ack(by.id, net.cx.now);
                 self.on_message(Opened { from, member, message })?;
             }
             (Body::Message(message), _) => self.on_message(Opened { from, member, message })?,
@@ -140,15 +157,25 @@ impl Node {
         Ok(())
     }
 
+    /// Shows any datagram to the witness, even a dropped one: it may be an absent agent's.
+    pub(super) fn overhear(&mut self, from: SocketAddr, bytes: &[u8]) {
+        let Self { layers: Some(layers), members, net, .. } = self else { return };
+        if layers.records.draft().is_witness
+            && layers.hosts.witness.on_datagram(from, bytes, layers.records.read(members, &net.cx))
+        {
+            wake(&mut net.cx);
+        }
+    }
+
     pub(super) fn on_host_answer(&mut self, addr: SocketAddr) {
-        let Self { records, members, net, .. } = self;
-        let is_repeated = records.as_mut().is_some_and(|it| it.on_host_answer(addr, &mut net.cx));
-        // Services must not add events about members that are down.
+        let Self { layers, members, net, .. } = self;
+        let is_repeated = layers.as_mut().is_some_and(|it| {
+            wake(&mut net.cx);
+            it.hosts.witness.on_answer(addr)
+        });
+        // The repeated checks for services must not add events about members that are down.
         if !is_repeated || members.on_host(addr).is_some_and(|id| members.is_present(id)) {
             host_check::on_answer(addr, members, net);
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -58,11 +58,9 @@ impl Node {
 
     /// Does all that is due once in each interval.
     fn on_beat(&mut self, due: Timestamp) {
-        let Self { sessions, records, members, net, .. } = self;
-        heartbeat::begin_beat(due, members, &mut net.cx);
-        if let Some(records) = records {
-            records.on_beat(due, members, net);
-        }
+        heartbeat::begin_beat(due, &self.members, &mut self.net.cx);
+        self.look_at_links(due);
+        let Self { sessions, members, net, .. } = self;
         isolation::check_unheard(members, net);
         sync::read_another(members, net);
         sessions.paths.expire(net.cx.now);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::chunks::{self, Incomplete};
-use super::link::{carrying, summary};
+use super::exchange::{carrying, summary};
 use super::store::Store;
 use crate::ident::NodeId;
 use crate::proto::rng::Rng;

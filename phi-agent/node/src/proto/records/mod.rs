@@ -1,4 +1,4 @@
-//! Records: each member's services, labels and agent version, replicated to all members.
+//! Replicates records. Each member writes one: its services, labels, checks and complaints.
 //!
 //! ```text
 //! offer    a ── Query("records") ──▶ b   b sends its digest; an older agent sends a Report
@@ -7,26 +7,20 @@
 //! ```
 //!
 //! Neighbours with equal digests are silent. No verdict about a member depends on this layer.
+//!
+//! A *bare* record names only the agent's version. Most members have the same one, and it is never
+//! urgent.
 
 mod author;
 mod chunks;
-mod complainer;
-mod hosts;
-mod link;
-mod links;
+mod exchange;
 #[cfg(feature = "sim")]
 pub(crate) mod mock;
 mod overlay;
 mod reading;
-mod rover;
-mod series;
 mod store;
-mod target;
-mod testimony;
-mod witness;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,54 +31,40 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::membership::{Membership, refute};
 use crate::proto::send::{Transport, records};
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Table};
+use crate::proto::table::Table;
 use crate::wire::record::{Chunk, Content, Filter, Packet, Version};
 use crate::wire::service::Service;
 use author::Author;
 use chunks::Incomplete;
-use complainer::Complainer;
-use link::{carrying, summary};
+use exchange::{carrying, pull, summary};
 use overlay::Overlay;
 pub(crate) use reading::Reading;
-use rover::Rover;
-use store::{Body, Store};
-use witness::Witness;
+use store::Body;
+pub(crate) use store::Store;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
 const AUDIT: u32 = 256;
-/// After so many intervals without a heartbeat, a neighbour brings no news either.
-const UNHEARD_MAX: u32 = 6;
 /// The most acknowledgements that fit into a datagram.
 const ACKS_MAX: usize = 30;
 
 /// The state of this layer.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Records {
     store: Store,
     author: Author,
     overlay: Overlay,
-    witness: Witness,
-    complainer: Complainer,
-    rover: Rover,
     incomplete: Incomplete,
     /// The id under which the own record is stored.
     own: NodeId,
     /// Whether a neighbour had the same digest since this node could last have missed news.
     has_agreed: bool,
     /// Whether a member has changed since the services were last read.
-    have_witnesses_changed: bool,
+    has_member_changed: bool,
     /// Counts the changes of members and records.
     generation: u64,
     audit_at: Timestamp,
-    /// Whether a neighbour said that this host answers its check, and none has denied it since.
-    is_reached: bool,
-    /// The absent members that a program has asked about, and until when that counts.
-    asks: BTreeMap<NodeId, Timestamp>,
-    /// The ports of services to connect to.
-    connects: Vec<SocketAddr>,
-    /// When the maintenance of a service ends, with its member.
-    maintenance: BTreeSet<(Timestamp, NodeId)>,
+    /// The owners of the records that were stored since the host checks last looked.
+    stored: Vec<NodeId>,
     /// The services that others knew of an earlier process of this member.
     inherited: Vec<Service>,
 }
@@ -99,45 +79,53 @@ impl Records {
             store: Store::default(),
             author,
             overlay,
-            witness: Witness::default(),
-            complainer: Complainer::default(),
-            rover: Rover::default(),
             incomplete: Incomplete::default(),
             own: cx.me.id(),
             has_agreed: false,
-            have_witnesses_changed: false,
+            has_member_changed: false,
             generation: 0,
             audit_at: cx.now.saturating_add(cx.me.interval() * AUDIT),
-            is_reached: false,
-            asks: BTreeMap::new(),
-            connects: Vec::new(),
-            maintenance: BTreeSet::new(),
+            stored: Vec::new(),
             inherited: Vec::new(),
         }
     }
 
-    /// Returns the own record, to change it.
-    pub(crate) fn edit(&mut self, cx: &mut Context) -> &mut Content {
-        wake(cx);
-        self.author.edit()
+    pub(crate) const fn store(&self) -> &Store {
+        &self.store
     }
 
     pub(crate) const fn read<'a>(&'a self, table: &'a Table, cx: &'a Context) -> Reading<'a> {
-        Reading { store: &self.store, table, cx }
+        Reading { records: self, store: &self.store, table, cx }
     }
 
-    /// Returns whether this node has caught up, and a neighbour can still bring it news.
-    pub(crate) fn is_synced(&self, table: &Table, cx: &Context) -> bool {
-        let is_heard = |id| {
-            let watch = table.get(id).and_then(Member::active_watch);
-            watch.is_none_or(|it| it.detector.elapsed(cx.now) < it.interval.get() * UNHEARD_MAX)
-        };
-        self.overlay.is_empty() || self.has_agreed && self.overlay.ids().any(is_heard)
+    /// Returns what the own record will say when it is written next.
+    pub(crate) const fn draft(&self) -> &Content {
+        self.author.draft()
     }
 
-    /// Returns whether a neighbour has all that this node has to say.
-    pub(crate) fn is_delivered(&self) -> bool {
-        self.author.is_done() && self.overlay.has_delivered(self.own)
+    /// Returns the own record, to change it.
+    pub(crate) const fn edit(&mut self) -> &mut Content {
+        self.author.edit()
+    }
+
+    /// Returns when the own record is written next.
+    pub(crate) fn write_at(&self, cx: &Context) -> Timestamp {
+        self.author.due_at(self.store.get(self.own), cx.me.incarnation())
+    }
+
+    /// Returns a packet that has only the digest.
+    pub(crate) fn summary(&self) -> Packet {
+        summary(&self.store)
+    }
+
+    /// Returns the members with which this node exchanges records.
+    pub(crate) fn neighbours(&self) -> impl Iterator<Item = NodeId> {
+        self.overlay.ids()
+    }
+
+    /// Chooses those members now. While all records are bare, that may otherwise wait.
+    pub(crate) fn review_neighbours(&mut self, table: &Table) {
+        self.overlay.review(table);
     }
 
     /// Returns the services that others knew of an earlier process, if they have just said so.
@@ -145,14 +133,19 @@ impl Records {
         std::mem::take(&mut self.inherited)
     }
 
-    pub(crate) const fn generation(&self) -> u64 {
-        self.generation
+    /// Returns the owners of the records that were stored since the last call.
+    pub(crate) fn take_stored(&mut self) -> Vec<NodeId> {
+        std::mem::take(&mut self.stored)
     }
 
     /// Returns the members whose services may have changed since the last call.
-    pub(crate) fn take_changed(&mut self) -> BTreeSet<NodeId> {
-        if std::mem::take(&mut self.have_witnesses_changed) {
-            self.store.mark(self.witness.absent());
+    pub(crate) fn take_changed(
+        &mut self,
+        absent: impl Iterator<Item = NodeId>,
+    ) -> BTreeSet<NodeId> {
+        // Any change of a member can change which witnesses must speak about the absent ones.
+        if std::mem::take(&mut self.has_member_changed) {
+            self.store.mark(absent);
         }
         self.store.take_changed()
     }
@@ -161,9 +154,9 @@ impl Records {
     pub(crate) fn on_event(&mut self, id: NodeId, table: &Table, cx: &Context) {
         self.generation += 1;
         self.overlay.on_change(cx);
-        self.witness.on_change(id, table);
-        self.have_witnesses_changed = true;
+        self.has_member_changed = true;
         self.store.mark([id]);
+        // This node takes a new id if another process has its old one.
         if self.own != cx.me.id() {
             self.store.remove(std::mem::replace(&mut self.own, cx.me.id()));
         }
@@ -178,7 +171,7 @@ impl Records {
         if member.is_present() && self.store.get(id).is_none_or(|it| !it.body.content.is_bare()) {
             self.overlay.doubt();
         } else if !member.is_present() && self.store.get(id).is_none() {
-            self.overlay.begin_search(&self.store, cx); // so no digest shows that it is missing
+            self.overlay.begin_search(cx); // so no digest shows that it is missing
         }
     }
 
@@ -218,16 +211,16 @@ impl Records {
             let age = Duration::from_secs(age.into());
             acks.extend(self.on_chunk(chunk, (packet.is_news, age), members, net)?);
         }
-        self.on_survey(from, packet, members, net);
-        self.is_reached |= packet.is_reached;
         self.has_agreed |= packet.digest == self.store.digest();
-        if let Some(link) = self.overlay.link(from) {
-            link.on_digest(packet.digest, self.store.digest());
+        if let Some(exchange) = self.overlay.exchange(from) {
+            exchange.on_digest(packet.digest, self.store.digest());
+            // What the neighbour has sent or acknowledged need not go to it, unless it is outdated.
             let is_newest = |(id, version): &&(NodeId, Version)| {
                 self.store.get(*id).is_none_or(|held| held.version <= *version)
             };
-            acks.iter().chain(&packet.acks).filter(is_newest).for_each(|it| link.on_ack(it.0));
+            acks.iter().chain(&packet.acks).filter(is_newest).for_each(|it| exchange.on_ack(it.0));
         }
+        // The answer to a pull needs no acknowledgement: the next digest shows what was lost.
         acks.truncate(if packet.is_news { ACKS_MAX } else { 0 });
         if packet.asks || !acks.is_empty() {
             records::send(from, &Packet { acks, ..summary(&self.store) }, members, net);
@@ -235,38 +228,48 @@ impl Records {
         packet.pull.as_ref().map_or(Ok(()), |filter| self.on_pull(from, filter, members, net))
     }
 
-    /// Does all that is due, and sets the timer for the rest.
-    pub(crate) fn proceed(&mut self, members: &mut Membership, net: &mut Transport) {
-        if !net.cx.me.is_running() {
-            return;
-        }
-        if net.cx.now >= self.audit_at {
-            self.audit_at = net.cx.now.saturating_add(net.cx.me.interval() * AUDIT);
+    /// Now and then, drops what has expired, and compares the digests without a cause.
+    pub(crate) fn audit(&mut self, table: &Table, cx: &mut Context) {
+        if cx.now >= self.audit_at {
+            self.audit_at = cx.now.saturating_add(cx.me.interval() * AUDIT);
             // A full table drops absent members without an event.
-            self.store.retain(|id| id == self.own || members.get(id).is_some());
-            self.store.expire_complaints(net.cx.now);
-            self.overlay.audit(members, &mut net.cx);
+            self.store.retain(|id| id == self.own || table.get(id).is_some());
+            self.store.expire_complaints(cx.now);
+            self.overlay.audit(table, cx);
         }
-        let check_at = self.check_hosts(members, net);
+    }
+
+    /// Writes and sends what is due. Returns when to call again.
+    pub(crate) fn proceed(
+        &mut self,
+        mut absent: impl Iterator<Item = NodeId>,
+        members: &mut Membership,
+        net: &mut Transport,
+    ) -> Timestamp {
         let write_at = self.write(members, net);
-        let is_missing = || self.witness.absent().any(|id| self.store.get(id).is_none());
-        let search_at = self.overlay.search(&self.store, &net.cx, is_missing);
-        let send_at = self.overlay.proceed(&self.store, members, net);
-        match send_at.min(search_at).min(check_at).min(write_at) {
-            Timestamp::MAX => net.cx.timers.cancel(Timer::Records),
-            due => net.cx.timers.set(Timer::Records, due.max(net.cx.now)),
+        let is_missing = || absent.any(|id| self.store.get(id).is_none());
+        let search_at = self.overlay.search(&net.cx, is_missing);
+        self.overlay.proceed(&self.store, members, net).min(search_at).min(write_at)
+    }
+
+    /// Sends the own record to a member that is no neighbour, and pulls all others from it.
+    pub(crate) fn exchange_with(&self, peer: NodeId, table: &Table, net: &mut Transport) {
+        for chunks in chunks::pack([self.own], &self.store) {
+            let news = Packet { is_news: true, ..carrying(chunks, &self.store, net.cx.now) };
+            records::send_within_budget(peer, &news, table, net);
         }
+        pull(peer, &self.store, table, net);
     }
 
     /// Records that `id` understands records.
     fn confirm(&mut self, id: NodeId, table: &Table) {
         self.overlay.review(table);
         // The own record may have been written before there was any neighbour.
-        if let Some(link) = self.overlay.link(id)
-            && link.confirm()
+        if let Some(exchange) = self.overlay.exchange(id)
+            && exchange.confirm()
             && !self.author.draft().is_bare()
         {
-            link.push(self.own);
+            exchange.push(self.own);
         }
     }
 
@@ -288,9 +291,11 @@ impl Records {
             let Some(bytes) = self.incomplete.add((id, version), chunk) else { continue };
             done.push((id, version));
             let is_newer = self.store.is_newer(id, version, &bytes);
+            // A neighbour reminds this node of what its last process has reported.
             if own.is_some_and(|own| version.incarnation.start < own.start) {
                 self.inherited = Content::decode(&bytes)?.services;
             }
+            // Others hold a record in the name of this node that it must overwrite.
             if is_newer && own.is_some() && bytes != self.author.draft().encode() {
                 self.author.on_rival(version, &net.cx.me.config().identity);
                 continue;
@@ -339,8 +344,7 @@ impl Records {
             return Ok(false);
         }
         self.store.put(id, version, bytes, now)?;
-        self.witness.on_change(id, members);
-        self.note_maintenance(id);
+        self.stored.push(id);
         self.store.touch(id, id == self.own || members.is_present(id));
         self.generation += 1;
         self.overlay.doubt();
@@ -348,6 +352,7 @@ impl Records {
         if content.is_some_and(|content| !content.is_bare()) {
             self.overlay.hurry();
         }
+        // Labels of an earlier start must not replace those of the handshake.
         if let Some(labels) = content.and_then(|content| content.labels.clone())
             && let Some(mut member) = members.get_mut(id)
             && member.state.incarnation.start == version.incarnation.start
@@ -381,16 +386,16 @@ impl Records {
 
     /// Writes the own record if that is due. Returns when it is due next.
     fn write(&mut self, members: &mut Membership, net: &mut Transport) -> Timestamp {
-        let (held, incarnation) = (self.store.get(self.own), net.cx.me.incarnation());
-        let due = self.author.due_at(held, incarnation);
+        let due = self.write_at(&net.cx);
         if due > net.cx.now {
             return due;
         }
-        self.author.edit().complain(self.complainer.complaints(&self.rover, &net.cx));
+        let (held, incarnation) = (self.store.get(self.own), net.cx.me.incarnation());
         let Some(version) = self.author.write(held, incarnation, net.cx.now) else {
             refute::refute(incarnation, None, members, net); // a forger has used up the counter
             return net.cx.now.saturating_add(net.cx.me.interval());
         };
+        // A bare record can wait for repair, unless it withdraws what an earlier one said.
         if !self.author.draft().is_bare() || held.is_some_and(|it| !it.body.content.is_bare()) {
             self.overlay.review(members);
             self.overlay.flood(self.own);
@@ -402,9 +407,12 @@ impl Records {
     }
 }
 
-/// Lets the layer proceed once all waiting datagrams are read, so that their news is batched.
-fn wake(cx: &mut Context) {
+/// Lets the layers proceed once all waiting datagrams are read, so that their news is batched.
+pub(crate) fn wake(cx: &mut Context) {
     if cx.me.is_running() {
         cx.timers.set(Timer::Records, cx.now);
     }
 }
+
+#[cfg(test)]
+mod tests;

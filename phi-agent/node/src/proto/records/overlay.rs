@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use phi_core::Timestamp;
 
-use super::link::Link;
+use super::exchange::Exchange;
 use super::store::Store;
 use crate::ident::{NodeId, SessionId};
 use crate::proto::context::Context;
@@ -18,7 +18,7 @@ const SEARCHES_MAX: usize = 6;
 
 #[derive(Debug, Default)]
 pub(super) struct Overlay {
-    links: BTreeMap<NodeId, Link>,
+    exchanges: BTreeMap<NodeId, Exchange>,
     /// The processes that have declined records.
     old: BTreeMap<NodeId, SessionId>,
     is_review_due: bool,
@@ -35,20 +35,20 @@ pub(super) struct Overlay {
 
 impl Overlay {
     pub(super) fn ids(&self) -> impl Iterator<Item = NodeId> {
-        self.links.keys().copied()
+        self.exchanges.keys().copied()
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.links.is_empty() && !self.is_review_due
+        self.exchanges.is_empty() && !self.is_review_due
     }
 
-    pub(super) fn link(&mut self, id: NodeId) -> Option<&mut Link> {
-        self.links.get_mut(&id)
+    pub(super) fn exchange(&mut self, id: NodeId) -> Option<&mut Exchange> {
+        self.exchanges.get_mut(&id)
     }
 
     /// Returns whether a neighbour has all news of `owner`, or there is none.
     pub(super) fn has_delivered(&self, owner: NodeId) -> bool {
-        self.links.is_empty() || self.links.values().any(|link| link.has(owner))
+        self.exchanges.is_empty() || self.exchanges.values().any(|exchange| exchange.has(owner))
     }
 
     /// Records that a member has changed.
@@ -63,40 +63,38 @@ impl Overlay {
 
     /// Records that `id` does not understand records. Returns whether it had got an offer.
     pub(super) fn on_declined(&mut self, id: NodeId) -> bool {
-        let Some(link) = self.links.get(&id).filter(|it| !it.is_capable()) else { return false };
-        self.old.insert(id, link.session);
+        let Some(exchange) = self.exchanges.get(&id).filter(|it| !it.is_capable()) else {
+            return false;
+        };
+        self.old.insert(id, exchange.session);
         self.is_review_due = true;
         true
     }
 
     /// Compares the digests with all neighbours again.
     pub(super) fn doubt(&mut self) {
-        self.links.values_mut().for_each(Link::doubt);
+        self.exchanges.values_mut().for_each(Exchange::doubt);
     }
 
     /// Begins to search for a record whose lack no digest shows.
-    pub(super) fn begin_search(&mut self, store: &Store, cx: &Context) {
+    pub(super) fn begin_search(&mut self, cx: &Context) {
         self.searches = (SEARCHES_MAX, Timestamp::ORIGIN);
-        self.search(store, cx, || true);
+        self.search(cx, || true);
     }
 
     /// Pulls from the next neighbour while a record `is_missing`, if the cluster has services. One
     /// pull is not enough: that neighbour may lack the record too, or the filter may hide it.
     /// Returns when to call again.
-    pub(super) fn search(
-        &mut self,
-        store: &Store,
-        cx: &Context,
-        is_missing: impl FnOnce() -> bool,
-    ) -> Timestamp {
+    pub(super) fn search(&mut self, cx: &Context, is_missing: impl FnOnce() -> bool) -> Timestamp {
         let (left, due) = self.searches;
         if left > 0 && cx.now >= due {
             let left = if is_missing() { left } else { 0 };
-            let capable = self.links.values_mut().filter(|it| self.is_urgent && it.is_capable());
+            let capable =
+                self.exchanges.values_mut().filter(|it| self.is_urgent && it.is_capable());
             let mut capable: Vec<_> = capable.filter(|_| left > 0).collect();
             let turn = (SEARCHES_MAX - left).checked_rem(capable.len());
-            if let Some(link) = turn.and_then(|turn| capable.get_mut(turn)) {
-                link.on_digest(!store.digest(), store.digest());
+            if let Some(exchange) = turn.and_then(|turn| capable.get_mut(turn)) {
+                exchange.force_pull();
             }
             self.searches = (left.saturating_sub(1), cx.now.saturating_add(cx.me.interval()));
         }
@@ -106,13 +104,13 @@ impl Overlay {
     /// Compares the digests with one neighbour, and drops members that the table has dropped.
     pub(super) fn audit(&mut self, table: &Table, cx: &mut Context) {
         self.old.retain(|id, _| table.get(*id).is_some());
-        let drawn = cx.rng.below(self.links.len());
-        self.links.values_mut().nth(drawn).into_iter().for_each(Link::doubt);
+        let drawn = cx.rng.below(self.exchanges.len());
+        self.exchanges.values_mut().nth(drawn).into_iter().for_each(Exchange::doubt);
     }
 
     /// Queues the record of `owner` for all neighbours.
     pub(super) fn flood(&mut self, owner: NodeId) {
-        self.links.values_mut().for_each(|link| link.push(owner));
+        self.exchanges.values_mut().for_each(|exchange| exchange.push(owner));
     }
 
     /// Chooses the neighbours again, if the table has changed.
@@ -123,9 +121,10 @@ impl Overlay {
         let session = |id| table.get(id).map(|member| member.session);
         let is_old = |id| self.old.get(&id).is_some_and(|old| Some(*old) == session(id));
         let wanted = table.neighbours_without(&is_old);
-        self.links.retain(|id, link| wanted.contains(id) && Some(link.session) == session(*id));
+        self.exchanges
+            .retain(|id, exchange| wanted.contains(id) && Some(exchange.session) == session(*id));
         for (id, session) in wanted.into_iter().filter_map(|id| Some((id, session(id)?))) {
-            self.links.entry(id).or_insert_with(|| Link::new(id, session));
+            self.exchanges.entry(id).or_insert_with(|| Exchange::new(id, session));
         }
     }
 
@@ -139,7 +138,8 @@ impl Overlay {
         if self.is_urgent {
             self.review(table);
         }
-        let retry_at = self.links.values_mut().map(|link| link.flush(store, table, net)).min();
+        let retry_at =
+            self.exchanges.values_mut().map(|exchange| exchange.flush(store, table, net)).min();
         if self.repair_at(&net.cx) <= net.cx.now {
             self.round(store, table, net);
         }
@@ -147,17 +147,20 @@ impl Overlay {
     }
 
     fn repair_at(&self, cx: &Context) -> Timestamp {
-        let links = self.links.values().map(|link| link.repair_at(cx.me.interval()));
-        let due = links.chain(self.is_review_due.then_some(cx.now)).min();
+        let exchanges =
+            self.exchanges.values().map(|exchange| exchange.repair_at(cx.me.interval()));
+        let due = exchanges.chain(self.is_review_due.then_some(cx.now)).min();
         due.unwrap_or(Timestamp::MAX).max(self.round_at)
     }
 
     /// Does one round of repair. It has only one pull, because a second would bring the same.
     fn round(&mut self, store: &Store, table: &Table, net: &mut Transport) {
         let (now, interval) = (net.cx.now, net.cx.me.interval());
-        // A pull walks the store, so rounds are rarer in a large cluster. Their batches are fuller.
+        // A pull walks the store, so rounds are rarer in a large cluster: from a quarter of an
+        // interval with 250 members to a whole one with 1,000. Their batches are fuller.
         let members = u32::try_from(table.len()).unwrap_or(u32::MAX).clamp(250, 1_000);
         self.round_at = now.saturating_add((interval * members / 1_000).max(net.slack()));
+        // While members come and go, bare records wait. They would compete with the handshakes.
         let is_busy = now < self.calm_at;
         let latest = now.saturating_add(interval * DEFERRED_MAX);
         if is_busy && !self.is_urgent && now < *self.deferred_until.get_or_insert(latest) {
@@ -165,11 +168,12 @@ impl Overlay {
         }
         self.deferred_until = None;
         self.review(table);
-        let due = self.links.values_mut().filter(|link| link.repair_at(interval) <= now);
-        let (pulls, others): (Vec<_>, Vec<_>) = due.partition(|link| link.must_pull(store));
-        let pull = pulls.into_iter().min_by_key(|link| link.repair_at(interval));
-        for link in others.into_iter().chain(pull) {
-            link.repair(store, table, net);
+        let due =
+            self.exchanges.values_mut().filter(|exchange| exchange.repair_at(interval) <= now);
+        let (pulls, others): (Vec<_>, Vec<_>) = due.partition(|exchange| exchange.must_pull(store));
+        let pull = pulls.into_iter().min_by_key(|exchange| exchange.repair_at(interval));
+        for exchange in others.into_iter().chain(pull) {
+            exchange.repair(store, table, net);
         }
     }
 }

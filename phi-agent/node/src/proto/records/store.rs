@@ -15,7 +15,7 @@ use crate::wire::service::Service;
 
 /// All records, with the own one.
 #[derive(Debug, Default)]
-pub(super) struct Store {
+pub(crate) struct Store {
     records: BTreeMap<NodeId, Record>,
     digest: u64,
     /// The records that speak of another member's host: subject and owner.
@@ -29,9 +29,9 @@ pub(super) struct Store {
 }
 
 #[derive(Debug)]
-pub(super) struct Record {
-    pub(super) version: Version,
-    pub(super) body: Arc<Body>,
+pub(crate) struct Record {
+    pub(crate) version: Version,
+    pub(crate) body: Arc<Body>,
     pub(super) received: Timestamp,
     /// How old it was then.
     was: Duration,
@@ -43,9 +43,9 @@ pub(super) struct Record {
 
 /// A record's bytes, and what this version understands of them.
 #[derive(Debug)]
-pub(super) struct Body {
+pub(crate) struct Body {
     pub(super) bytes: Vec<u8>,
-    pub(super) content: Content,
+    pub(crate) content: Content,
 }
 
 impl Record {
@@ -56,23 +56,23 @@ impl Record {
 
     /// Returns when the maintenance of a service ends at the latest. The record may be older than
     /// it seems.
-    pub(super) fn maintenance_ends(&self, service: &Service) -> Option<Timestamp> {
+    pub(crate) fn maintenance_ends(&self, service: &Service) -> Option<Timestamp> {
         let left = Duration::from_secs(service.maintenance_s.into());
         (!left.is_zero()).then(|| self.received.saturating_add(left))
     }
 }
 
 impl Store {
-    pub(super) fn get(&self, id: NodeId) -> Option<&Record> {
+    pub(crate) fn get(&self, id: NodeId) -> Option<&Record> {
         self.records.get(&id)
     }
 
     /// Returns the services of `id`, as it wrote them.
-    pub(super) fn services(&self, id: NodeId) -> &[Service] {
+    pub(crate) fn services(&self, id: NodeId) -> &[Service] {
         self.get(id).map_or(&[], |record| &record.body.content.services)
     }
 
-    pub(super) const fn digest(&self) -> u64 {
+    pub(crate) const fn digest(&self) -> u64 {
         self.digest
     }
 
@@ -117,7 +117,7 @@ impl Store {
     }
 
     /// Returns the members that have just complained.
-    pub(super) fn complainers(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn complainers(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
         self.complaining().filter(move |(_, it)| it.age(now) < CURRENT).map(|it| it.0)
     }
 
@@ -177,7 +177,7 @@ impl Store {
     }
 
     /// Returns the present members that can be witnesses, by their ids from `subject` on.
-    pub(super) fn witnesses(&self, subject: NodeId) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn witnesses(&self, subject: NodeId) -> impl Iterator<Item = NodeId> {
         let all = self.records.range(subject..).chain(self.records.range(..subject));
         all.filter(|(_, it)| it.is_counted && it.body.content.is_witness).map(|(id, _)| *id)
     }

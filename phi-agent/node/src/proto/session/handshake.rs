@@ -217,7 +217,7 @@ pub(crate) fn on_welcome(
         }
     }
     if let Some(claim) = welcome.accused {
-        members.on_witness();
+        members.on_survivor();
         refute::refute(claim, Some(id), members, net);
     }
     if members.get(id).and_then(Member::accused).is_some() {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use phi_core::{Calibrated, Detector, Phi, Threshold, Timestamp};
 
+use super::failure::{self, Evidence};
 use super::port::Port;
 use super::report::{Beat, EVERY, Reporter, ServiceError, Source};
 use crate::ident::Name;
@@ -28,15 +29,13 @@ const RECONNECT: Duration = Duration::from_secs(10);
 const HOLD_UNSEEN_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Entry {
     pub(super) uid: u32,
     every: Duration,
     grace: Option<Duration>,
     port: Option<Port>,
     source: Source,
-    /// The last report, and whether that was evidence of a failure.
-    said: (ServiceReason, u8, bool),
+    said: Said,
     message: String,
     /// It gets the heartbeats.
     detector: Detector,
@@ -44,21 +43,48 @@ pub(super) struct Entry {
     heard: Timestamp,
     /// Until when the reporter keeps the name without a new report.
     held_until: Option<Timestamp>,
-    /// Whether more reports of the reporter are expected.
-    is_followed: bool,
-    /// Whether the reporter says that the program hangs.
-    is_hung: bool,
-    /// Whether the heartbeats have stopped, …
-    is_silent: bool,
-    /// … and whether all reports have.
-    is_unreported: bool,
-    /// When a service that is starting or has ended is down.
-    overdue_at: Option<Timestamp>,
-    is_overdue: bool,
+    reports: Reports,
+    heartbeats: Heartbeats,
+    comeback: Comeback,
     back_by: Option<Timestamp>,
     restored: Option<Restored>,
     /// What the members know.
     published: Service,
+}
+
+/// The last report.
+#[derive(Clone, Copy, Debug)]
+struct Said {
+    /// `Silent` means that the reporter works, but its program hangs.
+    word: ServiceReason,
+    code: u8,
+    /// Whether a word that means down is evidence of a failure.
+    is_evidence: bool,
+}
+
+/// Whether a `phi beat` keeps reporting the service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reports {
+    /// The service has no reporter, or its reporter has had the last word.
+    NotExpected,
+    Arrive,
+    /// The reporter is lost. That says nothing about the service.
+    Stopped,
+}
+
+/// What the detector says about the heartbeats. They also stop while a program hangs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Heartbeats {
+    InTime,
+    Stopped,
+}
+
+/// When a service that is starting or has ended must be up. Only a grace time sets that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Comeback {
+    NotExpected,
+    Due(Timestamp),
+    Overdue,
 }
 
 /// A service that has not reported to this process.
@@ -68,6 +94,14 @@ struct Restored {
     waits_until: Timestamp,
     /// Whether its state is unknown until then.
     is_in_doubt: bool,
+}
+
+impl Said {
+    /// Returns the reason that follows from the report alone. The detector decides about a hang,
+    /// so that it gets the same time as any other silence.
+    const fn reason(self) -> ServiceReason {
+        if matches!(self.word, Silent) { Alive } else { self.word }
+    }
 }
 
 impl Entry {
@@ -83,17 +117,14 @@ impl Entry {
             grace: None,
             port: None,
             source: Source::Unknown,
-            said: (Starting, 0, false),
+            said: Said { word: Starting, code: 0, is_evidence: false },
             message: String::new(),
             detector: detector(every, now)?,
             heard: now,
             held_until: None,
-            is_followed: false,
-            is_hung: false,
-            is_silent: false,
-            is_unreported: false,
-            overdue_at: None,
-            is_overdue: false,
+            reports: Reports::NotExpected,
+            heartbeats: Heartbeats::InTime,
+            comeback: Comeback::NotExpected,
             back_by: None,
             restored: None,
             published: Service::new(name, AgentRestarted),
@@ -111,50 +142,51 @@ impl Entry {
 
     /// Records a report. Returns whether the disk must learn of it, even in the same state.
     pub(super) fn on_report(&mut self, beat: &Beat, now: Timestamp) -> Result<bool, ServiceError> {
-        let before = (self.every, self.grace, self.source, self.overdue_at, self.is_followed);
+        let to_save = |it: &Self| (it.every, it.grace, it.source, it.comeback, it.is_followed());
+        let (before, grace) = (to_save(self), self.grace);
         if let Some(every) = beat.every.filter(|every| *every != self.every) {
             (self.detector, self.every) = (detector(every, now)?, every);
         }
         let is_reporter = matches!(beat.source, Source::Reporter(_));
         let is_new = std::mem::replace(&mut self.source, beat.source) != beat.source;
-        self.grace = beat.grace.or_else(|| self.grace.filter(|_| !is_reporter));
+        // A reporter always sends all its flags. A single heartbeat keeps those that it omits.
+        self.grace = beat.grace.or_else(|| grace.filter(|_| !is_reporter));
         self.port = match (beat.port, self.port) {
+            // That the port has worked counts only for the same run of the program.
             (Some(new), Some(old)) if new == old.number && !is_new => Some(old),
             (None, old) if !is_reporter => old,
             (new, _) => new.map(Port::new),
         };
-        self.is_followed = is_reporter && !beat.is_last;
+        self.reports =
+            if is_reporter && !beat.is_last { Reports::Arrive } else { Reports::NotExpected };
+        // The name is free two intervals after the reporter counts as lost.
         let hold = self.silence().saturating_add(2 * self.every);
         let is_seen = self.reporter().is_some_and(|it| it.pid.is_some());
         let hold = if is_seen { hold } else { hold.min(HOLD_UNSEEN_MAX) };
-        self.held_until = self.is_followed.then(|| now.saturating_add(hold));
-        (self.heard, self.is_unreported, self.is_hung) = (now, false, beat.reason == Silent);
-        self.message = plain_text(&beat.message);
-        if self.is_hung {
-            self.said = (Alive, 0, beat.is_evidence);
-        } else {
+        self.held_until = self.is_followed().then(|| now.saturating_add(hold));
+        (self.heard, self.message) = (now, plain_text(&beat.message));
+        if beat.reason != Silent {
             // Each run of a job ends anew. A reporter only repeats itself.
             let is_again = beat.reason == Ended && (is_new || !is_reporter);
-            let is_anew = is_again || beat.reason != self.said.0 || self.grace != before.1;
-            self.on_heartbeat(beat, is_anew, now);
+            let is_anew = is_again || beat.reason != self.said.reason() || self.grace != grace;
+            self.on_heartbeat(beat.reason, is_anew, now);
         }
-        let after = (self.every, self.grace, self.source, self.overdue_at, self.is_followed);
-        Ok(self.is_job() || before != after)
+        let code = if beat.reason == Silent { 0 } else { beat.code };
+        self.said = Said { word: beat.reason, code, is_evidence: beat.is_evidence };
+        Ok(self.is_job() || before != to_save(self))
     }
 
-    fn on_heartbeat(&mut self, beat: &Beat, is_anew: bool, now: Timestamp) {
+    fn on_heartbeat(&mut self, reason: ServiceReason, is_anew: bool, now: Timestamp) {
         if self.own_reason() != Alive || self.restored.is_some() {
             self.detector.resume(now); // an outage says nothing about the rhythm
         }
         self.detector.heartbeat(now);
         if is_anew {
-            let is_idle = matches!(beat.reason, Starting | Ended | Detached);
-            let grace = self.grace.filter(|_| is_idle);
-            self.overdue_at = grace.map(|grace| now.saturating_add(self.every + grace));
-            self.is_overdue = false;
+            let grace = self.grace.filter(|_| matches!(reason, Starting | Ended | Detached));
+            let due = |grace| Comeback::Due(now.saturating_add(self.every + grace));
+            self.comeback = grace.map_or(Comeback::NotExpected, due);
         }
-        self.said = (beat.reason, beat.code, beat.is_evidence);
-        (self.is_silent, self.restored) = (false, None);
+        (self.heartbeats, self.restored) = (Heartbeats::InTime, None);
     }
 
     /// Begins maintenance, or ends it.
@@ -169,15 +201,19 @@ impl Entry {
             return;
         }
         let is_restored = self.restored.as_mut().map(|it| it.is_in_doubt = false).is_some();
-        self.is_overdue |= self.overdue_at.is_some_and(|at| then >= at);
-        self.is_silent |=
-            matches!(self.said.0, Alive | Starting) && (is_restored || self.is_late(then));
-        let is_lost = self.is_followed && then >= self.heard.saturating_add(self.limit());
-        if is_lost
-            && !std::mem::replace(&mut self.is_unreported, true)
-            && self.published.reason != Silent
-        {
-            self.port.iter_mut().for_each(Port::start_again);
+        if matches!(self.comeback, Comeback::Due(at) if then >= at) {
+            self.comeback = Comeback::Overdue;
+        }
+        // A restored service has had its time. Its new detector knows nothing of that.
+        if matches!(self.said.reason(), Alive | Starting) && (is_restored || self.is_late(then)) {
+            self.heartbeats = Heartbeats::Stopped;
+        }
+        if self.reports == Reports::Arrive && then >= self.heard.saturating_add(self.limit()) {
+            self.reports = Reports::Stopped;
+            // The port gets a fresh series of connects, unless that would take back an alarm.
+            if self.published.reason != Silent {
+                self.port.iter_mut().for_each(Port::start_again);
+            }
         }
     }
 
@@ -193,9 +229,12 @@ impl Entry {
 
     /// Returns the port to connect to now.
     pub(super) fn take_connect(&mut self, now: Timestamp) -> Option<NonZeroU16> {
-        let is_wanted = self.is_followed && (self.said.0 == Alive || self.needs_port());
+        let (is_lost, last) = (self.reports == Reports::Stopped, self.said.reason());
+        // While the reporter works, the only aim is to see the port work once.
+        let is_wanted =
+            self.is_followed() && last == Alive || is_lost && failure::should_listen(last);
         let port = self.port.as_mut().filter(|_| is_wanted)?;
-        port.take_turn(self.is_unreported, now).then_some(port.number)
+        port.take_turn(is_lost, now).then_some(port.number)
     }
 
     pub(super) fn on_connected(&mut self, number: NonZeroU16) {
@@ -205,9 +244,9 @@ impl Entry {
     /// Brings what the members know up to date. Returns whether that has changed.
     pub(super) fn publish(&mut self, blames_silence: bool) -> bool {
         let reason = if self.back_by.is_some() { Maintenance } else { self.own_reason() };
-        let code = if reason == self.said.0 { self.said.1 } else { 0 };
+        let code = if reason == self.said.word { self.said.code } else { 0 };
         let is_down = reason.state() == ServiceState::Down;
-        let failed = self.evidence(blames_silence).map(|it| it && is_down);
+        let failed = failure::of_service(reason, self.evidence(blames_silence));
         let (it, port) = (&mut self.published, self.port.map(|port| port.number));
         // A message that changes all the time must not flood the cluster.
         let is_news = (it.reason, it.code, it.failed, it.port) != (reason, code, failed, port)
@@ -221,6 +260,7 @@ impl Entry {
     }
 
     pub(super) fn service(&self, now: Timestamp) -> Service {
+        // Rounded up, so that other members never end the maintenance before this agent does.
         let left = self.back_by.map(|at| Duration::from(at.saturating_since(now)).as_secs() + 1);
         let maintenance_s = left.map_or(0, |left| left.try_into().unwrap_or(u32::MAX));
         Service { maintenance_s, ..self.published.clone() }
@@ -233,15 +273,16 @@ impl Entry {
 
     /// Returns whether time alone can change anything.
     pub(super) fn is_waiting(&self) -> bool {
-        self.is_followed && (!self.is_unreported || self.port.is_some())
+        self.reports == Reports::Arrive
+            || self.reports == Reports::Stopped && self.port.is_some()
             || self.back_by.is_some()
-            || self.overdue_at.is_some() && !self.is_overdue
+            || matches!(self.comeback, Comeback::Due(_))
             || matches!(self.own_reason(), Alive | Starting | AgentRestarted)
     }
 
     /// Returns whether it has ended, and nobody expects it back.
     pub(super) fn is_dispensable(&self) -> bool {
-        self.said.0 == Ended && self.grace.is_none() && self.back_by.is_none()
+        self.said.word == Ended && self.grace.is_none() && self.back_by.is_none()
     }
 
     pub(super) const fn heard(&self) -> Timestamp {
@@ -250,36 +291,43 @@ impl Entry {
 
     /// Returns the reason, were there no maintenance.
     fn own_reason(&self) -> ServiceReason {
-        let may_work =
-            self.is_followed && !self.is_hung && self.port.is_some_and(Port::may_be_open);
-        let said = self.said.0;
+        let (said, is_silent) = (self.said.reason(), self.heartbeats == Heartbeats::Stopped);
+        // If the silence is the reporter's, the port speaks for the service. A hang is not that.
+        let may_work = self.is_followed()
+            && self.said.word != Silent
+            && self.port.is_some_and(Port::may_be_open);
         match said.state() {
             ServiceState::Down => said,
-            _ if self.is_silent && may_work => Unreported,
-            _ if self.is_silent => Silent,
-            _ if self.is_overdue => Overdue,
+            _ if is_silent && may_work => Unreported,
+            _ if is_silent => Silent,
+            _ if self.comeback == Comeback::Overdue => Overdue,
             _ if self.restored.is_some_and(|it| it.is_in_doubt) => AgentRestarted,
             ServiceState::Up | ServiceState::Ended | ServiceState::Unknown => said,
         }
     }
 
-    /// Returns whether there is evidence, should the service be down.
-    fn evidence(&self, blames_silence: bool) -> Option<bool> {
-        let is_claimed = self.said.2 && (self.is_hung || self.said.0.state() == ServiceState::Down);
-        Some(match self.source {
-            _ if self.is_unreported && !blames_silence => {
-                self.needs_port() && self.port.is_some_and(Port::has_closed)
+    /// Returns the best source of knowledge about the service.
+    fn evidence(&self, blames_silence: bool) -> Evidence<'static> {
+        let says_failed = self.said.is_evidence && self.said.word.state() == ServiceState::Down;
+        match (self.source, self.reports) {
+            (_, Reports::Stopped) if blames_silence => Evidence::Reporter { says_failed: true },
+            (_, Reports::Stopped) => Evidence::Port {
+                last: self.said.reason(),
+                has_closed: self.port.is_some_and(Port::has_closed),
+            },
+            (Source::Reporter(_), _) => Evidence::Reporter { says_failed },
+            _ if self.restored.is_some() => Evidence::Disk,
+            (Source::Own, _) => {
+                let have_stopped = self.heartbeats == Heartbeats::Stopped;
+                Evidence::Heartbeats { says_failed, have_stopped }
             }
-            Source::Reporter(_) => is_claimed || self.is_unreported,
-            _ if self.restored.is_some() => false,
-            Source::Own => is_claimed || self.is_silent,
-            Source::Unknown => return None,
-        })
+            (Source::Unknown, _) => Evidence::Nothing,
+        }
     }
 
-    /// Returns whether only the port can show now whether the service works.
-    fn needs_port(&self) -> bool {
-        self.is_unreported && !matches!(self.said.0, Ended | Detached)
+    /// Returns whether a reporter has promised more reports.
+    fn is_followed(&self) -> bool {
+        self.reports != Reports::NotExpected
     }
 
     const fn reporter(&self) -> Option<Reporter> {
@@ -291,10 +339,10 @@ impl Entry {
 
     /// Returns whether its heartbeats are so rare that each is saved.
     fn is_job(&self) -> bool {
-        self.every >= RECONNECT && !self.is_followed
+        self.every >= RECONNECT && !self.is_followed()
     }
 
-    /// Returns the shortest silence that φ may count.
+    /// Returns the shortest silence that φ may count: two lost heartbeats, and a late third one.
     fn silence(&self) -> Duration {
         (self.every * 13 / 4).max(SILENCE_MIN)
     }
@@ -302,7 +350,7 @@ impl Entry {
     /// Returns the shortest silence that counts. Grace never delays what a reporter watches.
     fn limit(&self) -> Duration {
         match self.grace.map(|grace| (self.every + grace).max(SILENCE_MIN)) {
-            Some(limit) if self.is_followed => limit.min(self.silence()),
+            Some(limit) if self.is_followed() => limit.min(self.silence()),
             limit => limit.unwrap_or_else(|| self.silence()),
         }
     }

@@ -15,7 +15,8 @@ use crate::wire::record::{self, Chunk, Packet};
 
 /// The first wait for an acknowledgement, next to the round trip. Later waits are multiples.
 const RETRY: Duration = Duration::from_millis(25);
-/// After any news, calm records wait so long and then go together. Each restart writes several.
+/// After any news, records without an alarm wait so long and then go together. Each restart writes
+/// several.
 const BATCH: Duration = Duration::from_millis(250);
 /// How often news is sent. After that, it is left to repair.
 const SENDS_MAX: u32 = 8;
@@ -23,7 +24,7 @@ const SENDS_MAX: u32 = 8;
 const BACKOFF_MAX: u32 = 8;
 
 #[derive(Debug)]
-pub(super) struct Link {
+pub(super) struct Exchange {
     id: NodeId,
     pub(super) session: SessionId,
     /// Whether its process has shown that it understands records.
@@ -32,7 +33,7 @@ pub(super) struct Link {
     /// The attempts at repair since the last progress, and when the last one was.
     attempts: (u32, Timestamp),
     unsent: BTreeSet<NodeId>,
-    /// Until then, unsent records wait if all are calm.
+    /// Until then, unsent records wait if none has an alarm.
     batch_at: Timestamp,
     unacked: BTreeSet<NodeId>,
     /// How often the unacknowledged news was sent, and when it is due again.
@@ -45,9 +46,11 @@ enum Agreement {
     Unknown,
     /// The neighbour had this other digest.
     Differs(u64),
+    /// This node lacks a record that is in no digest.
+    Lacking,
 }
 
-impl Link {
+impl Exchange {
     pub(super) const fn new(id: NodeId, session: SessionId) -> Self {
         Self {
             id,
@@ -81,6 +84,11 @@ impl Link {
         } else {
             self.agreement = Agreement::Differs(theirs);
         }
+    }
+
+    /// Makes the next attempt at repair a pull, whatever the digests say.
+    pub(super) const fn force_pull(&mut self) {
+        self.agreement = Agreement::Lacking;
     }
 
     /// Compares the digests again soon.
@@ -120,7 +128,7 @@ impl Link {
             (due, self.batch_at) = (std::mem::take(&mut self.unsent), now.saturating_add(BATCH));
         }
         if now >= self.sends.1 && self.sends.0 >= SENDS_MAX {
-            self.unacked.clear();
+            self.unacked.clear(); // repair takes over
         }
         if self.unacked.is_empty() {
             self.sends = (0, now);
@@ -146,12 +154,17 @@ impl Link {
             return Timestamp::MAX;
         }
         let (attempts, last) = self.attempts;
+        // The pause starts at an eighth of an interval, and doubles with each attempt.
         last.saturating_add((interval / 8 * (1 << attempts.min(8))).min(interval * BACKOFF_MAX))
     }
 
     /// Returns whether the next attempt at repair is a pull.
     pub(super) const fn must_pull(&self, store: &Store) -> bool {
-        matches!(self.agreement, Agreement::Differs(theirs) if theirs != store.digest())
+        match self.agreement {
+            Agreement::Differs(theirs) => theirs != store.digest(), // news may have come since
+            Agreement::Lacking => true,
+            Agreement::Equal | Agreement::Unknown => false,
+        }
     }
 
     /// Offers records, asks for the digest, or pulls.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::rover::Rover;
+use super::probes::Probes;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::membership::Membership;
@@ -32,7 +32,7 @@ const ANSWERED_MAX: usize = 4;
 
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
-pub(super) struct Complainer {
+pub(super) struct Complaints {
     faults: BTreeMap<(Symptom, NodeId), Fault>,
     stalls: VecDeque<(Timestamp, Duration)>,
     looked: Option<Timestamp>,
@@ -42,7 +42,7 @@ pub(super) struct Complainer {
     /// Whether the record may have complaints.
     is_admitted: bool,
     /// Whether most neighbours are behind links that are cut.
-    pub(super) is_stranded: bool,
+    pub(super) has_lost_neighbours: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -52,7 +52,7 @@ struct Fault {
     seen: Timestamp,
 }
 
-impl Complainer {
+impl Complaints {
     /// Records a beat that was due at `due`. Returns whether it is time for a look.
     pub(super) fn on_beat(&mut self, due: Timestamp, cx: &Context) -> bool {
         let (late, now) = (cx.since(due), cx.now);
@@ -67,13 +67,14 @@ impl Complainer {
                 self.note((Symptom::Stalls, cx.me.id()), sighting, now);
             }
         }
+        // Nine tenths, so that a beat of 1 s that comes a little early is not skipped.
         let is_due = self.looked.is_none_or(|at| cx.since(at) >= SECOND / 10 * 9);
         self.looked = if is_due { Some(now) } else { self.looked };
         is_due
     }
 
     /// Reads the watches and the probes.
-    pub(super) fn look(&mut self, rover: &Rover, table: &mut Membership, cx: &Context) {
+    pub(super) fn look(&mut self, probes: &Probes, table: &mut Membership, cx: &Context) {
         let (watched, mut silent, mut shaky) = (table.watched(), 0, 0);
         for &id in &watched {
             let Some(watch) = table.watch_mut(id) else { continue };
@@ -89,9 +90,9 @@ impl Complainer {
                 self.note((symptom, id), sighting, cx.now);
             }
         }
-        self.is_stranded = 2 * silent > watched.len();
+        self.has_lost_neighbours = 2 * silent > watched.len();
         // On a host that loses packets, unanswered probes are no news.
-        for (id, since) in rover.cuts().filter(|_| 2 * shaky <= watched.len()) {
+        for (id, since) in probes.cuts().filter(|_| 2 * shaky <= watched.len()) {
             self.note(
                 (Symptom::Unanswered, id),
                 Sighting { since, amount: 0, is_sure: true },
@@ -109,19 +110,21 @@ impl Complainer {
             return false;
         }
         self.has_news = false;
+        // If a crowd complains already, one more record for all members would add nothing.
         self.is_admitted = self.is_admitted && rested < CURRENT || others() < CROWD;
         self.written = if self.is_admitted { Some(cx.now) } else { self.written };
         self.is_admitted
     }
 
     /// Returns the complaints for a record that is written now, the most telling first.
-    pub(super) fn complaints(&self, rover: &Rover, cx: &Context) -> Vec<Complaint> {
+    pub(super) fn for_record(&self, probes: &Probes, cx: &Context) -> Vec<Complaint> {
         let faults = self.faults.iter().filter(|_| self.is_admitted);
         let mut all: Vec<_> = faults.map(|(key, fault)| fault.complaint(*key, cx)).collect();
         all.sort_by_key(|it| (it.ages.seen >= CURRENT, it.symptom, it.ages.seen));
+        // Next to a cut, the members that do answer show how far it reaches.
         let has_cut = |peer| self.faults.contains_key(&(Symptom::Unanswered, peer));
         let has_any_cut = all.iter().any(|it| it.symptom == Symptom::Unanswered);
-        let answers = rover.answers().filter(|it| has_any_cut && !has_cut(it.peer));
+        let answers = probes.answers().filter(|it| has_any_cut && !has_cut(it.peer));
         let answered: Vec<_> = answers.take(ANSWERED_MAX).collect();
         all.truncate(COMPLAINTS_MAX - answered.len());
         all.extend(answered.into_iter().map(|it| Complaint {
@@ -134,6 +137,7 @@ impl Complainer {
     }
 
     fn note(&mut self, key: (Symptom, NodeId), mut sighting: Sighting, now: Timestamp) {
+        // A fault that shows again soon is the same one, and keeps its beginning.
         let known = self.faults.get(&key).filter(|it| now < it.seen.saturating_add(TOGETHER));
         self.has_news |= known.is_none_or(|it| sighting.is_sure && !it.sighting.is_sure);
         sighting.since = known.map_or(sighting.since, |it| it.sighting.since);
@@ -157,6 +161,7 @@ fn silence(watch: &Watch, cx: &Context) -> Option<Sighting> {
     let (signs, interval) = (&watch.signs, watch.interval.get().max(SECOND));
     let since = signs.life().unwrap_or_else(|| signs.since());
     let [usual, shaky] = SILENT;
+    // The second condition tells a cut link from a dead member: a relay has heard it lately.
     let is_cut = cx.since(since) >= interval * if watch.gauge.is_shaky() { shaky } else { usual }
         && cx.since(signs.last()) < interval * RECENT;
     is_cut.then_some(Sighting { since, amount: 0, is_sure: true })
@@ -165,6 +170,7 @@ fn silence(watch: &Watch, cx: &Context) -> Option<Sighting> {
 fn slowness(watch: &mut Watch, cx: &Context) -> Option<Sighting> {
     let (round_trip, (_, heard)) = (watch.rtt?, watch.signs.to_tell());
     let recent = watch.interval.get().max(cx.me.interval()) * RECENT;
+    // The round trip of a silent neighbour is not current.
     heard.filter(|at| cx.since(*at) < recent.saturating_add(round_trip))?;
     watch.gauge.look(round_trip, cx.now)
 }

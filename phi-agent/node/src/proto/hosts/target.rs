@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::reading::Reading;
+use super::results;
 use super::series::{Pace, Series};
 use crate::ident::Incarnation;
+use crate::proto::config::Safeguard;
+use crate::proto::records::Reading;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Member;
@@ -86,6 +88,7 @@ impl Target {
 
     /// Records a datagram of the agent. Returns whether that is news.
     pub(super) fn on_heard(&mut self, member: &Member, now: Timestamp) -> bool {
+        // With a long interval, the next datagram may take longer: allow for three lost ones.
         let until = now.saturating_add(HEARD_FOR.max(member.interval.get() * 4));
         self.heard_until.replace(until).is_none()
     }
@@ -140,6 +143,7 @@ impl Target {
         let answer = net.answer_wait(member.active_watch());
         let is_heard = !net.cx.health.seems_unheard(interval.saturating_add(QUICK), now);
         let pace = |series: &Series| {
+            // The quick checks begin with the first doubt, to be done when the agent is down.
             if !member.is_present() || is_missed && has_services && series.has_worked() {
                 let open = QUICK.max(interval / 4).max(net.slack()).max(answer);
                 return Pace { open, settled: interval.max(answer), is_heard };
@@ -161,14 +165,14 @@ impl Target {
         due
     }
 
-    /// Returns what agents of all versions must know. An answer matters only if the host
-    /// `is_accused`.
+    /// Returns what agents of all versions must know. An answer matters only if another member
+    /// fails to reach the host.
     pub(super) fn check(&self, member: &Member, records: Reading<'_>) -> Option<Check> {
         match self.host_outcome(member, records) {
             Outcome::Exhausted if self.role == Role::Neighbour => Some(Check::Blocked),
             _ if member.is_present() => None,
             Outcome::Lost => Some(Check::Fails(member.state.incarnation.start)),
-            Outcome::Answers => records.is_accused(member.id).then_some(Check::Answers),
+            Outcome::Answers => results::is_accused(records, member.id).then_some(Check::Answers),
             Outcome::Open | Outcome::Tried | Outcome::Exhausted => None,
         }
     }
@@ -186,12 +190,19 @@ impl Target {
         let has = |wanted| trial.outcomes().any(|it| it == wanted);
         let is_awaited = trial.is_outsider && trial.host != Outcome::Open;
         let matters = is_awaited || trial.hears || has(Outcome::Answers);
-        let is_due = has(Outcome::Lost) || matters && records.is_in_question(member.id);
+        // Each trial is a new record for all members. Good news waits until it can refute something.
+        let is_due = has(Outcome::Lost) || matters && results::is_in_question(records, member.id);
         is_due.then_some(trial)
     }
 
     fn host_outcome(&self, member: &Member, records: Reading<'_>) -> Outcome {
-        self.host.outcome(may_connect(member) && records.may_rely_on_check(member.id))
+        // A new witness has never seen the check work. It relies on the member's own word.
+        let can_work = may_connect(member)
+            && records.cx.has(Safeguard::HostFact)
+            && records.current(records.cx.me.id()).is_some_and(|own| own.is_witness)
+            && records.current(member.id).is_some_and(|theirs| theirs.is_reached)
+            && !results::is_check_blocked(records, member.id);
+        self.host.outcome(can_work)
     }
 }
 

@@ -5,11 +5,9 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::link::summary;
-use super::reading::Reading;
-use super::store::Store;
 use crate::ident::NodeId;
-use crate::proto::send::{Transport, messages, records};
+use crate::proto::records::Records;
+use crate::proto::send::{Transport, messages, records as send};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Rumors;
@@ -33,7 +31,7 @@ const OPEN_MAX: usize = 8;
 const ANSWERS_MAX: usize = 64;
 
 #[derive(Debug, Default)]
-pub(super) struct Rover {
+pub(super) struct Probes {
     open: VecDeque<Open>,
     /// The newest first.
     answers: VecDeque<Answer>,
@@ -58,13 +56,14 @@ pub(super) struct Answer {
     pub(super) round_trips: Vec<RoundTrip>,
 }
 
-impl Rover {
+impl Probes {
     pub(super) fn answers(&self) -> impl Iterator<Item = &Answer> {
         self.answers.iter()
     }
 
     /// Returns the members that this node has just failed to reach, and since when it cannot.
     pub(super) fn cuts(&self) -> impl Iterator<Item = (NodeId, Timestamp)> {
+        // Only in the look after a repeated probe, which has then had its time to be answered.
         self.open
             .iter()
             .filter(|it| it.is_cut && it.looks % AGAIN == 1)
@@ -91,8 +90,8 @@ impl Rover {
     /// Repeats the open probes, and begins the next one if that is due.
     pub(super) fn look(
         &mut self,
-        is_stranded: bool,
-        store: &Store,
+        has_lost_neighbours: bool,
+        records: &Records,
         table: &Table,
         net: &mut Transport,
     ) {
@@ -100,10 +99,11 @@ impl Rover {
             let member = table.get(open.peer).filter(|it| it.state.incarnation.start == open.start);
             member.is_some_and(|it| it.is_present() && open.repeat(it, table, net))
         });
+        // After a cut, more probes follow quickly, until one is answered: they show its extent.
         let newest_answer = self.answers.front().map(|it| it.at);
         let has_failed = self.open.iter().any(|it| it.is_cut && Some(it.since) > newest_answer);
         let neighbours = table.neighbours().count();
-        let pause = if is_stranded || has_failed {
+        let pause = if has_lost_neighbours || has_failed {
             HURRIED
         } else {
             HEARTBEATS.div_ceil(neighbours.max(1))
@@ -111,11 +111,17 @@ impl Rover {
         self.idle += 1;
         if self.idle >= pause && table.present_count() > 1 {
             self.idle = 0;
-            self.begin(is_stranded, store, table, net);
+            self.begin(has_lost_neighbours, records, table, net);
         }
     }
 
-    fn begin(&mut self, is_stranded: bool, store: &Store, table: &Table, net: &mut Transport) {
+    fn begin(
+        &mut self,
+        has_lost_neighbours: bool,
+        records: &Records,
+        table: &Table,
+        net: &mut Transport,
+    ) {
         // In a small cluster all are neighbours. Their answers still bring their round trips.
         let has_others = table.present_count() > table.neighbours().count();
         let is_free = |it: &Member| {
@@ -127,10 +133,10 @@ impl Rover {
         let drawn = table.draw(1, &mut net.cx.rng, is_free);
         let Some(member) = drawn.first().and_then(|id| table.get(*id)) else { return };
         let (peer, start) = (member.id, member.state.incarnation.start);
-        let is_known =
-            is_stranded || net.cx.since(member.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
-        if member.is_met() && is_known && (Reading { store, table, cx: &net.cx }).measures(peer) {
-            records::send(peer, &Packet { is_survey: true, ..summary(store) }, table, net);
+        let is_known = has_lost_neighbours
+            || net.cx.since(member.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
+        if member.is_met() && is_known && records.read(table, &net.cx).measures(peer) {
+            send::send(peer, &Packet { is_survey: true, ..records.summary() }, table, net);
         } else {
             probe(peer, table, net);
         }

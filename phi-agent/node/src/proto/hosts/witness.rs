@@ -10,15 +10,16 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::reading::Reading;
-use super::store::Store;
+use super::results;
 use super::target::{Connects, Role, Target};
-use crate::ident::{NodeId, SessionId};
+use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
+use crate::proto::records::{Reading, Store};
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
-use crate::wire::record::{CHECKED_MAX, Check};
+use crate::wire::Header;
+use crate::wire::record::{CHECKED_MAX, Check, Content};
 use crate::wire::trial::{PORTS_MAX, Trial};
 
 /// So many non-neighbours check a host. Two must speak, so one of them can restart.
@@ -29,7 +30,7 @@ const CANDIDATES: usize = 16;
 const LAST_WORDS: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-pub(super) struct Witness {
+pub(crate) struct Witness {
     targets: BTreeMap<NodeId, Target>,
     /// The members that are away or down.
     absent: BTreeSet<NodeId>,
@@ -48,7 +49,7 @@ pub(super) struct Round {
 }
 
 impl Witness {
-    pub(super) fn absent(&self) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn absent(&self) -> impl Iterator<Item = NodeId> {
         self.absent.iter().copied()
     }
 
@@ -58,7 +59,7 @@ impl Witness {
     }
 
     /// Records that the member `id` or its record has changed.
-    pub(super) fn on_change(&mut self, id: NodeId, table: &Table) {
+    pub(crate) fn on_change(&mut self, id: NodeId, table: &Table) {
         self.is_stale = true;
         if table.get(id).is_some_and(is_absent) {
             self.absent.insert(id);
@@ -94,44 +95,48 @@ impl Witness {
         let is_near =
             |id: &NodeId| records.store.witnesses(*id).take(CANDIDATES).any(|it| it == own);
         let near: Vec<_> =
-            self.absent().filter(|id| records.is_wanted(*id)).filter(is_near).collect();
+            self.absent().filter(|id| results::is_wanted(records, *id)).filter(is_near).collect();
         for member in near.into_iter().filter_map(|id| records.table.get(id)) {
-            let outsiders = records.outsiders(member.id, OUTSIDERS);
+            let outsiders = results::outsiders(records, member.id, OUTSIDERS);
             if outsiders.contains(&own) {
                 self.take_on(member, Role::Outsider).role = Role::Outsider;
             } else if outsiders.len() < OUTSIDERS && records.cx.has(Safeguard::Outsiders) {
-                self.take_on(member, Role::Helper);
+                self.take_on(member, Role::Helper); // a small cluster has too few non-neighbours
             }
         }
     }
 
-    /// Records a datagram that names its sender by `session`. Returns whether that is news.
-    pub(super) fn on_datagram(
+    /// Records a datagram, which may be from an agent that is missed. Returns whether that is news.
+    ///
+    /// It can only prevent a verdict, so it needs no proof.
+    pub(crate) fn on_datagram(
         &mut self,
-        (addr, session): (SocketAddr, SessionId),
+        addr: SocketAddr,
+        bytes: &[u8],
         records: Reading<'_>,
     ) -> bool {
         if self.absent.is_empty() && !self.targets.values().any(Target::is_failing) {
-            return false;
+            return false; // the usual case, which must be cheap
         }
+        let Ok(Header { session, .. }) = Header::parse_any(bytes) else { return false };
         let (table, now) = (records.table, records.cx.now);
         let id = table.owner(session).or_else(|| table.at(addr));
         let member = id.and_then(|id| table.get(id)).filter(|it| {
             let is_gone = is_absent(it) && now > it.since.saturating_add(LAST_WORDS);
-            records.is_wanted(it.id)
+            results::is_wanted(records, it.id)
                 && (is_gone || self.targets.get(&it.id).is_some_and(Target::is_failing))
         });
         member.is_some_and(|member| self.take_on(member, Role::Helper).on_heard(member, now))
     }
 
     /// Records that the host at `addr` answers. Returns whether a check of it was open.
-    pub(super) fn on_answer(&mut self, addr: SocketAddr) -> bool {
+    pub(crate) fn on_answer(&mut self, addr: SocketAddr) -> bool {
         let targets = self.targets.values_mut().filter(|it| it.addr == addr);
         targets.map(Target::on_answer).filter(|was_open| *was_open).count() > 0
     }
 
     /// Records that a service takes connections at `addr`.
-    pub(super) fn on_connected(&mut self, addr: SocketAddr) {
+    pub(crate) fn on_connected(&mut self, addr: SocketAddr) {
         self.targets.values_mut().for_each(|target| target.on_connected(addr));
     }
 
@@ -150,24 +155,27 @@ impl Witness {
         let all = self.targets.iter_mut();
         let all = all.filter_map(|(id, target)| Some((records.table.get(*id)?, target)));
         let mut all: Vec<_> =
-            all.filter(|(it, _)| it.is_present() || records.is_wanted(it.id)).collect();
+            all.filter(|(it, _)| it.is_present() || results::is_wanted(records, it.id)).collect();
         // If there are too many, those that have been absent for the longest time are left out.
         all.sort_by_key(|(member, _)| (!member.is_present(), Reverse(member.since)));
         let (mut due, mut absent_room) = (Timestamp::MAX, PORTS_MAX);
         for (member, target) in all.into_iter().take(CHECKED_MAX) {
             let services = records.store.services(member.id);
+            // The ports of all absent members go into one record, and so share one limit.
             let mut room = PORTS_MAX;
             let room = if member.is_present() { &mut room } else { &mut absent_room };
             target.follow(member, services, room);
             due = due.min(target.proceed(member, !services.is_empty(), &mut round.connects, net));
             if !member.is_present() {
                 round.trials.extend(target.trial(member, records));
-            } else if records.lacks_fact(member.id) && target.take_news(member) {
+            } else if records.current(member.id).is_some_and(lacks_fact) && target.take_news(member)
+            {
                 round.reached.push(member.id);
             }
             let check = target.check(member, records).filter(|_| !services.is_empty());
             round.checks.extend(check.map(|check| (member.id, check)));
         }
+        // In a fixed order, so that the same results are no change of the record.
         round.checks.sort_by_key(|it| it.0);
         round.trials.sort_by_key(|it| it.subject);
         due
@@ -176,6 +184,11 @@ impl Witness {
     fn take_on(&mut self, member: &Member, role: Role) -> &mut Target {
         self.targets.entry(member.id).or_insert_with(|| Target::new(member.host(), role))
     }
+}
+
+/// Returns whether the owner of a record would write that its host check works, and has not.
+const fn lacks_fact(record: &Content) -> bool {
+    record.is_witness && !record.is_reached && !record.services.is_empty()
 }
 
 const fn is_absent(member: &Member) -> bool {

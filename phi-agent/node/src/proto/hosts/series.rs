@@ -45,7 +45,7 @@ impl Series {
     /// Discards the failures, because something else explains them.
     pub(super) fn excuse(&mut self) {
         if !self.is_blocked {
-            self.unanswered = self.unanswered.min(1);
+            self.unanswered = self.unanswered.min(1); // the last one may still be answered
         }
     }
 
@@ -70,6 +70,7 @@ impl Series {
     /// Returns the outcome. It may be known from others that such connects `can_work`.
     pub(super) const fn outcome(self, can_work: bool) -> Outcome {
         match self.unanswered {
+            // A few lost connects do not take back an answer.
             misses if self.has_worked && misses < MISSES / 2 => Outcome::Answers,
             0..=FIRST_MISSES => Outcome::Open,
             misses if misses <= MISSES => Outcome::Tried,

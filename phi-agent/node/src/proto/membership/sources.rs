@@ -15,9 +15,9 @@ use crate::wire::{Presence, Span};
 /// The most processes at a time.
 const TOLD_MAX: usize = MembersMax::MAX;
 
-/// The first witness of each process.
+/// The first source of each process.
 #[derive(Debug, Default)]
-pub(crate) struct Witnesses {
+pub(crate) struct Sources {
     by_subject: BTreeMap<NodeId, Word>,
 }
 
@@ -40,7 +40,7 @@ pub(crate) enum Support {
     Second { first: NodeId, is_same: bool },
 }
 
-impl Witnesses {
+impl Sources {
     /// Records what `teller` says.
     pub(crate) fn confirm(
         &mut self,

@@ -1,0 +1,117 @@
+//! Host checks: when an agent is absent, is only the agent gone, or its host?
+//!
+//! ```text
+//! witness    chooses the hosts that this node checks
+//! target     checks one of them, with a series of connects for the host and for each port
+//! results    reads what all witnesses have written into their records
+//! ```
+//!
+//! A *witness* is a member that checks hosts. This layer only collects facts. The module `services`
+//! decides whether they mean that something has failed.
+
+pub(crate) mod results;
+mod series;
+mod target;
+mod witness;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::io::Output;
+use crate::proto::membership::{Membership, majority};
+use crate::proto::records::Records;
+use crate::proto::send::{Transport, records as send};
+use crate::wire::record::{CHECKED_MAX, Packet};
+use witness::{Round, Witness};
+
+/// For so long after a question about an absent host without services, the witnesses check it.
+const ASKED_FOR: Duration = Duration::from_secs(60);
+
+/// The state of this layer.
+#[derive(Debug, Default)]
+pub(crate) struct HostChecks {
+    pub(crate) witness: Witness,
+    /// Whether a neighbour said that this host answers its check, and none has denied it since.
+    is_reached: bool,
+    /// The absent members that a program has asked about, and until when that counts.
+    asks: BTreeMap<NodeId, Timestamp>,
+    /// The ports of services to connect to. The released [`Output`] has no variant for them.
+    connects: Vec<SocketAddr>,
+}
+
+impl HostChecks {
+    /// Notes whether a neighbour says that this host answers its check.
+    pub(crate) const fn on_packet(&mut self, packet: &Packet) {
+        self.is_reached |= packet.is_reached;
+    }
+
+    /// Returns the ports of services to connect to.
+    pub(crate) fn take_connects(&mut self) -> Vec<SocketAddr> {
+        std::mem::take(&mut self.connects)
+    }
+
+    /// Asks the witnesses to check the host of the absent member `id`. Returns whether that is new.
+    pub(crate) fn ask_for(&mut self, id: NodeId, records: &Records, cx: &Context) -> bool {
+        let has_room = self.asks.len() < CHECKED_MAX || self.asks.contains_key(&id);
+        // A host with services is checked in any case.
+        has_room
+            && records.store().services(id).is_empty()
+            && self.asks.insert(id, cx.now.saturating_add(ASKED_FOR)).is_none()
+    }
+
+    /// Checks hosts, and puts the results into the own record. Returns when to call again.
+    pub(crate) fn proceed(
+        &mut self,
+        records: &mut Records,
+        members: &Membership,
+        net: &mut Transport,
+    ) -> Timestamp {
+        if self.witness.is_busy(records.store()) {
+            records.review_neighbours(members); // a member that is back keeps its witnesses
+        }
+        let (read, draft, now) = (records.read(members, &net.cx), records.draft(), net.cx.now);
+        let has_services = |id| !read.store.services(id).is_empty();
+        // A node with `host-check = false` still follows hosts with services. Its checks never get
+        // an answer, and so its record says that it cannot check them.
+        let is_witness = draft.is_witness;
+        let hosts: Vec<_> =
+            records.neighbours().filter(|id| is_witness || has_services(*id)).collect();
+        self.witness.review(&hosts, members);
+        self.witness.volunteer(read);
+        if !majority::count(members, &net.cx).is_held() {
+            self.witness.abstain();
+        }
+        let mut round = Round::default();
+        let due = self.witness.proceed(read, net, &mut round);
+        let Round { connects, checks, mut trials, reached } = round;
+        trials.retain(|_| is_witness);
+        self.is_reached &= !results::is_check_blocked(read, net.cx.me.id());
+        self.asks
+            .retain(|id, until| now < *until && !members.is_present(*id) && !has_services(*id));
+        // Without services, the fact is of no use to others, and the record can stay bare.
+        let is_reached = self.is_reached && !draft.services.is_empty();
+        if (&checks, &trials, is_reached) != (&draft.checks, &draft.trials, draft.is_reached)
+            || !self.asks.keys().eq(&draft.asks)
+        {
+            let draft = records.edit();
+            (draft.checks, draft.trials, draft.is_reached) = (checks, trials, is_reached);
+            draft.asks = self.asks.keys().copied().collect();
+        }
+        for addr in connects.hosts {
+            net.cx.outbox.push(Output::CheckHost(addr));
+        }
+        self.connects.extend(connects.ports.into_iter().filter(|_| is_witness));
+        for id in reached {
+            send::send(id, &Packet { is_reached: true, ..records.summary() }, members, net);
+        }
+        due
+    }
+}
+
+#[cfg(test)]
+mod tests;

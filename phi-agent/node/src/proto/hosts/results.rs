@@ -1,0 +1,137 @@
+//! What the witnesses together have found out about a host, and about the ports of its services.
+
+use std::num::NonZeroU16;
+
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::records::Reading;
+use crate::proto::table::Member;
+use crate::wire::record::{Check, Content};
+use crate::wire::trial::{Outcome, Trial};
+
+/// So many members must fail to reach a host. The path from one of them may be broken.
+const WITNESSES_MIN: usize = 2;
+
+/// The results about one absent member. In all methods, the port `None` stands for the host check.
+#[derive(Debug)]
+pub(crate) struct CheckResults<'a> {
+    /// The start in which the member is absent.
+    start: u64,
+    /// The short results, which witnesses of all versions write.
+    checks: Vec<Check>,
+    /// The detailed results, which version 0.2.0 lacks.
+    trials: Vec<&'a Trial>,
+    /// So many non-neighbours must have tried. A host may be cut from just its neighbours.
+    outsiders: usize,
+    /// Whether a witness still hears the agent.
+    is_heard: bool,
+}
+
+impl<'a> CheckResults<'a> {
+    pub(crate) fn of(member: &Member, records: Reading<'a>) -> Self {
+        let (id, incarnation) = (member.id, member.state.incarnation);
+        let trials: Vec<_> =
+            trials(records, id).filter(|it| it.incarnation == incarnation).collect();
+        let checks: Vec<_> = checks(records, id).collect();
+        // The search for non-neighbours can walk all records, and is needless without a result.
+        let is_open = !trials.is_empty() || !checks.is_empty();
+        Self {
+            start: incarnation.start,
+            outsiders: if is_open { outsiders(records, id, WITNESSES_MIN).len() } else { 0 },
+            is_heard: records.cx.has(Safeguard::StillHeard) && trials.iter().any(|it| it.hears),
+            checks,
+            trials,
+        }
+    }
+
+    /// Returns whether enough witnesses have given details to say that nothing has failed.
+    pub(crate) const fn has_details(&self) -> bool {
+        self.trials.len() >= WITNESSES_MIN
+    }
+
+    /// Returns whether a service with this port should not be used any more.
+    pub(crate) fn is_unreachable(&self, port: Option<NonZeroU16>) -> bool {
+        let fails = self.checks.iter().filter(|it| **it == Check::Fails(self.start));
+        fails.count() >= WITNESSES_MIN
+            && !self.answers(None)
+            && !self.answers(port)
+            && self.have_outsiders(None, Outcome::Tried)
+    }
+
+    /// Returns whether the host is lost, and this port has been tried in vain as well.
+    pub(crate) fn is_lost_with_host(&self, port: Option<NonZeroU16>) -> bool {
+        self.is_lost(None)
+            && self.is_settled(port)
+            && self.count(port, Outcome::Exhausted) >= WITNESSES_MIN
+    }
+
+    /// Returns whether connects fail although they worked before, and no member hears the agent.
+    pub(crate) fn is_lost(&self, port: Option<NonZeroU16>) -> bool {
+        !self.is_heard && self.count(port, Outcome::Lost) >= WITNESSES_MIN && self.is_settled(port)
+    }
+
+    /// Returns whether anything on the host shows that it runs.
+    pub(crate) fn has_sign_of_life(&self) -> bool {
+        let answers = self.trials.iter().any(|it| it.outcomes().any(|it| it == Outcome::Answers));
+        self.is_heard || answers || self.answers(None)
+    }
+
+    fn is_settled(&self, port: Option<NonZeroU16>) -> bool {
+        !self.answers(port) && self.have_outsiders(port, Outcome::Exhausted)
+    }
+
+    fn answers(&self, port: Option<NonZeroU16>) -> bool {
+        self.trials.iter().any(|it| it.outcome(port) == Outcome::Answers)
+            || port.is_none() && self.checks.contains(&Check::Answers)
+    }
+
+    fn count(&self, port: Option<NonZeroU16>, least: Outcome) -> usize {
+        self.trials.iter().filter(|it| it.outcome(port) >= least).count()
+    }
+
+    fn have_outsiders(&self, port: Option<NonZeroU16>, least: Outcome) -> bool {
+        let done = self.trials.iter().filter(|it| it.is_outsider && it.outcome(port) >= least);
+        done.count() >= self.outsiders
+    }
+}
+
+/// Returns whether a neighbour cannot check the host of `id`.
+pub(crate) fn is_check_blocked(records: Reading<'_>, id: NodeId) -> bool {
+    checks(records, id).any(|check| check == Check::Blocked)
+}
+
+/// Returns whether any member fails to reach the host of `id`.
+pub(super) fn is_accused(records: Reading<'_>, id: NodeId) -> bool {
+    checks(records, id).any(|check| matches!(check, Check::Fails(_)))
+}
+
+/// Returns whether any member needs to know what the checks of the absent member `id` find.
+pub(super) fn is_in_question(records: Reading<'_>, id: NodeId) -> bool {
+    let is_lost = |trial: &Trial| trial.outcomes().any(|it| it == Outcome::Lost);
+    is_accused(records, id) || is_asked_for(records, id) || trials(records, id).any(is_lost)
+}
+
+/// Returns whether the host of `id` must be checked while its agent is absent.
+pub(super) fn is_wanted(records: Reading<'_>, id: NodeId) -> bool {
+    !records.store.services(id).is_empty() || is_asked_for(records, id)
+}
+
+/// Returns the first `count` witnesses that are no neighbours of `id`.
+pub(super) fn outsiders(records: Reading<'_>, id: NodeId, count: usize) -> Vec<NodeId> {
+    let neighbours = records.table.observers(id);
+    let outsiders = records.store.witnesses(id).filter(|it| !neighbours.contains(it));
+    outsiders.take(if records.cx.has(Safeguard::Outsiders) { count } else { 0 }).collect()
+}
+
+fn is_asked_for(records: Reading<'_>, id: NodeId) -> bool {
+    records.about(id).any(|content| content.asks.contains(&id))
+}
+
+fn checks(records: Reading<'_>, subject: NodeId) -> impl Iterator<Item = Check> {
+    let of = move |it: &Content| Some(it.checks.iter().find(|it| it.0 == subject)?.1);
+    records.about(subject).filter_map(of)
+}
+
+fn trials(records: Reading<'_>, subject: NodeId) -> impl Iterator<Item = &Trial> {
+    records.about(subject).filter_map(move |it| it.trials.iter().find(|it| it.subject == subject))
+}

@@ -1,0 +1,106 @@
+//! Link probes: what this node measures about its links, and writes into its record.
+//!
+//! Heartbeats show the links to the neighbours. Probes of random other members show the rest. The
+//! module `findings` reads the complaints of all members, and names their cause.
+
+mod complaints;
+mod probes;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::context::Context;
+use crate::proto::io::Standing;
+use crate::proto::membership::Membership;
+use crate::proto::records::Records;
+use crate::proto::send::{Transport, records as send};
+use crate::proto::table::Table;
+use crate::wire::complaint::{Complaint, ROUND_TRIPS_MAX, RoundTrip, short_id};
+use crate::wire::record::Packet;
+use complaints::Complaints;
+use probes::{Answer, Probes};
+
+/// The state of this layer.
+#[derive(Debug, Default)]
+pub(crate) struct LinkProbes {
+    complaints: Complaints,
+    probes: Probes,
+}
+
+impl LinkProbes {
+    /// Looks at the links in a beat that was due at `due`. Returns whether the own record must be
+    /// written again.
+    pub(crate) fn on_beat(
+        &mut self,
+        due: Timestamp,
+        records: &Records,
+        table: &mut Membership,
+        net: &mut Transport,
+    ) -> bool {
+        if !self.complaints.on_beat(due, &net.cx) {
+            return false;
+        }
+        if net.cx.health.standing().0 != Standing::Connected {
+            self.probes.abstain(); // all links would look bad, and the fault is here
+            return false;
+        }
+        if net.cx.me.config().detection.has_roving_probes() {
+            self.probes.look(self.complaints.has_lost_neighbours, records, table, net);
+        }
+        self.complaints.look(&self.probes, table, &net.cx);
+        let (now, own) = (net.cx.now, net.cx.me.id());
+        let others = || records.store().complainers(now).filter(|id| *id != own).count();
+        self.complaints.take_turn(others, &net.cx)
+    }
+
+    /// Returns the complaints for a record that is written now. Their ages count from then.
+    pub(crate) fn complaints(&self, cx: &Context) -> Vec<Complaint> {
+        self.complaints.for_record(&self.probes, cx)
+    }
+
+    /// Records that `peer` has answered a probe.
+    pub(crate) fn on_ack(&mut self, peer: NodeId, now: Timestamp) {
+        self.probes.on_answer(Answer { peer, at: now, round_trips: Vec::new() });
+    }
+
+    /// Returns the round trips of the node `own`, and those that others have reported.
+    pub(crate) fn round_trips(&self, own: NodeId, table: &Table) -> Vec<(NodeId, RoundTrip)> {
+        let own = round_trips(table).into_iter().map(|it| (own, it));
+        let told =
+            self.probes.answers().flat_map(|it| it.round_trips.iter().map(|to| (it.peer, *to)));
+        own.chain(told).collect()
+    }
+
+    /// Handles a probe that asks for the round trips, or its answer.
+    pub(crate) fn on_packet(
+        &mut self,
+        (peer, packet): (NodeId, &Packet),
+        records: &Records,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        if packet.is_survey {
+            let answer = Packet { round_trips: Some(round_trips(table)), ..records.summary() };
+            send::send(peer, &answer, table, net);
+        }
+        let Some(round_trips) = packet.round_trips.clone() else { return };
+        let is_awaited = self.probes.on_answer(Answer { peer, at: net.cx.now, round_trips });
+        // Neighbours behind cut links bring no records. This member takes their place.
+        let differs = packet.digest != records.store().digest();
+        if is_awaited && self.complaints.has_lost_neighbours && differs {
+            records.exchange_with(peer, table, net);
+        }
+    }
+}
+
+/// Returns the round trips to the neighbours.
+fn round_trips(table: &Table) -> Vec<RoundTrip> {
+    let all = table.neighbours().filter_map(|member| {
+        let micros = member.active_watch()?.rtt?.as_micros();
+        Some((short_id(member.id), u32::try_from(micros).unwrap_or(u32::MAX)))
+    });
+    all.take(ROUND_TRIPS_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests;

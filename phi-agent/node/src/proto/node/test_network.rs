@@ -1,0 +1,153 @@
+//! Whole nodes on a network without delay, for the unit tests of records and all layers above them.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::Incarnation;
+pub(crate) use crate::proto::fixture::id;
+use crate::proto::fixture::{NOW, config};
+use crate::proto::membership::Membership;
+use crate::proto::records::Records;
+use crate::proto::rng::Rng;
+use crate::proto::send::Transport;
+use crate::proto::{Input, Memory, Node, Output};
+use crate::wire::service::{Service, ServiceReason as Reason};
+
+pub(crate) struct Net {
+    pub(crate) now: Timestamp,
+    pub(crate) nodes: BTreeMap<u16, Node>,
+    /// The pairs (from, to) between which the host check fails.
+    pub(crate) blocked: BTreeSet<(u16, u16)>,
+    /// The pairs (from, to) between which all datagrams are lost.
+    pub(crate) cuts: BTreeSet<(u16, u16)>,
+    /// Whether the ports of services take connections.
+    pub(crate) is_open: bool,
+    disks: BTreeMap<u16, Memory>,
+    pub(crate) loss_percent: usize,
+    rng: Rng,
+    /// The Ethernet bytes of all offers and records, as if they were encrypted.
+    bytes: usize,
+    /// Whether nodes that start have roving probes. Those count as bytes.
+    pub(crate) roves: bool,
+}
+
+pub(crate) fn addr(number: u16) -> SocketAddr {
+    ([127, 0, 0, 1], number).into()
+}
+
+impl Net {
+    pub(crate) fn new(count: u16, is_new: fn(u16) -> bool) -> Self {
+        let (nodes, blocked, rng) = (BTreeMap::new(), BTreeSet::new(), Rng::new(1));
+        let mut net = Self {
+            now: NOW,
+            nodes,
+            blocked,
+            cuts: BTreeSet::new(),
+            is_open: false,
+            disks: BTreeMap::new(),
+            loss_percent: 0,
+            rng,
+            bytes: 0,
+            roves: false,
+        };
+        (1..=count).for_each(|number| net.start(number, 1, is_new(number)));
+        net.run(15_000);
+        net
+    }
+
+    pub(crate) fn start(&mut self, number: u16, start: u64, is_new: bool) {
+        let mut config = config(number);
+        config.identity.incarnation = Incarnation::of_start(start);
+        config.detection = config.detection.with_roving_probes(self.roves);
+        let seed = std::array::from_fn(|_| self.rng.next().to_le_bytes()[0]);
+        let mut node = Node::new(config, &seed, self.now);
+        if is_new {
+            node.edit_record(self.now).is_witness = true;
+        }
+        self.nodes.insert(number, node);
+        let memory = self.disks.remove(&number).unwrap_or_default();
+        self.handle(number, Input::Remembered(&memory));
+        self.handle(number, Input::Seeds(&[addr(2)]));
+    }
+
+    /// Gives node 1 so many services, with the longest names.
+    pub(crate) fn report(&mut self, count: usize, reason: Reason) {
+        let name = |number| format!("{number:064}").parse().unwrap();
+        let all = (0..count).map(|it| Service::new(name(it), reason));
+        self.nodes.get_mut(&1).unwrap().edit_record(self.now).services = all.collect();
+    }
+
+    fn outputs(&mut self, at: u16, input: Input<'_>) -> Vec<(u16, Output)> {
+        let Some(node) = self.nodes.get_mut(&at) else { return Vec::new() };
+        node.handle(input, self.now).unwrap();
+        for to in node.take_connects().into_iter().filter(|_| self.is_open) {
+            node.on_connected(to, self.now);
+        }
+        let all = std::iter::repeat_with(|| (at, node.poll_output()));
+        all.take_while(|(_, output)| !matches!(output, Output::Timeout(_))).collect()
+    }
+
+    pub(crate) fn handle(&mut self, at: u16, input: Input<'_>) {
+        let mut queue = VecDeque::from(self.outputs(at, input));
+        while let Some((at, output)) = queue.pop_front() {
+            if self.rng.below(100) < self.loss_percent {
+                continue;
+            }
+            if let Output::Transmit { to, bytes } = &output {
+                self.bytes += usize::from(bytes[1] >= 15) * (bytes.len() + 50);
+                let input = Input::Datagram { from: addr(at), arrived: self.now, bytes };
+                let receiver = Some(to.port()).filter(|to| !self.cuts.contains(&(at, *to)));
+                queue.extend(receiver.into_iter().flat_map(|to| self.outputs(to, input)));
+            } else if let Output::Remember(memory) = output {
+                self.disks.insert(at, memory);
+            } else if let Output::CheckHost(to) = output
+                && !self.blocked.contains(&(at, to.port()))
+            {
+                queue.extend(self.outputs(at, Input::HostAnswers(to)));
+            }
+        }
+    }
+
+    /// Returns the bytes that records cost each member in this time.
+    pub(crate) fn run(&mut self, millis: u64) -> usize {
+        let end = self.now.saturating_add(Duration::from_millis(millis));
+        let next = |(number, node): (&u16, &Node)| (node.deadline(), *number);
+        while let Some((due, at)) = self.nodes.iter().map(next).min()
+            && due <= end
+        {
+            self.now = self.now.max(due);
+            self.handle(at, Input::Timer { read_until: self.now });
+        }
+        self.now = end;
+        std::mem::take(&mut self.bytes) / self.nodes.len()
+    }
+
+    /// Returns the layers of one node, for a test that acts behind its inputs.
+    pub(in crate::proto) fn parts(
+        &mut self,
+        at: u16,
+    ) -> (&mut Records, &mut Membership, &mut Transport) {
+        let Node { layers, members, net, .. } = self.nodes.get_mut(&at).unwrap();
+        (&mut layers.as_mut().unwrap().records, members, net)
+    }
+
+    /// Checks that all nodes have the current record of node 1, with these services.
+    #[track_caller]
+    pub(crate) fn assert_all_see(&self, count: usize, reason: Reason) {
+        for node in self.nodes.values().filter(|node| node.records().is_some()) {
+            let record = node.records().unwrap().get(id(1)).unwrap();
+            let incarnation =
+                node.member(id(1)).map_or_else(|| node.incarnation(), |it| it.state.incarnation);
+            assert_eq!(record.version.incarnation, incarnation);
+            let seen: Vec<_> = record.body.content.services.iter().map(|it| it.reason).collect();
+            assert_eq!(seen, vec![reason; count]);
+        }
+    }
+
+    pub(crate) fn knowing_version_of(&self, number: u16) -> usize {
+        self.nodes.values().filter_map(|node| node.records()?.agent(id(number))).count()
+    }
+}

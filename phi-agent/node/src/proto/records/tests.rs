@@ -1,0 +1,109 @@
+//! Replication between whole nodes.
+
+use crate::ident::Incarnation;
+use crate::proto::DropReason;
+use crate::proto::membership::refute::refute;
+use crate::proto::test_network::{Net, id};
+use crate::wire::record::{Chunk, Content, Packet, Version};
+use crate::wire::service::ServiceReason as Reason;
+
+#[test]
+fn the_longest_record_arrives_at_once_and_despite_loss() {
+    let mut net = Net::new(12, |_| true);
+    net.report(64, Reason::Alive);
+    net.run(0);
+    net.assert_all_see(64, Reason::Alive);
+    net.loss_percent = 30;
+    net.report(64, Reason::Killed);
+    net.run(1_000);
+    net.assert_all_see(64, Reason::Killed);
+}
+
+#[test]
+fn calm_records_go_together_and_a_failure_does_not_wait() {
+    let mut net = Net::new(12, |_| true);
+    let mut burst = |reason| {
+        net.run(10_000);
+        let mut bytes = 0;
+        for count in 1..=6 {
+            net.report(count, reason);
+            bytes += net.run(10);
+        }
+        bytes += net.run(250);
+        net.assert_all_see(6, reason);
+        bytes
+    };
+    let (urgent, calm) = (burst(Reason::Failed), burst(Reason::Alive));
+    assert!(3 * calm < 2 * urgent, "{calm} and {urgent} bytes");
+    net.report(4, Reason::Killed);
+    net.run(0);
+    net.assert_all_see(4, Reason::Killed);
+}
+
+#[test]
+fn versions_cost_nothing_when_idle_and_little_at_a_restart() {
+    let mut net = Net::new(32, |_| true);
+    assert!((1..=32).all(|number| net.knowing_version_of(number) == 32));
+    assert_eq!(net.run(10_000), 0);
+    net.start(1, 2, true);
+    let bytes = net.run(10_000);
+    assert!(bytes < 250, "{bytes}");
+    assert_eq!(net.knowing_version_of(9), 32);
+}
+
+#[test]
+fn records_pass_older_agents_and_never_reach_them() {
+    let mut net = Net::new(20, |number| number % 8 == 1);
+    net.report(1, Reason::Alive);
+    net.run(0);
+    net.assert_all_see(1, Reason::Alive);
+    assert_eq!(net.knowing_version_of(9), 3);
+    net.start(9, 2, false);
+    net.run(10_000);
+    assert_eq!(net.knowing_version_of(9), 0, "after a rollback");
+    assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
+}
+
+#[test]
+fn a_flapping_service_sends_one_record_a_second() {
+    let mut net = Net::new(8, |_| true);
+    net.report(1, Reason::Alive);
+    let once = net.run(2_000);
+    let flap = |reason| {
+        net.report(1, reason);
+        net.run(10)
+    };
+    let bytes: usize = [Reason::Alive, Reason::Failed].repeat(500).into_iter().map(flap).sum();
+    assert!(bytes <= 20 * once, "{bytes} for 1,000 changes, {once} for one");
+    net.run(1_000);
+    net.assert_all_see(1, Reason::Failed);
+}
+
+#[test]
+fn the_owner_overwrites_a_wrong_record_of_any_version() {
+    let mut net = Net::new(4, |_| true);
+    net.report(1, Reason::Alive);
+    for (start, counter) in [(1, 7), (1, u32::MAX), (u64::MAX, 1)] {
+        let owners = vec![(id(1), Version { incarnation: Incarnation::of_start(start), counter })];
+        let chunks = vec![Chunk { owners, index: 0, count: 1, bytes: Content::default().encode() }];
+        let packet = Packet { chunks, ..Packet::default() };
+        let (records, members, transport) = net.parts(2);
+        records.on_packet(id(3), &packet, members, transport).unwrap();
+        net.run(3_000);
+        net.assert_all_see(1, Reason::Alive);
+    }
+}
+
+#[test]
+fn a_refutation_that_nobody_waits_for_reaches_all_members() {
+    let mut net = Net::new(60, |_| true);
+    net.report(1, Reason::Alive);
+    let (_, members, transport) = net.parts(1);
+    assert!(refute(Incarnation::of_start(1), None, members, transport));
+    net.run(25_000);
+    let own = net.nodes[&1].incarnation();
+    assert!(
+        net.nodes.values().filter_map(|it| it.member(id(1))).all(|it| it.state.incarnation == own)
+    );
+    net.assert_all_see(1, Reason::Alive);
+}

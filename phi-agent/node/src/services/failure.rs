@@ -1,0 +1,77 @@
+//! The one rule for *failed*, in the order of the table in `docs/services.md`.
+//!
+//! The agent of a service applies it to what it sees, and publishes the result. While that agent is
+//! absent, each other member applies it to what the witnesses have found. All other files only
+//! collect the evidence.
+
+use crate::proto::CheckResults;
+use crate::wire::service::ServiceReason::{self, Detached, Ended, Overdue};
+use crate::wire::service::{Service, ServiceState};
+
+/// The best source of knowledge about a service at this moment, and what that source says.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Evidence<'a> {
+    /// `phi beat` runs its program or its check, or has had the last word.
+    Reporter { says_failed: bool },
+    /// It sends its own heartbeats.
+    Heartbeats { says_failed: bool, have_stopped: bool },
+    /// Its `phi beat` is lost after the report `last`, and its agent tries its port.
+    Port { last: ServiceReason, has_closed: bool },
+    /// Its agent is absent after the record `last`, and witnesses try its host and its port.
+    Witnesses { last: &'a Service, results: &'a CheckResults<'a> },
+    /// Its agent is up, and has published the result of this rule.
+    Published(Option<bool>),
+    /// Its host is away for maintenance.
+    Maintenance,
+    /// Its agent has restarted, and knows it only from the disk.
+    Disk,
+    /// There is no source to trust: its reporter is of version 0.2.0, its agent is suspect, or the
+    /// member that is asked has no majority.
+    Nothing,
+}
+
+/// Returns whether a service has failed, or `None` if this agent cannot tell.
+pub(super) fn of_service(reason: ServiceReason, evidence: Evidence<'_>) -> Option<bool> {
+    let is_proven = match evidence {
+        // Its program, and its check. Only `phi beat` sees processes, and counts failed checks.
+        Evidence::Reporter { says_failed } => says_failed,
+        // Its own heartbeats.
+        Evidence::Heartbeats { says_failed, have_stopped } => says_failed || have_stopped,
+        // A planned end is no failure, whatever happens to the host later.
+        Evidence::Witnesses { last, .. } if has_ended(last.reason) => false,
+        Evidence::Witnesses { results, .. } if !results.has_details() => return None,
+        // Its host, and its port.
+        Evidence::Witnesses { last, results } => {
+            results.is_lost_with_host(last.port) || has_port_closed(last, results)
+        }
+        Evidence::Port { last, has_closed } => should_listen(last) && has_closed,
+        Evidence::Maintenance | Evidence::Disk => false,
+        Evidence::Published(failed) => failed?,
+        Evidence::Nothing => return None,
+    };
+    // Only what is down can have failed. The maintenance of one service ends here: it is unknown.
+    Some(is_proven && reason.state() == ServiceState::Down)
+}
+
+/// Returns whether the host of an absent agent has failed, or `None` if that is still open.
+pub(super) fn of_host(results: &CheckResults<'_>, is_in_maintenance: bool) -> Option<bool> {
+    if is_in_maintenance || results.has_sign_of_life() {
+        return Some(false);
+    }
+    results.is_lost(None).then_some(true)
+}
+
+/// Returns whether the witnesses have lost a port that the service should keep open.
+pub(super) fn has_port_closed(last: &Service, results: &CheckResults<'_>) -> bool {
+    last.port.is_some() && should_listen(last.reason) && results.is_lost(last.port)
+}
+
+/// Returns whether a closed port would be a surprise after this report.
+pub(super) const fn should_listen(last: ServiceReason) -> bool {
+    !has_ended(last) && !matches!(last, Detached)
+}
+
+/// A service that is overdue has not come back after a planned end, or has never started.
+const fn has_ended(last: ServiceReason) -> bool {
+    matches!(last, Ended | Overdue)
+}

@@ -1,0 +1,72 @@
+//! What the record of a member says about its services now, given the state of that member.
+
+use phi_core::Timestamp;
+
+use super::failure::{self, Evidence};
+use crate::ident::NodeId;
+use crate::proto::{CheckResults, Liveness, Node, Standing};
+use crate::wire::service::Service;
+use crate::wire::service::ServiceReason::{
+    self, AgentAbsent, AgentLeft, CutOff, Ended, HostUnreachable, Maintenance, Outdated,
+    PortClosed, Suspect,
+};
+
+/// Returns the services of the member `id`, sorted by name, as `node` must see them.
+pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Service> {
+    let Some((records, record)) = node.records().and_then(|all| Some((all, all.get(id)?))) else {
+        return Vec::new();
+    };
+    let (written, member) = (&record.body.content.services, node.member(id));
+    // Why the record cannot be taken at its word. The own one always can.
+    let doubt = member.and_then(|member| match member.state.liveness {
+        _ if node.standing().0 != Standing::Connected => Some(CutOff),
+        Liveness::Up => {
+            (record.version.incarnation != member.state.incarnation).then_some(Outdated)
+        }
+        Liveness::Suspect => Some(Suspect),
+        Liveness::Left => Some(AgentLeft),
+        Liveness::Away | Liveness::Down => Some(AgentAbsent),
+    });
+    let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
+    let results = absent.map(|member| CheckResults::of(member, records));
+    let has_majority = node.majority().is_held();
+    let read = |last: &Service| {
+        let (reason, evidence) = match (doubt, &results) {
+            (None, _) => (last.reason, Evidence::Published(last.failed)),
+            // An absent agent cannot end the maintenance of a service, so each reader does.
+            (_, Some(_)) if record.maintenance_ends(last) > Some(now) => {
+                (Maintenance, Evidence::Maintenance)
+            }
+            (_, Some(results)) if records.is_in_maintenance(id) => {
+                (without_agent(last, results), Evidence::Maintenance)
+            }
+            (_, Some(results)) => {
+                (without_agent(last, results), Evidence::Witnesses { last, results })
+            }
+            (Some(AgentLeft), None) if last.reason == Ended => (Ended, Evidence::Nothing),
+            (Some(doubt), None) => (doubt, Evidence::Nothing),
+        };
+        let evidence = if has_majority { evidence } else { Evidence::Nothing };
+        let mut service =
+            Service { reason, failed: failure::of_service(reason, evidence), ..last.clone() };
+        if doubt.is_some() {
+            (service.code, service.message) = (0, String::new()); // they explain the old reason
+        }
+        service
+    };
+    written.iter().map(read).collect()
+}
+
+/// Returns the reason of a service whose agent is away or down.
+fn without_agent(last: &Service, results: &CheckResults<'_>) -> ServiceReason {
+    match results.is_unreachable(last.port) {
+        true if last.reason == Ended => Ended,
+        true => HostUnreachable,
+        false if failure::has_port_closed(last, results) => PortClosed,
+        // On a host that may run, even a service that had ended may have started again unseen.
+        false => AgentAbsent,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,181 @@
+//! What the other members conclude when the agent of host 1 is gone.
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use super::ServiceReason::*;
+use super::*;
+use crate::proto::test_network::{Net, id};
+use crate::proto::{Input, is_check_blocked};
+use crate::services::board::Board;
+
+impl Net {
+    fn with_service(count: u16, change: impl FnOnce(&mut Service)) -> Self {
+        let mut net = Self::new(count, |_| true);
+        let mut service = Service::new("a".parse().unwrap(), Alive);
+        change(&mut service);
+        net.is_open = true;
+        net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
+        net.run(5_000);
+        net
+    }
+
+    fn lose_host(&mut self, host: u16) {
+        self.nodes.remove(&host);
+        self.blocked.extend((1..99).map(|from| (from, host)));
+    }
+
+    fn neighbours(&self) -> Vec<u16> {
+        let all = self.nodes[&2].observers(id(1));
+        (2..99).filter(|number| all.contains(&id(*number))).collect()
+    }
+
+    #[track_caller]
+    fn assert_verdict(&self, reason: ServiceReason, has_failed: bool) {
+        for node in self.nodes.values() {
+            let it = &services_of(id(1), node, self.now)[0];
+            assert_eq!((it.reason, it.failed == Some(true)), (reason, has_failed));
+        }
+    }
+}
+
+#[test]
+fn a_host_that_only_its_neighbours_cannot_reach_is_never_down() {
+    let mut net = Net::with_service(11, |_| {});
+    net.blocked.extend(net.neighbours().into_iter().map(|from| (from, 1)));
+    net.nodes.remove(&1);
+    for _ in 0..400 {
+        net.run(50);
+        let mut seen = net.nodes.values().flat_map(|it| services_of(id(1), it, net.now));
+        assert!(seen.all(|it| it.reason != HostUnreachable));
+    }
+    net.assert_verdict(AgentAbsent, false);
+}
+
+#[test]
+fn a_host_has_failed_also_if_all_its_neighbours_are_lost_or_restart() {
+    let mut net = Net::with_service(14, |_| {});
+    for host in net.neighbours().into_iter().chain([1]) {
+        net.lose_host(host);
+    }
+    net.run(20_000);
+    net.assert_verdict(HostUnreachable, true);
+    let mut net = Net::with_service(4, |_| {});
+    net.lose_host(1);
+    for host in [3, 4] {
+        net.run(10_000);
+        net.start(host, 2, true);
+    }
+    net.run(15_000);
+    net.assert_verdict(HostUnreachable, true);
+}
+
+#[test]
+fn the_port_decides_when_the_agent_is_lost() {
+    let mut net = Net::with_service(8, |it| it.port = NonZeroU16::new(80));
+    net.lose_host(1);
+    net.run(20_000);
+    net.assert_verdict(AgentAbsent, false);
+    net.is_open = false;
+    net.run(15_000);
+    net.assert_verdict(HostUnreachable, true);
+    net.blocked.clear();
+    net.run(3_000);
+    net.assert_verdict(PortClosed, true);
+}
+
+#[test]
+fn a_planned_end_is_no_failure_and_maintenance_ends_without_the_agent() {
+    let mut net = Net::with_service(3, |it| it.reason = Ended);
+    net.lose_host(1);
+    net.run(20_000);
+    net.assert_verdict(Ended, false);
+    let mut net = Net::with_service(3, |it| (it.reason, it.maintenance_s) = (Maintenance, 30));
+    net.lose_host(1);
+    net.run(20_000);
+    net.assert_verdict(Maintenance, false);
+    let mut board = Board::default();
+    board.update(id(1), &net.nodes[&2], net.now);
+    assert_eq!(board.due(net.now).next(), None);
+    net.run(6_000);
+    net.assert_verdict(HostUnreachable, true);
+    assert!(board.due(net.now).eq([id(1)]) && board.due_at() <= net.now);
+}
+
+#[test]
+fn a_host_in_maintenance_has_failed_only_when_it_is_overdue() {
+    let mut net = Net::with_service(5, |_| {});
+    net.nodes.get_mut(&1).unwrap().edit_record(net.now).in_maintenance = true;
+    net.run(0);
+    assert!(net.nodes[&1].records().unwrap().is_delivered());
+    net.handle(1, Input::Leave { back_within: Some(Duration::from_secs(30)) });
+    net.lose_host(1);
+    net.run(20_000);
+    net.assert_verdict(HostUnreachable, false);
+    net.run(15_000);
+    net.assert_verdict(HostUnreachable, true);
+}
+
+#[test]
+fn a_host_without_services_costs_nothing_until_someone_asks() {
+    for is_host_lost in [false, true] {
+        let mut net = Net::new(9, |_| true);
+        if is_host_lost {
+            net.lose_host(1);
+        } else {
+            net.nodes.remove(&1);
+        }
+        net.run(20_000);
+        assert_eq!(net.run(20_000), 0);
+        net.nodes.get_mut(&2).unwrap().ask_for_check(id(1), net.now);
+        net.run(4_000);
+        let node = &net.nodes[&2];
+        let results = CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap());
+        assert_eq!(failure::of_host(&results, false), Some(is_host_lost));
+    }
+}
+
+#[test]
+fn neighbours_remind_an_agent_of_the_services_that_its_disk_has_lost() {
+    for kept in [0, 1] {
+        let mut net = Net::with_service(8, |_| {});
+        net.start(1, 2, true);
+        net.report(kept, AgentRestarted);
+        net.run(10_000);
+        assert_eq!(net.nodes.get_mut(&1).unwrap().take_inherited()[0].name.as_str(), "a");
+    }
+}
+
+#[test]
+fn services_are_down_only_when_no_neighbour_reaches_the_host() {
+    let mut net = Net::new(5, |_| true);
+    net.report(1, Alive);
+    net.run(1_000);
+    net.nodes.remove(&1);
+    for (witness, reason) in (2..).zip([AgentAbsent; 3].into_iter().chain([HostUnreachable])) {
+        net.blocked.insert((witness, 1));
+        net.run(10_000);
+        net.assert_verdict(reason, reason == HostUnreachable);
+    }
+    net.start(5, 2, true);
+    net.run(10_000);
+    net.assert_verdict(HostUnreachable, true);
+    net.blocked.clear();
+    net.run(2_000);
+    net.assert_verdict(AgentAbsent, false);
+}
+
+#[test]
+fn a_check_that_a_firewall_blocks_proves_nothing() {
+    for worked_for in [None, Some(5_000)] {
+        let mut net = Net::new(3, |_| true);
+        net.report(1, Alive);
+        let _bytes = worked_for.map(|millis| net.run(millis));
+        net.blocked.extend([(2, 1), (3, 1)]);
+        net.run(75_000);
+        assert!(is_check_blocked(net.nodes[&1].records().unwrap(), id(1)));
+        net.nodes.remove(&1);
+        net.run(20_000);
+        net.assert_verdict(AgentAbsent, false);
+    }
+}
