@@ -34,12 +34,13 @@ const CORE: &[&[&str]] = &[
     &["snapshot", "peers"],
 ];
 const NODE: &[&[&str]] = &[
-    &["ident"],
+    &["ident", "event_log"],
     &["wire"],
     &["seal"],
     &["proto"],
     &["services"],
     &["findings"],
+    &["engine"],
     &["driver", "sim"],
 ];
 const AGENT: &[&[&str]] =

@@ -103,6 +103,7 @@
 mod log;
 
 pub mod driver;
+mod engine;
 mod event_log;
 #[doc(hidden)]
 pub mod findings;

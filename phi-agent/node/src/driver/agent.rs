@@ -6,11 +6,9 @@ use std::time::Duration;
 
 use thiserror::Error;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
-use tokio::task::JoinHandle;
+use tokio::task::{AbortHandle, JoinHandle};
 
-use super::ending::AbortOnPanic;
 use super::history::Recent;
-use super::host_check::HostChecks;
 use super::inquiries::Testimony;
 use super::keeper::Keeper;
 use super::listeners::ListenError;
@@ -20,20 +18,18 @@ use super::outputs::Outputs;
 use super::resolver;
 use super::runner::{Command, Runner, Sources};
 use super::seeds::Seed;
-use super::services::Services;
 use super::socket::{BindError, Inbox, Socket};
 use super::state_dir::{State, StateDir};
 use super::system::DropCounter;
 use super::{clock, entropy, services_file};
+use crate::engine::{Engine, Input};
 use crate::ident::NodeId;
-use crate::proto::{Event, ForgetError, Heard, Node, SEEDS_MAX};
+use crate::proto::{self, Event, ForgetError, Heard, Node, SEEDS_MAX};
 use crate::seal::Ring;
+use crate::services::Calendar;
 
 /// The most requests that wait for the loop. Further callers wait until there is room.
 const COMMANDS_MAX: usize = 64;
-
-/// The most events that wait for a slow subscriber. A slower one misses events and is told so.
-const EVENTS_MAX: usize = 4_096;
 
 /// The longest wait for the observers of a member. Most answer within a round trip.
 const ANSWERS_WITHIN: Duration = Duration::from_millis(500);
@@ -78,10 +74,9 @@ impl Agent {
         let (local_addr, drops) = (socket.local_addr(), watch::Sender::new(socket.drops()));
         let config = options.node_config(state.id, state.incarnation, local_addr.port())?;
 
-        let services = state.dir.as_mut().map(services_file::load).transpose()?;
+        let services = state.dir.as_mut().map(services_file::load).transpose()?.unwrap_or_default();
 
         let (command_sender, commands) = mpsc::channel(COMMANDS_MAX);
-        let (events, first_events) = broadcast::channel(EVENTS_MAX);
         let mut seeds = options.seeds;
         let saved = state.dir.iter().flat_map(StateDir::load_addrs);
         let room = SEEDS_MAX.saturating_sub(seeds.len());
@@ -93,13 +88,12 @@ impl Agent {
         node.set_unresolved_seeds(has_seeds);
         let inbox = Inbox::new(Arc::clone(&socket), now);
         let remembered = std::mem::take(&mut state.remembered);
-        let checks = HostChecks::new(local_addr.ip(), options.host_check);
-        if options.host_check {
-            node.edit_record(now).is_witness = true;
-        }
-        let services = Services::new(services.unwrap_or_default(), &node, local_addr, now);
-        let outputs = Outputs::new(socket, events, Keeper::start(state), checks, now);
-        let runner = Runner::new(node, inbox, outputs, Sources { commands, seeds }, services);
+        let at = Calendar { now, unix: clock::wall() };
+        let engine = Engine::new(node, services.services, options.host_check, at);
+        let outputs = Outputs::new(socket, Keeper::start(state));
+        let mut runner = Runner::new(engine, inbox, outputs, Sources { commands, seeds });
+        runner.damaged = services.damaged;
+        let first_events = runner.outputs.of_members.add();
         let task = tokio::spawn(runner.run(keys, remembered));
         let guard = || AbortOnPanic(task.abort_handle());
         let handle =
@@ -145,12 +139,24 @@ impl Agent {
     }
 }
 
+/// Ends the agent without a good-bye if a panic drops this. The others then report it as down.
+#[derive(Debug)]
+struct AbortOnPanic(AbortHandle);
+
+impl Drop for AbortOnPanic {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.abort();
+        }
+    }
+}
+
 /// Access to a running agent from any task.
 #[derive(Clone, Debug)]
 pub struct Handle {
     /// It is dropped first, because the end of the channel orders a good-bye.
     _on_panic: Arc<AbortOnPanic>,
-    pub(super) commands: mpsc::Sender<Command>,
+    commands: mpsc::Sender<Command>,
     local_addr: SocketAddr,
     /// The counter of the current socket.
     drops: watch::Sender<DropCounter>,
@@ -192,7 +198,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn observe(&self) -> Result<Observation, Stopped> {
-        self.ask(Command::Observe).await.map(Observation::sorted)
+        self.ask(|it| it.observe()).await.map(Observation::sorted)
     }
 
     /// Returns what the agent sees now, and all events from now on.
@@ -201,7 +207,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn subscribe(&self) -> Result<Subscription, Stopped> {
-        let (snapshot, events) = self.ask(Command::Subscribe).await?;
+        let (snapshot, events) = self.ask(|it| (it.observe(), it.outputs.of_members.add())).await?;
         Ok(Subscription { snapshot: snapshot.sorted(), events })
     }
 
@@ -218,7 +224,7 @@ impl Handle {
         &self,
         id: NodeId,
     ) -> Result<Result<mpsc::Receiver<Heard>, ListenError>, Stopped> {
-        self.ask(|reply| Command::Listen(id, reply)).await
+        self.ask(move |it| it.listen(id)).await
     }
 
     /// Looks for members at `seeds` from now on, and at no other seeds.
@@ -227,7 +233,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn set_seeds(&self, seeds: Vec<Seed>) -> Result<(), Stopped> {
-        self.commands.send(Command::SetSeeds(seeds)).await.map_err(|_| Stopped)
+        self.order(|it| it.set_seeds(seeds)).await
     }
 
     /// Returns the newest events, as far back as they are kept.
@@ -236,7 +242,8 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn recent(&self) -> Result<Recent, Stopped> {
-        self.ask(Command::Recent).await
+        self.ask(|it| Recent::of(&it.outputs.member_log, it.engine.node().started(), clock::now()))
+            .await
     }
 
     /// Asks the observers of member `id` what they know about it. Returns the answers that come
@@ -246,7 +253,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn ask_observers(&self, id: NodeId) -> Result<Vec<Testimony>, Stopped> {
-        let (expected, mut answers) = self.ask(|reply| Command::Ask(id, reply)).await?;
+        let (expected, mut answers) = self.ask(move |it| it.ask_observers(id)).await?;
         let mut testimonies = Vec::new();
         let all = async {
             while testimonies.len() < expected
@@ -265,7 +272,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn set_keys(&self, keys: Ring) -> Result<(), Stopped> {
-        self.commands.send(Command::SetKeys(keys)).await.map_err(|_| Stopped)
+        self.order(move |it| it.tell_node(proto::Input::Keys(&keys))).await
     }
 
     /// Moves the agent to `addr`. [`Self::local_addr`] stays the first address.
@@ -274,20 +281,20 @@ impl Handle {
         let socket = Arc::new(Socket::bind(addr)?);
         log!(info, %addr, "Listening on a new address");
         self.drops.send_replace(socket.drops());
-        let _agent_has_ended = self.commands.send(Command::Rebind(socket)).await;
+        let _agent_has_ended = self.order(|it| it.rebind(socket)).await;
         Ok(())
     }
 
     /// Returns whether the agent was told to leave. Any answer shows that its loop runs.
     #[doc(hidden)]
     pub async fn is_leaving(&self) -> Result<bool, Stopped> {
-        self.ask(Command::IsLeaving).await
+        self.ask(|it| it.engine.is_leaving()).await
     }
 
     /// Records why the last reload has failed, or that it has not.
     #[doc(hidden)]
     pub async fn set_reload_error(&self, error: Option<String>) {
-        let _agent_has_ended = self.commands.send(Command::SetReloadError(error)).await;
+        let _agent_has_ended = self.order(|it| it.reload_error = error).await;
     }
 
     /// Makes all members forget `id`, which is away, down or left.
@@ -301,7 +308,11 @@ impl Handle {
         id: NodeId,
         without_majority: bool,
     ) -> Result<Result<(), ForgetError>, Stopped> {
-        self.ask(|reply| Command::Forget { id, without_majority, reply }).await
+        self.ask(move |it| {
+            let checked = it.engine.node().may_forget(id, without_majority);
+            checked.map(|()| it.tell_node(proto::Input::Forget(id)))
+        })
+        .await
     }
 
     /// Forgets the members called `name` that were known before the last start and never met since.
@@ -311,7 +322,12 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn forget_missing(&self, name: String) -> Result<bool, Stopped> {
-        self.ask(|reply| Command::ForgetMissing(name, reply)).await
+        self.ask(move |it| {
+            let before = it.engine.node().majority().known;
+            it.tell_node(proto::Input::ForgetMissing(&name));
+            it.engine.node().majority().known < before
+        })
+        .await
     }
 
     /// Says good-bye to the other members and ends the agent. Returns when it has ended, within
@@ -324,17 +340,31 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent had already ended.
     pub async fn leave(&self, back_within: Option<Duration>) -> Result<(), Stopped> {
-        self.commands.send(Command::Leave { back_within }).await.map_err(|_| Stopped)?;
+        self.end(Input::Leave { back_within, is_maintenance: false }).await
+    }
+
+    /// Orders a good-bye, and waits for the end of the loop.
+    pub(super) async fn end(&self, leave: Input<'static>) -> Result<(), Stopped> {
+        self.order(move |it| it.tell(leave)).await?;
         self.commands.closed().await;
         Ok(())
     }
 
-    pub(super) async fn ask<T>(
+    /// Lets the loop run `command`, and does not wait for that.
+    pub(super) async fn order(
         &self,
-        question: impl FnOnce(oneshot::Sender<T>) -> Command,
+        command: impl FnOnce(&mut Runner) + Send + 'static,
+    ) -> Result<(), Stopped> {
+        self.commands.send(Box::new(command)).await.map_err(|_| Stopped)
+    }
+
+    /// Lets the loop run `question`, and returns the answer.
+    pub(super) async fn ask<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&mut Runner) -> T + Send + 'static,
     ) -> Result<T, Stopped> {
         let (reply, answer) = oneshot::channel();
-        self.commands.send(question(reply)).await.map_err(|_| Stopped)?;
+        self.order(|it| drop(reply.send(question(it)))).await?;
         answer.await.map_err(|_| Stopped)
     }
 }

@@ -64,8 +64,9 @@ impl StampConverter {
     }
 }
 
+/// Returns the Unix time.
 #[expect(clippy::disallowed_methods, reason = "this is the clock")]
-fn wall() -> Duration {
+pub(super) fn wall() -> Duration {
     let time = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     #[cfg(test)]
     let time = time.saturating_sub(WRONG_BY.get().0) + WRONG_BY.get().1;

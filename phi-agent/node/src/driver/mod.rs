@@ -1,16 +1,15 @@
-//! Runs a [`Node`](crate::proto::Node) on a real host: clock, entropy, sockets, disk and tasks.
+//! Runs the core of an agent on a real host: clock, entropy, sockets, disk and tasks.
 //!
-//! The driver decides nothing. It reads all waiting datagrams, gives them to the node together
-//! with the current time, and carries out what the node asks for.
+//! The driver decides nothing. It reads all waiting datagrams, gives them to the core together
+//! with the current time, and carries out what the core asks for.
 
 mod agent;
 mod alarm;
 pub mod clock;
-mod ending;
+mod connects;
 mod entropy;
 mod findings;
 mod history;
-mod host_check;
 mod inquiries;
 mod interfaces;
 mod keeper;
@@ -36,6 +35,7 @@ mod services_file;
 mod socket;
 mod state_dir;
 mod state_error;
+mod subscribers;
 mod system;
 mod unsent;
 

@@ -1,14 +1,11 @@
-//! Carries out what the node asks for: sends datagrams, publishes events, saves state.
+//! Carries out what the core asks for: sends datagrams, publishes events, saves state.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
-use tokio::sync::broadcast;
 
-use super::findings::Findings;
-use super::history::Recent;
-use super::host_check::HostChecks;
+use super::connects::Connects;
 use super::inquiries::{Inquiries, Testimony};
 use super::keeper::Keeper;
 use super::listeners::Listeners;
@@ -16,136 +13,108 @@ use super::overflow::Overflow;
 use super::routes::Routes;
 use super::seed_watch::SeedWatch;
 use super::socket::{Arrival, Socket};
+use super::subscribers::Subscribers;
 use super::unsent::Unsent;
+use super::{findings, interfaces, services};
+use crate::engine::{Engine, Input, Output};
 use crate::event_log::EventLog;
-use crate::proto::{Change, Event, Input, Liveness, Majority, Node, NotDrained, Output, Standing};
+use crate::findings::FindingEvent;
+use crate::proto::{self, Change, Event, Liveness, Majority, Node, Standing};
+use crate::services::{ServiceError, ServiceEvent};
 use crate::wire::Refusal;
 
-/// Everything that the outputs of a node affect.
+/// Everything that the outputs of the core affect.
 #[derive(Debug)]
 pub(super) struct Outputs {
     pub(super) listeners: Listeners,
     pub(super) keeper: Keeper,
-    routes: Routes,
     pub(super) seeds: SeedWatch,
-    pub(super) host_checks: HostChecks,
+    pub(super) connects: Connects,
     pub(super) inquiries: Inquiries,
-    pub(super) findings: Findings,
-    history: EventLog<Event>,
+    pub(super) member_log: EventLog<Event>,
+    pub(super) of_members: Subscribers<Event, 4_096>,
+    pub(super) of_services: Subscribers<ServiceEvent, 4_096>,
+    pub(super) of_findings: Subscribers<FindingEvent, 256>,
+    routes: Routes,
     socket: Arc<Socket>,
-    events: broadcast::Sender<Arc<Event>>,
     overflow: Overflow,
     unsent: Unsent,
-    next_timer: Timestamp,
     stopped: bool,
 }
 
 impl Outputs {
-    pub(super) fn new(
-        socket: Arc<Socket>,
-        events: broadcast::Sender<Arc<Event>>,
-        keeper: Keeper,
-        host_checks: HostChecks,
-        now: Timestamp,
-    ) -> Self {
+    pub(super) fn new(socket: Arc<Socket>, keeper: Keeper) -> Self {
         Self {
             listeners: Listeners::default(),
             keeper,
-            routes: Routes::default(),
             seeds: SeedWatch::default(),
-            host_checks,
+            connects: Connects::default(),
             inquiries: Inquiries::default(),
-            findings: Findings::default(),
-            history: EventLog::default(),
+            member_log: EventLog::default(),
+            of_members: Subscribers::NONE,
+            of_services: Subscribers::NONE,
+            of_findings: Subscribers::NONE,
+            routes: Routes::default(),
             socket,
-            events,
             overflow: Overflow::default(),
             unsent: Unsent::default(),
-            next_timer: now,
             stopped: false,
         }
     }
 
-    /// Gives `input` to `node` and carries out all outputs that follow.
-    pub(super) fn handle(&mut self, node: &mut Node, input: Input<'_>, now: Timestamp) {
-        let handled = node.handle(input, now);
-        self.finish(node, handled, None, now);
+    /// Gives `input` to the core, and carries out all outputs that follow. If the input is a
+    /// datagram, `cause` says how it arrived.
+    pub(super) fn handle(
+        &mut self,
+        engine: &mut Engine,
+        input: Input<'_>,
+        cause: Option<Arrival>,
+        now: Timestamp,
+    ) -> Result<(), ServiceError> {
+        let handled = engine.handle(input, now);
+        while let Some(output) = engine.poll_output() {
+            let (node, bound) = (engine.node(), self.socket.local_addr());
+            match output {
+                Output::Node(output) => self.on_node_output(output, node, cause, now),
+                Output::Connect(to, wait) => {
+                    let public = || Some(interfaces::own_addr(node, bound)?.ip());
+                    self.connects.start((to, wait), bound.ip(), public);
+                }
+                Output::Service(event) => {
+                    services::log(&event.service, node);
+                    self.of_services.send(event);
+                }
+                Output::Finding(event) => {
+                    findings::log(&event.finding);
+                    self.of_findings.send(event);
+                }
+                Output::SaveServices(services) => self.keeper.save_services(&services),
+                Output::SaveLeft => self.keeper.save_left(),
+            }
+        }
+        handled
     }
 
     /// The same for a datagram.
     pub(super) fn receive(
         &mut self,
-        node: &mut Node,
+        engine: &mut Engine,
         arrival: Arrival,
         bytes: &[u8],
         now: Timestamp,
     ) {
-        let input = Input::Datagram { from: arrival.from, arrived: arrival.at, bytes };
         let bound = self.socket.local_addr();
-        node.set_local_addr(arrival.to.map_or(bound, |ip| SocketAddr::new(ip, bound.port())));
-        let handled = if self.routes.is_secondary(arrival, bytes) {
-            node.handle_at_secondary(input, now)
-        } else {
-            node.handle(input, now)
+        let input = Input::Datagram {
+            datagram: proto::Input::Datagram { from: arrival.from, arrived: arrival.at, bytes },
+            to: arrival.to.map_or(bound, |ip| SocketAddr::new(ip, bound.port())),
+            is_secondary: self.routes.is_secondary(arrival, bytes),
         };
-        self.finish(node, handled, Some(arrival), now);
+        let _never_refused = self.handle(engine, input, Some(arrival), now);
     }
 
     /// Sends through `socket` from now on.
     pub(super) fn rebind(&mut self, socket: Arc<Socket>) {
-        self.host_checks.own = socket.local_addr().ip();
         (self.socket, self.overflow) = (socket, Overflow::default());
-    }
-
-    /// Carries out all outputs of `node`, and learns its next deadline.
-    pub(super) fn drain(&mut self, node: &mut Node, now: Timestamp) {
-        self.finish(node, Ok(()), None, now);
-    }
-
-    fn finish(
-        &mut self,
-        node: &mut Node,
-        handled: Result<(), NotDrained>,
-        cause: Option<Arrival>,
-        now: Timestamp,
-    ) {
-        if let Err(error) = handled {
-            log!(error, %error, "The protocol rejected an input; this is a defect");
-        }
-        loop {
-            match node.poll_output() {
-                Output::Transmit { to, bytes } => {
-                    let from = self.routes.source((to, &bytes), cause, node);
-                    self.send(to, from, &bytes, now);
-                }
-                Output::CheckHost(addr) => self.host_checks.start(addr, node.host_check_wait(addr)),
-                Output::Event(event) => self.publish(*event, node),
-                Output::Refused { by, reason } => {
-                    let (what, advice) = explain_refusal(reason);
-                    log!(warn, %by, "Another agent refuses this one: {what}; {advice}");
-                }
-                Output::Seed { addr, state } => self.seeds.record(addr, state, now),
-                Output::Heard(heard) => self.listeners.report(&heard),
-                Output::Report { by, report } => {
-                    let by = node.member(by).map(|member| member.name.clone());
-                    let testimony = by.map(|by| Testimony { by, sight: report.sight });
-                    let testimony = testimony.iter();
-                    testimony.for_each(|it| self.inquiries.answer(report.subject, it));
-                }
-                Output::Persist { id, start } => self.keeper.save_start(id, start),
-                Output::Remember(memory) => self.keeper.save_memory(&memory),
-                Output::Stopped => self.stopped = true,
-                Output::Timeout(at) => {
-                    self.next_timer = at;
-                    return;
-                }
-            }
-        }
-    }
-
-    /// Returns when the node wants its next [`Input::Timer`].
-    pub(super) const fn next_timer(&self) -> Timestamp {
-        self.next_timer
     }
 
     /// Returns whether the node has left the cluster.
@@ -153,19 +122,44 @@ impl Outputs {
         self.stopped
     }
 
-    /// Returns all events from now on.
-    pub(super) fn subscribe(&self) -> broadcast::Receiver<Arc<Event>> {
-        self.events.subscribe()
-    }
-
-    /// Returns the newest events.
-    pub(super) fn recent(&self, started: Timestamp, now: Timestamp) -> Recent {
-        Recent::of(&self.history, started, now)
-    }
-
     /// Returns how many datagrams could not be sent.
     pub(super) const fn unsent(&self) -> u64 {
         self.unsent.count()
+    }
+
+    fn on_node_output(
+        &mut self,
+        output: proto::Output,
+        node: &Node,
+        cause: Option<Arrival>,
+        now: Timestamp,
+    ) {
+        use proto::Output;
+        match output {
+            Output::Transmit { to, bytes } => {
+                let from = self.routes.source((to, &bytes), cause, node);
+                self.send(to, from, &bytes, now);
+            }
+            Output::Event(event) => {
+                log(&event);
+                self.of_members.send(self.member_log.add(|_numbered_by_the_node| *event));
+            }
+            Output::Refused { by, reason } => {
+                let (what, advice) = explain_refusal(reason);
+                log!(warn, %by, "Another agent refuses this one: {what}; {advice}");
+            }
+            Output::Seed { addr, state } => self.seeds.record(addr, state, now),
+            Output::Heard(heard) => self.listeners.report(&heard),
+            Output::Report { by, report } => {
+                if let Some(by) = node.member(by).map(|member| member.name.clone()) {
+                    self.inquiries.answer(report.subject, &Testimony { by, sight: report.sight });
+                }
+            }
+            Output::Persist { id, start } => self.keeper.save_start(id, start),
+            Output::Remember(memory) => self.keeper.save_memory(&memory),
+            Output::Stopped => self.stopped = true,
+            Output::CheckHost(_) | Output::Timeout(_) => {} // the core keeps these
+        }
     }
 
     fn send(&mut self, to: SocketAddr, from: Option<IpAddr>, bytes: &[u8], now: Timestamp) {
@@ -174,13 +168,6 @@ impl Outputs {
         if let Err(error) = sent {
             self.unsent.record(to, &error);
         }
-    }
-
-    fn publish(&mut self, event: Event, node: &Node) {
-        log(&event);
-        self.findings.board.on_event(&event, node);
-        let event = self.history.add(|_numbered_by_the_node| event);
-        let _no_subscriber = self.events.send(event);
     }
 }
 

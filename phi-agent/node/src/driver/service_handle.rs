@@ -3,17 +3,18 @@
 use std::time::Duration;
 
 use phi_core::Timestamp;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
 use super::agent::{Handle, Stopped};
-use super::findings::{self, FindingEvents, FindingSnapshot};
-use super::runner::Command;
-use super::services::{LiveMember, Request, ServiceEvents, ServiceSnapshot};
-use super::system;
+use super::findings::{FindingEvents, FindingSnapshot};
+use super::runner::Runner;
+use super::services::{LiveMember, ServiceEvents, ServiceSnapshot};
+use super::{clock, system};
+use crate::engine::Input;
 use crate::findings::Matrix;
 use crate::ident::Name;
 use crate::services::verdict::{Question, Verdict, Who};
-use crate::services::{Beat, ServiceError, ServiceObservation, ServiceReason};
+use crate::services::{Beat, Reporter, ServiceError, ServiceObservation, ServiceReason};
 use crate::wire::Labels;
 
 impl Handle {
@@ -70,8 +71,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn set_labels(&self, labels: Labels) -> Result<(), Stopped> {
-        let command = Command::Services(Request::SetLabels(labels));
-        self.commands.send(command).await.map_err(|_| Stopped)
+        self.order(move |it| it.tell(Input::Labels(&labels))).await
     }
 
     /// Returns the live members, sorted by name, and keeps that list current.
@@ -102,17 +102,18 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn watch(&self) -> Result<watch::Receiver<Vec<LiveMember>>, Stopped> {
-        self.request(Request::Watch).await
+        self.ask(Runner::watch).await
     }
 
     #[doc(hidden)]
     pub async fn report_service(&self, beat: Beat) -> Result<(), ServiceError> {
-        self.request(|to| Request::Beat(beat, to)).await.unwrap_or(Err(ServiceError::Stopped))
+        let done = self.ask(move |it| it.request(Input::Beat { beat: &beat, runs })).await;
+        done.unwrap_or(Err(ServiceError::Stopped))
     }
 
     #[doc(hidden)]
     pub async fn remove_service(&self, name: Name, uid: u32) -> Result<(), ServiceError> {
-        let removed = self.request(|to| Request::Remove(name, uid, to)).await;
+        let removed = self.ask(move |it| it.request(Input::Remove { name: &name, uid })).await;
         removed.unwrap_or(Err(ServiceError::Stopped))
     }
 
@@ -120,28 +121,26 @@ impl Handle {
     pub async fn maintain_service(
         &self,
         (name, uid): (Name, u32),
-        back_within: Duration,
+        time: Duration,
     ) -> Result<(), ServiceError> {
-        let done = self.request(|to| Request::Maintain(name, uid, back_within, to)).await;
+        let done = self.ask(move |it| it.request(Input::Maintain { name: &name, uid, time })).await;
         done.unwrap_or(Err(ServiceError::Stopped))
     }
 
     /// Leaves for some time, in which the services of this host raise no alarm.
     #[doc(hidden)]
     pub async fn leave_for_maintenance(&self, back_within: Duration) -> Result<(), Stopped> {
-        self.commands.send(Command::LeaveForMaintenance(back_within)).await.map_err(|_| Stopped)?;
-        self.commands.closed().await;
-        Ok(())
+        self.end(Input::Leave { back_within: Some(back_within), is_maintenance: true }).await
     }
 
     #[doc(hidden)]
     pub async fn service_snapshot(&self) -> Result<ServiceSnapshot, Stopped> {
-        self.request(Request::List).await
+        self.ask(Runner::services).await
     }
 
     #[doc(hidden)]
     pub async fn follow_services(&self) -> Result<(ServiceSnapshot, ServiceEvents), Stopped> {
-        self.request(Request::Subscribe).await
+        self.ask(|it| (it.services(), it.outputs.of_services.add())).await
     }
 
     /// Returns the answer about `who` or the majority, and its time.
@@ -151,32 +150,40 @@ impl Handle {
         who: Option<Who>,
         question: Question,
     ) -> Result<(Verdict, Timestamp), Stopped> {
-        self.request(|to| Request::Verdict(who, question, to)).await
+        self.ask(move |it| {
+            it.tell(Input::Look {
+                has_failed: who.as_ref().filter(|_| question == Question::Failure),
+            });
+            let now = clock::now();
+            (it.engine.services().verdict((who.as_ref(), question), it.engine.node(), now), now)
+        })
+        .await
     }
 
     #[doc(hidden)]
     pub async fn findings(&self) -> Result<FindingSnapshot, Stopped> {
-        self.ask(|to| Command::Findings(findings::Request::List(to))).await
+        self.ask(|it| FindingSnapshot::of(it.engine.findings(), clock::now())).await
     }
 
     #[doc(hidden)]
     pub async fn follow_findings(&self) -> Result<(FindingSnapshot, FindingEvents), Stopped> {
-        self.ask(|to| Command::Findings(findings::Request::Subscribe(to))).await
+        self.ask(|it| {
+            (FindingSnapshot::of(it.engine.findings(), clock::now()), it.outputs.of_findings.add())
+        })
+        .await
     }
 
     #[doc(hidden)]
     pub async fn link_matrices(&self) -> Result<Vec<Matrix>, Stopped> {
-        self.ask(|to| Command::Findings(findings::Request::Matrices(to))).await
-    }
-
-    async fn request<T>(
-        &self,
-        request: impl FnOnce(oneshot::Sender<T>) -> Request,
-    ) -> Result<T, Stopped> {
-        self.ask(|to| Command::Services(request(to))).await
+        self.ask(|it| it.engine.findings().matrices(it.engine.node(), clock::now())).await
     }
 }
 
 fn own(name: &Name, every: Option<Duration>, reason: ServiceReason) -> Beat {
     Beat { every, ..Beat::own(name.clone(), system::user(), reason) }
+}
+
+/// Returns whether the process of a reporter may still exist.
+fn runs(reporter: Reporter) -> bool {
+    reporter.pid.filter(|pid| *pid > 0).is_none_or(system::may_run)
 }

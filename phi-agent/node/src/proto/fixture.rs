@@ -24,7 +24,7 @@ pub(super) fn from(number: u16) -> Sender {
     Sender { id: id(number), arrived: NOW }
 }
 
-pub(super) fn config(number: u16) -> Config {
+pub(crate) fn config(number: u16) -> Config {
     Config::new(id(number), presence(number).name, FIRST, Duration::from_secs(1)).expect("legal")
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::Incarnation;
-pub(crate) use crate::proto::fixture::id;
-use crate::proto::fixture::{NOW, config};
+use crate::proto::fixture::NOW;
+pub(crate) use crate::proto::fixture::{config, id};
 use crate::proto::membership::Membership;
 use crate::proto::records::Records;
 use crate::proto::rng::Rng;

@@ -1,0 +1,99 @@
+//! Finds out whether a silent host still lives: with one TCP connect to the port of its agent.
+//!
+//! No process listens there, so a living kernel refuses at once, even if the agent hangs. Every
+//! other result means nothing, because firewalls and proxies may answer in the name of a host.
+//!
+//! Windows repeats a refused connect for a second or two, so its checks usually expire. They get no
+//! more time. The node counts a check as lost when the next one is due, so late answers could make
+//! it trust the check, and then call a living host failed.
+//!
+//! For the port of a service, it is the other way round: only a connection counts.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use tokio::net::TcpSocket;
+use tokio::task::JoinSet;
+
+use crate::engine::Connect;
+
+/// The most checks at a time. Services may need five for each of 16 hosts and 64 ports.
+const CHECKS_MAX: usize = 432;
+
+/// The connects that are under way.
+#[derive(Debug, Default)]
+pub(super) struct Connects(JoinSet<Option<Connect>>);
+
+impl Connects {
+    /// Starts a connect, unless there are too many. `bound` is the address of the agent: routes and
+    /// firewalls may depend on it. `public` finds the one at which others reach this host.
+    pub(super) fn start(
+        &mut self,
+        (to, wait): (Connect, Duration),
+        bound: IpAddr,
+        public: impl FnOnce() -> Option<IpAddr>,
+    ) {
+        if self.0.len() >= CHECKS_MAX {
+            return;
+        }
+        let bound = Some(bound).filter(|ip| !ip.is_unspecified());
+        let own = if matches!(to, Connect::OwnPort(_)) { public().or(bound) } else { None };
+        self.0.spawn(async move {
+            let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+            let shows_life = match to {
+                Connect::Host(addr) => connect(bound, addr, wait).await.is_err_and(is_refusal),
+                Connect::Port(addr) => connect(bound, addr, wait).await.is_ok(),
+                Connect::OwnPort(port) => accepts_here(own, port, wait).await,
+            };
+            shows_life.then_some(to)
+        });
+    }
+
+    /// Waits for the end of the next connect, and returns it if it shows life. Returns `None` if no
+    /// connect is under way. The wait can be cancelled.
+    pub(super) async fn next(&mut self) -> Option<Option<Connect>> {
+        Some(self.0.join_next().await?.unwrap_or_default())
+    }
+}
+
+/// Tries each address at which a service on this host may listen.
+async fn accepts_here(own: Option<IpAddr>, port: NonZeroU16, wait: Duration) -> bool {
+    for ip in own.into_iter().chain([Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]) {
+        if connect(None, SocketAddr::new(ip, port.get()), wait).await.is_ok() {
+            return true;
+        }
+    }
+    false
+}
+
+async fn connect(from: Option<IpAddr>, addr: SocketAddr, wait: Duration) -> io::Result<()> {
+    let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    if let Some(from) = from {
+        socket.bind(SocketAddr::new(from, 0))?;
+    }
+    tokio::time::timeout(wait, socket.connect(addr)).await?.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// Goal: only a refusal shows that a host lives. A proxy would accept.
+    #[tokio::test]
+    async fn only_a_refusal_counts() {
+        let own = IpAddr::from([127, 0, 0, 1]);
+        let listener = TcpListener::bind((own, 0)).expect("a free port");
+        let addr = listener.local_addr().expect("bound");
+        let (mut connects, check) = (Connects::default(), Connect::Host(addr));
+        assert_eq!(connects.next().await, None);
+        connects.start((check, Duration::from_secs(1)), own, || None);
+        assert_eq!(connects.next().await, Some(None));
+        drop(listener);
+        connects.start((check, Duration::from_secs(1)), own, || None);
+        assert_eq!(connects.next().await, Some(Some(check)));
+    }
+}

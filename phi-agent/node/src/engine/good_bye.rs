@@ -1,0 +1,82 @@
+//! When an agent says good-bye: not before the others will believe it, and not for long.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::proto::{Node, Reading};
+
+/// The time in which a restarted agent gets its first table, …
+const REJOIN: Duration = Duration::from_millis(250);
+/// … and the longest that a good-bye waits for the handshakes, from the start on.
+const MEETING_MAX: Duration = Duration::from_secs(1);
+/// The longest that it waits for a neighbour to learn of the maintenance.
+const NOTICE_MAX: Duration = Duration::from_millis(1_500);
+/// The longest time that a good-bye may take. At the default interval, the node repeats its
+/// good-bye for half a second. With longer intervals it would take longer than users want to wait.
+const LEAVE_MAX: Duration = Duration::from_millis(600);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum GoodBye {
+    NotOrdered,
+    /// It was ordered. If it is maintenance, the node has `announced` that in its record.
+    Waiting {
+        back_within: Option<Duration>,
+        announced: Option<Timestamp>,
+    },
+    /// The node is saying it. The agent ends at `ends_by` even if no member has confirmed it.
+    Begun {
+        ends_by: Timestamp,
+    },
+}
+
+impl GoodBye {
+    pub(super) fn order(
+        &mut self,
+        back_within: Option<Duration>,
+        is_maintenance: bool,
+        node: &mut Node,
+        now: Timestamp,
+    ) {
+        if matches!(self, Self::NotOrdered) {
+            if is_maintenance {
+                node.edit_record(now).in_maintenance = true;
+            }
+            *self = Self::Waiting { back_within, announced: is_maintenance.then_some(now) };
+        }
+    }
+
+    pub(super) fn begun(now: Timestamp) -> Self {
+        Self::Begun { ends_by: now.saturating_add(LEAVE_MAX) }
+    }
+
+    /// Returns when the next step is due.
+    pub(super) fn due_at(self, node: &Node) -> Timestamp {
+        match self {
+            Self::NotOrdered => Timestamp::MAX,
+            // A node that leaves sends no more records, so the announcement must be out before.
+            Self::Waiting { announced: Some(at), .. }
+                if !node.records().is_some_and(Reading::is_delivered) =>
+            {
+                believed_from(node).max(at.saturating_add(NOTICE_MAX))
+            }
+            Self::Waiting { .. } => believed_from(node),
+            Self::Begun { ends_by } => ends_by,
+        }
+    }
+}
+
+/// Returns when `node` may say good-bye. A member that knows only its last process would reject
+/// that, and a node that leaves does no more handshakes.
+fn believed_from(node: &Node) -> Timestamp {
+    let is_meeting = node.members().any(|member| member.is_present() && !member.is_met());
+    let has_restarted = node.incarnation().start > 1;
+    // It knows no member yet, but has sent hellos: an answer may be on its way.
+    let is_looking =
+        has_restarted && node.members().next().is_none() && node.stats().datagrams_sent > 0;
+    node.started().saturating_add(match (is_meeting || is_looking, has_restarted) {
+        (true, _) => MEETING_MAX,
+        (false, true) => REJOIN,
+        (false, false) => Duration::ZERO,
+    })
+}

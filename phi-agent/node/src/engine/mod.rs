@@ -1,0 +1,218 @@
+//! The core of an agent: the node, its services, its findings and its good-bye, without IO.
+//!
+//! The real driver and the simulator both run this type, and only move bytes, time and files for it.
+//! A turn of either one has the same three steps:
+//!
+//! 1. Wait for a datagram, a request or the [deadline](Engine::deadline).
+//! 2. Hand in all that has arrived, one [`Input`] at a time, and then [`Input::Proceed`].
+//! 3. After each input, carry out each [`Output`].
+
+mod good_bye;
+mod io;
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::findings;
+use crate::proto::{self, Node};
+use crate::services::{Calendar, Layer, Registry, Saved, ServiceError};
+use good_bye::GoodBye;
+pub(crate) use io::{Connect, Input, Output};
+
+/// How long a service on this host may take to accept a connection.
+const OWN_PORT_WAIT: Duration = Duration::from_secs(1);
+
+/// All that an agent decides.
+#[derive(Debug)]
+pub(crate) struct Engine {
+    node: Node,
+    services: Layer,
+    findings: findings::Board,
+    good_bye: GoodBye,
+    /// The services as the disk has them.
+    saved: Vec<Saved>,
+    checks_hosts: bool,
+    turn: Turn,
+    /// The outputs that are not the node's.
+    outputs: VecDeque<Output>,
+}
+
+/// How far the current turn has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Turn {
+    /// An input has come, whose consequences wait for [`Input::Proceed`].
+    Open,
+    /// The timers have fired at this time. The rest waits until the node's datagrams are out,
+    /// because findings in a large cluster can take longer than a heartbeat may be late.
+    Closing(Timestamp),
+    Closed,
+}
+
+impl Engine {
+    /// Wraps a new node. `saved` are the services that the last process has left on the disk.
+    pub(crate) fn new(mut node: Node, saved: Vec<Saved>, checks_hosts: bool, at: Calendar) -> Self {
+        node.edit_record(at.now).is_witness = checks_hosts;
+        Self {
+            services: Layer::new(Registry::restore(saved.clone(), at), &node),
+            findings: findings::Board::default(),
+            good_bye: GoodBye::NotOrdered,
+            turn: Turn::Open,
+            outputs: VecDeque::new(),
+            node,
+            saved,
+            checks_hosts,
+        }
+    }
+
+    /// Handles one input. All outputs of the last one must have been taken.
+    ///
+    /// # Errors
+    ///
+    /// [`ServiceError`] when a request about a service is refused. Other inputs never fail.
+    pub(crate) fn handle(&mut self, input: Input<'_>, now: Timestamp) -> Result<(), ServiceError> {
+        self.services.trust.on_wake(self.node.deadline(), now);
+        let before = std::mem::replace(&mut self.turn, Turn::Open);
+        let registry = &mut self.services.registry;
+        match input {
+            Input::Node(input) => self.drive(input, now),
+            Input::Datagram { datagram, to, is_secondary } => {
+                self.node.set_local_addr(to);
+                let handle = if is_secondary { Node::handle_at_secondary } else { Node::handle };
+                let drained = handle(&mut self.node, datagram, now);
+                debug_assert_eq!(drained, Ok(()));
+            }
+            Input::Seeds { addrs, has_unresolved } => {
+                self.node.set_unresolved_seeds(has_unresolved);
+                self.drive(proto::Input::Seeds(addrs), now);
+            }
+            Input::Answered(Connect::Host(addr)) => {
+                self.drive(proto::Input::HostAnswers(addr), now);
+            }
+            Input::Answered(Connect::Port(addr)) => self.node.on_connected(addr, now),
+            Input::Answered(Connect::OwnPort(port)) => registry.on_connected(port),
+            Input::Beat { beat, runs } => registry.beat(beat, runs, now)?,
+            Input::Maintain { name, uid, time } => registry.maintain((name, uid), time, now)?,
+            Input::Remove { name, uid } => registry.remove(name, uid)?,
+            // A reload with the same labels must not cost the cluster a record.
+            Input::Labels(labels) if *labels == self.node.config().identity.labels => {}
+            Input::Labels(labels) => self.node.set_labels(labels.clone(), now),
+            Input::Look { has_failed } => {
+                has_failed.inspect(|who| Layer::ask_for_checks(who, &mut self.node, now));
+                self.report_services(now);
+                self.turn = before; // nothing is left to do
+            }
+            Input::Leave { back_within, is_maintenance } => {
+                self.good_bye.order(back_within, is_maintenance, &mut self.node, now);
+            }
+            Input::Proceed { read_until, unix } => self.proceed(read_until, Calendar { now, unix }),
+        }
+        Ok(())
+    }
+
+    /// Returns the next thing to do, if there is any.
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
+        loop {
+            if let Some(output) = self.outputs.pop_front() {
+                return Some(output);
+            }
+            let output = self.node.poll_output();
+            if let proto::Output::Event(event) = &output {
+                self.findings.on_event(event, &self.node);
+            }
+            match (output, self.turn) {
+                (proto::Output::Timeout(_), Turn::Closing(now)) => self.close_turn(now),
+                (proto::Output::Timeout(_), Turn::Open | Turn::Closed) => return None,
+                (proto::Output::CheckHost(_), _) if !self.checks_hosts => {}
+                (proto::Output::CheckHost(addr), _) => {
+                    let wait = self.node.host_check_wait(addr);
+                    return Some(Output::Connect(Connect::Host(addr), wait));
+                }
+                (output, _) => return Some(Output::Node(output)),
+            }
+        }
+    }
+
+    /// Returns when the next [`Input::Proceed`] is due.
+    pub(crate) fn deadline(&self) -> Timestamp {
+        if self.turn != Turn::Closed {
+            return Timestamp::ORIGIN;
+        }
+        self.node.deadline().min(self.services.due_at()).min(self.good_bye.due_at(&self.node))
+    }
+
+    pub(crate) const fn node(&self) -> &Node {
+        &self.node
+    }
+
+    /// Returns the services. They are current after [`Input::Proceed`] and [`Input::Look`].
+    pub(crate) const fn services(&self) -> &Layer {
+        &self.services
+    }
+
+    pub(crate) const fn findings(&self) -> &findings::Board {
+        &self.findings
+    }
+
+    /// Returns whether this agent was told to leave.
+    pub(crate) const fn is_leaving(&self) -> bool {
+        !matches!(self.good_bye, GoodBye::NotOrdered)
+    }
+
+    fn drive(&mut self, input: proto::Input<'_>, now: Timestamp) {
+        let drained = self.node.handle(input, now);
+        debug_assert_eq!(drained, Ok(()));
+    }
+
+    /// Judges the services, and then fires the timers, so that a change goes out in the same turn.
+    fn proceed(&mut self, read_until: Timestamp, at: Calendar) {
+        if self.services.judge(&mut self.node, at.now) {
+            let saved = self.services.registry.save(at);
+            if saved != self.saved {
+                self.saved.clone_from(&saved);
+                self.outputs.push_back(Output::SaveServices(saved));
+            }
+        }
+        if at.now >= self.node.deadline() {
+            self.drive(proto::Input::Timer { read_until }, at.now);
+        }
+        self.turn = Turn::Closing(at.now);
+    }
+
+    /// Draws the conclusions from all inputs of a turn.
+    fn close_turn(&mut self, now: Timestamp) {
+        self.turn = Turn::Closed;
+        for port in self.services.registry.take_connects() {
+            self.outputs.push_back(Output::Connect(Connect::OwnPort(port), OWN_PORT_WAIT));
+        }
+        for addr in self.node.take_connects() {
+            let wait = self.node.host_check_wait(addr);
+            self.outputs.push_back(Output::Connect(Connect::Port(addr), wait));
+        }
+        self.report_services(now);
+        self.outputs.extend(self.findings.update(&self.node, now).into_iter().map(Output::Finding));
+        if now < self.good_bye.due_at(&self.node) {
+            return;
+        }
+        match self.good_bye {
+            GoodBye::Waiting { back_within, .. } => {
+                self.good_bye = GoodBye::begun(now);
+                self.outputs.extend(back_within.is_none().then_some(Output::SaveLeft));
+                self.drive(proto::Input::Leave { back_within }, now);
+            }
+            GoodBye::Begun { .. } => self.outputs.push_back(Output::Node(proto::Output::Stopped)),
+            GoodBye::NotOrdered => {}
+        }
+    }
+
+    fn report_services(&mut self, now: Timestamp) {
+        for event in self.services.take_events(&mut self.node, now) {
+            self.findings.on_service(&event.service, event.at);
+            self.outputs.push_back(Output::Service(event));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

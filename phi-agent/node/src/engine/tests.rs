@@ -1,0 +1,71 @@
+//! What the core promises its drivers. The simulator tests it in clusters.
+
+use super::*;
+use crate::proto::test_network::config;
+use crate::services::{Beat, ServiceReason};
+
+fn at(millis: u64) -> Timestamp {
+    Timestamp::from_nanos(millis * 1_000_000)
+}
+
+fn engine() -> Engine {
+    let node = Node::new(config(1), &[1; 32], at(0));
+    Engine::new(node, Vec::new(), true, Calendar { now: at(0), unix: Duration::ZERO })
+}
+
+fn turn(engine: &mut Engine, input: Option<Input<'_>>, now: Timestamp) -> Vec<Output> {
+    let mut outputs = Vec::new();
+    for input in input.into_iter().chain([Input::Proceed { read_until: now, unix: Duration::ZERO }])
+    {
+        engine.handle(input, now).unwrap();
+        outputs.extend(std::iter::from_fn(|| engine.poll_output()));
+    }
+    outputs
+}
+
+#[test]
+fn a_report_is_saved_and_published_in_its_turn_and_the_deadline_finds_its_end() {
+    let (mut engine, beat) = (engine(), Beat::own("a".parse().unwrap(), 1, ServiceReason::Alive));
+    let outputs = turn(&mut engine, Some(Input::Beat { beat: &beat, runs: |_| true }), at(0));
+    assert!(matches!(outputs[..], [Output::SaveServices(_), Output::Service(_)]), "{outputs:?}");
+    let mut now = at(0);
+    while engine.services().board.listing().iter().all(|it| !it.failed) {
+        assert!(engine.deadline() > now && now < at(5_000), "{now:?}");
+        now = engine.deadline();
+        turn(&mut engine, None, now);
+    }
+    assert!(now >= at(3_250));
+}
+
+#[test]
+fn an_input_makes_the_deadline_due_but_a_look_does_not() {
+    let mut engine = engine();
+    turn(&mut engine, None, at(0));
+    engine.handle(Input::Look { has_failed: None }, at(0)).unwrap();
+    assert!(engine.deadline() > at(0));
+    engine.handle(Input::Seeds { addrs: &[], has_unresolved: false }, at(0)).unwrap();
+    assert_eq!(engine.deadline(), Timestamp::ORIGIN);
+}
+
+#[test]
+fn only_a_good_bye_for_good_is_noted_on_the_disk() {
+    for back_within in [None, Some(Duration::from_secs(30))] {
+        let (mut engine, leave) = (engine(), Input::Leave { back_within, is_maintenance: false });
+        let mut outputs = turn(&mut engine, Some(leave), at(0));
+        outputs.extend(turn(&mut engine, None, at(600)));
+        assert!(engine.is_leaving());
+        assert!(outputs.iter().any(|it| matches!(it, Output::Node(proto::Output::Stopped))));
+        assert_eq!(outputs.iter().any(|it| matches!(it, Output::SaveLeft)), back_within.is_none());
+    }
+}
+
+#[test]
+fn an_agent_without_the_host_check_is_no_witness() {
+    for checks_hosts in [false, true] {
+        let (node, unix) = (Node::new(config(1), &[1; 32], at(0)), Duration::ZERO);
+        let mut engine = Engine::new(node, Vec::new(), checks_hosts, Calendar { now: at(0), unix });
+        turn(&mut engine, None, at(0));
+        let own = engine.node().records().unwrap().current(config(1).identity.id).unwrap();
+        assert_eq!(own.is_witness, checks_hosts);
+    }
+}
