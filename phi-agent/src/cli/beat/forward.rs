@@ -9,12 +9,12 @@ use nix::sys::signal::{SigSet, Signal, raise};
 use nix::unistd::{Pid, getpid};
 use phi_core::Timestamp;
 
+use super::sentinel::Sentinel;
 use super::system::{self, Received, SignalReader};
 use super::tree::{Tree, is_in_own_group};
-use super::witness::Witness;
 use crate::driver::clock;
 
-/// How long a signal waits for its copy at the witness. systemd signals one process after another.
+/// How long a signal waits for its copy at the sentinel. systemd signals one process after another.
 const DELAY: Duration = Duration::from_millis(100);
 /// The most signals that wait here. Others wait in the kernel.
 const WAITING_MAX: usize = 1_024;
@@ -28,8 +28,8 @@ const TERMINAL: [i32; 6] = [SIGINT, SIGQUIT, SIGWINCH, SIGTSTP, SIGTTIN, SIGTTOU
 #[derive(Debug)]
 pub(super) struct Forwarder {
     reader: SignalReader,
-    witness: Option<Witness>,
-    /// Signals that the witness has got, and `phi beat` not yet.
+    sentinel: Option<Sentinel>,
+    /// Signals that the sentinel has got, and `phi beat` not yet.
     seen: Vec<(i32, Reach)>,
     waiting: VecDeque<Waiting>,
     /// Who got the last SIGTERM from its sender.
@@ -65,7 +65,7 @@ impl Forwarder {
     pub(super) fn new() -> io::Result<Self> {
         Ok(Self {
             reader: SignalReader::new()?,
-            witness: None,
+            sentinel: None,
             seen: Vec::new(),
             waiting: VecDeque::new(),
             term: Reach::Own,
@@ -95,7 +95,7 @@ impl Forwarder {
             }
         }
         if !self.waiting.is_empty() {
-            self.ask_witness(tree);
+            self.ask_sentinel(tree);
         }
         while let Some(it) = self.waiting.front().filter(|it| it.due <= now).copied() {
             self.waiting.pop_front();
@@ -105,15 +105,15 @@ impl Forwarder {
         new
     }
 
-    /// Keeps the witness next to the program, and forgets signals that only the witness got.
+    /// Keeps the sentinel next to the program, and forgets signals that only the sentinel got.
     pub(super) fn look(&mut self, tree: &Tree) {
         self.seen.clear();
-        self.ask_witness(tree);
+        self.ask_sentinel(tree);
     }
 
-    /// Ends the witness, so that all children belong to the program.
-    pub(super) fn dismiss_witness(&mut self) {
-        self.replace_witness(None);
+    /// Ends the sentinel, so that all children belong to the program.
+    pub(super) fn dismiss_sentinel(&mut self) {
+        self.replace_sentinel(None);
     }
 
     /// Returns whether the sender of the last SIGTERM has also reached this process.
@@ -121,7 +121,7 @@ impl Forwarder {
         self.term.includes(pid)
     }
 
-    /// Gives the sender of a SIGTERM the time to reach the witness.
+    /// Gives the sender of a SIGTERM the time to reach the sentinel.
     pub(super) async fn wait_for_term(&self) {
         if let Some(it) =
             self.waiting.iter().rfind(|it| it.signal == SIGTERM && it.reach == Reach::Own)
@@ -165,21 +165,21 @@ impl Forwarder {
         self.waiting.push_back(Waiting { signal, due, reach });
     }
 
-    fn ask_witness(&mut self, tree: &Tree) {
+    fn ask_sentinel(&mut self, tree: &Tree) {
         let is_apart = tree.is_apart();
-        // A pending signal cannot be cleared from outside, so a witness serves only once.
-        let is_fresh = |it: &mut Witness| {
+        // A pending signal cannot be cleared from outside, so a sentinel serves only once.
+        let is_fresh = |it: &mut Sentinel| {
             it.is_apart == is_apart && it.signals().is_some_and(|got| got.is_empty())
         };
-        if self.witness.as_mut().is_some_and(is_fresh) {
+        if self.sentinel.as_mut().is_some_and(is_fresh) {
             self.match_seen();
         } else {
-            self.replace_witness(Witness::start(is_apart));
+            self.replace_sentinel(Sentinel::start(is_apart));
         }
     }
 
-    fn replace_witness(&mut self, next: Option<Witness>) {
-        if let Some(mut old) = std::mem::replace(&mut self.witness, next) {
+    fn replace_sentinel(&mut self, next: Option<Sentinel>) {
+        if let Some(mut old) = std::mem::replace(&mut self.sentinel, next) {
             let reach = if old.is_apart { Reach::All } else { Reach::Group };
             self.seen.extend(old.signals().into_iter().flatten().map(|signal| (signal, reach)));
         }

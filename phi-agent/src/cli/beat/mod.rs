@@ -12,12 +12,12 @@ mod process;
 mod pulse;
 mod report;
 mod reporter;
+mod sentinel;
 mod streak;
 #[cfg_attr(all(target_os = "linux", not(phi_portable)), path = "linux.rs")]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), path = "portable.rs")]
 mod system;
 mod tree;
-mod witness;
 
 use std::ffi::OsString;
 use std::time::Duration;

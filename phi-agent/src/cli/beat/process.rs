@@ -184,7 +184,7 @@ impl<'a> Program<'a> {
                 Change::Vanished => true,
             };
             if is_followed {
-                self.forwarder.dismiss_witness();
+                self.forwarder.dismiss_sentinel();
                 self.tree.follow_children();
             }
             if self.tree.mains().is_empty() {
@@ -200,7 +200,7 @@ impl<'a> Program<'a> {
         if ending == Ending::Stopped {
             self.forwarder.wait_for_term().await;
         }
-        self.forwarder.dismiss_witness();
+        self.forwarder.dismiss_sentinel();
         if !self.is_gone() {
             if matches!(ending, Ending::Crashed(..)) {
                 self.reporter.send(ending.report(false));

@@ -13,14 +13,14 @@ use nix::unistd::Pid;
 use super::system;
 
 #[derive(Debug)]
-pub(super) struct Witness {
+pub(super) struct Sentinel {
     child: Child,
     /// Whether it has its own process group, for a program that has left ours.
     pub(super) is_apart: bool,
 }
 
-impl Witness {
-    /// The witness inherits the blocked signals. It ends with its input, if `phi beat` is killed.
+impl Sentinel {
+    /// The sentinel inherits the blocked signals. It ends with its input, if `phi beat` is killed.
     pub(super) fn start(is_apart: bool) -> Option<Self> {
         let mut cat = Command::new("/bin/cat");
         cat.env_clear().stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -41,7 +41,7 @@ impl Witness {
     }
 }
 
-impl Drop for Witness {
+impl Drop for Sentinel {
     fn drop(&mut self) {
         if self.is_running() {
             let _has_ended = self.child.kill().and_then(|()| self.child.wait());
