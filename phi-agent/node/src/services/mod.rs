@@ -20,7 +20,7 @@ pub use board::ServiceObservation;
 #[doc(hidden)]
 pub use board::{Listing, ServiceEvent};
 pub(crate) use layer::Layer;
-#[cfg(any(test, feature = "sim"))]
+#[cfg(feature = "sim")]
 pub(crate) use reading::services_of;
 pub(crate) use registry::Registry;
 pub use report::ServiceError;

@@ -44,25 +44,6 @@ impl State {
     }
 }
 
-/// An event of one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct NodeEvent {
-    pub(super) number: u64,
-    /// Whether the event reports a new state. Other events concern labels and the like.
-    pub(super) of_state: bool,
-    pub(super) id: NodeId,
-    pub(super) state: State,
-    pub(super) incarnation: Incarnation,
-}
-
-/// A member in the table of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct TableRow {
-    pub(super) id: NodeId,
-    pub(super) state: State,
-    pub(super) incarnation: Incarnation,
-}
-
 /// One member changes the state that it reports for another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Change {

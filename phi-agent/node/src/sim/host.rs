@@ -14,6 +14,7 @@ use super::host_clock::Clock;
 use super::place::{HostId, Place};
 use super::process::{Memory, Packet, Process};
 use super::workload::Program;
+use crate::engine::Input;
 use crate::ident::NodeId;
 use crate::services::Saved;
 
@@ -37,7 +38,7 @@ pub(super) struct Host {
     pub(super) process: Option<Process>,
     pub(super) socket: VecDeque<Arrival>,
     /// The process was told to leave, but has not run since.
-    pub(super) told_to_leave: Option<GoodBye>,
+    pub(super) told_to_leave: Option<Input<'static>>,
     /// The numbers of the keys on the disk. 0 is plaintext.
     pub(super) keys: BTreeSet<u8>,
     /// The start counter on the disk.
@@ -68,12 +69,6 @@ pub(super) struct Arrival {
     pub(super) at: Timestamp,
     pub(super) from: Place,
     pub(super) packet: Packet,
-}
-
-/// An order to leave. The member may have to say when it will be back.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct GoodBye {
-    pub(super) back_within: Option<Duration>,
 }
 
 /// When the process can run. Only the wake-up with this token is valid.

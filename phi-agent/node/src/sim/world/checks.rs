@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::agenda::{Event, Flight};
 use super::{PAIRS_OFTEN_MAX, SEEDS, World, since_start};
+use crate::engine::Input;
 use crate::sim::history::{Change, Entry, Moment, Observation};
 use crate::sim::place::{HostId, Place};
-use crate::sim::process::Process;
 
 /// The time between two looks at all tables: in small worlds, and in large ones.
 const TICK: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(20)];
@@ -49,15 +49,17 @@ impl World {
         let (mut rows, mut holders) = (Vec::new(), Vec::new());
         for observer in 0..self.hosts.len() {
             let host = self.hosts.get(observer);
-            let Some(process) = host.and_then(|host| host.process.as_ref()) else { continue };
+            let Some(node) = host.and_then(|host| Some(host.process.as_ref()?.node())) else {
+                continue;
+            };
             rows.clear();
-            rows.extend(process.rows().map(|row| Entry {
+            rows.extend(node.members().map(|row| Entry {
                 subject: self.truth.home(row.id),
-                state: row.state,
-                incarnation: row.incarnation,
+                state: row.state.liveness.into(),
+                incarnation: row.state.incarnation,
             }));
-            holders.extend(process.holds_majority().then_some(observer));
-            let last_event = process.last_event();
+            holders.extend(node.majority().is_held().then_some(observer));
+            let last_event = node.last_event();
             self.check(Observation::Table { observer, rows: &rows, last_event });
         }
         self.compare_records();
@@ -78,10 +80,7 @@ impl World {
     pub(super) fn resolve_seeds(&mut self) {
         let seeds = self.seeds();
         for index in 0..self.hosts.len() {
-            let id = HostId::new(index);
-            self.with_process(id, |process: &mut Process, now, outputs| {
-                process.seeds(&seeds, now, outputs);
-            });
+            self.tell(HostId::new(index), Input::Seeds { addrs: &seeds, has_unresolved: false });
         }
     }
 

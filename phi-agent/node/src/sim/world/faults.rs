@@ -11,7 +11,6 @@ use crate::sim::liar::Liar;
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
 use crate::sim::place::{HostId, Hosts};
-use crate::sim::process::Process;
 
 /// The time until all members have looked up the seeds again.
 const LOOKUP: Duration = Duration::from_secs(10);
@@ -135,7 +134,7 @@ impl World {
     fn observers(&self, id: HostId) -> Vec<HostId> {
         let process = self.hosts.get(id.index()).and_then(|host| host.process.as_ref());
         let nodes = self.scenario.nodes;
-        match process.map(Process::observers) {
+        match process.map(|it| it.node().observers(it.node().config().identity.id)) {
             Some(observers) => {
                 let homes = observers.into_iter().filter_map(|id| self.truth.home(id));
                 homes.map(HostId::new).collect()

@@ -18,7 +18,9 @@ impl World {
         let (index, roll) = (self.dice.below(self.hosts.len()), self.dice.below(256));
         if self.hosts.get(index).is_some_and(crate::sim::host::Host::can_run) {
             let id = HostId::new(index);
-            self.with_process(id, |process, now, _| process.change_record(roll, now));
+            self.with_process(id, |process, now, outputs| {
+                process.change_record(roll, now, outputs);
+            });
         }
     }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::World;
 use super::agenda::Event;
+use crate::services::verdict::Who;
 use crate::sim::history::{Answer, Observation, ProgramFact};
 use crate::sim::host::Host;
 use crate::sim::place::HostId;
@@ -76,13 +77,13 @@ impl World {
         };
         let (now, mut answers) = (asked.clock.shown(self.now), Vec::new());
         let Some(process) = &mut asked.process else { return };
-        process.on_wake(now);
-        let has_majority = process.holds_majority();
+        let has_majority = process.node().majority().is_held();
         for (host, services) in hosts.iter().enumerate() {
-            let Ok(member) = format!("n{host}").parse() else { continue };
-            let host_failed = process.has_failed(&member, None, now) == Some(true);
+            let mut who = Who { host: format!("n{host}").parse().ok(), service: None };
+            let host_failed = process.has_failed(&who, now);
             answers.extend(services.iter().enumerate().map(|(number, name)| {
-                let failed = process.has_failed(&member, Some(name), now) == Some(true);
+                who.service = Some(name.clone());
+                let failed = process.has_failed(&who, now);
                 Answer { observer, has_majority, host, number, failed, host_failed }
             }));
         }

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use super::World;
 use super::agenda::Event;
+use crate::engine::Input;
 use crate::ident::Incarnation;
+use crate::proto;
 use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
-use crate::sim::host::GoodBye;
 use crate::sim::place::HostId;
-use crate::sim::process::{Process, StartConfig};
+use crate::sim::process::{Process, StartConfig, ring};
 
 /// The shortest and the longest time of a restart.
 const RESTART: [Duration; 2] = [Duration::from_millis(50), Duration::from_secs(1)];
@@ -36,22 +37,28 @@ impl World {
             tolerate_pause: self.scenario.tolerate_pause,
             forget_after: self.scenario.forget_after,
             seed: self.dice.seed(),
-            services: self.scenario.has_programs().then(|| host.saved.clone()),
+            services: host.saved.clone(),
             labels: self
                 .scenario
                 .has_zones
                 .then_some([("zone", index % 3), ("role", index / 3 % 2)]),
         };
         let now = host.clock.shown(self.now);
-        host.process = Process::start(&config, now);
-        self.truth.started(index, Incarnation::of_start(config.start));
+        host.process = Process::start(config, now);
+        self.truth.started(index, Incarnation::of_start(host.starts));
         self.tally.ended(index);
-        let (keys, memory) = (host.keys.clone(), host.memory.clone());
-        self.with_process(id, |process, now, outputs| {
-            process.keys(&keys, now, outputs);
-            process.restore(&memory, now, outputs);
-            process.seeds(&seeds, now, outputs);
-        });
+        let memory = host.memory.clone();
+        self.read_keys(id);
+        self.tell(id, Input::Node(proto::Input::Remembered(&memory)));
+        self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
+    }
+
+    /// Lets a process read its key folder. Like the real agent, it keeps its keys if the new ones
+    /// are wrong.
+    fn read_keys(&mut self, id: HostId) {
+        if let Some(ring) = self.hosts.get(id.index()).and_then(|host| ring(&host.keys)) {
+            self.tell(id, Input::Node(proto::Input::Keys(&ring)));
+        }
     }
 
     /// Adds or removes a key, and lets the process read the folder again. A host that is switched
@@ -62,8 +69,7 @@ impl World {
             KeyChange::Add(key) => host.keys.insert(key),
             KeyChange::Remove(key) => host.keys.remove(&key),
         };
-        let keys = host.keys.clone();
-        self.with_process(id, |process, now, outputs| process.keys(&keys, now, outputs));
+        self.read_keys(id);
     }
 
     /// Tells a process to leave. A paused process does it when it runs again.
@@ -73,13 +79,8 @@ impl World {
             return;
         };
         self.truth.leaves(id.index());
-        if host.can_run() {
-            self.with_process(id, |process, now, outputs| {
-                process.leave(back_within, now, outputs);
-            });
-        } else {
-            host.told_to_leave = Some(GoodBye { back_within });
-        }
+        host.told_to_leave = Some(Input::Leave { back_within, is_maintenance: false });
+        self.wake(id);
     }
 
     pub(super) fn crash(&mut self, id: HostId, phase: Phase, fault: usize) {
@@ -117,12 +118,14 @@ impl World {
     pub(super) fn forget(&mut self, id: HostId) {
         let Some(subject) = self.hosts.get(id.index()).map(|host| host.id) else { return };
         let operator = self.hosts.iter().position(|host| {
-            host.can_run() && host.process.as_ref().is_some_and(|it| it.may_forget(subject))
+            host.can_run()
+                && host
+                    .process
+                    .as_ref()
+                    .is_some_and(|it| it.node().may_forget(subject, false).is_ok())
         });
         if let Some(operator) = operator.map(HostId::new) {
-            self.with_process(operator, |process, now, outputs| {
-                process.forget(subject, now, outputs);
-            });
+            self.tell(operator, Input::Node(proto::Input::Forget(subject)));
         }
     }
 

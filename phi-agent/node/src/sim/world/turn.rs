@@ -1,14 +1,17 @@
 //! What happens to packets and processes.
 
+use std::num::NonZeroU16;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
 use super::World;
 use super::agenda::{Event, Flight};
+use crate::engine::{Connect, Input};
+use crate::proto;
 use crate::sim::facts::Phase;
 use crate::sim::history::{Change, Named, Observation};
-use crate::sim::host::{Arrival, GoodBye};
+use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{HostId, Place};
 use crate::sim::process::{Outputs, Packet, Process, damaged_place, wire_len};
@@ -117,22 +120,31 @@ impl World {
         // While a busy process handles one datagram, the others wait in its socket.
         let read = if cost.is_zero() { host.socket.len() } else { host.socket.len().min(1) };
         if let Some(process) = &mut host.process {
-            process.on_wake(now);
             for Arrival { at, from, packet } in host.socket.drain(..read) {
                 process.read(from.addr(), &packet, (at, now), outputs);
             }
-            if let Some(GoodBye { back_within }) = host.told_to_leave.take() {
-                process.leave(back_within, now, outputs);
+            if let Some(leave) = host.told_to_leave.take() {
+                process.handle(leave, now, outputs);
             }
             for (beat, _) in host.programs.iter_mut().filter_map(|it| it.unread.take()) {
-                process.beat(&beat, now);
+                process.beat(&beat, now, outputs);
             }
-            process.judge(|port| is_open(&host.programs, port.get()), now, outputs);
-            process.fire(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
+            process.proceed(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
+            // A connect on the same host needs no network, and no time.
+            let is_open = |port: &NonZeroU16| is_open(&host.programs, port.get());
+            let accepts = |it: &&Connect| matches!(it, Connect::OwnPort(port) if is_open(port));
+            for own in outputs.connects.iter().filter(accepts).copied().collect::<Vec<_>>() {
+                process.handle(Input::Answered(own), now, outputs);
+            }
         }
         let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);
         host.busy_until = self.now.saturating_add(cost.saturating_mul(handled));
         self.finish_turn(id);
+    }
+
+    /// Gives a process an input outside of its normal turns.
+    pub(super) fn tell(&mut self, id: HostId, input: Input<'_>) {
+        self.with_process(id, |process, now, outputs| _ = process.handle(input, now, outputs));
     }
 
     /// Lets a process do something outside of its normal turns.
@@ -161,13 +173,13 @@ impl World {
         if let Some(saved) = outputs.saved.take() {
             host.saved = saved;
         }
-        if let Some(incarnation) = host.process.as_ref().map(Process::incarnation) {
+        if let Some(incarnation) = host.process.as_ref().map(|it| it.node().incarnation()) {
             self.truth.in_incarnation(index, incarnation);
             self.check(Observation::Incarnation { host: index, incarnation });
         }
         for event in &outputs.events {
             let (id, number) = (event.id, event.number);
-            if !event.of_state {
+            if event.change != proto::Change::State {
                 self.check(Observation::OtherEvent { observer: index, number });
                 continue;
             }
@@ -175,7 +187,7 @@ impl World {
                 self.check(Observation::UnknownMember { observer: index, id });
                 continue;
             };
-            let (state, incarnation) = (event.state, event.incarnation);
+            let (state, incarnation) = (event.liveness.into(), event.incarnation);
             let at = self.now;
             self.on_change(Change { at, observer: index, subject, number, state, incarnation });
         }
@@ -210,8 +222,7 @@ impl World {
                 host.end();
             }
         }
-        outputs.clear();
-        self.outputs = outputs;
+        self.outputs.datagrams = outputs.datagrams; // it is empty, and keeps its memory
         self.plan(id);
     }
 
@@ -226,13 +237,15 @@ impl World {
                 self.send(Flight { from, to, sent: self.now, packet: Packet::Datagram(bytes) });
             }
         }
-        for to in outputs.checks.drain(..).filter_map(Place::of) {
-            self.enter_network(Flight { from, to, sent: self.now, packet: Packet::Connect });
-        }
-        for (to, port) in
-            outputs.dials.drain(..).filter_map(|it| Some((Place::of_host(it)?, it.port())))
-        {
-            self.enter_network(Flight { from, to, sent: self.now, packet: Packet::Dial(port) });
+        for connect in outputs.connects.drain(..) {
+            let (to, packet) = match connect {
+                Connect::Host(addr) => (Place::of(addr), Packet::Connect),
+                Connect::Port(addr) => (Place::of_host(addr), Packet::Dial(addr.port())),
+                Connect::OwnPort(_) => continue,
+            };
+            if let Some(to) = to {
+                self.enter_network(Flight { from, to, sent: self.now, packet });
+            }
         }
     }
 
