@@ -5,13 +5,14 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::response::Response;
 use axum::routing::get;
+use phi_node::findings::FindingEvent;
 use serde::Serialize;
 
-use super::json::{self, Json, line};
+use super::json::{self, Json, Subscribed, line};
 use super::peer::Peer;
 use super::problem::Problem;
 use super::services::ListQuery;
-use crate::driver::{FindingEvents, Handle, Stopped};
+use crate::driver::Handle;
 use crate::views::findings::{FindingEventView, FindingsView, LinksView};
 
 #[derive(Debug, Serialize)]
@@ -44,12 +45,12 @@ async fn follow(
     State(agent): State<Handle>,
     Extension(peer): Extension<Peer>,
 ) -> Result<Response, Problem> {
-    let subscribe = move || subscribe(agent.clone());
-    Ok(json::follow(subscribe, |it| line(&FindingEventView::new(it)), peer.place_for_stream()?)
-        .await?)
+    let (place, (first, events)) = (peer.place_for_stream()?, subscribe(agent.clone()).await?);
+    let show = |event: &_| Some(line(&FindingEventView::new(event)));
+    Ok(json::stream(first, json::follow(events, move || subscribe(agent.clone()), show), place))
 }
 
-async fn subscribe(agent: Handle) -> Result<(Vec<u8>, FindingEvents), Stopped> {
+async fn subscribe(agent: Handle) -> Subscribed<FindingEvent> {
     let (seen, events) = agent.follow_findings().await?;
     Ok((line(&Snapshot { findings: FindingsView::new(&seen, false) }), events))
 }

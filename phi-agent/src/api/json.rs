@@ -67,27 +67,28 @@ pub(super) fn stream(
     (headers, Body::from_stream(lines)).into_response()
 }
 
-/// Returns a stream of a snapshot and the events after it. A reader that has missed some gets a gap
-/// and a new snapshot.
-pub(super) async fn follow<E, F>(
-    subscribe: impl Fn() -> F + Send + 'static,
-    show: fn(&E) -> Vec<u8>,
-    place: OwnedSemaphorePermit,
-) -> Result<Response, Stopped>
-where
-    E: Send + Sync + 'static,
-    F: Future<Output = Result<(Vec<u8>, Receiver<Arc<E>>), Stopped>> + Send,
-{
-    let (first, events) = subscribe().await?;
-    let rest = stream::unfold((subscribe, events), move |(subscribe, mut events)| async move {
-        match events.recv().await {
-            Ok(event) => Some((show(&event), (subscribe, events))),
+/// A snapshot as a line, and the events after it.
+pub(super) type Subscribed<E> = Result<(Vec<u8>, Receiver<Arc<E>>), Stopped>;
+
+/// Returns the lines that `show` makes of `events`, until the agent ends. A reader that has missed
+/// some gets a gap, and the snapshot of a new subscription.
+pub(super) fn follow<E: Send + Sync, F: Future<Output = Subscribed<E>> + Send>(
+    events: Receiver<Arc<E>>,
+    subscribe: impl Fn() -> F + Send,
+    show: impl Fn(&E) -> Option<Vec<u8>> + Send,
+) -> impl Stream<Item = Vec<u8>> + Send {
+    let lines = stream::unfold((events, subscribe, show), |(mut events, subscribe, show)| async {
+        let lines = match events.recv().await {
+            Ok(event) => show(&event),
             Err(RecvError::Lagged(missed)) => {
-                let (snapshot, events) = subscribe().await.ok()?;
-                Some(([line(&GapView::new(missed)), snapshot].concat(), (subscribe, events)))
+                // If the agent has ended meanwhile, the reader still learns of the gap.
+                let snapshot;
+                (snapshot, events) = subscribe().await.unwrap_or((Vec::new(), events));
+                Some([line(&GapView::new(missed)), snapshot].concat())
             }
-            Err(RecvError::Closed) => None,
-        }
+            Err(RecvError::Closed) => return None,
+        };
+        Some((lines, (events, subscribe, show)))
     });
-    Ok(stream(first, rest, place))
+    lines.filter_map(future::ready)
 }

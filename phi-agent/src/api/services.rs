@@ -11,13 +11,15 @@ use axum::response::Response;
 use axum::routing::{get, put};
 use serde::{Deserialize, Serialize};
 
-use super::json::{self, Json, line};
+use super::json::{self, Json, Subscribed, line};
 use super::peer::Peer;
 use super::problem::Problem;
-use crate::driver::{Handle, ServiceEvents, Stopped};
+use crate::driver::Handle;
 use crate::ident::Name;
 use crate::services::verdict::Question;
-use crate::services::{Beat, Reporter, ServiceError, ServiceReason, Source, TIME_MAX};
+use crate::services::{
+    Beat, Reporter, ServiceError, ServiceEvent, ServiceReason, Source, TIME_MAX,
+};
 use crate::views::services::{BeatRequest, ServiceEventView, ServicesView, VerdictView};
 
 #[derive(Debug, Default, Deserialize)]
@@ -150,12 +152,12 @@ async fn follow(
     State(agent): State<Handle>,
     Extension(peer): Extension<Peer>,
 ) -> Result<Response, Problem> {
-    let subscribe = move || subscribe(agent.clone());
-    Ok(json::follow(subscribe, |it| line(&ServiceEventView::new(it)), peer.place_for_stream()?)
-        .await?)
+    let (place, (first, events)) = (peer.place_for_stream()?, subscribe(agent.clone()).await?);
+    let show = |event: &_| Some(line(&ServiceEventView::new(event)));
+    Ok(json::stream(first, json::follow(events, move || subscribe(agent.clone()), show), place))
 }
 
-async fn subscribe(agent: Handle) -> Result<(Vec<u8>, ServiceEvents), Stopped> {
+async fn subscribe(agent: Handle) -> Subscribed<ServiceEvent> {
     let (seen, events) = agent.follow_services().await?;
     Ok((line(&Snapshot { services: ServicesView::new(&seen, false) }), events))
 }

@@ -1,8 +1,10 @@
 //! `phi run`: runs one agent in the foreground.
 
 use std::path::PathBuf;
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::{Stream, StreamExt};
 use nix::sys::signal::Signal;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::sync::{mpsc, oneshot};
@@ -15,9 +17,10 @@ use super::serving::Server;
 use super::signal::Signals;
 use super::sources::{ignored_variables, in_thread, sources};
 use super::{address, path_or_nothing, secret, systemd};
-use crate::api::events::Changes;
+use crate::api::events::changes;
 use crate::driver::{Agent, Broken};
 use crate::settings::{Layer, Settings};
+use crate::views::filter::Filter;
 
 /// The maximum time for clients to read their last answers and events.
 const CLOSING_MAX: Duration = Duration::from_millis(300);
@@ -88,7 +91,7 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
         tokio::spawn(address::follow(bind, agent.handle()));
     }
 
-    let changes = first_events.map(|events| Changes::new(agent.handle(), events));
+    let changes = first_events.map(|events| changes(agent.handle(), events, Filter::default()));
     let events = changes.map(|changes| tokio::spawn(write_events(changes)));
     let (stop, stopped) = oneshot::channel::<()>();
     let api = server.serve(agent.handle(), stopped);
@@ -202,16 +205,13 @@ fn log_start(settings: &Settings, agent: &Agent) {
 }
 
 /// Writes changes to standard output until the agent ends or the reader is gone.
-async fn write_events(mut changes: Changes) {
-    const WRITE_BYTES_MAX: usize = 64 * 1024;
-    let mut out = stdout();
-    while let Some(mut lines) = changes.next().await {
-        // Each write is a trip to another thread, so all events that wait go together.
-        while changes.has_more() && lines.len() < WRITE_BYTES_MAX {
-            lines.extend(changes.next().await.unwrap_or_default());
-        }
+async fn write_events(changes: impl Stream<Item = Vec<u8>>) {
+    // Each write is a trip to another thread, so the events that wait go together.
+    const TOGETHER_MAX: usize = 256;
+    let (mut out, mut changes) = (stdout(), pin!(changes.ready_chunks(TOGETHER_MAX)));
+    while let Some(lines) = changes.next().await {
         let written = async {
-            out.write_all(&lines).await?;
+            out.write_all(&lines.concat()).await?;
             out.flush().await
         };
         if let Err(error) = written.await {
