@@ -1,33 +1,30 @@
 //! The real agent: its process, what its events say, and how fast it answers.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, ensure};
 use nix::time::clock_getcpuclockid;
 use nix::unistd::Pid;
 use serde::Deserialize;
 use tempfile::TempDir;
 
+use crate::child::{OutputFile, Running};
 use crate::tool;
 
 /// Each command runs so often. The median counts.
 const RUNS: usize = 5;
 
-/// A process that is killed when this is dropped.
-struct Running(Child);
-
 pub(crate) struct Agent {
     process: Running,
     program: PathBuf,
     folder: TempDir,
-    events: BufReader<File>,
-    line: String,
+    events: OutputFile,
     /// The state of each mock.
     states: BTreeMap<String, String>,
     /// The mocks that have ever been down.
@@ -53,13 +50,11 @@ impl Agent {
         command.args(["--bind", "127.0.0.1:0"]).args(seeds.iter().map(|it| format!("--seed={it}")));
         command.arg("--keys").arg(keys).arg("--state-dir").arg(file("state"));
         command.arg("--socket").arg(file("phi.sock")).stdin(Stdio::null());
-        command.stdout(File::create(file("events"))?).stderr(File::create(file("log"))?);
         Ok(Self {
-            process: Running(command.spawn()?),
+            events: OutputFile::of(&mut command, &file("events"))?,
+            process: Running::start(&mut command, file("log"))?,
             program: program.to_owned(),
-            events: BufReader::new(File::open(file("events"))?),
             folder,
-            line: String::new(),
             states: BTreeMap::new(),
             downs: BTreeSet::new(),
         })
@@ -67,12 +62,9 @@ impl Agent {
 
     /// Reads the new events. Returns an error if the agent has ended.
     pub(crate) fn read(&mut self) -> Result<()> {
-        if let Some(status) = self.process.0.try_wait()? {
-            let log = fs::read_to_string(self.folder.path().join("log"))?;
-            bail!("the agent ended: {status}: {}", log.lines().last().unwrap_or_default());
-        }
-        while self.events.read_line(&mut self.line)? > 0 && self.line.ends_with('\n') {
-            let mut line: Line = serde_json::from_str(&std::mem::take(&mut self.line))?;
+        self.process.check("the agent")?;
+        while let Some(line) = self.events.next_line()? {
+            let mut line: Line = serde_json::from_slice(&line)?;
             for member in std::mem::take(&mut line.members).into_iter().chain([line]) {
                 self.note(member);
             }
@@ -97,13 +89,13 @@ impl Agent {
     }
 
     pub(crate) fn cpu_s(&self) -> Result<f64> {
-        let clock = clock_getcpuclockid(Pid::from_raw(self.process.0.id().cast_signed()))?;
+        let clock = clock_getcpuclockid(Pid::from_raw(self.process.child.id().cast_signed()))?;
         Ok(Duration::from(clock.now()?).as_secs_f64())
     }
 
     /// Returns a line of `/proc/PID/status`, such as `VmRSS:`.
     pub(crate) fn mib(&self, name: &str) -> Result<f64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.process.0.id()))?;
+        let status = fs::read_to_string(format!("/proc/{}/status", self.process.child.id()))?;
         let line = status.lines().find_map(|line| line.strip_prefix(name));
         let kib = line.and_then(|line| line.split_whitespace().next()).context("no memory")?;
         Ok(kib.parse::<f64>()? / 1_024.0)
@@ -127,9 +119,9 @@ impl Agent {
     /// Returns how long `browser` says that the page takes to show all members (s).
     pub(crate) fn page_s(&self, browser: &str) -> Result<f64> {
         let mut command = self.command("web");
-        let mut web = Running(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?);
+        let mut web = Running::start(command.stdout(Stdio::piped()), "/dev/null".into())?;
         let mut url = String::new();
-        BufReader::new(web.0.stdout.take().context("no pipe")?).read_line(&mut url)?;
+        BufReader::new(web.child.stdout.take().context("no pipe")?).read_line(&mut url)?;
         let (script, tiles) = (format!(r#"{browser} "$@""#), (self.listed() + 1).to_string());
         let said = tool::run("sh", &["-c", &script, "sh", url.trim(), &tiles], "")?;
         let ms = said.lines().find_map(|line| line.strip_suffix(" ms")?.parse::<f64>().ok());
@@ -141,12 +133,5 @@ impl Agent {
         command.arg(&self.program).args([subcommand, "--socket"]);
         command.arg(self.folder.path().join("phi.sock"));
         command
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        self.0.kill().ok();
-        self.0.wait().ok();
     }
 }

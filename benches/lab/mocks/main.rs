@@ -1,6 +1,8 @@
 //! `phi-lab-mocks`: measures one real agent among thousands of mock members.
 
 mod agent;
+#[path = "../src/child.rs"]
+mod child;
 mod figures;
 #[path = "../src/machine.rs"]
 mod machine;

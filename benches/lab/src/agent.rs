@@ -2,17 +2,18 @@
 //!
 //! Its standard output goes to the log of events, its standard error to a file.
 
-use std::fs::{self, File};
-use std::io::{BufReader, Read as _, Seek as _, SeekFrom};
+use std::fs;
+use std::io::BufReader;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::thread;
 
-use anyhow::{Context as _, Result, anyhow, bail};
+use anyhow::{Context as _, Result};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use crate::child::Running;
 use crate::events::EventLog;
 use crate::names::{SEEDS, address, node_name};
 use crate::net::Network;
@@ -31,9 +32,8 @@ pub(crate) struct Setup<'a> {
 /// A running agent. It is killed when this is dropped.
 pub(crate) struct Agent {
     node: u8,
-    child: Child,
+    process: Running,
     folder: PathBuf,
-    error_log: PathBuf,
     /// Whether a trial killed it on purpose.
     killed: bool,
 }
@@ -44,18 +44,14 @@ impl Agent {
         let name = node_name(node);
         let folder = setup.folder.join(&name);
         fs::create_dir(&folder).with_context(|| folder.display().to_string())?;
-        let error_log = setup.folder.join(format!("{name}.log"));
         let mut command = command(setup, node, &folder);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(File::create(&error_log)?);
-        let mut child = command.spawn().with_context(|| format!("agent {name}"))?;
-        let lines = child.stdout.take().map(BufReader::new);
-        let agent = Self { node, child, folder, error_log, killed: false };
-        let (log, lines) =
-            (Arc::clone(setup.log), lines.context("the agent has no standard output")?);
-        let parse = setup.program.parse;
+        command.stdin(Stdio::null()).stdout(Stdio::piped());
+        let mut process = Running::start(&mut command, setup.folder.join(format!("{name}.log")))?;
+        let lines = BufReader::new(process.child.stdout.take().context("no standard output")?);
+        let (log, parse) = (Arc::clone(setup.log), setup.program.parse);
         // The thread ends with the agent's output. After an error in it, reports are missing.
         thread::Builder::new().spawn(move || log.follow(node, parse, lines))?;
-        Ok(agent)
+        Ok(Self { node, process, folder, killed: false })
     }
 
     /// Sends `signal`.
@@ -64,25 +60,21 @@ impl Agent {
     ///
     /// When the agent has ended. Another process could have its process id by now.
     pub(crate) fn signal(&mut self, signal: Signal) -> Result<()> {
-        if let Some(status) = self.child.try_wait()? {
-            return Err(self.ended(status));
-        }
-        kill(Pid::from_raw(self.child.id().cast_signed()), signal)?;
+        self.process.check(&format!("agent {}", node_name(self.node)))?;
+        kill(Pid::from_raw(self.pid().cast_signed()), signal)?;
         self.killed |= signal == Signal::SIGKILL;
         Ok(())
     }
 
     /// Returns an error if the agent ended although no trial killed it.
     pub(crate) fn check(&mut self) -> Result<()> {
-        match self.child.try_wait()? {
-            Some(status) if !self.killed => Err(self.ended(status)),
-            _ => Ok(()),
-        }
+        let running = self.process.check(&format!("agent {}", node_name(self.node)));
+        if self.killed { Ok(()) } else { running }
     }
 
     /// Returns how it ended, or `None` while it runs.
     pub(crate) fn status(&mut self) -> Result<Option<ExitStatus>> {
-        Ok(self.child.try_wait()?)
+        Ok(self.process.child.try_wait()?)
     }
 
     /// Returns whether a trial killed it on purpose.
@@ -97,28 +89,12 @@ impl Agent {
 
     /// Returns its process id. No other process gets this id before the agent is dropped.
     pub(crate) fn pid(&self) -> u32 {
-        self.child.id()
+        self.process.child.id()
     }
 
     /// Returns the folder that only this agent uses.
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
-    }
-
-    fn ended(&self, status: ExitStatus) -> anyhow::Error {
-        let name = node_name(self.node);
-        match last_line(&self.error_log) {
-            Ok(line) if !line.is_empty() => anyhow!("agent {name} ended: {status}: {line}"),
-            _ => anyhow!("agent {name} ended: {status}"),
-        }
-    }
-}
-
-impl Drop for Agent {
-    fn drop(&mut self) {
-        // Neither call fails for a child process, even if it has already ended.
-        self.child.kill().ok();
-        self.child.wait().ok();
     }
 }
 
@@ -138,17 +114,4 @@ fn command(setup: &Setup<'_>, node: u8, folder: &Path) -> Command {
     command.args(["ip", "netns", "exec", &setup.network.namespace(node)]);
     command.args(setup.program.command(&place));
     command
-}
-
-/// Returns the last line of a file, or its last 1 kB.
-pub(crate) fn last_line(path: &Path) -> Result<String> {
-    const TAIL_BYTES_MAX: u64 = 1_000;
-    let mut file = File::open(path)?;
-    let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES_MAX)))?;
-    let mut tail = Vec::new();
-    file.take(TAIL_BYTES_MAX).read_to_end(&mut tail)?;
-    let tail = String::from_utf8_lossy(&tail);
-    let Some(line) = tail.trim_end().lines().last() else { bail!("the file is empty") };
-    Ok(line.to_owned())
 }

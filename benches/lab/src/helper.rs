@@ -4,15 +4,16 @@
 
 use std::env;
 use std::io::Read as _;
-use std::process::{self, Child, Stdio};
+use std::process::{self, Stdio};
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Result, ensure};
 
+use crate::child::Running;
 use crate::tool;
 
 /// A running helper. It is killed when this is dropped, and the kernel kills it if this program
 /// dies.
-pub(crate) struct Helper(Child);
+pub(crate) struct Helper(Running);
 
 impl Helper {
     /// Starts this program with the arguments of a role. The command line begins with `prefix`.
@@ -21,34 +22,23 @@ impl Helper {
         let parent = process::id().to_string();
         command.args(prefix).arg(env::current_exe()?);
         command.args(["helper", "--parent", &parent]).args(arguments);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-        Ok(Self(command.spawn().context("cannot start a helper process")?))
+        command.stdin(Stdio::null()).stdout(Stdio::piped());
+        Ok(Self(Running::start(&mut command, "/dev/null".into())?))
     }
 
     /// Returns an error if it has ended, because its task is then incomplete.
     pub(crate) fn check(&mut self) -> Result<()> {
-        match self.0.try_wait()? {
-            Some(status) => bail!("a helper process ended too early: {status}"),
-            None => Ok(()),
-        }
+        self.0.check("a helper process")
     }
 
     /// Waits for its end and returns its output.
     pub(crate) fn output(mut self) -> Result<String> {
         let mut printed = String::new();
-        if let Some(mut stdout) = self.0.stdout.take() {
+        if let Some(mut stdout) = self.0.child.stdout.take() {
             stdout.read_to_string(&mut printed)?;
         }
-        let status = self.0.wait()?;
+        let status = self.0.child.wait()?;
         ensure!(status.success(), "a helper process failed: {status}");
         Ok(printed)
-    }
-}
-
-impl Drop for Helper {
-    fn drop(&mut self) {
-        // Neither call fails for a child process, even if it has already ended.
-        self.0.kill().ok();
-        self.0.wait().ok();
     }
 }

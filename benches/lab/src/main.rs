@@ -24,6 +24,7 @@
 mod agent;
 mod api;
 mod campaign;
+mod child;
 mod clock;
 mod command;
 mod events;

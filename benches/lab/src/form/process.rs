@@ -1,26 +1,21 @@
 //! One agent on loopback. Its process waits for a signal to start, so that hundreds start at once.
 
-use std::fs::{self, File};
-use std::io::{BufRead as _, BufReader};
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::fs;
+use std::process::{Command, Stdio};
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::agent::last_line;
+use crate::child::{OutputFile, Running};
 use crate::programs::{Place, Program};
 use crate::tool;
 
 /// An agent. It is killed when this is dropped.
 pub(super) struct Process {
     command: Command,
-    child: Child,
-    /// A file, because a full pipe would make the agent wait for the laboratory.
-    events: BufReader<File>,
-    line: Vec<u8>,
-    log: PathBuf,
+    running: Running,
+    events: OutputFile,
 }
 
 impl Process {
@@ -30,9 +25,8 @@ impl Process {
         let [events, log] = ["events", "log"].map(|kind| place.folder.with_extension(kind));
         let mut command = tool::tied_to_parent();
         command.args(["sh", "-c", r#"read -r _; exec "$@""#, "sh"]).args(program.command(place));
-        command.stdin(Stdio::piped()).stdout(File::create(&events)?).stderr(File::create(&log)?);
-        let events = BufReader::new(File::open(events)?);
-        Ok(Self { child: command.spawn()?, command, events, line: Vec::new(), log })
+        let events = OutputFile::of(command.stdin(Stdio::piped()), &events)?;
+        Ok(Self { running: Running::start(&mut command, log)?, command, events })
     }
 
     /// Asks the agent to end.
@@ -42,49 +36,38 @@ impl Process {
     }
 
     pub(super) fn has_ended(&mut self) -> Result<bool> {
-        Ok(self.child.try_wait()?.is_some())
+        Ok(self.running.child.try_wait()?.is_some())
     }
 
     /// Creates the successor of an agent that has ended. It continues the same files.
     pub(super) fn prepare_again(&mut self) -> Result<()> {
-        self.child = self.command.spawn()?;
+        self.running.child = self.command.spawn()?;
         Ok(())
     }
 
     pub(super) fn start(&mut self) {
-        self.child.stdin = None;
+        self.running.child.stdin = None;
     }
 
     /// Calls `each` with the complete lines that the agent has written since the last call.
     pub(super) fn read(&mut self, mut each: impl FnMut(&[u8])) -> Result<()> {
-        while self.events.read_until(b'\n', &mut self.line)? > 0 && self.line.ends_with(b"\n") {
-            each(&self.line);
-            self.line.clear();
+        while let Some(line) = self.events.next_line()? {
+            each(&line);
         }
         Ok(())
     }
 
     /// Returns an error if the agent has ended.
     pub(super) fn check(&mut self) -> Result<()> {
-        if let Some(status) = self.child.try_wait()? {
-            bail!("an agent ended: {status}: {}", last_line(&self.log).unwrap_or_default());
-        }
-        Ok(())
+        self.running.check("an agent")
     }
 
     pub(super) fn pid(&self) -> u32 {
-        self.child.id()
+        self.running.child.id()
     }
 
     /// Kills the agent, and does not wait for its end.
     pub(super) fn kill(&mut self) {
-        self.child.kill().ok();
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        self.kill();
-        self.child.wait().ok();
+        self.running.child.kill().ok();
     }
 }
