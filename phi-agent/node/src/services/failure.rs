@@ -72,6 +72,6 @@ pub(super) const fn should_listen(last: ServiceReason) -> bool {
 }
 
 /// A service that is overdue has not come back after a planned end, or has never started.
-const fn has_ended(last: ServiceReason) -> bool {
+pub(super) const fn has_ended(last: ServiceReason) -> bool {
     matches!(last, Ended | Overdue)
 }

@@ -31,6 +31,9 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     let results = absent.map(|member| CheckResults::of(member, records));
     let has_majority = node.majority().is_held();
     let read = |last: &Service| {
+        // If its agent is absent when a maintenance ends, what lay beneath that counts again.
+        let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);
+        let last = &Service { reason, ..last.clone() };
         let (reason, evidence) = match (doubt, &results) {
             (None, _) => (last.reason, Evidence::Published(last.failed)),
             // An absent agent cannot end the maintenance of a service, so each reader does.

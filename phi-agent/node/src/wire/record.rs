@@ -153,6 +153,9 @@ impl Content {
         };
         let services = self.services.iter();
         let services = services.map(|it| (&it.name, number(it.reason), it.code, it.changes));
+        let planned =
+            |it: &Service| (0_u8..).zip(ServiceReason::PLANNED).find(|(_, own)| *own == it.planned);
+        let planned: Vec<_> = self.services.iter().filter_map(planned).map(|it| it.0).collect();
         let fields = [
             self.agent.as_ref().map(|agent| (1, bytes(agent))),
             self.labels.as_ref().map(|labels| (2, bytes(labels))),
@@ -166,6 +169,7 @@ impl Content {
             self.in_maintenance.then_some((10, Vec::new())),
             self.measures.then_some((11, Vec::new())),
             list(12, &self.complaints.iter().map(Complaint::encode).collect::<Vec<_>>()),
+            planned.iter().any(|it| *it > 0).then_some((13, planned)),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -186,6 +190,10 @@ impl Content {
                 10 => content.in_maintenance = true,
                 11 => content.measures = true,
                 12 => content.complaints = decode_complaints(&value)?,
+                // It follows the services, and has one byte for each.
+                13 => content.services.iter_mut().zip(value).for_each(|(it, number)| {
+                    it.planned = ServiceReason::PLANNED.get(usize::from(number)).copied().flatten();
+                }),
                 _of_a_later_version => {}
             }
         }
@@ -347,6 +355,7 @@ mod tests {
             failed: Some(true),
             port: Some(NonZeroU16::MAX),
             maintenance_s: u32::MAX,
+            planned: Some(ServiceReason::Ended),
             message: "x".repeat(120),
             ..Service::new(name(number), ServiceReason::Overdue)
         };

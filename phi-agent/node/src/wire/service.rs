@@ -94,6 +94,9 @@ pub(crate) struct Service {
     pub(crate) port: Option<NonZeroU16>,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
+    /// `Ended` or `Overdue`, if that would be its reason without the maintenance. Others need that if
+    /// the maintenance ends while its agent is absent.
+    pub(crate) planned: Option<ServiceReason>,
     /// What it or its check said last, as [`plain_text`].
     pub(crate) message: String,
 }
@@ -101,16 +104,18 @@ pub(crate) struct Service {
 impl Service {
     /// Returns a service as an agent of version 0.2.0 describes it.
     pub(crate) const fn new(name: Name, reason: ServiceReason) -> Self {
-        let message = String::new();
+        let (code, changes, maintenance_s) = (0, 0, 0);
+        let (failed, port, planned) = (None, None, None);
         Self {
             name,
             reason,
-            code: 0,
-            changes: 0,
-            failed: None,
-            port: None,
-            maintenance_s: 0,
-            message,
+            code,
+            changes,
+            failed,
+            port,
+            maintenance_s,
+            planned,
+            message: String::new(),
         }
     }
 }
@@ -205,6 +210,9 @@ impl ServiceReason {
         (Self::Unreported, Self::Starting),
         (Self::Overdue, Self::Silent),
     ];
+
+    /// The values of [`Service::planned`]. The index is the number on the wire, so only append.
+    pub(crate) const PLANNED: [Option<Self>; 3] = [None, Some(Self::Ended), Some(Self::Overdue)];
 
     /// Returns the state that follows from this reason.
     #[must_use]

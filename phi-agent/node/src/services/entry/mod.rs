@@ -243,13 +243,16 @@ impl Entry {
 
     /// Brings what the members know up to date. Returns whether that has changed.
     pub(super) fn publish(&mut self, blames_silence: bool) -> bool {
-        let reason = if self.back_by.is_some() { Maintenance } else { self.own_reason() };
+        let own = self.own_reason();
+        let reason = if self.back_by.is_some() { Maintenance } else { own };
+        let planned = Some(own).filter(|own| reason == Maintenance && failure::has_ended(*own));
         let code = if reason == self.said.word { self.said.code } else { 0 };
         let is_down = reason.state() == ServiceState::Down;
         let failed = failure::of_service(reason, self.evidence(blames_silence));
         let (it, port) = (&mut self.published, self.port.map(|port| port.number));
         // A message that changes all the time must not flood the cluster.
-        let is_news = (it.reason, it.code, it.failed, it.port) != (reason, code, failed, port)
+        let is_news = std::mem::replace(&mut it.planned, planned) != planned
+            || (it.reason, it.code, it.failed, it.port) != (reason, code, failed, port)
             || is_down && it.message.is_empty() && !self.message.is_empty();
         if is_news {
             it.changes = it.changes.wrapping_add((it.reason.state() != reason.state()).into());

@@ -103,6 +103,21 @@ fn a_planned_end_is_no_failure_and_maintenance_ends_without_the_agent() {
 }
 
 #[test]
+fn a_service_that_ended_in_its_maintenance_does_not_fail_with_its_host() {
+    for (planned, after) in [(Ended, Ended), (Overdue, HostUnreachable)] {
+        let mut net = Net::with_service(3, |it| {
+            (it.reason, it.maintenance_s, it.planned) = (Maintenance, 30, Some(planned));
+        });
+        net.assert_verdict(Maintenance, false);
+        net.lose_host(1);
+        net.run(20_000);
+        net.assert_verdict(Maintenance, false);
+        net.run(10_000);
+        net.assert_verdict(after, false);
+    }
+}
+
+#[test]
 fn a_host_in_maintenance_has_failed_only_when_it_is_overdue() {
     let mut net = Net::with_service(5, |_| {});
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).in_maintenance = true;
