@@ -155,7 +155,7 @@ impl Handle {
                 has_failed: who.as_ref().filter(|_| question == Question::Failure),
             });
             let now = clock::now();
-            (it.engine.services().verdict((who.as_ref(), question), it.engine.node(), now), now)
+            (it.engine.verdict(who.as_ref(), question, now), now)
         })
         .await
     }

@@ -17,6 +17,7 @@ use phi_core::Timestamp;
 
 use crate::findings;
 use crate::proto::{self, Node};
+use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Calendar, Layer, Registry, Saved, ServiceError};
 use good_bye::GoodBye;
 pub(crate) use io::{Connect, Input, Output};
@@ -149,6 +150,11 @@ impl Engine {
     /// Returns the services. They are current after [`Input::Proceed`] and [`Input::Look`].
     pub(crate) const fn services(&self) -> &Layer {
         &self.services
+    }
+
+    /// Returns the answer of `phi wait` about `who`, or about the majority.
+    pub(crate) fn verdict(&self, who: Option<&Who>, question: Question, now: Timestamp) -> Verdict {
+        self.services.trust.verdict((who, question), &self.node, &self.services.board, now)
     }
 
     pub(crate) const fn findings(&self) -> &findings::Board {

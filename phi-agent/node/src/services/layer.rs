@@ -6,7 +6,7 @@ use phi_core::Timestamp;
 
 use super::board::{Board, ServiceEvent};
 use super::registry::Registry;
-use super::verdict::{Question, Trust, Verdict, Who};
+use super::verdict::{Trust, Who};
 use crate::proto::{Liveness, Node, Safeguard};
 use crate::wire::service::Service;
 
@@ -70,15 +70,5 @@ impl Layer {
         for id in absent.map(|member| member.id).collect::<Vec<_>>() {
             node.ask_for_check(id, now);
         }
-    }
-
-    /// Returns the answer about `who`, or about the majority.
-    pub(crate) fn verdict(
-        &self,
-        asked: (Option<&Who>, Question),
-        node: &Node,
-        now: Timestamp,
-    ) -> Verdict {
-        self.trust.verdict(asked, node, &self.board, now)
     }
 }

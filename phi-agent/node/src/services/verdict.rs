@@ -102,7 +102,7 @@ impl Trust {
     }
 
     /// Returns the answer about `who`, or about the majority.
-    pub(super) fn verdict(
+    pub(crate) fn verdict(
         self,
         (who, question): (Option<&Who>, Question),
         node: &Node,

@@ -128,6 +128,20 @@ pub(super) struct ProgramFact {
     pub(super) is_suspended: bool,
     /// How often its host has changed its address.
     pub(super) moves: u8,
+    pub(super) plan: Plan,
+    /// How much later than usual its death may be known.
+    pub(super) delay: Duration,
+}
+
+/// Why a program must not count as failed, whatever happens to it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Plan {
+    #[default]
+    None,
+    /// Its agent knows that it has ended as planned, or that it is in maintenance.
+    OfService,
+    /// Its agent was told to leave for maintenance, and is not overdue.
+    OfHost,
 }
 
 /// What `phi wait … failed` says at an observer: about one service, and about its host.

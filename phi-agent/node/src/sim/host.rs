@@ -39,6 +39,8 @@ pub(super) struct Host {
     pub(super) socket: VecDeque<Arrival>,
     /// The process was told to leave, but has not run since.
     pub(super) told_to_leave: Option<Input<'static>>,
+    /// Until when the host is away for maintenance.
+    pub(super) maintenance: Option<Timestamp>,
     /// The numbers of the keys on the disk. 0 is plaintext.
     pub(super) keys: BTreeSet<u8>,
     /// The start counter on the disk.
@@ -105,6 +107,7 @@ impl Host {
             process: None,
             socket: VecDeque::new(),
             told_to_leave: None,
+            maintenance: None,
             keys: BTreeSet::new(),
             starts: 0,
             memory: Memory::default(),

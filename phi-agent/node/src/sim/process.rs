@@ -12,8 +12,8 @@ use zeroize::Zeroizing;
 use super::history::State;
 use crate::engine::{Connect, Engine, Input, Output};
 use crate::findings::Finding;
-use crate::ident::{Incarnation, Name, NodeId};
-use crate::proto::{self, Config, Detection, Liveness, MembersMax, Node, Profile, Safeguard};
+use crate::ident::{Name, NodeId};
+use crate::proto::{self, Config, Liveness, MembersMax, Node, Safeguard};
 pub(super) use crate::proto::{Memory, Safeguards};
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
@@ -72,25 +72,6 @@ pub(super) fn without(safeguards: Safeguards, name: &str) -> Option<Safeguards> 
     Some(safeguards.without(safeguard))
 }
 
-/// What a process needs to start.
-#[derive(Clone, Debug)]
-pub(super) struct StartConfig {
-    pub(super) id: NodeId,
-    pub(super) name: String,
-    /// The start counter, with this start included.
-    pub(super) start: u64,
-    pub(super) interval: Duration,
-    pub(super) safeguards: Safeguards,
-    /// The profile, which sets the tolerated pause.
-    pub(super) profile: Profile,
-    pub(super) tolerate_pause: Option<Duration>,
-    pub(super) forget_after: Duration,
-    pub(super) seed: [u8; 32],
-    /// The services on the disk.
-    pub(super) services: Vec<Saved>,
-    pub(super) labels: Option<[(&'static str, usize); 2]>,
-}
-
 /// What a process finds in its socket.
 #[derive(Clone, Debug)]
 pub(super) enum Packet {
@@ -141,26 +122,19 @@ pub(super) struct Outputs {
 pub(super) struct Process(Engine);
 
 impl Process {
-    /// Starts a process at `now`. Returns `None` if `member` is not legal.
-    pub(super) fn start(member: StartConfig, now: Timestamp) -> Option<Self> {
-        let name = member.name.parse().ok()?;
-        let incarnation = Incarnation::of_start(member.start);
-        let tolerated = member.profile.tolerated_intervals();
-        let detection = Detection::default().with_tolerated_intervals(tolerated);
-        let pause = member.tolerate_pause;
-        let detection = pause.map_or(detection, |pause| detection.with_tolerated_pause(pause));
-        let config = Config::new(member.id, name, incarnation, member.interval).ok()?;
-        let labels = member.labels.iter().flatten();
-        let labels = labels.filter_map(|(key, value)| Some((key.parse().ok()?, value.to_string())));
-        let config = config.with_labels(Labels::new(labels.collect()).ok()?);
-        let config = Config {
-            detection,
-            safeguards: member.safeguards,
-            forget_after: member.forget_after,
-            ..config
-        };
-        let (node, at) = (Node::new(config, &member.seed, now), Calendar { now, unix: unix(now) });
-        Some(Self(Engine::new(node, member.services, true, at)))
+    /// Starts a process at `now`, with the services that it finds on the disk.
+    pub(super) fn start(
+        config: Config,
+        seed: &[u8; 32],
+        saved: Vec<Saved>,
+        now: Timestamp,
+    ) -> Self {
+        Self(Engine::new(
+            Node::new(config, seed, now),
+            saved,
+            true,
+            Calendar { now, unix: unix(now) },
+        ))
     }
 
     pub(super) const fn node(&self) -> &Node {
@@ -222,8 +196,7 @@ impl Process {
     pub(super) fn has_failed(&mut self, who: &Who, now: Timestamp) -> bool {
         // A look can only bring events of services, and the checkers are being shown those.
         self.handle(Input::Look { has_failed: Some(who) }, now, &mut Outputs::default());
-        let verdict = self.0.services().verdict((Some(who), Question::Failure), self.node(), now);
-        verdict.failed() == Some(true)
+        self.0.verdict(Some(who), Question::Failure, now).failed() == Some(true)
     }
 
     /// Gives the member the services or labels that `roll` stands for. Some fill several datagrams.

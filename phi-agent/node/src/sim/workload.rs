@@ -10,14 +10,22 @@ use super::dice::Dice;
 use crate::ident::Name;
 use crate::services::{Beat, Reporter, ServiceReason, Source};
 
-/// The chance in each second that a program dies, that it ends, and that its reporter is lost.
+/// The chance in each second of each kind of trouble, such as a planned end or a lost reporter.
 const TROUBLE: f64 = 1.0 / 400.0;
-/// The chance in each second that what is gone comes back.
+/// The chance in each second that what is gone comes back, …
 const REPAIR: f64 = 1.0 / 60.0;
+/// … and that a program which flaps or loads takes its next step.
+const QUICK: f64 = 1.0 / 5.0;
+/// How often a flapping program dies.
+const FLAPS: u8 = 5;
+/// The shortest and the longest grace time, and maintenance.
+const TIMES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(40)];
 /// How long the last report of `phi beat` waits for the agent.
 const LAST_MAX: Duration = Duration::from_secs(3);
 /// So many checks in a row must fail.
 const CHECKS: u32 = 3;
+/// The user who runs all programs.
+pub(super) const USER: u32 = 1;
 
 /// How the agent learns of a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +39,8 @@ pub(super) enum Watch {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Life {
+    /// It has started, and does not work yet. Only programs with a grace time say so.
+    Loads,
     Works,
     Dead,
     Ended,
@@ -41,14 +51,20 @@ pub(super) struct Program {
     pub(super) name: Name,
     pub(super) watch: Watch,
     pub(super) port: Option<NonZeroU16>,
+    grace: Option<Duration>,
     pub(super) life: Life,
     /// Since when its life is what it is.
     pub(super) since: Timestamp,
     /// The running reporter.
     pub(super) token: Option<u32>,
     /// The newest report that the agent has not read, and until when its sender tries.
-    pub(super) unread: Option<(Beat, Timestamp)>,
+    unread: Option<(Beat, Timestamp)>,
+    /// Whether the running agent has read that the program ended as planned.
+    pub(super) is_end_known: bool,
+    /// When the last maintenance that the agent accepted ends, and its length.
+    pub(super) maintenance: Option<(Timestamp, Duration)>,
     failed_checks: u32,
+    flaps_left: u8,
 }
 
 /// Returns whether a program takes connections on `port`.
@@ -57,18 +73,22 @@ pub(super) fn is_open(programs: &[Program], port: u16) -> bool {
 }
 
 impl Program {
-    /// Draws the program with this number on its host. It works.
+    /// Draws the program with this number on its host, and starts it.
     pub(super) fn draw(number: u16, dice: &mut Dice, now: Timestamp) -> Option<Self> {
         let watch = *[Watch::Parent, Watch::Check, Watch::Heartbeats].get(dice.below(3))?;
         let mut program = Self {
             name: format!("s{number}").parse().ok()?,
             watch,
             port: NonZeroU16::new(80 + number).filter(|_| dice.chance(0.5)),
+            grace: dice.chance(0.3).then(|| dice.between(TIMES[0], TIMES[1])),
             life: Life::Dead,
             since: now,
             token: None,
             unread: None,
+            is_end_known: false,
+            maintenance: None,
             failed_checks: 0,
+            flaps_left: 0,
         };
         program.start(dice, now);
         Some(program)
@@ -76,7 +96,8 @@ impl Program {
 
     /// Starts the program and its reporter, as far as they do not run.
     pub(super) fn start(&mut self, dice: &mut Dice, now: Timestamp) {
-        self.enter(Life::Works, now);
+        let must_load = self.grace.is_some() && self.life != Life::Works;
+        self.enter(if must_load { Life::Loads } else { Life::Works }, now);
         if self.watch != Watch::Heartbeats {
             self.token.get_or_insert_with(|| u32::try_from(dice.bits() >> 32).unwrap_or(0));
         }
@@ -85,23 +106,39 @@ impl Program {
     /// Ends the program and its reporter without a word, as a power cut does.
     pub(super) fn cut_off(&mut self, now: Timestamp) {
         (self.token, self.unread) = (None, None);
-        if self.life == Life::Works {
+        if self.life != Life::Ended {
             self.enter(Life::Dead, now);
         }
     }
 
-    /// Lets one second pass, with a chance of trouble.
-    pub(super) fn change(&mut self, dice: &mut Dice, now: Timestamp) {
-        let is_whole = self.life == Life::Works && self.is_reported();
-        if !is_whole && dice.chance(REPAIR) {
+    /// Lets one second pass, with a chance of trouble. Returns the length of a maintenance, if an
+    /// operator wants to begin one.
+    pub(super) fn change(&mut self, dice: &mut Dice, now: Timestamp) -> Option<Duration> {
+        let (works, flaps) = (self.life == Life::Works, self.flaps_left > 0);
+        if self.life == Life::Loads {
+            self.enter(if dice.chance(QUICK) { Life::Works } else { Life::Loads }, now);
+        } else if !(works && self.is_reported()) && dice.chance(if flaps { QUICK } else { REPAIR })
+        {
             self.start(dice, now);
-        } else if self.life == Life::Works && dice.chance(2.0 * TROUBLE) {
+        } else if works && dice.chance(if flaps { QUICK } else { 2.0 * TROUBLE }) {
+            // One death in five is the first of a series.
+            let series = if dice.chance(0.2) { FLAPS } else { 1 };
+            self.flaps_left = if flaps { self.flaps_left } else { series } - 1;
             self.enter(Life::Dead, now);
-        } else if is_whole && dice.chance(TROUBLE) {
+        } else if works && self.is_reported() && dice.chance(TROUBLE) {
             self.enter(Life::Ended, now);
         } else if dice.chance(TROUBLE) {
             self.token = None;
         }
+        dice.chance(TROUBLE).then(|| dice.between(TIMES[0], TIMES[1]))
+    }
+
+    /// Returns how much later than usual its death may be known.
+    pub(super) fn delay(&self) -> Duration {
+        // Grace is the limit for own heartbeats. It never delays what a reporter sees.
+        let grace = self.grace.filter(|_| self.watch == Watch::Heartbeats);
+        // An agent that starts during a maintenance cannot know how much of it has passed.
+        grace.unwrap_or_default() + self.maintenance.map_or(Duration::ZERO, |it| it.1)
     }
 
     /// Returns whether the agent would learn of its death.
@@ -109,9 +146,16 @@ impl Program {
         self.watch == Watch::Heartbeats || self.token.is_some()
     }
 
+    /// Hands the newest report to the agent.
+    pub(super) fn deliver(&mut self) -> Option<Beat> {
+        let (beat, _) = self.unread.take()?;
+        self.is_end_known = self.life == Life::Ended;
+        Some(beat)
+    }
+
     fn enter(&mut self, life: Life, now: Timestamp) {
         if std::mem::replace(&mut self.life, life) != life {
-            self.since = now;
+            (self.since, self.is_end_known) = (now, false);
         }
     }
 
@@ -123,6 +167,7 @@ impl Program {
             .take_if(|(it, until)| !has_agent && (now > *until || !is_reported && !it.is_last));
         let reason = match (self.life, self.watch) {
             _ if !self.is_reported() => return,
+            (Life::Loads, _) => ServiceReason::Starting,
             (Life::Works, _) => ServiceReason::Alive,
             (Life::Ended, _) if self.since == now => ServiceReason::Ended,
             (Life::Dead, Watch::Parent) => ServiceReason::Killed,
@@ -136,9 +181,10 @@ impl Program {
         let beat = Beat {
             source: source.unwrap_or(Source::Own),
             port: self.port,
+            grace: self.grace,
             is_evidence: self.watch != Watch::Check || self.failed_checks >= CHECKS,
             is_last,
-            ..Beat::own(self.name.clone(), 1, reason)
+            ..Beat::own(self.name.clone(), USER, reason)
         };
         self.unread = Some((beat, now.saturating_add(LAST_MAX)));
         self.token.take_if(|_| is_last);
@@ -148,6 +194,7 @@ impl Program {
 impl fmt::Display for Program {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let life = match self.life {
+            Life::Loads => "loads",
             Life::Works => "works",
             Life::Dead => "is dead",
             Life::Ended => "has ended",
@@ -159,6 +206,7 @@ impl fmt::Display for Program {
             (Watch::Check, Some(_)) => "a check",
         };
         let port = if self.port.is_some() { " and a port" } else { "" };
-        write!(f, "{} {life}, with {watch}{port}", self.name)
+        write!(f, "{} {life}, with {watch}{port}", self.name)?;
+        self.grace.iter().try_for_each(|grace| write!(f, "; its grace time is {grace:.0?}"))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::facts::Fact;
 use crate::sim::history::{Change, Observation, State};
 use crate::sim::truth::Truth;
@@ -20,16 +20,7 @@ impl Accuracy {
 }
 
 impl Checker for Accuracy {
-    fn name(&self) -> &'static str {
-        "accuracy"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Change(Change {
             observer, subject, state: State::Down, incarnation, ..
         }) = observation
@@ -64,7 +55,7 @@ mod tests {
         stage
     }
 
-    /// Goal: a false verdict is a finding, even if the observer alone cannot reach the member.
+    /// Goal: a false verdict is a violation, even if the observer alone cannot reach the member.
     #[test]
     fn a_healthy_member_must_not_be_declared_down() {
         let mut stage = stage();

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::ident::Incarnation;
 use crate::sim::facts::Phase;
 use crate::sim::history::{Entry, Observation, State};
@@ -135,16 +135,7 @@ impl Agreement {
 }
 
 impl Checker for Agreement {
-    fn name(&self) -> &'static str {
-        "agreement"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Table { observer, rows, .. } = observation else { return };
         let accountable = truth.fact(*observer).is_some_and(|fact| !fact.unaccountable);
         let informed = accountable && truth.is_informed(*observer, self.within);
@@ -179,7 +170,7 @@ mod tests {
         Stage::new(4, Agreement::new(Duration::from_secs(30)))
     }
 
-    /// Goal: each kind of disagreement is a finding, but only after the limit.
+    /// Goal: each kind of disagreement is a violation, but only after the limit.
     #[test]
     fn tables_must_agree() {
         let mut stage = stage();

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::facts::{Phase, View};
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
@@ -26,16 +26,7 @@ impl Completeness {
 }
 
 impl Checker for Completeness {
-    fn name(&self) -> &'static str {
-        "completeness"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Tick = observation else { return };
         let since = |at| Duration::from(truth.now.saturating_since(at));
         let gone: Vec<_> = truth

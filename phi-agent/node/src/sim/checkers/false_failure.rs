@@ -1,12 +1,14 @@
 //! No false failure: a service that works, and that a majority can reach, has never failed.
+//! Neither has one that ended as planned, or that is in maintenance.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::Checker;
-use crate::sim::history::{Answer, Observation, ProgramFact};
+use super::{Checker, Report};
+use crate::sim::facts::Phase;
+use crate::sim::history::{Answer, Observation, Plan, ProgramFact};
 use crate::sim::truth::Truth;
 
 #[derive(Debug)]
@@ -14,6 +16,8 @@ pub(super) struct FalseFailure {
     calm_for: Duration,
     /// Since when each program works, and has no excuse.
     works_since: BTreeMap<(usize, usize), Timestamp>,
+    /// The plan of each program, since when it holds, and whether all members must know it.
+    plans: BTreeMap<(usize, usize), (Plan, Timestamp, bool)>,
     /// When each host was last suspended. Its clock does not show that it has missed news.
     suspended: BTreeMap<usize, Timestamp>,
     /// The address of each host that its agent has had time to announce, and since when it has
@@ -26,6 +30,7 @@ impl FalseFailure {
         Self {
             calm_for,
             works_since: BTreeMap::new(),
+            plans: BTreeMap::new(),
             suspended: BTreeMap::new(),
             addresses: BTreeMap::new(),
         }
@@ -47,6 +52,29 @@ impl FalseFailure {
         } else {
             self.works_since.remove(&(it.host, it.number));
         }
+        let (new, calm_for) = ((it.plan, truth.now, false), self.calm_for);
+        let plan = self.plans.entry((it.host, it.number)).or_insert(new);
+        *plan = if plan.0 == it.plan { *plan } else { new };
+        let has_spoken = truth.fact(it.host).is_some_and(|host| match it.plan {
+            Plan::None => false,
+            Plan::OfService => {
+                truth.is_calm(it.host, calm_for) && truth.has_lasted(plan.1, calm_for)
+            }
+            Plan::OfHost => {
+                let was_calm =
+                    host.disturbances == 0 && truth.has_lasted(host.calm_since, calm_for);
+                was_calm && host.phase == Phase::Left
+            }
+        });
+        let has_heard =
+            |other| truth.is_calm(other, calm_for) && truth.is_connected(it.host, other, calm_for);
+        plan.2 |= has_spoken && (0..truth.hosts()).filter(|other| *other != it.host).all(has_heard);
+    }
+
+    fn is_against_plan(&self, answer: Answer) -> bool {
+        self.plans.get(&(answer.host, answer.number)).is_some_and(|(plan, _, is_known)| {
+            *is_known && (answer.failed || answer.host_failed && *plan == Plan::OfHost)
+        })
     }
 
     fn is_wrong(&self, answer: Answer, truth: &Truth) -> bool {
@@ -64,24 +92,20 @@ impl FalseFailure {
 }
 
 impl Checker for FalseFailure {
-    fn name(&self) -> &'static str {
-        "false-failure"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         if let Observation::Program(fact) = *observation {
             self.on_program(fact, truth);
-        } else if let Observation::Failure(answer) = *observation
-            && self.is_wrong(answer, truth)
-        {
+        } else if let Observation::Failure(answer) = *observation {
             let Answer { observer, host, number, failed, .. } = answer;
+            let state = match (self.is_wrong(answer, truth), self.is_against_plan(answer)) {
+                (true, _) => "works",
+                (false, true) => "is off as planned",
+                (false, false) => return,
+            };
             let what = if failed { "it" } else { "its host" };
-            report(format!("n{host}/s{number} works, but n{observer} says that {what} has failed"));
+            report(format!(
+                "n{host}/s{number} {state}, but n{observer} says that {what} has failed"
+            ));
         }
     }
 }
@@ -109,5 +133,10 @@ mod tests {
             .wait(2)
             .show(&Observation::Failure(answer));
         assert_eq!(stage.found, ["n0/s0 works, but n1 says that it has failed"]);
+        let planned =
+            Observation::Program(ProgramFact { plan: Plan::OfService, ..ProgramFact::default() });
+        stage.show(&planned).wait(9).show(&planned).show(&Observation::Failure(answer));
+        stage.wait(2).show(&planned).show(&Observation::Failure(answer));
+        assert_eq!(stage.found[1..], ["n0/s0 is off as planned, but n1 says that it has failed"]);
     }
 }

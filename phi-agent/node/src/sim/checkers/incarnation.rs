@@ -1,6 +1,6 @@
 //! Incarnations: they never go back, and no member is reported with one that it never had.
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::ident::Incarnation;
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
@@ -18,16 +18,7 @@ impl Incarnations {
 }
 
 impl Checker for Incarnations {
-    fn name(&self) -> &'static str {
-        "incarnations"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         match observation {
             Observation::Incarnation { host, incarnation } => {
                 let Some(before) = self.own.get_mut(*host) else { return };
@@ -57,14 +48,7 @@ impl Checker for Incarnations {
             Observation::UnknownMember { observer, id } => {
                 report(format!("n{observer} reports {id}, which does not exist"));
             }
-            Observation::OtherEvent { .. }
-            | Observation::Table { .. }
-            | Observation::Turn { .. }
-            | Observation::WrongRecord { .. }
-            | Observation::Majorities(_)
-            | Observation::Program(_)
-            | Observation::Failure(_)
-            | Observation::Tick => {}
+            _ => {}
         }
     }
 }
@@ -76,7 +60,7 @@ mod tests {
     use crate::sim::checkers::settled::{FIRST, Stage, refuted};
     use crate::sim::history::State;
 
-    /// Goal: an incarnation that goes back or is invented is a finding, and so is an invented
+    /// Goal: an incarnation that goes back or is invented is a violation, and so is an invented
     /// member. A disk that went back excuses the first.
     #[test]
     fn incarnations_must_not_go_back_or_be_invented() {

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::facts::Phase;
-use crate::sim::history::{Answer, Observation, ProgramFact};
+use crate::sim::history::{Answer, Observation, Plan, ProgramFact};
 use crate::sim::scenario::Bounds;
 use crate::sim::truth::Truth;
 
@@ -55,6 +55,9 @@ impl MissedFailure {
         if before.is_reported != fact.is_reported {
             it.since = now; // the port takes over from the reporter
         }
+        if fact.plan != Plan::None {
+            it.since = now; // the time counts from the end of a maintenance
+        }
         let is_whole = fact.works && fact.is_reported;
         it.whole_since = is_whole.then(|| it.whole_since.unwrap_or(now));
         let is_reached =
@@ -76,7 +79,7 @@ impl MissedFailure {
     fn is_missed(&self, answer: Answer, truth: &Truth) -> Option<bool> {
         let (it, host) =
             (self.programs.get(&(answer.host, answer.number))?, truth.fact(answer.host)?);
-        let within = self.bounds.down_within;
+        let within = self.bounds.down_within + it.fact.delay;
         let has_evidence = match host.phase {
             Phase::Dead => true,
             Phase::Running => it.is_witnessed || it.fact.has_port,
@@ -108,16 +111,7 @@ fn is_settled_cluster(truth: &Truth, length: Duration) -> bool {
 }
 
 impl Checker for MissedFailure {
-    fn name(&self) -> &'static str {
-        "missed-failure"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         if let Observation::Program(fact) = *observation {
             self.on_program(fact, truth);
         } else if let Observation::Failure(answer) = *observation

@@ -1,7 +1,9 @@
-//! Checkers compare what members report with the truth. A broken promise is a finding.
+//! Checkers compare what members report with the truth. A broken promise is a *violation*.
+//! Its released type is called [`Finding`], and is no finding about a bad host or link.
 //!
 //! Each checker has a test that shows it a broken history. Determinism needs two runs, so
 //! [`check_determinism`](super::check_determinism) checks it.
+#![expect(clippy::wildcard_enum_match_arm, reason = "each checker looks at a few observations")]
 
 mod accuracy;
 mod agreement;
@@ -25,49 +27,44 @@ use super::history::{Finding, Observation};
 use super::scenario::Scenario;
 use super::truth::Truth;
 
-/// The most findings of one run. The first ones matter.
-const FINDINGS_MAX: usize = 20;
+/// The most violations of one run. The first ones matter.
+const VIOLATIONS_MAX: usize = 20;
+
+/// Takes the text of a violation.
+type Report<'a> = &'a mut dyn FnMut(String);
 
 /// Looks for one kind of broken promise while a run happens.
 pub(super) trait Checker: Debug + Send {
-    /// Returns the name for the output.
-    fn name(&self) -> &'static str;
-
     /// Checks one observation. `truth` does not contain it yet.
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    );
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>);
 }
 
-/// All checkers with their findings. The default is a run without checkers.
+/// All checkers with their violations. The default is a run without checkers.
 #[derive(Debug, Default)]
 pub(super) struct Checkers {
-    all: Vec<Box<dyn Checker>>,
-    findings: Vec<Finding>,
+    all: Vec<(&'static str, Box<dyn Checker>)>,
+    violations: Vec<Finding>,
 }
 
 impl Checkers {
     pub(super) fn new(scenario: &Scenario, hosts: usize) -> Self {
         let bounds = scenario.bounds;
         let normal_within = scenario.has_good_network().then_some(bounds.agree_within);
-        let all: Vec<Box<dyn Checker>> = vec![
-            Box::new(completeness::Completeness::new(bounds.down_within)),
-            Box::new(accuracy::Accuracy::new(bounds.calm_for)),
-            Box::new(resurrection::Resurrection),
-            Box::new(agreement::Agreement::new(bounds.agree_within)),
-            Box::new(split_brain::SplitBrain::new(bounds)),
-            Box::new(incarnation::Incarnations::new(hosts)),
-            Box::new(records::Records::new(hosts, normal_within)),
-            Box::new(false_failure::FalseFailure::new(bounds.calm_for)),
-            Box::new(missed_failure::MissedFailure::new(bounds)),
-            Box::new(sizes::Sizes::new(hosts)),
-            Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within)),
-            Box::new(numbering::Events::new(hosts)),
+        let all: Vec<(&'static str, Box<dyn Checker>)> = vec![
+            ("completeness", Box::new(completeness::Completeness::new(bounds.down_within))),
+            ("accuracy", Box::new(accuracy::Accuracy::new(bounds.calm_for))),
+            ("resurrection", Box::new(resurrection::Resurrection)),
+            ("agreement", Box::new(agreement::Agreement::new(bounds.agree_within))),
+            ("split-brain", Box::new(split_brain::SplitBrain::new(bounds))),
+            ("incarnations", Box::new(incarnation::Incarnations::new(hosts))),
+            ("records", Box::new(records::Records::new(hosts, normal_within))),
+            ("false-failure", Box::new(false_failure::FalseFailure::new(bounds.calm_for))),
+            ("missed-failure", Box::new(missed_failure::MissedFailure::new(bounds))),
+            ("sizes", Box::new(sizes::Sizes::new(hosts))),
+            ("traffic", Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within))),
+            ("events", Box::new(numbering::Events::new(hosts))),
         ];
-        Self { all, findings: Vec::new() }
+        Self { all, violations: Vec::new() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -76,17 +73,16 @@ impl Checkers {
 
     /// Shows an observation to all checkers. `at` is the time since the start.
     pub(super) fn check(&mut self, observation: &Observation<'_>, truth: &Truth, at: Duration) {
-        let findings = &mut self.findings;
-        for checker in &mut self.all {
-            let name = checker.name();
+        let violations = &mut self.violations;
+        for (name, checker) in &mut self.all {
             checker.check(observation, truth, &mut |text| {
-                findings.push(Finding { at, checker: name, text });
+                violations.push(Finding { at, checker: name, text });
             });
         }
-        findings.truncate(FINDINGS_MAX);
+        violations.truncate(VIOLATIONS_MAX);
     }
 
-    pub(super) fn into_findings(self) -> Vec<Finding> {
-        self.findings
+    pub(super) fn into_violations(self) -> Vec<Finding> {
+        self.violations
     }
 }

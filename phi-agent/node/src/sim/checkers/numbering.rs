@@ -1,6 +1,6 @@
 //! Events: their numbers start at 1 and have no gaps, and each change of the table has an event.
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::history::{Entry, Observation};
 use crate::sim::truth::Truth;
 
@@ -25,13 +25,7 @@ impl Events {
         Some(number)
     }
 
-    fn expect_next(
-        &mut self,
-        observer: usize,
-        number: u64,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn expect_next(&mut self, observer: usize, number: u64, truth: &Truth, report: Report<'_>) {
         let Some(last) = self.last(observer, truth) else { return };
         let before = std::mem::replace(last, number);
         if number != before + 1 {
@@ -41,16 +35,7 @@ impl Events {
 }
 
 impl Checker for Events {
-    fn name(&self) -> &'static str {
-        "events"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         match observation {
             Observation::Change(change) => {
                 self.expect_next(change.observer, change.number, truth, report);
@@ -70,19 +55,13 @@ impl Checker for Events {
                 }
                 compare(*observer, rows, truth, report);
             }
-            Observation::Incarnation { .. }
-            | Observation::Turn { .. }
-            | Observation::WrongRecord { .. }
-            | Observation::Majorities(_)
-            | Observation::Program(_)
-            | Observation::Failure(_)
-            | Observation::Tick => {}
+            _ => {}
         }
     }
 }
 
 /// Compares a table with the events about it. A member that is gone may disappear without an event.
-fn compare(observer: usize, rows: &[Entry], truth: &Truth, report: &mut dyn FnMut(String)) {
+fn compare(observer: usize, rows: &[Entry], truth: &Truth, report: Report<'_>) {
     let mut is_known = vec![false; truth.hosts()];
     for row in rows {
         let Some(subject) = row.subject else { continue };
@@ -110,7 +89,7 @@ mod tests {
     use crate::sim::checkers::settled::{FIRST, Stage};
     use crate::sim::history::{Change, State};
 
-    /// Goal: a gap, a lost event, and a silent change or loss in the table are findings.
+    /// Goal: a gap, a lost event, and a silent change or loss in the table are violations.
     #[test]
     fn each_change_needs_an_event() {
         let mut stage = Stage::new(3, Events::new(3));

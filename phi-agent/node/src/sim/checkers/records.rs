@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
 
@@ -20,16 +20,7 @@ impl Records {
 }
 
 impl Checker for Records {
-    fn name(&self) -> &'static str {
-        "records"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::WrongRecord { observer, subject } = *observation else { return };
         let Some(within) = self.within.filter(|within| truth.is_quiet(*within)) else { return };
         let is_settled = |host| {

@@ -1,6 +1,6 @@
 //! Resurrection: a member that was down or has left returns only with a higher incarnation.
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
 
@@ -8,16 +8,7 @@ use crate::sim::truth::Truth;
 pub(super) struct Resurrection;
 
 impl Checker for Resurrection {
-    fn name(&self) -> &'static str {
-        "resurrection"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Change(change) = observation else { return };
         let Some(before) = truth.view(change.observer, change.subject) else { return };
         let returns = !before.state.is_present() && change.state.is_present();
@@ -41,7 +32,7 @@ mod tests {
     use crate::sim::checkers::settled::{FIRST, Stage, refuted};
     use crate::sim::history::State;
 
-    /// Goal: a return with the same incarnation is a finding. A return after a refutation is not,
+    /// Goal: a return with the same incarnation is a violation. A return after a refutation is not,
     /// and neither is what a new process of the observer sees.
     #[test]
     fn members_return_only_with_a_higher_incarnation() {

@@ -2,7 +2,7 @@
 //!
 //! The world itself limits sockets. The summary counts what found no room in one.
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::history::Observation;
 use crate::sim::process::{DATAGRAM_BYTES_MAX, TABLE_MAX};
 use crate::sim::truth::Truth;
@@ -25,16 +25,7 @@ impl Sizes {
 }
 
 impl Checker for Sizes {
-    fn name(&self) -> &'static str {
-        "sizes"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        _truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, _: &Truth, report: Report<'_>) {
         match observation {
             Observation::Turn { host, datagram_bytes, .. }
                 if *datagram_bytes > DATAGRAM_BYTES_MAX =>
@@ -47,17 +38,7 @@ impl Checker for Sizes {
             Observation::Table { observer, rows, .. } if rows.len() > TABLE_MAX => {
                 report(format!("n{observer} has {} members in its table", rows.len()));
             }
-            Observation::Change(_)
-            | Observation::OtherEvent { .. }
-            | Observation::UnknownMember { .. }
-            | Observation::Table { .. }
-            | Observation::Incarnation { .. }
-            | Observation::Turn { .. }
-            | Observation::WrongRecord { .. }
-            | Observation::Majorities(_)
-            | Observation::Program(_)
-            | Observation::Failure(_)
-            | Observation::Tick => {}
+            _ => {}
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Split brain: two sides of a lasting partition never both hold a majority, also while members
 //! expire. This assumes that membership had converged, and that no member has joined or left since.
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::facts::Phase;
 use crate::sim::history::Observation;
 use crate::sim::scenario::Bounds;
@@ -43,16 +43,7 @@ impl SplitBrain {
 }
 
 impl Checker for SplitBrain {
-    fn name(&self) -> &'static str {
-        "split-brain"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Majorities(holders) = observation else { return };
         if self.converged != Some(truth.turnover) {
             self.converged = self.has_converged(truth).then_some(truth.turnover);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::Checker;
+use super::{Checker, Report};
 use crate::sim::history::{Observation, ProgramFact};
 use crate::sim::truth::Truth;
 
@@ -42,7 +42,7 @@ impl Traffic {
         Self { interval, normal_within, since: None, sent, programs, changed: None }
     }
 
-    fn end_window(&mut self, truth: &Truth, report: &mut dyn FnMut(String)) {
+    fn end_window(&mut self, truth: &Truth, report: Report<'_>) {
         let since = *self.since.get_or_insert(truth.now);
         let length = Duration::from(truth.now.saturating_since(since));
         if length < self.interval.max(Duration::from_secs(1)) * WINDOW {
@@ -67,16 +67,7 @@ impl Traffic {
 }
 
 impl Checker for Traffic {
-    fn name(&self) -> &'static str {
-        "traffic"
-    }
-
-    fn check(
-        &mut self,
-        observation: &Observation<'_>,
-        truth: &Truth,
-        report: &mut dyn FnMut(String),
-    ) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         if let Observation::Turn { host, sent_bytes, .. } = *observation
             && let Some(sent) = self.sent.get_mut(host)
         {

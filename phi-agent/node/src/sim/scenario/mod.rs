@@ -17,7 +17,9 @@ use super::network::delay::Delay;
 use super::network::recorded::{LinkSample, RecordedLink};
 use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
-use crate::proto::{FORGET_AFTER, Profile};
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::{Config, Detection, FORGET_AFTER, Profile};
+use crate::wire::Labels;
 pub use mixed::random_faults;
 pub use named::{NAMED, Named};
 pub use scenario_error::{SizeError, UnknownSafeguard, UnknownScenario};
@@ -59,7 +61,7 @@ pub struct Scenario {
     pub(super) recorded: RecordedLink,
     pub(super) drift_ppm_max: u32,
     pub(super) faults: Faults,
-    /// Whether the members have labels, and look for findings.
+    /// Whether the members have labels.
     pub(super) has_zones: bool,
 }
 
@@ -189,6 +191,21 @@ impl Scenario {
     #[must_use]
     pub fn sealed(self) -> Self {
         Self { keys: BTreeSet::from([1]), ..self }
+    }
+
+    /// Returns the settings of the member on the host `index`, for its `start`.
+    pub(super) fn config(&self, index: usize, id: NodeId, start: Incarnation) -> Option<Config> {
+        let usual =
+            Detection::default().with_tolerated_intervals(self.profile.tolerated_intervals());
+        let detection = self.tolerate_pause.map_or(usual, |it| usual.with_tolerated_pause(it));
+        let labels = [("zone", index % 3), ("role", index / 3 % 2)].into_iter();
+        let labels = labels.filter(|_| self.has_zones);
+        let labels = labels.filter_map(|(key, value)| Some((key.parse().ok()?, value.to_string())));
+        let config =
+            Config::new(id, format!("n{index}").parse().ok()?, start, self.interval).ok()?;
+        let config = config.with_labels(Labels::new(labels.collect()).ok()?);
+        let Self { safeguards, forget_after, .. } = *self;
+        Some(Config { detection, safeguards, forget_after, ..config })
     }
 
     /// Returns whether members rarely need a probe while there is no fault.

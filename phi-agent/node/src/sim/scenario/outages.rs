@@ -23,13 +23,14 @@ const STOP: (&str, HostFault) =
     ("away", HostFault::Leave { back_within: Some(Duration::from_secs(30)) });
 
 /// Each outage has steps, which hit the same hosts one after the other, and all end together.
-const OUTAGES: [&[(&str, HostFault)]; 8] = [
+const OUTAGES: [&[(&str, HostFault)]; 9] = [
     &[DEATH],
     &[CRASH],
     &[STOP],
     &[("pause", HostFault::Pause)],
     &[("firewall", HostFault::Firewall)],
     &[CRASH, DEATH],
+    &[STOP, DEATH],
     &[("cut-from-its-ring", HostFault::CutFromRing), CRASH],
     &[("cut-from-its-ring", HostFault::CutFromRing), STOP],
 ];

@@ -186,9 +186,9 @@ impl World {
         let mut tally = self.tally;
         tally.network = self.network.counts;
         tally.sent_bytes = self.hosts.iter().map(|host| host.sent_bytes).sum();
-        let findings = self.checkers.into_findings();
+        let violations = self.checkers.into_violations();
         let trace = self.trace.value();
-        let outcome = Outcome::new(&self.scenario, self.seed, trace, tally, findings);
+        let outcome = Outcome::new(&self.scenario, self.seed, trace, tally, violations);
         (outcome, self.story.unwrap_or_default())
     }
 

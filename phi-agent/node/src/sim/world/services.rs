@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use super::World;
 use super::agenda::Event;
+use crate::engine::Input;
 use crate::services::verdict::Who;
-use crate::sim::history::{Answer, Observation, ProgramFact};
+use crate::sim::history::{Answer, Observation, Plan, ProgramFact};
 use crate::sim::host::Host;
 use crate::sim::place::HostId;
-use crate::sim::workload::{Life, Program};
+use crate::sim::workload::{Life, Program, USER};
 
 const PROGRAMS: u16 = 2;
 /// No program changes in so much time before the end, so that traffic can return to normal.
@@ -33,18 +34,35 @@ impl World {
         self.agenda.schedule(self.now.saturating_add(SECOND), Event::Work(id));
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         let runs = host.powered && host.suspended == 0;
-        let mut news = Vec::new();
+        let (mut news, clock) = (Vec::new(), host.clock.shown(self.now));
+        let agent_runs = host.can_run();
         for program in host.programs.iter_mut().filter(|_| runs) {
             let before = (program.life, program.token);
-            if self.now.saturating_add(CALM) < self.end {
-                program.change(&mut self.dice, self.now);
-            }
+            let is_calm = self.now.saturating_add(CALM) >= self.end;
+            let wanted = if is_calm { None } else { program.change(&mut self.dice, self.now) };
             program.report(host.process.is_some(), self.now);
-            news.extend(
-                (before != (program.life, program.token))
-                    .then(|| format!("n{}/{program}", id.index())),
-            );
+            let is_changed = before != (program.life, program.token);
+            news.extend(is_changed.then(|| format!("n{}/{program}", id.index())));
+            let Some(agent) = host.process.as_mut().filter(|_| agent_runs) else { continue };
+            let name = &program.name;
+            let mut begin = |time| {
+                agent.handle(Input::Maintain { name, uid: USER, time }, clock, &mut self.outputs)
+            };
+            if let Some(time) = wanted.filter(|time| begin(*time)) {
+                news.push(format!("n{}/{name} is in maintenance for {time:.0?}", id.index()));
+                program.maintenance = Some((self.now.saturating_add(time), time));
+            }
+            // The agent has ended this one itself.
+            program.maintenance.take_if(|it| self.now > it.0.saturating_add(SECOND));
         }
+        // The plan must outlast the second until the next fact, also on a clock that drifts.
+        let lasts = |until| self.now.saturating_add(2 * SECOND) < until;
+        let plan = |it: &Program| match it.maintenance {
+            _ if host.maintenance.is_some_and(lasts) => Plan::OfHost,
+            Some((until, _)) if lasts(until) => Plan::OfService,
+            _ if it.is_end_known => Plan::OfService,
+            _ => Plan::None,
+        };
         let of = |(number, it): (usize, &Program)| ProgramFact {
             host: id.index(),
             number,
@@ -55,6 +73,8 @@ impl World {
             is_firewalled: host.firewalls > 0,
             is_suspended: host.suspended > 0,
             moves: host.place.moves,
+            plan: plan(it),
+            delay: it.delay(),
         };
         for fact in host.programs.iter().enumerate().map(of).collect::<Vec<_>>() {
             self.check(Observation::Program(fact));
@@ -90,5 +110,27 @@ impl World {
         for answer in answers {
             self.check(Observation::Failure(answer));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::findings::{Kind, Subject};
+    use crate::sim::{Moment, Scenario, run_with_story};
+
+    #[test]
+    fn the_scenario_has_maintenance_grace_and_services_that_flap() {
+        let scenario = Scenario::named("services").unwrap().resized(Some(5), None).unwrap();
+        let story = run_with_story(&scenario, 0).1;
+        for part in ["is in maintenance", "loads", "grace time"] {
+            let has = |it: &Moment| matches!(it, Moment::Fault { text, .. } if text.contains(part));
+            assert!(story.iter().any(has), "{part}");
+        }
+        let mut named =
+            (0..10).flat_map(|seed| World::new(&scenario, seed, false).run_for_findings());
+        assert!(named.any(|it| {
+            it.finding.kind == Kind::Flapping && matches!(it.finding.subject, Subject::Service(..))
+        }));
     }
 }

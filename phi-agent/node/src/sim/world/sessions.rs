@@ -10,7 +10,7 @@ use crate::proto;
 use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
 use crate::sim::place::HostId;
-use crate::sim::process::{Process, StartConfig, ring};
+use crate::sim::process::{Process, ring};
 
 /// The shortest and the longest time of a restart.
 const RESTART: [Duration; 2] = [Duration::from_millis(50), Duration::from_secs(1)];
@@ -26,26 +26,12 @@ impl World {
         if !std::mem::replace(&mut host.powered, true) {
             host.programs.iter_mut().for_each(|program| program.start(&mut self.dice, self.now));
         }
-        host.starts += 1;
-        let config = StartConfig {
-            id: host.id,
-            name: format!("n{index}"),
-            start: host.starts,
-            safeguards: self.scenario.safeguards,
-            interval: self.scenario.interval,
-            profile: self.scenario.profile,
-            tolerate_pause: self.scenario.tolerate_pause,
-            forget_after: self.scenario.forget_after,
-            seed: self.dice.seed(),
-            services: host.saved.clone(),
-            labels: self
-                .scenario
-                .has_zones
-                .then_some([("zone", index % 3), ("role", index / 3 % 2)]),
-        };
-        let now = host.clock.shown(self.now);
-        host.process = Process::start(config, now);
-        self.truth.started(index, Incarnation::of_start(host.starts));
+        (host.starts, host.maintenance) = (host.starts + 1, None);
+        host.programs.iter_mut().for_each(|program| program.is_end_known = false);
+        let (start, now) = (Incarnation::of_start(host.starts), host.clock.shown(self.now));
+        let (config, seed) = (self.scenario.config(index, host.id, start), self.dice.seed());
+        host.process = config.map(|config| Process::start(config, &seed, host.saved.clone(), now));
+        self.truth.started(index, start);
         self.tally.ended(index);
         let memory = host.memory.clone();
         self.read_keys(id);
@@ -78,8 +64,16 @@ impl World {
         else {
             return;
         };
+        if self.truth.fact(id.index()).is_some_and(|fact| fact.phase == Phase::Leaving) {
+            return; // only the first order counts
+        }
         self.truth.leaves(id.index());
-        host.told_to_leave = Some(Input::Leave { back_within, is_maintenance: false });
+        // `phi leave --back-within` is maintenance, and a stop by SIGTERM is not.
+        let maintenance =
+            back_within.filter(|_| !host.programs.is_empty() && self.dice.chance(0.5));
+        host.maintenance = maintenance.map(|time| self.now.saturating_add(time));
+        host.told_to_leave =
+            Some(Input::Leave { back_within, is_maintenance: maintenance.is_some() });
         self.wake(id);
     }
 

@@ -15,7 +15,7 @@ use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{HostId, Place};
 use crate::sim::process::{Outputs, Packet, Process, damaged_place, wire_len};
-use crate::sim::workload::is_open;
+use crate::sim::workload::{Program, is_open};
 
 /// The headers of a datagram: Ethernet, IPv4 and UDP.
 const AROUND_BYTES: usize = 14 + 20 + 8;
@@ -126,7 +126,7 @@ impl World {
             if let Some(leave) = host.told_to_leave.take() {
                 process.handle(leave, now, outputs);
             }
-            for (beat, _) in host.programs.iter_mut().filter_map(|it| it.unread.take()) {
+            for beat in host.programs.iter_mut().filter_map(Program::deliver) {
                 process.beat(&beat, now, outputs);
             }
             process.proceed(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
