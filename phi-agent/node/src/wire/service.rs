@@ -104,19 +104,9 @@ pub(crate) struct Service {
 impl Service {
     /// Returns a service as an agent of version 0.2.0 describes it.
     pub(crate) const fn new(name: Name, reason: ServiceReason) -> Self {
-        let (code, changes, maintenance_s) = (0, 0, 0);
-        let (failed, port, planned) = (None, None, None);
-        Self {
-            name,
-            reason,
-            code,
-            changes,
-            failed,
-            port,
-            maintenance_s,
-            planned,
-            message: String::new(),
-        }
+        let (code, changes, maintenance_s, failed, port, planned) = (0, 0, 0, None, None, None);
+        let message = String::new();
+        Self { name, reason, code, changes, failed, port, maintenance_s, planned, message }
     }
 }
 
