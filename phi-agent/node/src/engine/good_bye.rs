@@ -24,9 +24,9 @@ pub(super) enum GoodBye {
         back_within: Option<Duration>,
         announced: Option<Timestamp>,
     },
-    /// The node is saying it. The agent ends at `ends_by` even if no member has confirmed it.
+    /// The node is saying it. The agent ends in time even if no member confirms it.
     Begun {
-        ends_by: Timestamp,
+        at: Timestamp,
     },
 }
 
@@ -46,10 +46,6 @@ impl GoodBye {
         }
     }
 
-    pub(super) fn begun(now: Timestamp) -> Self {
-        Self::Begun { ends_by: now.saturating_add(LEAVE_MAX) }
-    }
-
     /// Returns when the next step is due.
     pub(super) fn due_at(self, node: &Node) -> Timestamp {
         match self {
@@ -61,7 +57,7 @@ impl GoodBye {
                 believed_from(node).max(at.saturating_add(NOTICE_MAX))
             }
             Self::Waiting { .. } => believed_from(node),
-            Self::Begun { ends_by } => ends_by,
+            Self::Begun { at } => at.saturating_add(LEAVE_MAX),
         }
     }
 }

@@ -203,7 +203,7 @@ impl Engine {
         }
         match self.good_bye {
             GoodBye::Waiting { back_within, .. } => {
-                self.good_bye = GoodBye::begun(now);
+                self.good_bye = GoodBye::Begun { at: now };
                 self.outputs.extend(back_within.is_none().then_some(Output::SaveLeft));
                 self.drive(proto::Input::Leave { back_within }, now);
             }

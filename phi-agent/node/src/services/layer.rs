@@ -8,7 +8,6 @@ use super::board::{Board, ServiceEvent};
 use super::registry::Registry;
 use super::verdict::{Trust, Who};
 use crate::proto::{Liveness, Node, Safeguard};
-use crate::wire::service::Service;
 
 /// All that an agent decides about services.
 #[derive(Debug)]
@@ -16,14 +15,12 @@ pub(crate) struct Layer {
     pub(crate) registry: Registry,
     pub(crate) board: Board,
     pub(crate) trust: Trust,
-    /// What the node has of this host's services.
-    published: Option<Vec<Service>>,
 }
 
 impl Layer {
     pub(crate) fn new(mut registry: Registry, node: &Node) -> Self {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
-        Self { registry, board: Board::default(), trust: Trust::default(), published: None }
+        Self { registry, board: Board::default(), trust: Trust::default() }
     }
 
     /// Returns when time alone can next change the state of a service, here or on another host.
@@ -38,9 +35,8 @@ impl Layer {
         self.registry.judge(now);
         let Some(services) = self.registry.take_news(now) else { return false };
         // Some news is only for the disk, such as the next deadline of a job.
-        if self.published.as_ref() != Some(&services) {
-            node.edit_record(now).services.clone_from(&services);
-            self.published = Some(services);
+        if node.records().is_none_or(|records| records.draft().services != services) {
+            node.edit_record(now).services = services;
         }
         true
     }

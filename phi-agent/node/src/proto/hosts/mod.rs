@@ -74,11 +74,11 @@ impl HostChecks {
         if self.witness.is_busy(records.store()) {
             records.review_neighbours(members); // a member that is back keeps its witnesses
         }
-        let (read, draft, now) = (records.read(members, &net.cx), records.draft(), net.cx.now);
+        let (read, now) = (records.read(members, &net.cx), net.cx.now);
         let has_services = |id| !read.store.services(id).is_empty();
         // A node with `host-check = false` still follows hosts with services. Its checks never get
         // an answer, and so its record says that it cannot check them.
-        let is_witness = draft.is_witness;
+        let (draft, is_witness) = (read.draft(), read.draft().is_witness);
         let hosts: Vec<_> =
             records.neighbours().filter(|id| is_witness || has_services(*id)).collect();
         self.witness.review(&hosts, members);

@@ -160,9 +160,8 @@ impl Node {
     /// Shows any datagram to the witness, even a dropped one: it may be an absent agent's.
     pub(super) fn overhear(&mut self, from: SocketAddr, bytes: &[u8]) {
         let Self { layers: Some(layers), members, net, .. } = self else { return };
-        if layers.records.draft().is_witness
-            && layers.hosts.witness.on_datagram(from, bytes, layers.records.read(members, &net.cx))
-        {
+        let records = layers.records.read(members, &net.cx);
+        if records.draft().is_witness && layers.hosts.witness.on_datagram(from, bytes, records) {
             wake(&mut net.cx);
         }
     }

@@ -98,11 +98,6 @@ impl Records {
         Reading { records: self, store: &self.store, table, cx }
     }
 
-    /// Returns what the own record will say when it is written next.
-    pub(crate) const fn draft(&self) -> &Content {
-        self.author.draft()
-    }
-
     /// Returns the own record, to change it.
     pub(crate) const fn edit(&mut self) -> &mut Content {
         self.author.edit()
@@ -211,7 +206,13 @@ impl Records {
             let age = Duration::from_secs(age.into());
             acks.extend(self.on_chunk(chunk, (packet.is_news, age), members, net)?);
         }
-        self.has_agreed |= packet.digest == self.store.digest();
+        if packet.digest == self.store.digest()
+            && !std::mem::replace(&mut self.has_agreed, true)
+            && members.present_count() < members.len()
+        {
+            // This node may have missed the last record of an absent member. No digest has that.
+            self.overlay.begin_search(&net.cx);
+        }
         if let Some(exchange) = self.overlay.exchange(from) {
             exchange.on_digest(packet.digest, self.store.digest());
             // What the neighbour has sent or acknowledged need not go to it, unless it is outdated.

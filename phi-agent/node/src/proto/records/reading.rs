@@ -34,6 +34,11 @@ impl<'a> Reading<'a> {
         Some(&self.get(id).filter(|_| self.is_of_this_start(id))?.body.content)
     }
 
+    /// Returns what the own record will say when it is written next.
+    pub(crate) const fn draft(self) -> &'a Content {
+        self.records.author.draft()
+    }
+
     /// Returns the version of the agent of `id`.
     pub(crate) fn agent(self, id: NodeId) -> Option<&'a Name> {
         let content = &self.get(id)?.body.content;

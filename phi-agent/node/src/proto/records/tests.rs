@@ -65,6 +65,22 @@ fn records_pass_older_agents_and_never_reach_them() {
 }
 
 #[test]
+fn a_member_that_was_cut_off_gets_the_last_record_of_one_that_is_absent() {
+    let mut net = Net::new(6, |_| true);
+    net.report(1, Reason::Alive);
+    net.run(5_000);
+    net.cuts.extend((1..6).flat_map(|other| [(6, other), (other, 6)]));
+    net.run(10_000);
+    net.report(1, Reason::Ended);
+    net.run(1_000);
+    net.nodes.remove(&1);
+    net.run(10_000);
+    net.cuts.clear();
+    net.run(20_000);
+    net.assert_all_see(1, Reason::Ended);
+}
+
+#[test]
 fn a_flapping_service_sends_one_record_a_second() {
     let mut net = Net::new(8, |_| true);
     net.report(1, Reason::Alive);

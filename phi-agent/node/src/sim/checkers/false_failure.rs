@@ -71,10 +71,13 @@ impl FalseFailure {
         plan.2 |= has_spoken && (0..truth.hosts()).filter(|other| *other != it.host).all(has_heard);
     }
 
-    fn is_against_plan(&self, answer: Answer) -> bool {
-        self.plans.get(&(answer.host, answer.number)).is_some_and(|(plan, _, is_known)| {
-            *is_known && (answer.failed || answer.host_failed && *plan == Plan::OfHost)
-        })
+    fn is_against_plan(&self, answer: Answer, truth: &Truth) -> bool {
+        // The return of an agent ends the maintenance of its host, before the next fact says so.
+        let is_away = truth.fact(answer.host).is_some_and(|it| it.phase != Phase::Running);
+        match self.plans.get(&(answer.host, answer.number)) {
+            Some((Plan::OfHost, _, true)) => is_away && (answer.failed || answer.host_failed),
+            plan => answer.failed && plan.is_some_and(|(_, _, is_known)| *is_known),
+        }
     }
 
     fn is_wrong(&self, answer: Answer, truth: &Truth) -> bool {
@@ -97,7 +100,7 @@ impl Checker for FalseFailure {
             self.on_program(fact, truth);
         } else if let Observation::Failure(answer) = *observation {
             let Answer { observer, host, number, failed, .. } = answer;
-            let state = match (self.is_wrong(answer, truth), self.is_against_plan(answer)) {
+            let state = match (self.is_wrong(answer, truth), self.is_against_plan(answer, truth)) {
                 (true, _) => "works",
                 (false, true) => "is off as planned",
                 (false, false) => return,
