@@ -16,9 +16,11 @@ def notify(text):
     name = os.environ['NOTIFY_SOCKET'].replace('@', '\\0')
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as it: it.sendto(text.encode(), name)
 feeds = False
+# A line may arrive in pieces. Without a buffer, `select` also sees each line that is not read yet.
+lines = open(0, 'rb', buffering=0)
 while True:
     if select.select([0], [], [], 0.1)[0]:
-        exec(os.read(0, 999) or 'sys.exit()')
+        exec(lines.readline() or 'sys.exit()')
         print('done', flush=True)
     if feeds: notify('WATCHDOG=1')
 ";
