@@ -8,6 +8,8 @@ mod hosts;
 mod limits;
 #[path = "cli/pods.rs"]
 mod pods;
+#[path = "cli/released.rs"]
+mod released;
 #[cfg(feature = "sim")]
 #[path = "cli/simulate.rs"]
 mod simulate;

@@ -23,6 +23,12 @@ fn settings_and_key_of_4bf7314_are_accepted() {
     assert_accepted(key, include_str!("../released/4bf7314/phi.toml"), 31);
 }
 
+#[test]
+fn settings_and_key_of_d2b94f3_are_accepted() {
+    let key = include_str!("../released/d2b94f3/test.key");
+    assert_accepted(key, include_str!("../released/d2b94f3/phi.toml"), 33);
+}
+
 /// Method: switch on each line of the released sample in turn, with the released key.
 fn assert_accepted(text: &str, sample: &str, settings: usize) {
     let dir = tempfile::tempdir().expect("a directory");

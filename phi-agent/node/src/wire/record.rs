@@ -389,11 +389,10 @@ mod tests {
         assert_eq!(Content::decode(&bytes).unwrap().trials, content.trials);
     }
 
-    /// Method: these datagrams were captured between agents of the release.
-    #[test]
-    fn records_of_4bf7314_are_understood() {
+    /// Returns the records in datagrams that were captured between agents of a release.
+    fn captured(lines: &str) -> Vec<Content> {
         let mut contents = Vec::new();
-        for line in include_str!("../../../tests/released/4bf7314/records.txt").lines() {
+        for line in lines.lines() {
             let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
             let datagram: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
             let body = crate::wire::Envelope::parse_any(&datagram).unwrap().body;
@@ -401,6 +400,29 @@ mod tests {
             assert_eq!(packet.encode(), body);
             contents.extend(packet.chunks.iter().map(|it| Content::decode(&it.bytes).unwrap()));
         }
+        contents
+    }
+
+    #[test]
+    fn records_of_d2b94f3_are_understood() {
+        let contents = captured(include_str!("../../../tests/released/d2b94f3/records.txt"));
+        let own = contents.iter().find(|content| content.services.len() == 6).unwrap();
+        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.3.0");
+        assert!(own.is_witness && own.is_reached && own.measures);
+        let [_, _, check, _, repaired, web] = &own.services[..] else { panic!() };
+        assert_eq!((check.failed, check.message.as_str()), (Some(true), "no route"));
+        assert_eq!((repaired.reason, repaired.maintenance_s), (ServiceReason::Maintenance, 3_598));
+        assert_eq!(web.port, NonZeroU16::new(8080));
+        let trial = contents.iter().flat_map(|it| &it.trials).next().unwrap();
+        assert_eq!(trial.host, Outcome::Answers);
+        assert_eq!(trial.outcome(NonZeroU16::new(8081)), Outcome::Lost);
+        let complaint = contents.iter().flat_map(|it| &it.complaints).next().unwrap();
+        assert_eq!((complaint.symptom, complaint.amount), (complaint::Symptom::Gaps, 352));
+    }
+
+    #[test]
+    fn records_of_4bf7314_are_understood() {
+        let contents = captured(include_str!("../../../tests/released/4bf7314/records.txt"));
         let full = contents.iter().find(|content| content.labels.is_some()).unwrap();
         assert_eq!(full.agent.as_ref().unwrap().as_str(), "0.2.0");
         let labels = full.labels.iter().flat_map(Labels::iter);
