@@ -91,12 +91,22 @@ fn a_secondary_address_serves_if_no_other_does() {
     assert_eq!(alarms(&world, 2).len(), 0);
 }
 
-/// Method: each host translates the seed to a random member that has started before it. Datagrams
-/// are lost at random. Then a random host restarts, and in the end all lists must be the truth.
 #[test]
 fn members_behind_a_service_address_are_listed_under_their_own() {
+    assert_listed_under_their_own(0..20);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_members_behind_a_service_address_are_listed_under_their_own() {
+    assert_listed_under_their_own(20..200);
+}
+
+/// Method: each host translates the seed to a random member that has started before it. Datagrams
+/// are lost at random. Then a random host restarts, and in the end all lists must be the truth.
+fn assert_listed_under_their_own(seeds: std::ops::Range<u64>) {
     let mut wrong = Vec::new();
-    for seed in 0..200 {
+    for seed in seeds {
         let (mut world, mut rng) = (new_world(), fastrand::Rng::with_seed(seed));
         world.keys = rng.bool().then(|| ring(&[1]));
         world.loss = Some((rng.u8(..=10), rng.fork()));

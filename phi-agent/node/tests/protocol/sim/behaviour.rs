@@ -15,7 +15,7 @@ use phi_node::proto::Profile;
 use phi_node::sim::{Moment, NAMED, Scenario, run_with_story, safeguard_names};
 
 use super::committed::compare;
-use super::{is_full, sweep};
+use super::{is_full, is_small, sweep};
 
 /// A run and its label in the file.
 struct Case {
@@ -112,14 +112,29 @@ fn digests(cases: &[Case]) -> String {
     })
 }
 
-#[test]
-fn behaviour_is_as_recorded() {
-    let mut cases = cases();
-    if is_full() {
-        return compare("tests/protocol/sim/behaviour.txt", &digests(&cases));
-    }
-    cases.retain(|case| case.scenario.nodes < 100);
+/// The first seed of each small scenario shows most changes of behaviour.
+fn is_quick(case: &Case) -> bool {
+    case.seed == 0 && is_small(&case.scenario) && !case.label.contains(" without ")
+}
+
+fn assert_recorded(is_chosen: fn(&Case) -> bool) {
+    let cases: Vec<_> = cases().into_iter().filter(is_chosen).collect();
     for line in digests(&cases).lines() {
         assert!(include_str!("behaviour.txt").lines().any(|it| it == line), "changed: {line}");
     }
+}
+
+#[test]
+fn behaviour_is_as_recorded() {
+    if is_full() {
+        return compare("tests/protocol/sim/behaviour.txt", &digests(&cases()));
+    }
+    assert_recorded(is_quick);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_behaviour_is_as_recorded() {
+    // With all seeds, the test above covers these cases too.
+    assert_recorded(|case| !is_full() && !is_quick(case) && case.scenario.nodes < 100);
 }

@@ -12,7 +12,8 @@ fn a_host_that_a_split_cuts_from_its_neighbours_is_not_blamed() {
 
 /// `phi simulate --findings` has more seeds, the long row without a fault, and larger clusters.
 #[test]
-fn each_fault_is_named() {
+#[ignore = "long: .ci/run"]
+fn long_each_fault_is_named() {
     for case in GRAY_CASES.iter().filter(|it| it.is_promised && it.name != "healthy") {
         let grade = case.run(12, 0).unwrap();
         assert!(grade.wrong.is_empty(), "{}: {grade:?}", case.name);

@@ -6,7 +6,8 @@ use std::time::Duration;
 use phi_node::proto::Profile;
 use phi_node::sim::{Death, NAMED, Scenario, check_determinism, faults, run, run_with_story};
 
-use super::sweep;
+use super::safeguards::{is_met, row};
+use super::{is_small, sweep};
 
 /// Method: run a seed twice, once more with its story, and then another seed.
 #[test]
@@ -23,11 +24,24 @@ fn the_same_seed_gives_the_same_run() {
     assert_eq!(first.findings.len(), before + 1);
 }
 
-/// Method: run every shipped scenario to its end, and look for its faults.
 #[test]
-fn shipped_scenarios_run() {
+fn small_shipped_scenarios_run() {
+    assert_shipped_scenarios_run(is_small);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_shipped_scenarios_run() {
+    assert_shipped_scenarios_run(|scenario| !is_small(scenario));
+}
+
+/// Method: run each chosen scenario to its end, and look for its faults.
+fn assert_shipped_scenarios_run(is_chosen: fn(&Scenario) -> bool) {
     for named in NAMED {
         let scenario = Scenario::parse(named.name, named.text).expect(named.name);
+        if !is_chosen(&scenario) {
+            continue;
+        }
         let outcome = run(&scenario, 1);
         assert_eq!(outcome.occurred.is_empty(), named.name == "quiet", "{}", named.name);
         let is_calm = outcome.findings.is_empty() && outcome.false_suspects == 0;
@@ -79,17 +93,24 @@ fn a_profile_sets_when_a_death_is_noticed() {
     }
 }
 
-/// Method: let a member lie in every way that the simulator knows, among 8 and among 32 members.
-/// All promises must hold for the others.
 #[test]
-fn a_liar_breaks_no_promise() {
-    for nodes in [8, 32] {
-        let scenario = Scenario::named("lying-member").expect("shipped");
-        let scenario = scenario.resized(Some(nodes), None).expect("legal");
-        for seed in sweep(5) {
-            let outcome = run(&scenario, seed);
-            assert_eq!(outcome.findings, [], "{nodes} members, seed {seed}");
-        }
+fn a_liar_breaks_no_promise_among_8() {
+    assert_a_liar_breaks_no_promise(8);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_liar_breaks_no_promise_among_32() {
+    assert_a_liar_breaks_no_promise(32);
+}
+
+/// Method: let a member lie in every way that the simulator knows. All promises must hold for the
+/// others.
+fn assert_a_liar_breaks_no_promise(nodes: usize) {
+    let scenario = Scenario::named("lying-member").expect("shipped");
+    let scenario = scenario.resized(Some(nodes), None).expect("legal");
+    for seed in sweep(5) {
+        assert_eq!(run(&scenario, seed).findings, [], "seed {seed}");
     }
 }
 
@@ -107,7 +128,8 @@ fn a_broken_promise_is_found() {
 /// Method: change the keys of 32 members in several orders. No member may suspect another one that
 /// is switched on.
 #[test]
-fn keys_change_without_a_suspicion() {
+#[ignore = "long: .ci/run"]
+fn long_keys_change_without_a_suspicion() {
     for name in ["key-rotation", "begin-sealing"] {
         let scenario = Scenario::named(name).expect("shipped");
         for seed in sweep(3) {
@@ -130,7 +152,8 @@ fn sealed_members_keep_all_promises() {
 
 /// Method: 64 members start while the network, or each host, is slow.
 #[test]
-fn a_slow_start_stays_calm() {
+#[ignore = "long: .ci/run"]
+fn long_a_slow_start_stays_calm() {
     for name in ["slow-start", "busy-start"] {
         let outcome = run(&Scenario::named(name).expect("shipped").sealed(), 0);
         assert_eq!((&outcome.findings, outcome.false_downs), (&Vec::new(), 0), "{name}");
@@ -141,11 +164,10 @@ fn a_slow_start_stays_calm() {
 
 /// Method: run the rows about partitions that heal under load, or that leave a way around.
 #[test]
-fn a_partition_ends_without_false_verdicts() {
-    let rows = phi_node::sim::rows().expect("legal");
+#[ignore = "long: .ci/run"]
+fn long_a_partition_ends_without_false_verdicts() {
     for (name, seeds) in [("heal-busy-60", 10), ("two-sites-41", 10), ("two-sites-death-41", 10)] {
-        let row = rows.iter().find(|row| row.name == name).expect("a row of the table");
-        assert!(super::safeguards::is_met(row, sweep(seeds).end), "{name}");
+        assert!(is_met(&row(name), sweep(seeds).end), "{name}");
     }
 }
 

@@ -1,112 +1,164 @@
 //! Goal: every safeguard is needed. Without it, the protocol misses a goal or breaks a promise that
 //! it keeps with all safeguards.
 //!
-//! Method: run a few seeds with all safeguards, and the same seeds without one.
+//! Method: run a few seeds with all safeguards, and the same seeds without one. Each safeguard has
+//! a test of its name, so one failure hides no other.
 
-use phi_node::sim::{Row, Scenario, Summary, rows, run, safeguard_names};
+use phi_node::sim::{Moment, Row, Scenario, State, Summary};
+use phi_node::sim::{rows, run, run_with_story, safeguard_names};
 
-/// Safeguard, the row that misses a goal without it, and the number of seeds. Rare failures need
-/// many.
-const BY_ROW: &[(&str, &str, u64)] = &[
-    ("majority", "calm-loss-30", 1),
-    ("refutation", "pause-5s", 3),
-    ("isolation", "deaf-32", 3),
-    ("declared-stalls", "slow-one-32", 20),
-    ("vouches", "one-way-32", 3),
-    ("refusals", "kill-32", 3),
-    ("suspects-abstain", "partition-32", 5),
-    ("sole-elector-waits", "pair-loss-40", 60),
-    ("random-helpers", "one-way-32", 10),
-    ("indirect-probes", "one-way-32", 3),
-    ("riding", "host-death-32-loss-40", 60),
-    ("sequence", "late-copies-32", 9),
-    ("returned-abstain", "partition-4s", 20),
-    ("turns", "pause-2600ms", 20),
-    ("pause-credit", "starved-3", 2_000),
-    ("own-stalls", "starved-3", 400),
-];
+/// Makes a test for each safeguard. Its function gets the name of the safeguard, and the arguments.
+macro_rules! cases {
+    ($($test:ident: $shows:ident($($argument:expr),*),)*) => {
+        const TESTS: &[&str] = &[$(stringify!($test)),*];
+        $(
+            #[test]
+            #[ignore = "together, they take minutes: .ci/full safeguards"]
+            fn $test() {
+                $shows(&stringify!($test).replace('_', "-"), $($argument),*);
+            }
+        )*
+    };
+}
 
-/// Safeguard, the row that is slower without it, the number of seeds, and how many times slower.
-const BY_TIME: &[(&str, &str, u64, f64)] =
-    &[("hello-pull", "join-61", 9, 8.0), ("flood", "partition-32", 21, 1.02)];
+// The number after a row is that of its seeds. Rare failures need many.
+cases! {
+    majority: meets_goals("calm-loss-30", 1),
+    refutation: meets_goals("pause-5s", 3),
+    isolation: meets_goals("deaf-32", 3),
+    declared_stalls: meets_goals("slow-one-32", 20),
+    vouches: meets_goals("one-way-32", 3),
+    refusals: meets_goals("kill-32", 3),
+    suspects_abstain: meets_goals("partition-32", 5),
+    sole_elector_waits: meets_goals("pair-loss-40", 60),
+    random_helpers: meets_goals("one-way-32", 10),
+    indirect_probes: meets_goals("one-way-32", 3),
+    riding: meets_goals("host-death-32-loss-40", 60),
+    sequence: meets_goals("late-copies-32", 9),
+    returned_abstain: meets_goals("partition-4s", 20),
+    turns: meets_goals("pause-2600ms", 20),
+    hello_pull: saves_time("join-61", 9, 8.0),
+    flood: saves_time("partition-32", 21, 1.02),
+    own_stalls: spares_member_1(STALLS_IN_TURN),
+    pause_credit: spares_member_1(ALL_FROZEN),
+    notices: keeps_accuracy(SLOW_HEAL),
+    outsiders: prevents_finding("false-failure", 40),
+    still_heard: prevents_finding("false-failure", 40),
+    lost_reporter: prevents_finding("false-failure", 40),
+    host_fact: prevents_finding("missed-failure", 200),
+}
 
-/// Safeguard, then the scenario, its members and seeds, and the checker with a finding without it.
-const BY_RANDOM_FAULTS: &[(&str, &str, usize, u64, &str)] = &[
-    ("notices", "handover", 12, 60, "accuracy"),
-    ("outsiders", "services", 12, 40, "false-failure"),
-    ("still-heard", "services", 12, 40, "false-failure"),
-    ("lost-reporter", "services", 12, 40, "false-failure"),
-    ("host-fact", "services", 12, 200, "missed-failure"),
-];
+/// The seeds of each scenario below.
+const SEEDS: u64 = 12;
 
-/// Returns the median of a row's first figure.
-fn median(row: &Row, seeds: u64) -> f64 {
-    let values: Vec<f64> =
-        (0..seeds).filter_map(|seed| row.measure(seed).first().copied().flatten()).collect();
-    Summary::Median.of(&values).expect("runs")
+/// A load that has stalled both observers reaches member 1. It is the first stall there, so the
+/// member has declared none.
+const STALLS_IN_TURN: &str = "
+    title = 'stalls in turn'
+    nodes = 3
+    duration = '45s'
+    fault = [
+        { at = '20s', for = '4s', fault = 'pause', nodes = [0, 2] },
+        { at = '30s', for = '4s', fault = 'pause', nodes = [1] },
+    ]";
+
+/// All three freeze for longer than any patience, and member 1 is the last to run again.
+const ALL_FROZEN: &str = "
+    title = 'all frozen'
+    nodes = 3
+    duration = '45s'
+    fault = [
+        { at = '20s', for = '15s', fault = 'pause', nodes = [0, 2] },
+        { at = '20s', for = '20s', fault = 'pause', nodes = [1] },
+    ]";
+
+/// A partition heals while its verdicts are fresh, and the new route is slow. So the members that
+/// the minority has declared down cannot answer a probe within the usual round trip.
+const SLOW_HEAL: &str = "
+    title = 'slow heal'
+    nodes = 16
+    duration = '24s'
+    fault = [
+        { at = '12s', for = '4s', fault = 'partition', nodes = '0..7' },
+        { at = '16s', fault = 'delay', median = '300ms', sigma = 0.1 },
+    ]";
+
+pub(crate) fn row(name: &str) -> Row {
+    rows().expect("legal").into_iter().find(|row| row.name == name).expect("a row of the table")
 }
 
 /// Returns true if a row meets all its goals.
 pub(crate) fn is_met(row: &Row, seeds: u64) -> bool {
-    let runs: Vec<Vec<Option<f64>>> = (0..seeds).map(|seed| row.measure(seed)).collect();
-    row.goals.iter().enumerate().all(|(column, goal)| {
-        let values: Vec<Option<f64>> =
-            runs.iter().map(|run| run.get(column).copied().flatten()).collect();
-        goal.is_met(&values)
+    // A seed that has not run yet counts with the best value. So the runs can stop at a miss.
+    let mut columns = vec![(0..seeds).map(|_| Some(0.0)).collect::<Vec<_>>(); row.goals.len()];
+    (0..seeds).enumerate().all(|(place, seed)| {
+        row.goals.iter().zip(&mut columns).zip(row.measure(seed)).all(|((goal, values), value)| {
+            *values.get_mut(place).expect("a place for each seed") = value;
+            goal.is_met(values)
+        })
     })
 }
 
-#[test]
-#[ignore = "takes minutes: .ci/full safeguards"]
-fn goals_are_missed_without_a_safeguard() {
-    let rows = rows().expect("legal");
-    std::thread::scope(|scope| {
-        for (safeguard, name, seeds) in BY_ROW {
-            let row = rows.iter().find(|row| row.name == *name).expect("a row of the table");
-            scope.spawn(move || {
-                assert!(is_met(row, *seeds), "{name} with all safeguards");
-                let without = row.clone().without(safeguard).expect("a safeguard");
-                assert!(!is_met(&without, *seeds), "{name} without {safeguard}");
-            });
-        }
+fn meets_goals(safeguard: &str, name: &str, seeds: u64) {
+    assert!(is_met(&row(name), seeds), "{name} misses a goal with all safeguards");
+    let without = row(name).without(safeguard).expect("a safeguard");
+    assert!(!is_met(&without, seeds), "{name} meets its goals without {safeguard}");
+}
+
+/// Without the safeguard, the median of the row's first figure must be so many `times` higher.
+fn saves_time(safeguard: &str, name: &str, seeds: u64, times: f64) {
+    let [with, without] = [row(name), row(name).without(safeguard).expect("known")].map(|row| {
+        let first = |seed| row.measure(seed).first().copied().flatten();
+        Summary::Median.of(&(0..seeds).filter_map(first).collect::<Vec<_>>()).expect("runs")
+    });
+    assert!(without > times * with, "{name}: {with} s with {safeguard}, {without} s without");
+}
+
+/// No run of the scenario may go wrong with the safeguard, and a third or more must without it.
+fn prevents(safeguard: &str, text: &str, goes_wrong: impl Fn(&Scenario, u64) -> bool) {
+    let with = Scenario::parse(safeguard, text).expect("legal");
+    let without = with.clone().without(safeguard).expect("a safeguard");
+    let wrong = |scenario| (0..SEEDS).filter(|seed| goes_wrong(scenario, *seed)).collect();
+    let [with, without]: [Vec<u64>; 2] = [&with, &without].map(wrong);
+    assert!(with.is_empty(), "with {safeguard}, seeds {with:?} go wrong");
+    assert!(3 * without.len() as u64 >= SEEDS, "without {safeguard}, only {without:?} go wrong");
+}
+
+fn spares_member_1(safeguard: &str, text: &str) {
+    prevents(safeguard, text, |scenario, seed| {
+        run_with_story(scenario, seed).1.iter().any(
+            |moment| matches!(moment, Moment::Change(it) if (it.subject, it.state) == (1, State::Down)),
+        )
     });
 }
 
-#[test]
-#[ignore = "takes minutes: .ci/full safeguards"]
-fn rows_take_longer_without_a_safeguard() {
-    let rows = rows().expect("legal");
-    for (safeguard, name, seeds, times) in BY_TIME {
-        let row = rows.iter().find(|row| row.name == *name).expect("a row of the table");
-        let with = median(row, *seeds);
-        let without = median(&row.clone().without(safeguard).expect("a safeguard"), *seeds);
-        assert!(without > times * with, "{name}: {with} s with {safeguard}, {without} s without");
-    }
+fn keeps_accuracy(safeguard: &str, text: &str) {
+    prevents(safeguard, text, |scenario, seed| {
+        run(scenario, seed).findings.iter().any(|it| it.checker == "accuracy")
+    });
 }
 
-/// Method: find the first seed with a finding. With all safeguards, that seed must have none.
-#[test]
-#[ignore = "takes minutes: .ci/full safeguards"]
-fn random_scenarios_have_findings_without_a_safeguard() {
-    for (safeguard, name, nodes, seeds, checker) in BY_RANDOM_FAULTS {
-        let with = Scenario::named(name).expect("shipped");
-        let with = with.resized(Some(*nodes), None).expect("legal");
-        let without = with.clone().without(safeguard).expect("a safeguard");
-        let fires =
-            |seed: &u64| run(&without, *seed).findings.iter().any(|it| it.checker == *checker);
-        let seed = (0..*seeds).find(fires);
-        assert_eq!(run(&with, seed.expect(safeguard)).findings, [], "with {safeguard}");
-    }
+/// Only the random scenario `services` has programs. Finds its first seed in which `checker` fires
+/// without the safeguard. With all safeguards, no checker may fire in that seed.
+fn prevents_finding(safeguard: &str, checker: &str, seeds: u64) {
+    let with = Scenario::named("services").expect("shipped");
+    let without = with.clone().without(safeguard).expect("a safeguard");
+    let fires = |seed: &u64| run(&without, *seed).findings.iter().any(|it| it.checker == checker);
+    let seed = (0..seeds).find(fires).expect("a seed with a finding");
+    assert_eq!(run(&with, seed).findings, [], "seed {seed} with {safeguard}");
 }
 
-/// Goal: no safeguard is missing in the lists above.
+/// Goal: the rules about stalls keep false verdicts rare. The table has too few seeds to show that.
+#[test]
+#[ignore = "takes minutes: .ci/full safeguards"]
+fn starved_members_are_rarely_down() {
+    assert!(is_met(&row("starved-3"), 2_000));
+}
+
 #[test]
 fn every_safeguard_has_a_test() {
-    let names = BY_ROW.iter().map(|(safeguard, ..)| *safeguard);
-    let names = names.chain(BY_TIME.iter().map(|(safeguard, ..)| *safeguard));
-    let mut shown: Vec<&str> =
-        names.chain(BY_RANDOM_FAULTS.iter().map(|(safeguard, ..)| *safeguard)).collect();
-    let mut all: Vec<&str> = safeguard_names().collect();
+    let mut shown: Vec<_> = TESTS.iter().map(|test| test.replace('_', "-")).collect();
+    let mut all: Vec<_> = safeguard_names().collect();
     shown.sort_unstable();
     all.sort_unstable();
     assert_eq!(shown, all);
