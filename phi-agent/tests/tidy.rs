@@ -50,6 +50,11 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace").to_owned()
 }
 
+/// `CARGO_TARGET_DIR` may give the folder any name. Cargo marks those that it creates.
+fn is_build_folder(path: &Path) -> bool {
+    path.ends_with("target") || path.join("CACHEDIR.TAG").exists()
+}
+
 /// Returns all Rust files below `dir`, with their text.
 fn sources(dir: &Path) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
@@ -58,7 +63,7 @@ fn sources(dir: &Path) -> Vec<(PathBuf, String)> {
         for entry in fs::read_dir(&dir).expect("readable").map(|entry| entry.expect("readable")) {
             let path = entry.path();
             let name = entry.file_name();
-            let is_foreign = name == "target" || name == "node_modules";
+            let is_foreign = name == "node_modules" || is_build_folder(&path);
             if path.is_dir() && !is_foreign && !name.to_string_lossy().starts_with('.') {
                 dirs.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
