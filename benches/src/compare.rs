@@ -6,17 +6,14 @@ use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::{Context as _, Result};
-use phi_bench::results::{At, Detector, Estimate, RATES, Results, Shipped, Taken, WhatIf};
+use phi_bench::results::{At, Detector, Estimate, Results, Shipped, Taken, WhatIf};
 use rayon::prelude::*;
 
 use crate::detectors::Entry;
-use crate::networks::Set;
+use crate::networks::{ANY_RATE, Set, Weights};
 use crate::output::six_digits;
 use crate::sweep::Sweep;
 use crate::whatif;
-
-/// A set of recordings is too short for a rate if it would allow fewer false alarms.
-const ALARMS_MIN: f64 = 8.0;
 
 /// How often networks are drawn for an interval, and the seed for that.
 const DRAWS: usize = 1_000;
@@ -43,51 +40,43 @@ pub(crate) fn compare(entries: &[Entry], known: &Set, elsewhere: &Set) -> Result
     });
     let pairs = pairs.collect::<Result<Vec<_>>>()?;
     let constant = pairs.first().context("there is no detector to compare with")?;
-    let draws = [known, elsewhere].map(|set| draws(set.networks.len()));
-    let detector = |(entry, pair): (&Entry, &Pair<'_>)| pair.detector(entry, constant, &draws);
-    let mut results = Results {
+    let detector = |(entry, pair): (&Entry, &Pair<'_>)| pair.detector(entry, constant);
+    Ok(Results {
         known: known.recordings(),
         elsewhere: elsewhere.recordings(),
         detectors: entries.iter().zip(&pairs).map(detector).collect(),
         whatif: None,
-    };
-    let courses = known.courses.iter().chain(&elsewhere.courses);
-    let alarms = courses.filter_map(whatif::false_alarms_after_a_quarter);
-    let alarms: Vec<u64> = alarms.collect::<Result<_>>()?;
-    results.whatif = alarms.iter().max().map(|most| WhatIf {
-        recordings: alarms.len() as u64,
-        mean: six_digits(alarms.iter().sum::<u64>() as f64 / alarms.len() as f64),
-        most: *most,
-    });
-    Ok(results)
+    })
 }
 
-/// Returns the rates that these recordings are long enough for.
-pub(crate) fn rates(set: &Set) -> impl Iterator<Item = f64> {
-    let heartbeats = set.heartbeats() as f64;
-    RATES.into_iter().filter(move |rate| rate * heartbeats >= ALARMS_MIN)
+/// Tests the advice of `whatif` on all recordings that are long enough.
+pub(crate) fn promises(sets: [&Set; 2]) -> Option<WhatIf> {
+    let courses = sets.into_iter().flat_map(|set| &set.courses);
+    let (own, plain): (Vec<u64>, Vec<u64>) =
+        courses.filter_map(whatif::false_alarms_after_a_quarter).map(<(u64, u64)>::from).unzip();
+    let mean = |alarms: &[u64]| six_digits(alarms.iter().sum::<u64>() as f64 / alarms.len() as f64);
+    Some(WhatIf {
+        recordings: own.len() as u64,
+        mean: mean(&own),
+        most: *own.iter().max()?,
+        plain_mean: mean(&plain),
+        plain_most: *plain.iter().max()?,
+    })
 }
 
 impl<'a> Pair<'a> {
     fn measure(entry: &'a Entry, known: &'a Set, elsewhere: &'a Set) -> Result<Self> {
-        let mut pair = Self {
-            known: Sweep::new(entry, known)?,
-            elsewhere: Sweep::new(entry, elsewhere)?,
-            chosen: Vec::new(),
-            chosen_elsewhere: Vec::new(),
-        };
-        pair.chosen = chosen(&mut pair.known, known)?;
-        pair.chosen_elsewhere = chosen(&mut pair.elsewhere, elsewhere)?;
-        let thresholds: Vec<f64> = pair.chosen.iter().map(|(_, threshold)| *threshold).collect();
-        pair.elsewhere.add(&thresholds)?;
-        pair.known.add(&entry.shipped.into_iter().collect::<Vec<_>>())?;
-        Ok(pair)
+        let (mut known, mut elsewhere) = (Sweep::new(entry, known)?, Sweep::new(entry, elsewhere)?);
+        let (chosen, chosen_elsewhere) = (known.thresholds()?, elsewhere.thresholds()?);
+        elsewhere.add(&chosen.iter().map(|(_, threshold)| *threshold).collect::<Vec<_>>())?;
+        known.add(entry.shipped.as_slice())?;
+        Ok(Self { known, elsewhere, chosen, chosen_elsewhere })
     }
 
-    fn detector(&self, entry: &Entry, constant: &Self, draws: &[Vec<Vec<usize>>; 2]) -> Detector {
-        let [of_known, of_elsewhere] = draws;
+    fn detector(&self, entry: &Entry, constant: &Self) -> Detector {
+        let all = self.known.set.weights(ANY_RATE);
         let shipped = |threshold| {
-            let cell = self.known.at(threshold)?;
+            let cell = self.known.at(threshold, &all)?;
             Some(Shipped {
                 threshold,
                 rate: six_digits(cell.rate),
@@ -96,14 +85,17 @@ impl<'a> Pair<'a> {
             })
         };
         let place = |threshold: &f64| {
-            let cell = self.known.at(*threshold)?;
+            let cell = self.known.at(*threshold, &all)?;
             Some([*threshold, cell.periods, cell.rate].map(six_digits))
         };
-        let taken = |(rate, threshold): &(f64, f64)| {
-            let times = |rate_there: f64| rate_there / rate;
-            let value = times(self.elsewhere.at(*threshold)?.rate);
-            let drawn = |draw: &Vec<usize>| self.elsewhere.rate(*threshold, draw).map(times);
-            Some(Taken { rate: *rate, times: estimate(value, of_elsewhere.iter().map(drawn)) })
+        let taken = |&(rate, threshold): &(f64, f64)| {
+            let weights = self.elsewhere.set.weights(rate);
+            let times =
+                |weights: &Weights| Some(self.elsewhere.at(threshold, weights)?.rate / rate);
+            let drawn = |draw: Vec<usize>| {
+                times(&draw.iter().filter_map(|place| weights.get(*place)).cloned().collect())
+            };
+            Some(Taken { rate, times: estimate(times(&weights)?, draws(weights.len()).map(drawn)) })
         };
         let is_judged = |(rate, _): &&(f64, f64)| {
             constant.chosen_elsewhere.iter().any(|(other, _)| other == rate)
@@ -113,13 +105,12 @@ impl<'a> Pair<'a> {
             title: entry.title.clone(),
             source: entry.source.clone(),
             known_as: entry.known_as.clone(),
-            known: at(&self.known, &self.chosen, &constant.known, &constant.chosen, of_known),
+            known: at(&self.known, &self.chosen, &constant.known, &constant.chosen),
             elsewhere: at(
                 &self.elsewhere,
                 &self.chosen_elsewhere,
                 &constant.elsewhere,
                 &constant.chosen_elsewhere,
-                of_elsewhere,
             ),
             taken: self.chosen.iter().filter(is_judged).filter_map(taken).collect(),
             shipped: entry.shipped.and_then(shipped),
@@ -128,37 +119,30 @@ impl<'a> Pair<'a> {
     }
 }
 
-/// Returns each rate of a set with the threshold for it, if there is one.
-fn chosen(sweep: &mut Sweep<'_>, set: &Set) -> Result<Vec<(f64, f64)>> {
-    let mut chosen = Vec::new();
-    for rate in rates(set) {
-        chosen.extend(sweep.threshold(rate)?.map(|threshold| (rate, threshold)));
-    }
-    Ok(chosen)
-}
-
 /// Returns the results at each chosen threshold, compared with the fixed timeout.
 fn at(
     own: &Sweep<'_>,
     chosen: &[(f64, f64)],
     constant: &Sweep<'_>,
     chosen_constant: &[(f64, f64)],
-    draws: &[Vec<usize>],
 ) -> Vec<At> {
     let at = |&(rate, threshold): &(f64, f64)| {
-        let cell = own.at(threshold)?;
+        let weights = own.set.weights(rate);
+        let cell = own.at(threshold, &weights)?;
         let (_, base) = chosen_constant.iter().find(|(other, _)| *other == rate)?;
+        let [curve, base_curve] = [own, constant].map(|sweep| sweep.curve(&weights));
         let drawn =
-            |draw: &Vec<usize>| Some(own.periods(rate, draw)? / constant.periods(rate, draw)?);
+            |draw: Vec<usize>| Some(curve.periods(rate, &draw)? / base_curve.periods(rate, &draw)?);
         Some(At {
             rate,
             threshold: six_digits(threshold),
             periods: six_digits(cell.periods),
             periods_p99: six_digits(cell.periods_p99),
             over_constant: estimate(
-                cell.periods / constant.at(*base)?.periods,
-                draws.iter().map(drawn),
+                cell.periods / constant.at(*base, &weights)?.periods,
+                draws(weights.len()).map(drawn),
             ),
+            outages_missed: cell.outages_missed,
         })
     };
     chosen.iter().filter_map(at).collect()
@@ -166,12 +150,10 @@ fn at(
 
 /// Draws as many networks as there are, at random and with replacement. Each detector is judged on
 /// the same draws.
-fn draws(networks: usize) -> Vec<Vec<usize>> {
-    if networks < 2 {
-        return Vec::new();
-    }
-    let mut random = fastrand::Rng::with_seed(SEED);
-    (0..DRAWS).map(|_| (0..networks).map(|_| random.usize(..networks)).collect()).collect()
+fn draws(networks: usize) -> impl Iterator<Item = Vec<usize>> {
+    let (mut random, count) =
+        (fastrand::Rng::with_seed(SEED), if networks < 2 { 0 } else { DRAWS });
+    (0..count).map(move |_| (0..networks).map(|_| random.usize(..networks)).collect())
 }
 
 /// Returns a figure with the interval that holds 95 % of the `drawn` ones. There is no interval if
@@ -189,6 +171,7 @@ fn estimate(value: f64, drawn: impl Iterator<Item = Option<f64>>) -> Estimate {
 mod tests {
     use super::*;
     use crate::detectors::all;
+    use crate::recording::{Arrival, Trace};
     use crate::worlds::World;
 
     fn set(names: &[&str]) -> Set {
@@ -217,6 +200,61 @@ mod tests {
         assert!(low <= 1.01 * value && value <= 1.01 * high && low < high, "{low} {value} {high}");
         assert_eq!(akka.shipped.as_ref().map(|shipped| shipped.threshold), Some(8.0));
         assert_eq!(constant.line.len(), entries[0].thresholds.len());
+    }
+
+    /// Goal: a short and erratic recording changes no figure, neither as a network of its own nor
+    /// within another one. Without the rule for short recordings, it would set all thresholds.
+    #[test]
+    fn a_short_recording_decides_nothing() {
+        let mut entries: Vec<Entry> = all().into_iter().take(2).collect();
+        entries[1].thresholds = vec![1.0, 2.0, 3.0, 4.0, 6.0]; // the search refines them
+        for seed in 0..6 {
+            let mut random = fastrand::Rng::with_seed(seed);
+            let mut world = |(world, name): (&str, &str)| {
+                let world = World::parse(&format!("{world}:{seed}")).expect("known");
+                Trace { name: name.to_owned(), ..world.trace_of(random.u64(4_000..5_000)) }
+            };
+            let long = [("gamma", "a_a_1"), ("loss", "b_b_1"), ("normal", "c_c_1")].map(&mut world);
+            let long = &long[..=seed as usize % 3];
+            // 36 s, with 360 to 3,600 heartbeats. A stall follows one in 25.
+            let beats = random.u64(360..3_600);
+            let period = 36_000_000_000 / beats;
+            let arrivals = (0..beats).filter(|it| it % 50 < 25).map(|sequence| Arrival {
+                sequence,
+                at: phi_core::Timestamp::from_nanos(sequence * period),
+            });
+            let short = Trace {
+                name: if seed < 3 { "d_d_1" } else { "a_a_2" }.to_owned(),
+                kind: String::new(),
+                period: phi_core::model::Nanos::new(period),
+                arrivals: arrivals.collect(),
+            };
+            let [without, with] = [long.to_vec(), [long, &[short]].concat()].map(|traces| {
+                let set = Set::of(traces).expect("legal");
+                compare(&entries, &set, &Set::default()).expect("legal")
+            });
+            assert_eq!(with.known.last().expect("the short one").rarest_rate, None);
+            for (with, without) in with.detectors.iter().zip(&without.detectors) {
+                assert!(!with.known.is_empty());
+                assert_eq!((&with.known, &with.line), (&without.known, &without.line), "{seed}");
+            }
+        }
+    }
+
+    /// Goal: a recording counts only for rates that allow it one false alarm, and a network has its
+    /// full weight only if it is allowed eight.
+    #[test]
+    fn few_heartbeats_have_little_weight_at_rare_rates() {
+        let world = |(name, beats): (&str, u64)| Trace {
+            name: name.to_owned(),
+            ..World::parse("normal").expect("known").trace_of(beats + 50)
+        };
+        let set = [("a_a_1", 12_000), ("a_a_2", 4_000), ("b_b", 2_000)].map(world);
+        let set = Set::of(set.into()).expect("legal");
+        assert_eq!(set.weights(1e-2), [vec![(0, 0.75), (1, 0.25)], vec![(2, 1.0)]]);
+        assert_eq!(set.weights(1e-3), [vec![(0, 0.75), (1, 0.25)], vec![(2, 0.25)]]);
+        assert_eq!(set.weights(1e-4), [vec![(0, 0.15)]]);
+        assert_eq!(set.rates().collect::<Vec<_>>(), [1e-2, 1e-3]);
     }
 
     /// Goal: an interval leaves out 2.5 % of the draws on each side. It is missing if too many

@@ -47,6 +47,20 @@ pub(crate) trait Running {
     fn timeout_at(&mut self, threshold: f64) -> Nanos;
 }
 
+/// A detector with a shortest and a longest timeout.
+pub(crate) struct Limited(pub(crate) Box<dyn Running>, pub(crate) [Nanos; 2]);
+
+impl Running for Limited {
+    fn on_heartbeat(&mut self, arrival: Arrival, after_suspicion: bool) {
+        self.0.on_heartbeat(arrival, after_suspicion);
+    }
+
+    fn timeout_at(&mut self, threshold: f64) -> Nanos {
+        let [shortest, longest] = self.1;
+        self.0.timeout_at(threshold).min(longest).max(shortest)
+    }
+}
+
 impl<D: ThresholdDetector> Running for D {
     fn on_heartbeat(&mut self, arrival: Arrival, after_suspicion: bool) {
         if after_suspicion {

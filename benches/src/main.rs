@@ -1,12 +1,14 @@
 //! `phi-bench`: compares failure detectors by detection time and false alarms.
 
 mod compare;
+mod course;
 mod detector;
 mod detectors;
 mod exec;
 mod longest;
 mod measure;
 mod networks;
+mod outages;
 mod output;
 mod recording;
 mod replay;

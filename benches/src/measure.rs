@@ -3,131 +3,24 @@
 //!
 //! [`sweep`](crate::sweep) chooses the thresholds.
 
-use anyhow::{Result, ensure};
-#[cfg(test)]
-use phi_core::Timestamp;
+use anyhow::Result;
 use phi_core::model::Nanos;
 
+use crate::course::{Course, Step};
 use crate::detector::Running;
 use crate::detectors::Entry;
 use crate::longest::Longest;
-use crate::recording::{Arrival, Trace};
-use crate::schedule::delays_ns;
-
-/// The detector learns from this many heartbeats at the start of a recording, but they are not
-/// scored.
-const WARM_UP_BEATS: u64 = 50;
 
 /// The least number of arrivals in the sample of [`sampled`].
 const SAMPLE: usize = 10_000;
-
-/// A recording that is ready to be replayed.
-#[derive(Clone)]
-pub(crate) struct Course {
-    pub(crate) trace: Trace,
-    /// How late each arrival is, compared with the sender's schedule (ns).
-    pub(crate) delays_ns: Vec<f64>,
-    /// The number of scored heartbeats that were sent, even if they were lost.
-    pub(crate) beats: u64,
-    /// The number of scored silences between two arrivals. Those are the silences after a scored
-    /// heartbeat.
-    pub(crate) gaps: u64,
-}
-
-/// One arrival and the silence after it.
-#[derive(Clone, Copy)]
-pub(crate) struct Step {
-    pub(crate) arrival: Arrival,
-    pub(crate) delay_ns: f64,
-    /// The silence after it. `None` for the last arrival.
-    pub(crate) gap: Option<Nanos>,
-    /// The scored heartbeats for which this is the last arrival if the sender crashes just after
-    /// sending them. They start with this arrival's number, or with the first scored one, and end
-    /// before the next arrival's number.
-    pub(crate) crashes: (u64, u64),
-}
-
-impl Step {
-    /// Returns whether the silence after it is scored.
-    pub(crate) const fn is_scored(&self) -> bool {
-        self.gap.is_some() && self.arrival.sequence >= WARM_UP_BEATS
-    }
-}
-
-impl Course {
-    /// # Errors
-    ///
-    /// When the recording is too short to be scored.
-    pub(crate) fn new(trace: Trace) -> Result<Self> {
-        let ends = trace.arrivals.first().zip(trace.arrivals.last());
-        ensure!(
-            ends.is_some_and(|(first, last)| first.at < last.at),
-            "{}: all heartbeats arrived at the same time",
-            trace.name
-        );
-        let beats = scored_beats(&trace);
-        let mut course = Self { delays_ns: delays_ns(&trace), trace, beats, gaps: 0 };
-        course.gaps = course.steps().filter(Step::is_scored).count() as u64;
-        ensure!(
-            course.gaps > 0,
-            "{}: too short: the first {WARM_UP_BEATS} heartbeats are not scored. Record more",
-            course.trace.name
-        );
-        Ok(course)
-    }
-
-    /// Returns all arrivals in order, even those that are not scored.
-    pub(crate) fn steps(&self) -> impl Iterator<Item = Step> + '_ {
-        let arrivals = &self.trace.arrivals;
-        let nexts = arrivals.iter().skip(1).map(Some).chain([None]);
-        arrivals.iter().zip(nexts).zip(&self.delays_ns).map(|((arrival, next), &delay_ns)| Step {
-            arrival: *arrival,
-            delay_ns,
-            gap: next.map(|next| next.at.saturating_since(arrival.at)),
-            crashes: (
-                arrival.sequence.max(WARM_UP_BEATS),
-                next.map_or(arrival.sequence + 1, |next| next.sequence),
-            ),
-        })
-    }
-
-    /// Returns the time from a crash just after heartbeat `sequence` was sent until the suspicion,
-    /// which begins `timeout` after the arrival of `step` (ns).
-    pub(crate) fn detection_ns(&self, step: &Step, sequence: u64, timeout: Nanos) -> f64 {
-        let since = (sequence - step.arrival.sequence) as f64 * self.trace.period.get() as f64;
-        (timeout.get() as f64 + step.delay_ns - since).max(0.0)
-    }
-}
-
-#[cfg(test)]
-impl Course {
-    /// Returns the first `beats` heartbeats of a synthetic world.
-    pub(crate) fn of_world(name: &str, beats: u64) -> Self {
-        let world = crate::worlds::World::parse(name).expect("known");
-        Self::new(world.trace_of(beats)).expect("long enough")
-    }
-
-    /// Returns a heartbeat every 10 ns, numbered from 0 to 149, without those in `lost`.
-    pub(crate) fn every_10_ns(lost: &[u64]) -> Self {
-        let arrivals = (0..150)
-            .filter(|sequence| !lost.contains(sequence))
-            .map(|sequence| Arrival { sequence, at: Timestamp::from_nanos(sequence * 10) })
-            .collect();
-        let (name, kind) = ("t".into(), String::new());
-        Self::new(Trace { name, kind, period: Nanos::new(10), arrivals }).expect("long enough")
-    }
-}
-
-/// Returns the number of scored heartbeats of a recording.
-fn scored_beats(trace: &Trace) -> u64 {
-    trace.arrivals.last().map_or(0, |last| (last.sequence + 1).saturating_sub(WARM_UP_BEATS))
-}
 
 /// The results of a detector at one threshold.
 #[derive(Clone, Debug)]
 pub(crate) struct Measured {
     /// The number of silences that were longer than the timeout although the sender was alive.
     pub(crate) false_alarms: u64,
+    /// The number of outages that ended before the timeout. [`sampled`] does not count them.
+    pub(crate) outages_missed: u64,
     /// `T_D`, the time from a crash to the suspicion (ns). There is one crash after each heartbeat.
     pub(crate) detection_mean_ns: f64,
     pub(crate) detection_p99_ns: f64,
@@ -202,7 +95,7 @@ pub(crate) fn false_alarms(entry: &Entry, course: &Course, thresholds: &[f64]) -
 ///
 /// Timeouts never fall as thresholds rise, and most silences exceed only the lowest few.
 fn count_exceeded(detector: &mut dyn Running, step: &Step, thresholds: &[f64]) -> usize {
-    let mut is_exceeded = |threshold: &f64| step.gap > Some(detector.timeout_at(*threshold));
+    let mut is_exceeded = |threshold: &f64| step.exceeds(detector.timeout_at(*threshold));
     let (mut low, mut high) = (0, 0);
     while thresholds.get(high).is_some_and(&mut is_exceeded) {
         (low, high) = (high + 1, (high + 5).min(thresholds.len()));
@@ -236,7 +129,8 @@ fn replay(entry: &Entry, course: &Course, mut tallies: Vec<Tally>) -> Result<Vec
         detector.on_heartbeat(step.arrival, suspects && entry.learns_from_verdicts);
         for tally in &mut tallies {
             let timeout = detector.timeout_at(tally.threshold);
-            suspects = step.gap.is_some_and(|gap| gap > timeout);
+            suspects = step.exceeds(timeout);
+            tally.outages_missed += u64::from(step.is_missed(timeout));
             tally.false_alarms += u64::from(suspects && step.is_scored());
             tally.on_crashes(course, &step, timeout);
         }
@@ -248,6 +142,7 @@ fn replay(entry: &Entry, course: &Course, mut tallies: Vec<Tally>) -> Result<Vec
 struct Tally {
     threshold: f64,
     false_alarms: u64,
+    outages_missed: u64,
     crashes: u64,
     detection_sum_ns: f64,
     detection_longest: Option<Longest>,
@@ -258,6 +153,7 @@ impl Tally {
         Self {
             threshold,
             false_alarms: 0,
+            outages_missed: 0,
             crashes: course.beats,
             detection_sum_ns: 0.0,
             detection_longest: with_p99.then(|| Longest::percent(course.beats)),
@@ -281,6 +177,7 @@ impl Tally {
     fn close(self) -> Measured {
         Measured {
             false_alarms: self.false_alarms,
+            outages_missed: self.outages_missed,
             detection_mean_ns: self.detection_sum_ns / self.crashes.max(1) as f64,
             detection_p99_ns: self.detection_longest.map_or(f64::NAN, |longest| longest.least()),
         }
@@ -289,8 +186,13 @@ impl Tally {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use phi_core::Timestamp;
+
     use super::*;
     use crate::detectors::all;
+    use crate::recording::{Arrival, Trace};
 
     fn by_name(name: &str) -> Entry {
         all().into_iter().find(|entry| entry.name == name).expect("on the list")
@@ -307,7 +209,7 @@ mod tests {
     fn false_alarms_and_detection_times_match_a_manual_count() {
         let course = Course::every_10_ns(&[20, 70, 80, 81]);
         let point = measured(&course, 2.5);
-        assert_eq!((course.beats, course.gaps), (100, 96));
+        assert_eq!((course.beats, course.steps().filter(Step::is_scored).count()), (100, 96));
         assert_eq!(point.false_alarms, 1, "only 79 to 82 is longer; 20 is warm-up");
         let seen = (97.0 * 25.0 + 2.0 * 15.0 + 5.0) / 100.0;
         assert!((point.detection_mean_ns - seen).abs() < 1e-9, "{point:?}");
@@ -340,6 +242,31 @@ mod tests {
         // The measured time leaves out the travel time of the fastest heartbeats.
         assert!((periods / (delta + 1.0) - 1.0).abs() < 0.02, "{periods}");
     }
+
+    /// Goal: an outage is no false alarm and holds no crash, whether its heartbeats are lost or
+    /// wait in a queue. A timeout that outlasts it has missed it.
+    #[test]
+    fn an_outage_is_a_real_failure() {
+        for seed in 0..40 {
+            let mut random = fastrand::Rng::with_seed(seed);
+            let (start, length, is_queued) =
+                (random.u64(55..90), random.u64(11..50), random.bool());
+            let inside: Vec<u64> = (start..start + length).collect();
+            let mut trace = Course::every_10_ns(if is_queued { &[] } else { &inside }).trace;
+            for arrival in trace.arrivals.iter_mut().filter(|it| inside.contains(&it.sequence)) {
+                arrival.at = Timestamp::from_nanos((start + length) * 10);
+            }
+            let course = Course::new(trace.clone(), Duration::from_nanos(100)).expect("legal");
+            assert_eq!((course.beats, course.outages().count()), (100 - length, 1), "{seed}");
+            let [quick, slow] = [2.0, length as f64 + 1.0].map(|it| measured(&course, it));
+            assert_eq!((quick.false_alarms, quick.outages_missed), (0, 0), "{seed}");
+            assert_eq!((quick.detection_mean_ns, quick.detection_p99_ns), (20.0, 20.0), "{seed}");
+            assert_eq!(slow.outages_missed, 1, "{seed}");
+            let without_rule = Course::new(trace, Duration::MAX).expect("legal");
+            assert_eq!(measured(&without_rule, 2.0).false_alarms, 1, "{seed}");
+        }
+    }
+
     /// Goal: a recording in which no time passes is rejected, because rates per second would be
     /// undefined.
     #[test]
@@ -347,7 +274,7 @@ mod tests {
         let arrivals = (0..150).map(|sequence| Arrival { sequence, at: Timestamp::from_nanos(7) });
         let (name, kind) = ("t".into(), String::new());
         let trace = Trace { name, kind, period: Nanos::new(10), arrivals: arrivals.collect() };
-        let error = Course::new(trace).map(|_| ()).expect_err("must be refused");
+        let error = Course::new(trace, Duration::MAX).map(|_| ()).expect_err("must be refused");
         assert!(
             error.to_string().contains("t: all heartbeats arrived at the same time"),
             "{error}"

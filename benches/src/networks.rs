@@ -1,13 +1,23 @@
 //! Recordings that are compared together, by kind of network.
 //!
 //! All kinds have the same weight, even if some have more recordings. If there is only one kind,
-//! its networks have the same weight.
+//! its networks have the same weight. Short recordings have little weight or none, so that they
+//! cannot decide a result.
 
 use anyhow::{Result, bail};
-use phi_bench::results::Recording;
+use phi_bench::results::{RATES, Recording};
 
-use crate::measure::Course;
+use crate::course::Course;
 use crate::recording::Trace;
+
+/// Recordings are long enough for a rate if they allow this many false alarms.
+pub(crate) const ALARMS_MIN: f64 = 8.0;
+
+/// A recording or a network is short if it lasts less than this share of the median one.
+const SHORT: f64 = 0.1;
+
+/// The rate for results that are not about one rate. No recording has too few heartbeats for it.
+pub(crate) const ANY_RATE: f64 = 1.0;
 
 /// Recordings whose names start with the network, followed by several other parts.
 const KNOWN: [&str; 2] = ["cicv5g", "starlink"];
@@ -33,6 +43,9 @@ const VIRTUAL: &str = "virtual link with faults";
 /// A name, and the places of its recordings in [`Set::courses`].
 pub(crate) type Group = (String, Vec<usize>);
 
+/// For each network that counts, the places of its recordings that count, with their weights.
+pub(crate) type Weights = Vec<Vec<(usize, f64)>>;
+
 /// Recordings that are compared together.
 #[derive(Default)]
 pub(crate) struct Set {
@@ -40,6 +53,8 @@ pub(crate) struct Set {
     pub(crate) kinds: Vec<Group>,
     /// The groups that have the same weight: the kinds, or the networks of a single kind.
     pub(crate) networks: Vec<Group>,
+    /// The length of each recording (s).
+    lengths_s: Vec<f64>,
 }
 
 impl Set {
@@ -47,16 +62,18 @@ impl Set {
     ///
     /// # Errors
     ///
-    /// When a recording is too short, or when two recordings have the same name.
-    pub(crate) fn of(traces: Vec<Trace>) -> Result<Self> {
+    /// When two recordings have the same name.
+    pub(crate) fn new(courses: Vec<Course>) -> Result<Self> {
         let mut set = Self::default();
-        for trace in traces {
+        for course in courses {
+            let trace = &course.trace;
             if set.courses.iter().any(|other| other.trace.name == trace.name) {
                 bail!("two recordings have the name `{}`: give each its own `# name:`", trace.name);
             }
-            add(&mut set.kinds, kind(&trace), set.courses.len());
+            add(&mut set.kinds, kind(trace), set.courses.len());
             add(&mut set.networks, network(&trace.name), set.courses.len());
-            set.courses.push(Course::new(trace)?);
+            set.lengths_s.push(course.length_s());
+            set.courses.push(course);
         }
         if set.kinds.len() > 1 {
             set.networks.clone_from(&set.kinds);
@@ -64,20 +81,62 @@ impl Set {
         Ok(set)
     }
 
-    /// Returns the recordings of one group, all with the same weight.
-    pub(crate) fn part(&self, (name, places): &Group) -> Self {
-        let courses = places.iter().filter_map(|place| self.courses.get(*place)).cloned().collect();
-        let kinds = vec![(name.clone(), (0..places.len()).collect())];
-        Self { courses, networks: kinds.clone(), kinds }
+    /// Groups recordings with the default of `--outage`.
+    #[cfg(test)]
+    pub(crate) fn of(traces: Vec<Trace>) -> Result<Self> {
+        let courses = traces.into_iter().map(|trace| Course::new(trace, crate::outages::OUTAGE));
+        Self::new(courses.collect::<Result<_>>()?)
     }
 
-    /// Returns the number of scored heartbeats.
-    pub(crate) fn heartbeats(&self) -> u64 {
-        self.courses.iter().map(|course| course.beats).sum()
+    /// Returns the recordings of one group, as one network.
+    pub(crate) fn part(&self, (name, places): &Group) -> Self {
+        let courses: Vec<Course> =
+            places.iter().filter_map(|place| self.courses.get(*place)).cloned().collect();
+        let kinds = vec![(name.clone(), (0..places.len()).collect())];
+        let lengths_s = courses.iter().map(Course::length_s).collect();
+        Self { courses, networks: kinds.clone(), kinds, lengths_s }
+    }
+
+    /// Returns what counts at a rate of false alarms.
+    ///
+    /// Networks that are short among the networks are left out, and so are recordings that are
+    /// short within their network. A low weight would not do: one bad minute can have more long
+    /// silences than a rare rate allows in a day.
+    ///
+    /// # Formula
+    ///
+    /// ```text
+    /// w = n / max(N, 8 / rate), if n·rate ≥ 1
+    /// where n is the number of heartbeats in the recording, N that in all that count in its network
+    /// ```
+    pub(crate) fn weights(&self, rate: f64) -> Weights {
+        let length_s = |place: &usize| self.lengths_s.get(*place).copied().unwrap_or_default();
+        let networks = without_short(&self.networks, |(_, all)| all.iter().map(length_s).sum());
+        let weigh = |(_, places): &Group| {
+            let beats = without_short(places, length_s).map(|place| (*place, self.beats(*place)));
+            let counted: Vec<_> = beats.filter(|(_, beats)| beats * rate >= 1.0).collect();
+            let all = counted.iter().map(|(_, beats)| beats).sum::<f64>().max(ALARMS_MIN / rate);
+            counted.into_iter().map(|(place, beats)| (place, beats / all)).collect::<Vec<_>>()
+        };
+        networks.map(weigh).filter(|network| !network.is_empty()).collect()
+    }
+
+    /// Returns the rates that the recordings are long enough for.
+    pub(crate) fn rates(&self) -> impl Iterator<Item = f64> {
+        RATES.into_iter().filter(|rate| {
+            let counted = self.weights(*rate).into_iter().flatten();
+            rate * counted.map(|(place, _)| self.beats(place)).sum::<f64>() >= ALARMS_MIN
+        })
+    }
+
+    fn beats(&self, place: usize) -> f64 {
+        self.courses.get(place).map_or(0.0, |course| course.beats as f64)
     }
 
     pub(crate) fn recordings(&self) -> Vec<Recording> {
-        let recording = |course: &Course| Recording {
+        let counted = |rate| (rate, self.weights(rate).concat());
+        let counted: Vec<_> = [ANY_RATE].into_iter().chain(RATES).map(counted).collect();
+        let recording = |(place, course): (usize, &Course)| Recording {
             name: course.trace.name.clone(),
             kind: course.trace.kind.clone(),
             network: if self.kinds.len() > 1 {
@@ -88,9 +147,22 @@ impl Set {
             .to_owned(),
             period_s: course.trace.period.get() as f64 / 1e9,
             heartbeats: course.beats,
+            outages: course.outages().count() as u64,
+            rarest_rate: counted
+                .iter()
+                .rfind(|(_, weights)| weights.iter().any(|(other, _)| *other == place))
+                .map(|(rate, _)| *rate),
         };
-        self.courses.iter().map(recording).collect()
+        self.courses.iter().enumerate().map(recording).collect()
     }
+}
+
+fn without_short<T>(all: &[T], length_s: impl Fn(&T) -> f64) -> impl Iterator<Item = &T> {
+    let mut lengths: Vec<f64> = all.iter().map(&length_s).collect();
+    lengths.sort_by(f64::total_cmp);
+    // Of two in the middle it is the longer one, so that one of only two can be short.
+    let median = lengths.get(lengths.len() / 2).copied().unwrap_or_default();
+    all.iter().filter(move |it| length_s(it) >= SHORT * median)
 }
 
 /// Returns whether phi was tuned on this kind, if it is a published one.

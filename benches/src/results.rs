@@ -32,8 +32,7 @@ pub struct Defaults {
     pub by_age: Vec<[f64; 2]>,
 }
 
-/// What defaults cost on a set of recordings. All kinds of network have the same weight, and so
-/// have the recordings of a kind.
+/// What defaults cost on a set of recordings. All kinds of network have the same weight.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cost {
     /// The mean timeout of a recording (periods): mean and median over the recordings.
@@ -42,6 +41,9 @@ pub struct Cost {
     pub periods_median: f64,
     /// False alarms per heartbeat that arrived.
     pub rate: f64,
+    /// The number of outages that ended before the timeout, in all recordings.
+    #[serde(default)]
+    pub outages_missed: u64,
 }
 
 /// One comparison. The same recordings give the same numbers on one target.
@@ -69,8 +71,14 @@ pub struct Recording {
     /// The nominal time between two heartbeats (s).
     pub period_s: f64,
     /// The number of scored heartbeats: all that were sent after the first 50, even if they were
-    /// lost.
+    /// lost, but not those in outages.
     pub heartbeats: u64,
+    /// The number of blackouts that count as real failures.
+    #[serde(default)]
+    pub outages: u64,
+    /// The rarest rate that it counts for. `None` if it is too short to count next to the others.
+    #[serde(default)]
+    pub rarest_rate: Option<f64>,
 }
 
 /// The results of one detector. Each threshold is the same for all recordings.
@@ -111,6 +119,9 @@ pub struct At {
     pub periods_p99: f64,
     /// The mean, divided by that of the fixed timeout.
     pub over_constant: Estimate,
+    /// The number of outages that ended before the timeout, in all recordings.
+    #[serde(default)]
+    pub outages_missed: u64,
 }
 
 /// A threshold that was chosen elsewhere.
@@ -154,6 +165,12 @@ pub struct WhatIf {
     pub mean: f64,
     /// The highest number in any of them.
     pub most: u64,
+    /// The same for the plain timeout that `whatif` names.
+    #[serde(default)]
+    pub plain_mean: f64,
+    /// See above.
+    #[serde(default)]
+    pub plain_most: u64,
 }
 
 impl Detector {

@@ -9,7 +9,8 @@ use phi_bench::results::Results;
 
 fn phi_bench(folder: &Path, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_phi-bench"));
-    command.current_dir(folder).args(arguments).output()
+    // The tests of `recordings` check the simulations of the advice.
+    command.env("PHI_BENCH_RUNS", "1").current_dir(folder).args(arguments).output()
 }
 
 /// Returns a recording with a heartbeat every millisecond. Some are lost and some are late.

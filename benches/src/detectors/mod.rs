@@ -29,7 +29,7 @@ use phi_core::model::Nanos;
 pub(crate) use self::preset::presets;
 
 use self::model::WithModel;
-use crate::detector::{Running, ThresholdDetector};
+use crate::detector::{Limited, Running, ThresholdDetector};
 use crate::recording::Trace;
 
 /// Returns all detectors, in the order of tables. They are compared with the first one, the fixed
@@ -113,6 +113,12 @@ impl Entry {
             thresholds: D::thresholds(),
             start: Box::new(|trace| Ok(Box::new(D::start(trace.period)?))),
         }
+    }
+
+    /// Returns this detector with a shortest and a longest timeout.
+    pub(crate) fn within(self, limits: [Nanos; 2]) -> Self {
+        let start = self.start;
+        Self { start: Box::new(move |trace| Ok(Box::new(Limited(start(trace)?, limits)))), ..self }
     }
 
     fn known_as(self, name: &str) -> Self {

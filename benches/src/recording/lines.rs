@@ -11,6 +11,8 @@ use anyhow::{Context as _, Result, bail, ensure};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
+use super::foreign::refusal;
+
 /// The longest line (bytes).
 pub(super) const LINE_BYTES_MAX: usize = 8_192;
 
@@ -51,8 +53,14 @@ impl<'a> Lines<'a> {
 
     /// Reads from `reader`. Errors call it `source`.
     pub(crate) fn of(reader: impl BufRead + 'a, source: &str) -> Result<Self> {
+        let mut reader = decode(Box::new(reader), source).with_context(|| source.to_owned())?;
+        let start = reader.fill_buf().with_context(|| source.to_owned())?;
+        let start = start.get(..LINE_BYTES_MAX).unwrap_or(start);
+        if let Some(refusal) = refusal(&String::from_utf8_lossy(start), source) {
+            bail!("{source}: {refusal}");
+        }
         let mut lines = Self {
-            reader: decode(Box::new(reader), source).with_context(|| source.to_owned())?,
+            reader,
             source: source.to_owned(),
             head: VecDeque::new(),
             current: Line::default(),
@@ -179,7 +187,7 @@ fn decode<'a>(mut reader: Box<dyn BufRead + 'a>, source: &str) -> Result<Box<dyn
 
 /// Returns `bytes` as text that is safe to quote in a message. Colour codes are removed. BOMs,
 /// controls and unusual spaces become blanks.
-fn printable(bytes: Vec<u8>) -> String {
+pub(super) fn printable(bytes: Vec<u8>) -> String {
     let is_plain = bytes.iter().fold(true, |all, byte| all & matches!(byte, b' '..=b'~' | b'\t'));
     // All legacy code pages agree on ASCII, and only that carries figures.
     let text = String::from_utf8(bytes).unwrap_or_else(|error| {

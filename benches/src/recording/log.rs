@@ -12,11 +12,15 @@ const BYTES_MAX: usize = 1 << 30;
 /// The most runs in a file.
 const RUNS_MAX: usize = 500_000;
 
+/// A file with this many runs was written by a loop.
+const LOOP_RUNS_MIN: usize = 10;
+
 /// The most warnings that are shown for one file.
 const WARNINGS_MAX: usize = 10;
 
 /// The heartbeats of a file, in the order of its lines.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about a file")]
 pub(crate) struct Log {
     /// How the file was read, in words.
     pub(super) read_as: String,
@@ -28,6 +32,8 @@ pub(crate) struct Log {
     pub(crate) is_numbered: bool,
     /// Whether the file says when heartbeats were sent.
     pub(super) has_sent: bool,
+    /// Whether the sender sends nothing while it waits for a reply, like the ping of Windows.
+    pub(super) waits: bool,
     /// The period that the file states or implies.
     pub(super) period: Option<Nanos>,
     pub(super) warnings: Warnings,
@@ -69,6 +75,8 @@ pub(super) struct Run {
     pub(super) first: Option<u64>,
     /// How many heartbeats were reported lost after the last arrival.
     pub(super) unanswered: u64,
+    /// How long the program waited between those, beyond its period.
+    pub(super) waited_ns: u64,
     pub(super) summary: Option<Summary>,
 }
 
@@ -116,6 +124,10 @@ impl Log {
             );
         }
         Ok(())
+    }
+
+    pub(super) const fn is_loop(&self) -> bool {
+        self.runs.len() >= LOOP_RUNS_MIN
     }
 
     /// Starts a run with the next heartbeat.

@@ -11,6 +11,7 @@ mod columns;
 pub(crate) mod decimal;
 mod delays;
 pub(crate) mod fields;
+mod foreign;
 mod hosts;
 pub(crate) mod lines;
 pub(crate) mod log;
@@ -29,6 +30,7 @@ mod rows;
 pub(crate) mod series;
 pub(crate) mod table;
 mod unused;
+mod windows;
 pub(crate) mod writer;
 
 use std::io::{self, Write as _};
@@ -91,14 +93,11 @@ impl Input {
             let reader = Reader::open(file, options)?;
             writeln!(io::stderr(), "{}: read as {}", file.display(), reader.read_as()).ok();
             reader.warn();
-            let lost = reader.counts().map_or(0, |counts| counts.lost_at_end);
             let (source, doubts) = (file.display().to_string(), reader.header().doubts.iter());
             Ok(Self {
                 doubts: doubts.map(|doubt| doubt_in(&source, doubt)).collect(),
                 shortest_delay: Duration::from(reader.round_trip().unwrap_or_default()) / 2,
-                silence_at_end: Duration::from_nanos(
-                    reader.header().period.get().saturating_mul(lost),
-                ),
+                silence_at_end: reader.silence_at_end().into(),
                 trace: Trace::read(reader)?,
             })
         };
@@ -211,12 +210,13 @@ mod tests {
     /// unpacking the rest.
     #[test]
     fn a_zip_bomb_is_rejected_early() {
-        let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
-        gzip.write_all(HEADER.as_bytes()).expect("in memory");
-        for _ in 0..8_192 {
-            gzip.write_all(&[b'0'; 8_192]).expect("in memory");
-        }
-        let gzip = gzip.finish().expect("in memory");
+        let packed = |bytes: &[u8]| {
+            let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
+            gzip.write_all(bytes).expect("in memory");
+            gzip.finish().expect("in memory")
+        };
+        // A gzip file can have many parts, so one is packed and then repeated.
+        let gzip = [packed(HEADER.as_bytes()), packed(&[b'0'; 8_192]).repeat(8_192)].concat();
         let wrong = Reader::of(&gzip[..], "bomb.gz").map(|_| ()).expect_err("must be refused");
         assert!(
             format!("{wrong:#}").starts_with("bomb.gz:4: the line is longer than"),

@@ -1,7 +1,7 @@
 //! Reads logs of `ping` and `fping`. Each reply is an arrival.
 //!
 //! Ping sends a probe in every interval, whether or not replies arrive. So its log shows how
-//! heartbeats would have fared on the way there and back.
+//! heartbeats would have fared on the way there and back. The ping of [`windows`] differs.
 
 use anyhow::{Result, ensure};
 use phi_core::model::Nanos;
@@ -11,23 +11,35 @@ use super::decimal::{self, Unit, number_ns};
 use super::lines::{Line, Lines};
 use super::log::{Beat, Kind, Log, Summary};
 use super::options::Options;
-use super::ping_line::{Said, classify};
+use super::ping_line::{Said, addresses, classify, words};
+use super::windows::{self, Meaning, Stray};
 
 /// `icmp_seq` has 16 bits.
 const TURN: u64 = 1 << 16;
 
+/// The interval of ping, unless a flag changes it.
+const DEFAULT_PERIOD: Nanos = Nanos::new(1_000_000_000);
+
 /// A log in the middle of being read.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about the lines so far")]
 struct Ping {
     clock: Clock,
+    /// The first host, or the address that the name in `--host` stands for.
     host: Option<String>,
     /// The number of the last reply in this run.
     last: Option<u64>,
-    /// The lines since the last reply or banner that say nothing known.
-    others: u64,
     is_windows: bool,
-    /// Whether this run has replies of a host that was not chosen.
+    /// Whether this run has replies of a host that was not chosen, and whether it is about one.
     has_other_host: bool,
+    is_other_run: bool,
+    follows_summary: bool,
+    strays: Vec<Stray>,
+    /// The lines with only a time, as a loop prints them with `date`: the index of the next reply,
+    /// and the time.
+    dates: Vec<(usize, i64)>,
+    date_clock: Clock,
+    follows_date: bool,
 }
 
 /// Returns whether the file starts like a log of ping.
@@ -39,7 +51,11 @@ pub(super) fn is_log(lines: &Lines<'_>) -> bool {
             && match classify(line.trim()) {
                 Said::Reply { host, number, .. } => number.is_some() || !host.is_empty(),
                 Said::NoReply { .. } => true,
-                Said::Banner { .. } => line.contains("bytes"),
+                // A script's own log can quote a banner in the middle of a line.
+                Said::Banner { .. } => {
+                    let end = line.trim_end_matches([' ', '.', ':']);
+                    end.ends_with("bytes") || end.ends_with("bytes of data")
+                }
                 Said::Summary { .. } | Said::Other => false,
             }
     })
@@ -58,22 +74,21 @@ pub(crate) fn read(lines: &mut Lines<'_>, options: &Options, log: &mut Log) -> R
         lines.source(),
         options.host.as_ref().map(|host| format!(" from {host}")).unwrap_or_default()
     );
-    let has_times = log.beats.iter().any(|beat| beat.has_time);
-    let is_assumed = !has_times && options.period.or(log.period).is_none();
-    if has_times {
-        log.period = None;
-    } else if is_assumed {
-        log.period = Some(Nanos::new(1_000_000_000));
-        log.warnings.add(format_args!(
-            "the log has no time stamps, so it is read at ping's default of one probe in 1 s. For \
-             another interval, set --period"
-        ));
+    let numbers = || log.beats.iter().map(|beat| beat.number);
+    ensure!(
+        log.beats.len() < 3 || log.runs.len() > 2 || numbers().min() < numbers().max(),
+        "{}: all replies have the same number, as from a loop around `ping -c 1`. Keep all that \
+         ping prints, or record with `ping -D -i SECONDS HOST`",
+        lines.source()
+    );
+    let is_stamped = log.beats.iter().any(|beat| beat.has_time);
+    if ping.is_windows {
+        log.waits = true;
+        let adds_waits = is_stamped || options.period.is_none();
+        windows::count_losses(std::mem::take(&mut ping.strays), log, adds_waits);
     }
-    if ping.is_windows && !has_times {
-        log.warnings.add(format_args!(
-            "Windows waits 4 s for a lost reply, so silences can be longer than this log shows"
-        ));
-    }
+    let has_times = is_stamped || ping.infer_times(options, log);
+    log.period = log.period.filter(|_| !has_times);
     let program = if ping.is_windows { "Windows ping" } else { "ping" };
     let with = if has_times { "with" } else { "without" };
     log.read_as = format!("a {program} log {with} time stamps");
@@ -81,6 +96,47 @@ pub(crate) fn read(lines: &mut Lines<'_>, options: &Options, log: &mut Log) -> R
 }
 
 impl Ping {
+    /// Gives times to replies without a stamp, as far as the log shows them. Returns whether lines
+    /// with a date did.
+    fn infer_times(&mut self, options: &Options, log: &mut Log) -> bool {
+        let stated = options.period.or(log.period);
+        self.dates.retain(|(beat, _)| *beat < log.beats.len());
+        let starts = log.runs.iter().map(|run| run.start).filter(|it| *it < log.beats.len());
+        let mut starts: Vec<usize> = starts.collect();
+        starts.dedup();
+        // A date now and then would only add jitter. And a long run can wrap its numbers.
+        let is_dated = self.dates.len() > 2
+            && (self.dates.len() == log.beats.len() || self.dates.iter().map(|it| it.0).eq(starts))
+            && log.beats.iter().all(|beat| self.is_windows || beat.number < TURN - 1);
+        let has_waits = log.beats.iter().any(|beat| beat.at_ns > 0);
+        let period_ns = stated.unwrap_or(DEFAULT_PERIOD).get().cast_signed();
+        let (mut dates, mut start_ns) = (self.dates.iter().filter(|_| is_dated).peekable(), 0);
+        for (index, beat) in log.beats.iter_mut().enumerate().filter(|_| is_dated || has_waits) {
+            let sent_ns =
+                beat.number.cast_signed().saturating_mul(period_ns).saturating_add(beat.at_ns);
+            if let Some((_, date_ns)) = dates.next_if(|date| date.0 == index) {
+                start_ns = date_ns.saturating_sub(sent_ns);
+            }
+            beat.at_ns = sent_ns.saturating_add(start_ns).saturating_add(beat.delay_ns);
+            beat.has_time = true;
+        }
+        log.has_sent = is_dated;
+        if !is_dated && stated.is_none() {
+            log.period = Some(DEFAULT_PERIOD);
+            let waits = if self.is_windows { ", and 4 s of waiting for a lost one" } else { "" };
+            log.warnings.add(format_args!(
+                "the log has no time stamps, so it is read at ping's default of one probe in \
+                 1 s{waits}. For another interval, set --period"
+            ));
+            log.doubts.extend(log.is_loop().then(|| {
+                "a loop wrote it, and nothing shows how long the loop sleeps.\n\
+                 Set the time between two probes with --period"
+                    .to_owned()
+            }));
+        }
+        is_dated
+    }
+
     fn line(&mut self, line: &Line, options: &Options, log: &mut Log) -> Result<Option<Beat>> {
         let Some(run) = log.runs.last_mut().filter(|_| !line.is_comment()) else { return Ok(None) };
         let text = line.text.trim().to_ascii_lowercase();
@@ -89,27 +145,21 @@ impl Ping {
         if let Said::Reply { rtt_ms: None, .. } | Said::NoReply { .. } = said {
             ensure!(!line.may_be_cut, "the line is cut off");
         }
-        if let Said::Reply { host, .. }
-        | Said::NoReply { host: Some(host), .. }
-        | Said::Summary { host: Some(host), .. } = said
-            && !text.ends_with("(dup!)")
-            && !options.takes_host(host, &mut self.host)?
-        {
-            self.has_other_host = true;
+        let follows_date = std::mem::take(&mut self.follows_date);
+        if !self.takes(&text, &said, options)? {
             return Ok(None);
         }
         match said {
             Said::Banner { first } => {
-                (self.last, self.others, self.has_other_host) = (None, 0, false);
+                (self.last, self.has_other_host, self.follows_summary) = (None, false, false);
                 log.start_run(Some(first));
             }
             Said::Reply { number, rtt_ms, .. } => {
                 run.unanswered = 0;
                 let counted = self.last.map(|last| last.saturating_add(1)).or(run.first);
-                let counted = counted.map_or(0, |next| next.saturating_add(self.others));
                 self.is_windows = number.is_none();
-                let number = number.map_or(Ok(counted), decimal::sequence)?;
-                (self.last, self.others) = (Some(number), 0);
+                let number = number.map_or(Ok(counted.unwrap_or(0)), decimal::sequence)?;
+                (self.last, self.follows_summary) = (Some(number), false);
                 let at = stamp.map(|it| self.clock.read(it)).or_else(|| unix_time(&text));
                 let (has_time, at_ns) = (at.is_some(), at.unwrap_or(Ok(0))?);
                 let delay_ns = rtt_ms.map_or(Ok(0), |rtt| number_ns(rtt, Unit::Ms))?;
@@ -122,21 +172,80 @@ impl Ping {
                 let time_ns = time_ms.map(|ms| u64::from(ms) * 1_000_000);
                 let period = time_ns.and_then(|ns| ns.checked_div(sent.saturating_sub(1)));
                 log.period = period.map(Nanos::new).or(log.period);
+                self.follows_summary = true;
             }
             Said::NoReply { number, .. } => {
                 let known = self.last.unwrap_or(number).wrapping_add(run.unanswered);
                 let ahead = number.wrapping_sub(known) % TURN;
                 run.unanswered += if ahead < TURN / 2 { ahead } else { 0 };
             }
-            // Ctrl-Break prints statistics in the middle of a run.
-            Said::Other if text.ends_with(':') || text.contains(['=', '%', '^']) => {}
-            Said::Other if text.contains("control-") || line.may_be_cut => {}
-            Said::Other => {
-                self.others += 1;
-                run.unanswered += u64::from(self.is_windows);
-            }
+            Said::Other => self.other(line, &text, follows_date, log),
         }
         Ok(None)
+    }
+
+    /// Returns whether a line is about the chosen host.
+    fn takes(&mut self, text: &str, said: &Said<'_>, options: &Options) -> Result<bool> {
+        if let Some(wanted) = &options.host {
+            // Ping prints the address after the name, and some replies have only the address.
+            let after = words(text).skip_while(|word| !word.eq_ignore_ascii_case(wanted)).skip(1);
+            let address = after.take(2).flat_map(addresses).next();
+            self.host = address.map(str::to_owned).or_else(|| self.host.take());
+        }
+        let is_wanted = |name: &str| {
+            options.host.iter().chain(&self.host).any(|wanted| name.eq_ignore_ascii_case(wanted))
+        };
+        match said {
+            Said::Banner { .. } => {
+                self.is_other_run = options.host.is_some() && !words(text).any(is_wanted);
+            }
+            Said::Reply { host, .. }
+            | Said::NoReply { host: Some(host), .. }
+            | Said::Summary { host: Some(host), .. }
+                if !text.ends_with("(dup!)") =>
+            {
+                let is_taken = is_wanted(host) || options.takes_host(host, &mut self.host)?;
+                self.has_other_host |= !is_taken;
+                self.is_other_run &= !is_taken;
+                return Ok(is_taken);
+            }
+            Said::NoReply { .. } | Said::Summary { .. } => return Ok(!self.is_other_run),
+            Said::Reply { .. } | Said::Other => {}
+        }
+        Ok(true)
+    }
+
+    /// Notes a line that ping's figures are not in. It can be a date, or a lost probe of Windows.
+    fn other(&mut self, line: &Line, text: &str, follows_date: bool, log: &Log) {
+        let stamp = Stamp::find(text);
+        let rest = stamp.map_or(text, |stamp| stamp.rest);
+        let (mut meaning, beat) = (Meaning::of(rest), log.beats.len());
+        // A zone and a year can follow the time.
+        let is_bare =
+            rest.is_ascii() && words(rest).count() <= 3 && words(rest).all(|it| it.len() <= 6);
+        let date = match stamp {
+            Some(stamp) if is_bare && !meaning.is_known() => self.date_clock.read(stamp).ok(),
+            None if !text.contains(' ') => unix_time(text).and_then(Result::ok),
+            _ => None,
+        };
+        if let Some(date_ns) = date {
+            self.dates.pop_if(|last| last.0 == beat);
+            self.dates.push((beat, date_ns));
+            self.follows_date = true;
+            if !follows_date {
+                return;
+            }
+            // A loop that keeps only the replies prints nothing else for a lost probe.
+            meaning = Meaning::Error;
+        }
+        let is_title = beat == 0 && log.runs.len() < 2;
+        let is_heading = text.ends_with(':') || !text.contains(char::is_alphanumeric);
+        let is_key = text == "^c" || text.starts_with("control-");
+        let is_cut = line.may_be_cut && !meaning.is_known();
+        if !(is_title || is_heading || is_key || is_cut || self.is_other_run) {
+            let (run, follows_summary) = (log.runs.len() - 1, self.follows_summary);
+            self.strays.push(Stray { meaning, line: line.number, run, beat, follows_summary });
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Ping is translated into many languages. So this goes by the shape of a line, not by its words.
 
+use super::cells::is_address;
 use super::decimal::is_digits;
 
 /// What a line says.
@@ -15,7 +16,7 @@ pub(super) enum Said<'a> {
     NoReply { host: Option<&'a str>, number: u64 },
     /// The counts at the end. Linux also prints how long ping ran.
     Summary { host: Option<&'a str>, sent: u32, received: u32, time_ms: Option<u32> },
-    /// Anything else. Among the replies of Windows, this is a loss.
+    /// Anything else. Among the replies of Windows, this may be a loss.
     Other,
 }
 
@@ -72,6 +73,13 @@ fn fping(line: &str) -> Option<Said<'_>> {
 
 /// Reads `6 packets transmitted, 3 received, 50% …` and `Packets: Sent = 6, Received = 3, …`.
 fn summary(line: &str) -> Option<Said<'_>> {
+    // The commas of Asian code pages are unreadable here. But only a summary adds up.
+    let mut counts = line.split(" = ").skip(1).map(|it| leading_number(it).0.parse::<u32>().ok());
+    if let [Some(sent @ 1..), Some(received), Some(lost)] = [(); 3].map(|()| counts.next()?)
+        && received.checked_add(lost) == Some(sent)
+    {
+        return Some(Said::Summary { host: None, sent, received, time_ms: None });
+    }
     let mut counts = line.split([',', '，', '、']).map(|part| match part.split_once(" = ") {
         Some((_, count)) => count.trim().parse().ok(),
         None if line.contains('%') => part.split(' ').rev().find_map(|word| word.parse().ok()),
@@ -92,6 +100,17 @@ fn banner(line: &str) -> Option<Said<'_>> {
     let (_, size) = line.split_once("ping ")?.1.split_once(')')?;
     // BusyBox and macOS put a colon after the address, and count from 0.
     size.contains(char::is_numeric).then(|| Said::Banner { first: (!size.starts_with(':')).into() })
+}
+
+/// Returns the addresses in `text`.
+pub(super) fn addresses(text: &str) -> impl Iterator<Item = &str> {
+    words(text).filter(|word| is_address(word.split('%').next().unwrap_or(word)))
+}
+
+/// Returns the parts of `text` that can be names or addresses.
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|sign: char| !sign.is_ascii_alphanumeric() && !".:-_%".contains(sign));
+    words.map(|word| word.trim_end_matches(':')).filter(|word| !word.is_empty())
 }
 
 /// Returns the last address in `text`, or nothing.

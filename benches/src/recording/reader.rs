@@ -120,6 +120,13 @@ impl<'a> Reader<'a> {
         beats.iter().map(|beat| Nanos::new(beat.delay_ns.unsigned_abs())).min()
     }
 
+    /// Returns for how long heartbeats were sent after the last arrival.
+    pub(crate) fn silence_at_end(&self) -> Nanos {
+        let lost = self.counts.map_or(0, |counts| counts.lost_at_end);
+        let waited_ns = self.log.runs.last().map_or(0, |run| run.waited_ns);
+        Nanos::new(self.header.period.get().saturating_mul(lost).saturating_add(waited_ns))
+    }
+
     /// Says in one line how the file was read.
     pub(crate) fn read_as(&self) -> String {
         let counts = self.counts.map(|counts| format!(": {counts}")).unwrap_or_default();

@@ -24,6 +24,7 @@ const ORIGIN: i128 = BEATS_MAX as i128;
 struct Repair<'a> {
     kind: Kind,
     is_numbered: bool,
+    waits: bool,
     period_ns: i128,
     /// The number at which the counter may wrap.
     modulus: Option<i128>,
@@ -43,12 +44,17 @@ pub(super) fn repair(log: &mut Log, period_ns: i128) -> Result<u64> {
     let (kind, is_numbered, modulus) = (log.kind, log.is_numbered, modulus(log));
     let runs = std::iter::once(Run::default()).chain(log.runs.iter().copied());
     let ends = log.runs.iter().map(|run| run.start).chain([log.beats.len()]);
-    let (mut last, mut missing): (Option<Beat>, u64) = (None, 0);
+    let (mut last, mut missing, mut last_shift_ns): (Option<Beat>, u64, i128) = (None, 0, 0);
+    let (waits, is_loop, mut lost_runs) = (log.waits, log.is_loop(), 0);
     let warnings = &mut log.warnings;
+    if is_loop {
+        warnings.add(format_args!("the runs of a loop are joined, one period apart"));
+    }
     for (run, end) in runs.zip(ends) {
         let beats = log.beats.get_mut(run.start..end).unwrap_or_default();
         let Some(first) = beats.first_mut() else {
-            missing += run.summary.map_or(0, |it| it.sent.saturating_sub(it.received));
+            let lost = run.summary.map_or(run.unanswered, |it| it.sent);
+            (missing, lost_runs) = (missing + lost, lost_runs + i128::from(is_loop && lost > 0));
             continue;
         };
         let top_in_file = i128::from(first.number);
@@ -60,8 +66,13 @@ pub(super) fn repair(log: &mut Log, period_ns: i128) -> Result<u64> {
             let step = i128::from(missing) + 1;
             bottom = i128::from(last.number) + step;
             let apart = first.sent_ns().zip(last.sent_ns()).map(|(new, old)| new - old);
-            shift_ns = apart.map_or(0, |apart| step * period_ns - apart);
-            warnings.add(format_args!("line {}: another run is joined without a gap", first.line));
+            let silence = |apart| (step * period_ns).max(silence_ns(apart, lost_runs, period_ns));
+            // `last` is repaired, and `first` is not yet.
+            shift_ns = apart.map_or(0, |apart| silence(apart + last_shift_ns) - apart);
+            if !is_loop {
+                let line = first.line;
+                warnings.add(format_args!("line {line}: another run is joined without a gap"));
+            }
         } else if missing > 0 {
             warnings.add(format_args!("the first {missing} got no reply; not counted as lost"));
         }
@@ -70,6 +81,7 @@ pub(super) fn repair(log: &mut Log, period_ns: i128) -> Result<u64> {
         let mut repair = Repair {
             kind,
             is_numbered,
+            waits,
             period_ns,
             modulus,
             top,
@@ -83,12 +95,21 @@ pub(super) fn repair(log: &mut Log, period_ns: i128) -> Result<u64> {
                 *beat = repair.next(*beat, done, later)?;
             }
         }
-        last = Some(repair.top);
+        (last, last_shift_ns, lost_runs) = (Some(repair.top), repair.shift_ns, 0);
         let seen = head + repair.top.number - top.number + 1;
         let tail = run.summary.and_then(|summary| compare(summary, beats, seen, warnings));
         missing = tail.unwrap_or(run.unanswered);
     }
     Ok(missing)
+}
+
+/// Returns the silence between two replies that are `apart_ns` apart, if the sender sent nothing
+/// while it waited for each of the `lost` probes between them.
+///
+/// The time from the first lost probe to the last is a blackout. The wait for the last one says
+/// nothing about the network, so a single loss is no stall.
+fn silence_ns(apart_ns: i128, lost: i128, period_ns: i128) -> i128 {
+    if lost == 0 { period_ns } else { (apart_ns - period_ns) * (lost - 1) / lost + 2 * period_ns }
 }
 
 /// Returns how many probes followed the last reply, if ping's own summary fits the lines.
@@ -115,7 +136,7 @@ fn compare(
 fn modulus(log: &Log) -> Option<i128> {
     let highest = i128::from(log.beats.iter().map(|beat| beat.number).max()?);
     if log.kind == Kind::Ping {
-        return Some(1 << 16).filter(|size| highest < *size);
+        return Some(1 << 16).filter(|size| highest < *size && !log.waits);
     }
     let falls = !log.beats.is_sorted_by_key(|beat| beat.number);
     let mut sizes = [8, 15, 16, 31, 32].into_iter().map(|bits| 1_i128 << bits);
@@ -144,7 +165,13 @@ impl Repair<'_> {
         }
         // This checks the range, so that the products below fit.
         moved(beat, top + step, 0)?;
-        if let Some(jump_ns) = self.clock_step_ns(&beat, step, done) {
+        let delays_ns = i128::from(beat.delay_ns) - i128::from(self.top.delay_ns);
+        let waited = self.elapsed_ns(&beat).filter(|ns| self.waits && step > 1 && *ns > 0);
+        if let Some(apart_ns) = waited.map(|ns| ns - delays_ns) {
+            let idle_ns = apart_ns - silence_ns(apart_ns, step - 1, self.period_ns);
+            // Less is the jitter of the time stamps.
+            self.shift_ns -= if idle_ns > self.period_ns / 2 { idle_ns } else { 0 };
+        } else if let Some(jump_ns) = self.clock_step_ns(&beat, step, done) {
             let seconds = jump_ns as f64 / 1e9;
             self.warnings
                 .add(format_args!("line {line}: a clock step of {seconds:+.1} s is undone"));

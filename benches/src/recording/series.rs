@@ -78,11 +78,7 @@ pub(super) fn series(log: &mut Log, period: Option<Nanos>) -> Result<Counts> {
         number(&mut log.beats);
     }
     log.beats.sort_unstable_by_key(|beat| (beat.number, beat.is_lost, beat.at_ns, beat.line));
-    let mut twice = 0;
-    log.beats.dedup_by(|later, first| {
-        twice += u64::from(later.number == first.number && !later.is_lost);
-        later.number == first.number
-    });
+    let twice = remove_duplicates(log);
     let period_ns = valid(stated.or_else(|| interval_ns(log, 0)))?;
     // The one published data set with numbers has only delays.
     let on_grid = !has_times || (log.kind == Kind::Published && log.is_numbered);
@@ -98,6 +94,27 @@ pub(super) fn series(log: &mut Log, period: Option<Nanos>) -> Result<Counts> {
     start_at_zero(&mut log.beats, first, on_grid.then_some(period_ns))?;
     let lost = knows_losses.then(|| last - first + 1 - arrived);
     Ok(Counts { period_ns, arrived, lost, twice, lost_at_end: lost_at_end + (end - last) })
+}
+
+/// Keeps the first heartbeat with each number. Returns how many arrivals were removed.
+fn remove_duplicates(log: &mut Log) -> u64 {
+    let (mut twice, mut at_other_times) = (0, 0);
+    log.beats.dedup_by(|later, first| {
+        let is_twin = later.number == first.number && !later.is_lost;
+        twice += u64::from(is_twin);
+        at_other_times += usize::from(is_twin && later.at_ns != first.at_ns);
+        later.number == first.number
+    });
+    // A network repeats a few datagrams, and exports that overlap repeat the times as well.
+    if log.kind == Kind::Table && at_other_times > (log.beats.len() / 4).max(2) {
+        log.doubts.push(format!(
+            "each number comes twice, or nearly so ({at_other_times} of {}). In a capture of both \
+             directions, the requests hide the losses.\n\
+             Export only the replies, with tshark's -Y 'icmp.type == 0'",
+            log.beats.len()
+        ));
+    }
+    twice
 }
 
 fn enough(count: usize) -> Result<()> {

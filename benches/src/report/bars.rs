@@ -1,35 +1,43 @@
-//! The headline picture: how soon each detector notices a crash, at the same number of false
-//! alarms.
+//! The headline picture: how soon each detector notices a crash on each kind of network, at the
+//! same number of false alarms.
 
-use std::collections::BTreeSet;
-
-use phi_bench::results::{At, Detector, Results};
+use phi_bench::results::RATES;
 use serde::Serialize;
 
-use super::scale::thousands;
-use super::scatter::class;
+use super::headline::{Headline, KindTimes, LEAD};
+use super::table::one_in;
 
 /// The names that people know best. More bars would take longer to read.
 const BARS_MAX: usize = 6;
 
-/// The room for the longest bar, and the height of a bar and of the title of a group (pixels).
-const BAR_WIDTH: f64 = 230.0;
-const ROW: f64 = 20.0;
-const TITLE: f64 = 26.0;
-const HEAD: f64 = 66.0;
+/// The most rates side by side, and the most letters in the name of a network.
+const COLUMNS_MAX: usize = 3;
+const NAME_MAX: usize = 40;
+
+/// The left edge and the width of all columns, and the room for a figure after a bar (pixels).
+const LEFT: f64 = 110.0;
+const WIDTH: f64 = 282.0;
+const FIGURE: f64 = 38.0;
+
+/// The height of a bar, of the title of a group, and of the head of the picture (pixels).
+const ROW: f64 = 17.0;
+const TITLE: f64 = 24.0;
+const HEAD: f64 = 98.0;
 
 /// The data for the template `bars.svg`.
 #[derive(Serialize)]
 pub(super) struct Bars {
+    title: [String; 2],
+    subject: String,
     height: f64,
+    /// The left edge and the title of each rate.
+    columns: Vec<(f64, String)>,
     groups: Vec<Group>,
     recordings: usize,
-    /// The number of groups of recordings that have the same weight.
-    networks: usize,
     is_unseen: bool,
 }
 
-/// All detectors at one rate.
+/// All detectors on one kind of network.
 #[derive(Serialize)]
 struct Group {
     title: String,
@@ -39,61 +47,117 @@ struct Group {
 
 #[derive(Serialize)]
 struct Row {
-    class: String,
     name: String,
     y: f64,
-    /// `None` if no threshold has so few false alarms.
-    bar: Option<Bar>,
+    bars: Vec<Bar>,
 }
 
 #[derive(Serialize)]
 struct Bar {
+    x: f64,
+    /// 0 if there is no figure.
     width: f64,
     text: String,
+    /// Whether this is phi, and it is clearly the fastest.
+    is_ahead: bool,
 }
 
-/// Returns the picture of the results on the other recordings, or else on the known ones.
-pub(super) fn bars(results: &Results) -> Bars {
-    let known = results.detectors.iter().filter(|detector| detector.known_as.is_some());
-    let mut shown: Vec<_> = known.take(BARS_MAX).collect();
-    shown.sort_by_key(|detector| detector.name != "calibrated"); // the others keep their order
-    let is_unseen = results.detectors.iter().any(|detector| !detector.elsewhere.is_empty());
-    let at_rates: fn(&Detector) -> &[At] =
-        if is_unseen { |it| &it.elsewhere } else { |it| &it.known };
-    let rates = results.detectors.first().map(at_rates);
-    let mut top = HEAD;
-    let mut groups = Vec::new();
-    for rate in rates.unwrap_or_default().iter().map(|at| at.rate) {
-        let periods = |place: &usize| {
-            let at = at_rates(shown.get(*place)?).iter().find(|at| at.rate == rate)?;
-            Some(at.periods)
-        };
-        let longest = (0..shown.len()).filter_map(|place| periods(&place)).fold(0.0, f64::max);
-        let row = |(place, detector): (usize, &&Detector)| Row {
-            class: class(results, detector),
-            name: detector.short_name().to_owned(),
-            y: top + TITLE + ROW * place as f64,
-            bar: periods(&place).map(|periods| Bar {
-                width: (BAR_WIDTH * periods / longest).round(),
-                text: two_digits(periods),
-            }),
-        };
-        groups.push(Group {
-            title: format!(
-                "1 false alarm in {} heartbeats",
-                thousands((1.0 / rate).round() as u64)
-            ),
-            top,
-            rows: shown.iter().enumerate().map(row).collect(),
-        });
-        top += TITLE + ROW * shown.len() as f64 + 8.0;
+pub(super) fn bars(headline: &Headline<'_>) -> Bars {
+    let is_measured = |rate: &f64| headline.kinds.iter().any(|it| it.periods(0, *rate).is_some());
+    let mut rates: Vec<f64> = RATES.into_iter().filter(is_measured).collect();
+    rates.drain(..rates.len().saturating_sub(COLUMNS_MAX));
+    let width = (WIDTH / rates.len().max(1) as f64).floor();
+    let columns: Vec<(f64, f64)> =
+        (0_u8..).zip(rates).map(|(place, rate)| (LEFT + width * f64::from(place), rate)).collect();
+    let (mut top, mut groups) = (HEAD, Vec::new());
+    for kind in &headline.kinds {
+        let skipped = kind.name.chars().count().saturating_sub(NAME_MAX);
+        let title =
+            if skipped > 0 { "…" } else { "" }.chars().chain(kind.name.chars().skip(skipped));
+        let rows = rows(headline, kind, &columns, width - FIGURE, top + TITLE);
+        let height = TITLE + ROW * rows.len().max(1) as f64 + 6.0;
+        groups.push(Group { title: title.collect(), top, rows });
+        top += height;
     }
-    let recordings = if is_unseen { &results.elsewhere } else { &results.known };
-    let networks = recordings.iter().map(|it| &it.network).collect::<BTreeSet<_>>().len();
-    Bars { height: top + 42.0, groups, recordings: recordings.len(), networks, is_unseen }
+    Bars {
+        title: headline
+            .verdict()
+            .unwrap_or_else(|| ["Too little to compare".into(), String::new()]),
+        subject: headline.name().to_owned(),
+        height: top + 60.0,
+        columns: columns.into_iter().map(|(x, rate)| (x, one_in(rate))).collect(),
+        groups,
+        recordings: headline.recordings.len(),
+        is_unseen: headline.is_elsewhere,
+    }
+}
+
+/// Returns the rows of a kind, from `top` on. Its longest bar has the width `room`.
+fn rows(
+    headline: &Headline<'_>,
+    kind: &KindTimes,
+    columns: &[(f64, f64)],
+    room: f64,
+    top: f64,
+) -> Vec<Row> {
+    let mut shown: Vec<_> = headline.detectors.iter().enumerate().take(BARS_MAX).collect();
+    shown.sort_by_key(|(place, _)| *place != headline.subject); // the others keep their order
+    let times =
+        |rate| shown.iter().filter_map(move |(it, _)| Some((*it, kind.periods(*it, rate)?)));
+    let all = columns.iter().flat_map(|(_, rate)| times(*rate));
+    let Some(longest) = all.map(|(_, periods)| periods).reduce(f64::max) else { return Vec::new() };
+    let bar = |place: usize, &(x, rate): &(f64, f64)| {
+        let periods = kind.periods(place, rate);
+        let leads = |own| times(rate).all(|(other, its)| other == place || own < LEAD * its);
+        Bar {
+            x,
+            width: periods.map_or(0.0, |periods| (room * periods / longest).ceil()),
+            text: periods.map_or_else(|| "–".to_owned(), two_digits),
+            is_ahead: place == headline.subject && periods.is_some_and(leads),
+        }
+    };
+    let rows = shown.iter().enumerate().map(|(row, (place, detector))| Row {
+        name: detector.short_name().to_owned(),
+        y: top + ROW * row as f64,
+        bars: columns.iter().map(|column| bar(*place, column)).collect(),
+    });
+    rows.collect()
 }
 
 /// Formats a time with one decimal, or none from 10 on.
 pub(super) fn two_digits(value: f64) -> String {
     if value < 9.95 { format!("{value:.1}") } else { format!("{value:.0}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::committed;
+    use super::*;
+
+    /// Goal: the title claims no more than the bars show, and phi is highlighted only where it is
+    /// ahead of all others.
+    #[test]
+    fn the_title_and_the_highlights_follow_the_times() {
+        let findings = committed().expect("valid");
+        for (phi, title, highlights) in [
+            (&[[1.0, 1.0], [1.0, 1.0]][..], "beats a tuned timeout at each rate", 4),
+            (&[[1.0, 1.0], [2.0, 3.0]], "on some networks, not on all", 2),
+            (&[[1.0, 3.0], [1.6, 1.9]], "only at some rates", 1),
+            (&[[1.9, 2.6]], "does not clearly beat a tuned timeout on this network", 0),
+            (&[], "Too little to compare", 0),
+        ] {
+            // The fixed timeout needs 2 intervals, and a rival 1.5.
+            let kind = |phi: &[f64; 2]| KindTimes {
+                name: "n".to_owned(),
+                times: [[2.0; 2], *phi, [1.5; 2]]
+                    .map(|it| RATES.into_iter().zip(it).collect())
+                    .into(),
+            };
+            let kinds = phi.iter().map(kind).collect();
+            let bars = bars(&Headline { kinds, ..Headline::of(&findings) });
+            assert!(bars.title.join(" ").contains(title), "{:?}", bars.title);
+            let all = bars.groups.iter().flat_map(|it| &it.rows).flat_map(|row| &row.bars);
+            assert_eq!(all.filter(|bar| bar.is_ahead).count(), highlights, "{title}");
+        }
+    }
 }

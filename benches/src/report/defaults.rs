@@ -9,7 +9,7 @@ use phi_core::model::Nanos;
 use rayon::prelude::*;
 
 use crate::detectors::{Entry, presets};
-use crate::networks::Set;
+use crate::networks::{ANY_RATE, Set};
 use crate::output::six_digits;
 use crate::recording::{Arrival, Trace};
 use crate::replay::replay;
@@ -53,12 +53,15 @@ fn name(entry: &Entry) -> String {
 fn cost(entry: &Entry, threshold: f64, set: &Set) -> Result<Option<Cost>> {
     // The mean timeout of each recording, and its weight.
     let (mut periods, mut rate) = (Vec::new(), 0.0);
-    for (_, places) in &set.kinds {
-        let weight = 1.0 / (set.kinds.len() * places.len()) as f64;
-        for course in places.iter().filter_map(|place| set.courses.get(*place)) {
-            let (timeouts, alarms) = replay(entry, threshold, &course.trace)?;
-            periods.push((mean(&timeouts), weight));
-            rate += weight * alarms as f64 / course.trace.arrivals.len() as f64;
+    let outcomes = set.courses.iter().map(|course| replay(entry, threshold, course));
+    let outcomes = outcomes.collect::<Result<Vec<_>>>()?;
+    let weights = set.weights(ANY_RATE).concat();
+    let all: f64 = weights.iter().map(|(_, weight)| weight).sum();
+    for (place, weight) in weights {
+        if let Some((outcome, course)) = outcomes.get(place).zip(set.courses.get(place)) {
+            periods
+                .push((outcome.timeout_mean_ns / course.trace.period.get() as f64, weight / all));
+            rate += weight / all * outcome.false_alarms.len() as f64 / outcome.arrivals as f64;
         }
     }
     periods.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -75,6 +78,7 @@ fn cost(entry: &Entry, threshold: f64, set: &Set) -> Result<Option<Cost>> {
         periods: six_digits(periods.iter().map(|(periods, weight)| periods * weight).sum()),
         periods_median: six_digits(f64::midpoint(low, high)),
         rate: six_digits(rate),
+        outages_missed: outcomes.iter().map(|outcome| outcome.outages_missed).sum(),
     }))
 }
 
@@ -98,23 +102,22 @@ fn by_age(entry: &Entry, threshold: f64) -> Result<Vec<[f64; 2]>> {
     Ok(line)
 }
 
-fn mean(values: &[f64]) -> f64 {
-    values.iter().sum::<f64>() / values.len() as f64
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::measure::Course;
+    use crate::course::Course;
 
-    /// Goal: an outage counts although it is at the start of a recording.
+    /// Goal: a blackout counts although it is at the start of a recording.
     #[test]
     fn the_first_heartbeats_count() {
         let set = Set::of(vec![Course::every_10_ns(&[2, 3, 4, 5, 6, 7]).trace]).expect("legal");
         let defaults = measure(&[], &set, &Set::default()).expect("legal");
         let [responsive, new, fixed] = &defaults[..] else { panic!("three") };
         let rate = six_digits(1.0 / 144.0);
-        assert_eq!(responsive.known, Some(Cost { periods: 4.4, periods_median: 4.4, rate }));
+        assert_eq!(
+            responsive.known,
+            Some(Cost { periods: 4.4, periods_median: 4.4, rate, outages_missed: 0 })
+        );
         assert_eq!(new.known.map(|cost| cost.rate), Some(0.0));
         assert_eq!((fixed.elsewhere, fixed.by_age.last()), (None, Some(&[100_000.0, 5.0])));
     }

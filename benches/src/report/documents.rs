@@ -21,7 +21,7 @@ fn documents_show_the_committed_results() {
     let long = include_str!("../../results/long.json");
     let long: Findings = serde_json::from_str(long).expect("valid");
     let mut files = vec![
-        ("docs/headline.svg", headline(&report.results).expect("drawable")),
+        ("docs/headline.svg", headline(&findings).expect("drawable")),
         ("docs/tradeoff.svg", chart(&report.results, false).expect("drawable")),
         ("docs/age.svg", by_age(report, false).expect("drawable")),
         ("docs/phi.svg", wave::draw().expect("legal")),
@@ -37,6 +37,8 @@ fn documents_show_the_committed_results() {
         files.push((name, text));
     }
     for (name, text) in files {
+        // Many viewers of SVG know no CSS variables, and would draw all in black.
+        assert!(!text.contains("var(--"), "{name}");
         if std::env::var_os("PHI_ACCEPT_DOCUMENTS").is_some() {
             fs::write(path(name), &text).expect("writable");
         }

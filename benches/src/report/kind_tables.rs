@@ -12,9 +12,11 @@ const RATE: f64 = 1e-3;
 /// The name of phi's model in tables.
 const PHI: &str = "phi";
 
-pub(super) fn tables(kinds: &[Kind]) -> Vec<Table> {
+pub(super) fn tables(kinds: &[Kind], is_own: bool) -> Vec<Table> {
     let Some(first) = kinds.first() else { return Vec::new() };
     let names = || first.detectors.iter().map(|one| one.detector.clone());
+    // The columns about tuning mean nothing for a user's own recordings.
+    let width = if is_own { 2 } else { 3 };
     let table = |[name, title, about]: [&'static str; 3],
                  columns: Vec<String>,
                  cell: &dyn Fn(&Kind, usize) -> Option<String>| {
@@ -23,13 +25,13 @@ pub(super) fn tables(kinds: &[Kind]) -> Vec<Table> {
         let shown: Vec<usize> = (0..columns.len()).filter(has_figure).collect();
         let row = |kind: &Kind| {
             let cells = shown.iter().map(|it| cell(kind, *it).unwrap_or_else(|| "–".to_owned()));
-            labels(kind).into_iter().chain(cells).collect()
+            labels(kind, is_own).into_iter().take(width).chain(cells).collect()
         };
         let labels = ["kind of network", "recordings", "tuning saw this kind"].map(str::to_owned);
         let columns = shown.iter().filter_map(|column| columns.get(*column).cloned());
-        let header = labels.into_iter().chain(columns).collect();
+        let header = labels.into_iter().take(width).chain(columns).collect();
         let rows = kinds.iter().filter(|_| !shown.is_empty()).map(row).collect();
-        Table { name, title, about, header, rows }
+        Table { name, title: title.to_owned(), about: about.to_owned(), header, rows }
     };
     vec![
         table(
@@ -59,7 +61,7 @@ pub(super) fn tables(kinds: &[Kind]) -> Vec<Table> {
                 "kinds shared",
                 "One threshold for all kinds",
                 "Intervals to notice a crash / false alarms in 10,000 heartbeats. The threshold \
-                 gives 10 on average over the known kinds, or over the other ones.",
+                 gives 10 on average over the kinds. Other recordings have a threshold of their own.",
             ],
             names().collect(),
             &|kind, column| {
@@ -79,10 +81,11 @@ pub(super) fn tables(kinds: &[Kind]) -> Vec<Table> {
     ]
 }
 
-fn labels(kind: &Kind) -> [String; 3] {
-    let set = if kind.is_elsewhere { "other" } else { "known" };
+fn labels(kind: &Kind, is_own: bool) -> [String; 3] {
+    let first = if is_own { "" } else { " known" };
+    let set = if kind.is_elsewhere { " other" } else { first };
     let saw = kind.is_tuned.map_or("–", |is_tuned| if is_tuned { "yes" } else { "no" });
-    [kind.name.clone(), format!("{} {set}", kind.recordings), saw.to_owned()]
+    [kind.name.clone(), format!("{}{set}", kind.recordings), saw.to_owned()]
 }
 
 fn at(points: &[Point], rate: f64) -> Option<&Point> {

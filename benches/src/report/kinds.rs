@@ -6,13 +6,12 @@ use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use super::defaults;
-use crate::compare::rates;
 use crate::detectors::Entry;
 use crate::networks::{Set, was_tuned_on};
 use crate::output::six_digits;
 use crate::sweep::Sweep;
 
-/// The results on the recordings of one kind in one set. All recordings have the same weight.
+/// The results on the recordings of one kind in one set.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Kind {
     pub(super) name: String,
@@ -77,14 +76,11 @@ pub(super) fn measure(entries: &[Entry], results: &Results, sets: [&Set; 2]) -> 
 
 fn on_kind(entry: &Entry, detector: &Detector, shared: &[At], part: &Set) -> Result<OnKind> {
     let mut sweep = Sweep::new(entry, part)?;
-    let mut own = Vec::new();
-    for rate in rates(part) {
-        own.extend(sweep.threshold(rate)?.map(|threshold| (rate, threshold)));
-    }
+    let own = sweep.thresholds()?;
     let shared: Vec<_> = shared.iter().map(|at| (at.rate, at.threshold)).collect();
     sweep.add(&shared.iter().map(|(_, threshold)| *threshold).collect::<Vec<_>>())?;
     let point = |(wanted, threshold): (f64, f64)| {
-        let cell = sweep.at(threshold)?;
+        let cell = sweep.at(threshold, &part.weights(wanted))?;
         Some(Point { wanted, rate: six_digits(cell.rate), periods: six_digits(cell.periods) })
     };
     Ok(OnKind {

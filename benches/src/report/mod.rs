@@ -9,6 +9,7 @@ mod chart;
 mod defaults;
 #[cfg(test)]
 mod documents;
+mod headline;
 mod kind_tables;
 mod kinds;
 mod names;
@@ -22,14 +23,18 @@ mod wave;
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use phi_bench::results::Report;
 use serde::{Deserialize, Serialize};
 
-use crate::compare::compare;
+use self::headline::{Headline, Ratios};
+use crate::compare::{compare, promises};
+use crate::course::Course;
 use crate::detectors::{Entry, all};
 use crate::networks::Set;
+use crate::outages::{OUTAGE, parse_time};
 use crate::output::{keep_inputs, write_file};
 use crate::recording::{Input, Options, Trace};
 use crate::{exec, whatif};
@@ -58,6 +63,10 @@ pub(crate) struct Args {
     /// Compare only these detectors with the fixed timeout
     #[arg(long, value_name = "NAME", num_args = 1..)]
     detector: Vec<String>,
+    /// A longer blackout is a real failure: no false alarm, and detectors should notice it
+    /// [default: 10s]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    outage: Option<Duration>,
     /// Where to write the page
     #[arg(long, value_name = "FILE.html", default_value = "target/phi-bench/report.html")]
     out: PathBuf,
@@ -75,36 +84,84 @@ struct Findings {
     report: Report,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     kinds: Vec<kinds::Kind>,
+    /// The value of `--outage` (s).
+    #[serde(default)]
+    outage_s: f64,
+    /// The headline if outages count as false alarms. Empty if its recordings have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    without_outage_rule: Vec<Ratios>,
+    /// Whether the recordings are the user's own.
+    #[serde(skip)]
+    is_own: bool,
+}
+
+/// What the page says besides its pictures and tables.
+#[derive(Default, Serialize)]
+struct Words {
+    answer: String,
+    doubts: Vec<String>,
+    notes: Vec<String>,
+    /// For the person whose network was recorded.
+    advice: Option<String>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     for out in args.save.iter().chain([&args.out]) {
         keep_inputs(out, args.trace.iter().chain(&args.elsewhere).chain(&args.exec))?;
     }
-    let is_measured = !(args.trace.is_empty() && args.exec.is_empty() && args.detector.is_empty());
-    let (results, advice) = if is_measured { measured(args)? } else { (committed()?, None) };
+    let is_measured = args.outage.is_some()
+        || !(args.trace.is_empty() && args.exec.is_empty() && args.detector.is_empty());
+    let (findings, words) =
+        if is_measured { measured(args)? } else { (committed()?, Words::default()) };
+    let words =
+        Words { answer: Headline::of(&findings).answer(), notes: notes(&findings), ..words };
     if let Some(path) = &args.save {
-        write_file(path, json(&results)?)?;
+        write_file(path, json(&findings)?)?;
     }
-    write_file(&args.out, page::page(&results, advice.as_deref())?)?;
+    write_file(&args.out, page::page(&findings, &words)?)?;
     let mut stdout = io::stdout().lock();
-    for table in tables::tables(&results, true) {
+    for paragraph in words.doubts.iter().chain([&words.answer]).chain(&words.notes) {
+        writeln!(stdout, "{paragraph}\n")?;
+    }
+    for table in tables::tables(&findings, true) {
         writeln!(stdout, "{}\n{}\n\n{}", table.title, table.about, table.markdown())?;
     }
-    if let Some(advice) = advice {
+    if let Some(advice) = words.advice {
         writeln!(stdout, "{advice}")?;
     }
     writeln!(stdout, "page  {}", args.out.display())?;
     Ok(())
 }
 
+/// Says what the figures leave out.
+fn notes(findings: &Findings) -> Vec<String> {
+    let results = &findings.report.results;
+    let count = tables::outages(&results.known) + tables::outages(&results.elsewhere);
+    let outages = (count > 0).then(|| {
+        format!(
+            "Outages: {count}. A blackout of more than {} s is a real failure, not a false alarm \
+             (see --outage).",
+            findings.outage_s
+        )
+    });
+    let short =
+        results.known.iter().chain(&results.elsewhere).filter(|it| it.rarest_rate.is_none());
+    let short: Vec<&str> = short.map(|recording| recording.name.as_str()).collect();
+    let short = (!short.is_empty()).then(|| {
+        format!(
+            "Much shorter than the others, and so not in the answer or in any mean: {}.",
+            short.join(", ")
+        )
+    });
+    outages.into_iter().chain(short).collect()
+}
+
 fn committed() -> Result<Findings> {
     serde_json::from_str(COMMITTED).context("results/networks.json")
 }
 
-/// Compares the detectors on the given recordings, or else on the included ones. Returns advice for
-/// the network that was given.
-fn measured(args: &Args) -> Result<(Findings, Option<String>)> {
+/// Compares the detectors on the given recordings, or else on the included ones.
+fn measured(args: &Args) -> Result<(Findings, Words)> {
     let mut entries = chosen(&args.detector)?;
     for program in &args.exec {
         let entry = exec::entry(program)?;
@@ -113,24 +170,47 @@ fn measured(args: &Args) -> Result<(Findings, Option<String>)> {
         }
         entries.insert(entries.len().min(2), entry); // next to phi in the pictures
     }
-    let set = |inputs: &[Input]| Set::of(inputs.iter().map(|it| it.trace.clone()).collect());
-    let inputs = Input::open_all(&args.trace, &args.options)?;
-    let known = if inputs.is_empty() { Set::of(Trace::included()?)? } else { set(&inputs)? };
-    let others = Input::open_all(&args.elsewhere, &args.options)?;
-    let elsewhere = set(&others)?;
-    for doubt in inputs.iter().chain(&others).flat_map(|input| &input.doubts) {
-        writeln!(io::stdout(), "{doubt}\n")?;
-    }
-    let results = compare(&entries, &known, &elsewhere)?;
-    // One threshold for several networks would be too high for each of them.
-    let advice = if args.trace.is_empty() || known.networks.len() > 1 {
-        None
-    } else {
-        whatif::advice(&inputs, None, None).ok().map(|advice| whatif::in_words(&advice))
+    let outage = args.outage.unwrap_or(OUTAGE);
+    let set = |inputs: &[Input]| -> Result<Vec<Course>> {
+        inputs.iter().map(|input| Course::of(input, outage)).collect()
     };
-    let defaults = defaults::measure(&entries, &known, &elsewhere)?;
-    let kinds = kinds::measure(&entries, &results, [&known, &elsewhere])?;
-    Ok((Findings { report: Report { results, defaults }, kinds }, advice))
+    let inputs = Input::open_all(&args.trace, &args.options)?;
+    let is_own = !inputs.is_empty();
+    let included = || Trace::included()?.into_iter().map(|it| Course::new(it, outage)).collect();
+    let known = Set::new(if is_own { set(&inputs) } else { included() }?)?;
+    let others = Input::open_all(&args.elsewhere, &args.options)?;
+    let elsewhere = Set::new(set(&others)?)?;
+    let mut findings = Findings::of(&entries, &known, &elsewhere)?;
+    findings.outage_s = outage.as_secs_f64();
+    findings.report.results.whatif = promises([&known, &elsewhere]);
+    findings.report.defaults = defaults::measure(&entries, &known, &elsewhere)?;
+    let judged = if others.is_empty() { &known } else { &elsewhere };
+    if judged.courses.iter().any(|course| course.outages().next().is_some()) {
+        // The headline needs only the fixed timeout and its rival.
+        let subject = Headline::of(&findings).name().to_owned();
+        entries
+            .retain(|entry| entry.name == "constant" || entry.known_as.as_ref() == Some(&subject));
+        let courses = judged.courses.iter().map(|it| Course::new(it.trace.clone(), Duration::MAX));
+        let without =
+            Findings::of(&entries, &Set::new(courses.collect::<Result<_>>()?)?, &Set::default())?;
+        findings.without_outage_rule = Headline::of(&without).ratios();
+    }
+    // One threshold for several networks would be too high for each of them.
+    let advice =
+        (is_own && known.networks.len() == 1).then(|| whatif::advice(&inputs, None, outage));
+    let advice = advice.and_then(Result::ok).map(|advice| whatif::in_words(&advice));
+    let doubts = inputs.iter().chain(&others).flat_map(|input| input.doubts.clone()).collect();
+    Ok((Findings { is_own, ..findings }, Words { doubts, advice, ..Words::default() }))
+}
+
+impl Findings {
+    /// Compares the detectors on both sets, and on each kind of network.
+    fn of(entries: &[Entry], known: &Set, elsewhere: &Set) -> Result<Self> {
+        let results = compare(entries, known, elsewhere)?;
+        let kinds = kinds::measure(entries, &results, [known, elsewhere])?;
+        let report = Report { results, defaults: Vec::new() };
+        Ok(Self { report, kinds, outage_s: 0.0, without_outage_rule: Vec::new(), is_own: false })
+    }
 }
 
 /// Returns the detectors with these names, or all if there are no names. The fixed timeout always

@@ -6,12 +6,13 @@ use minijinja::{AutoEscape, Environment};
 use phi_bench::results::{Recording, Report, Results};
 use serde::Serialize;
 
-use super::Findings;
 use super::age::age;
 use super::bars::bars;
+use super::headline::Headline;
 use super::scatter::scatter;
 use super::table::Table;
 use super::tables::tables;
+use super::{Findings, Words};
 
 /// The templates. Their text is escaped, except for finished pictures.
 const TEMPLATES: [(&str, &str); 5] = [
@@ -31,22 +32,25 @@ struct Page<'a> {
     age_narrow: String,
     wide: String,
     narrow: String,
-    advice: Option<&'a str>,
+    is_own: bool,
+    #[serde(flatten)]
+    words: &'a Words,
     tables: Vec<Table>,
     recordings: Vec<&'a Recording>,
 }
 
-/// Returns the page as HTML. `advice` is for the person whose network was recorded.
-pub(super) fn page(findings: &Findings, advice: Option<&str>) -> Result<String> {
+/// Returns the page as HTML.
+pub(super) fn page(findings: &Findings, words: &Words) -> Result<String> {
     let report = &findings.report;
     let results = &report.results;
     let page = Page {
-        bars: headline(results)?,
+        bars: headline(findings)?,
         age: by_age(report, false)?,
         age_narrow: by_age(report, true)?,
         wide: chart(results, false)?,
         narrow: chart(results, true)?,
-        advice,
+        is_own: findings.is_own,
+        words,
         tables: tables(findings, false),
         recordings: results.known.iter().chain(&results.elsewhere).collect(),
     };
@@ -54,8 +58,8 @@ pub(super) fn page(findings: &Findings, advice: Option<&str>) -> Result<String> 
 }
 
 /// Returns the headline picture as SVG.
-pub(crate) fn headline(results: &Results) -> Result<String> {
-    render("bars.svg", &bars(results))
+pub(super) fn headline(findings: &Findings) -> Result<String> {
+    render("bars.svg", &bars(&Headline::of(findings)))
 }
 
 /// Returns the picture of all detectors at all thresholds as SVG.

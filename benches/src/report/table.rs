@@ -9,8 +9,8 @@ use super::scale::thousands;
 pub(crate) struct Table {
     /// Its name in documents.
     pub(crate) name: &'static str,
-    pub(crate) title: &'static str,
-    pub(crate) about: &'static str,
+    pub(crate) title: String,
+    pub(crate) about: String,
     pub(super) header: Vec<String>,
     pub(super) rows: Vec<Vec<String>>,
 }

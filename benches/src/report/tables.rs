@@ -1,8 +1,9 @@
 //! The tables of a comparison, for the page and for the documents.
 
-use phi_bench::results::{At, Cost, Defaults, Detector, Estimate};
+use phi_bench::results::{At, Cost, Defaults, Detector, Estimate, RATES, Recording};
 
 use super::bars::two_digits;
+use super::headline::Headline;
 use super::table::{Table, one_in};
 use super::{Findings, kind_tables};
 
@@ -15,54 +16,76 @@ const SHIPPED: [&str; 5] = [
     "false alarms",
 ];
 
+const OVER_CONSTANT: &str = "Divided by that of a fixed timeout with as many false alarms. Both have \
+    one threshold for all these networks. In parentheses are 95 % intervals.";
+
 /// Returns all tables. If `known` is set, they only have the detectors that people know.
 pub(super) fn tables(findings: &Findings, known: bool) -> Vec<Table> {
-    let report = &findings.report;
-    let detectors = report.results.detectors.iter().filter(|one| !known || one.known_as.is_some());
+    let Findings { report, kinds, without_outage_rule, is_own, .. } = findings;
+    let results = &report.results;
+    let detectors = results.detectors.iter().filter(|one| !known || one.known_as.is_some());
     let detectors: Vec<&Detector> = detectors.collect();
-    let columns = if report.results.elsewhere.is_empty() { 3 } else { SHIPPED.len() };
+    let first = if *is_own { "your recordings" } else { "the known networks" };
     let all = [
-        Table {
-            name: "shipped",
-            title: "What the defaults cost",
-            about: "From the first heartbeat on. Means, and medians in parentheses. Each kind of \
-                    network has the same weight.",
-            header: SHIPPED.into_iter().take(columns).map(str::to_owned).collect(),
-            rows: report.defaults.iter().map(shipped).collect(),
-        },
+        shipped_table(findings),
         rated(
             "taken",
             "Thresholds taken to other networks",
-            "False alarms on other networks, divided by the wanted ones. Thresholds were chosen on \
-             the known networks. In parentheses are 95 % intervals.",
-            &detectors,
+            &format!(
+                "False alarms on other networks, divided by the wanted ones. Thresholds were \
+                 chosen on {first}. In parentheses are 95 % intervals."
+            ),
+            (&detectors, &results.elsewhere),
             |one| one.taken.iter().map(|taken| (taken.rate, estimate(taken.times, 1))).collect(),
         ),
         rated(
             "unseen",
             "Detection time on other networks",
-            "Divided by that of a fixed timeout with as many false alarms. Both have one threshold \
-             for all these networks, and each kind has the same weight.",
-            &detectors,
+            OVER_CONSTANT,
+            (&detectors, &results.elsewhere),
             |one| over_constant(&one.elsewhere),
         ),
         rated(
             "known",
-            "Detection time on the known networks",
-            "As above, for the networks that thresholds and models were chosen on.",
-            &detectors,
+            &format!("Detection time on {first}"),
+            OVER_CONSTANT,
+            (&detectors, &results.known),
             |one| over_constant(&one.known),
         ),
         rated(
             "times",
             "Detection time in heartbeat intervals",
-            "On the known networks: the mean, and the time after which 99 % are noticed.",
-            &detectors,
+            &format!("On {first}: the mean, and the time after which 99 % are noticed."),
+            (&detectors, &results.known),
             |one| times(&one.known),
         ),
+        rated(
+            "missed",
+            "Outages missed",
+            "Outages that ended before the timeout, with the threshold for each rate.",
+            (&detectors, &[]),
+            |one| missed([(&one.known, &results.known), (&one.elsewhere, &results.elsewhere)]),
+        ),
     ];
-    let all = kind_tables::tables(&findings.kinds).into_iter().chain(all);
+    let headline = Headline::of(findings).table(without_outage_rule);
+    let all = [headline].into_iter().chain(kind_tables::tables(kinds, *is_own)).chain(all);
     all.filter(|table| !table.rows.is_empty()).collect()
+}
+
+fn shipped_table(findings: &Findings) -> Table {
+    let results = &findings.report.results;
+    let columns = if results.elsewhere.is_empty() { 3 } else { SHIPPED.len() };
+    let outages = Some(outages(&results.known) + outages(&results.elsewhere)).filter(|it| *it > 0);
+    let header = SHIPPED.into_iter().take(columns).chain(outages.map(|_| "outages missed"));
+    Table {
+        name: "shipped",
+        title: "What the defaults cost".to_owned(),
+        about: "From the first heartbeat on. Means, and medians in parentheses. Each kind of \
+                network has the same weight."
+            .to_owned(),
+        header: header.map(str::to_owned).collect(),
+        rows: findings.report.defaults.iter().map(|one| shipped(one, outages)).collect(),
+    }
 }
 
 impl Table {
@@ -75,12 +98,13 @@ impl Table {
     }
 }
 
-/// Returns a table with a column for each rate. Detectors without any figure are left out.
+/// Returns a table with a column for each rate. Detectors without any figure are left out. If not
+/// all `recordings` count at each rate, the last row says how many do.
 fn rated(
     name: &'static str,
-    title: &'static str,
-    about: &'static str,
-    detectors: &[&Detector],
+    title: &str,
+    about: &str,
+    (detectors, recordings): (&[&Detector], &[Recording]),
     cells: impl Fn(&Detector) -> Vec<(f64, String)>,
 ) -> Table {
     let mut rates: Vec<f64> =
@@ -96,25 +120,50 @@ fn rated(
         let row = [one.short_name().to_owned()].into_iter().chain(rates.iter().map(cell)).collect();
         (!cells.is_empty()).then_some(row)
     };
+    let counts = rates.iter().map(|rate| {
+        recordings.iter().filter(|it| it.rarest_rate.is_some_and(|it| it <= *rate)).count()
+    });
+    let counted = counts.clone().any(|count| count < recordings.len()).then(|| {
+        let counts = counts.map(|count| format!("{count} of {}", recordings.len()));
+        ["recordings that count".to_owned()].into_iter().chain(counts).collect()
+    });
     Table {
         name,
-        title,
-        about,
+        title: title.to_owned(),
+        about: about.to_owned(),
         header: ["detector".to_owned()]
             .into_iter()
             .chain(rates.iter().copied().map(one_in))
             .collect(),
-        rows: detectors.iter().filter_map(row).collect(),
+        rows: detectors.iter().filter_map(row).chain(counted).collect(),
     }
 }
 
-fn shipped(one: &Defaults) -> Vec<String> {
+fn shipped(one: &Defaults, outages: Option<u64>) -> Vec<String> {
     let cells = |cost: &Cost| {
         let time = format!("{:.1} ({:.1})", cost.periods, cost.periods_median);
         [time, format!("{:.1}", cost.rate * 1e4)]
     };
-    let costs = one.known.iter().chain(&one.elsewhere).flat_map(cells);
-    [one.name.clone()].into_iter().chain(costs).collect()
+    let costs = || one.known.iter().chain(&one.elsewhere);
+    let missed: u64 = costs().map(|cost| cost.outages_missed).sum();
+    let missed = outages.map(|all| format!("{missed} of {all}"));
+    [one.name.clone()].into_iter().chain(costs().flat_map(cells)).chain(missed).collect()
+}
+
+pub(super) fn outages(recordings: &[Recording]) -> u64 {
+    recordings.iter().map(|recording| recording.outages).sum()
+}
+
+/// Returns for each rate the missed outages in the sets that have a threshold for it.
+fn missed(sets: [(&[At], &[Recording]); 2]) -> Vec<(f64, String)> {
+    let cell = |rate: f64| {
+        let counts = sets.iter().filter_map(|(all, recordings)| {
+            Some((all.iter().find(|at| at.rate == rate)?.outages_missed, outages(recordings)))
+        });
+        let (missed, all) = counts.fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+        (all > 0).then(|| (rate, format!("{missed} of {all}")))
+    };
+    RATES.into_iter().filter_map(cell).collect()
 }
 
 fn over_constant(at: &[At]) -> Vec<(f64, String)> {

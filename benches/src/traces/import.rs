@@ -150,7 +150,7 @@ impl Format {
 /// Returns a doubt for the readers of the new recording, who cannot settle it with a flag.
 fn for_header(doubt: &str) -> String {
     let what = doubt.lines().next().unwrap_or_default();
-    format!("in the imported table, {what} Import it again: the warning names the flags.")
+    format!("in the imported file, {what} Import it again: the warning names the flags.")
 }
 
 /// Returns the name of a file without `.txt` and `.gz`.

@@ -23,10 +23,16 @@ const WARM_UP: Duration = Duration::from_secs(30);
 const PAUSES_S: [u64; 11] = [3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 
 /// How often the link is replayed, each time with other phases and random losses.
-const REPLAYS: u64 = 3;
+const REPLAYS: u32 = 3;
 
 /// How many crashes are spread over the link.
 const CRASHES: u32 = 20;
+
+/// Returns `count`, or less if `PHI_BENCH_RUNS` asks for a quicker and rougher answer.
+fn runs(count: u32) -> u32 {
+    let wanted = std::env::var("PHI_BENCH_RUNS").ok().and_then(|text| text.parse().ok());
+    wanted.unwrap_or(count).clamp(1, count)
+}
 
 /// What the agent does on a link.
 #[derive(Debug, Serialize)]
@@ -59,6 +65,9 @@ impl Advice {
         let mut advised = None;
         if defaults.false_verdicts > 0 {
             let longer = PAUSES_S.map(Duration::from_secs).into_iter().filter(|it| *it > default);
+            // A pause that ends within a blackout could work only by luck.
+            let blackout = link.longest_blackout();
+            let longer = longer.filter(|pause| patience(*pause).is_ok_and(|it| it >= blackout));
             // The second pause that works leaves a margin.
             let pause = longer.filter(|pause| false_verdicts(link, *pause) == 0).take(2).last();
             advised = pause.map(|pause| Trial::new(link, pause, 0)).transpose()?;
@@ -81,15 +90,12 @@ impl Advice {
 
 impl Trial {
     fn new(link: &Link, pause: Duration, false_verdicts: usize) -> Result<Self> {
-        let interval =
-            Interval::new(Profile::default().interval()).context("no default interval")?;
-        let patience = Detection::default().with_tolerated_pause(pause).patience(interval);
-        let times = (0..CRASHES).into_par_iter().map(|crash| detection_s(link, pause, crash));
+        let times = (0..runs(CRASHES)).into_par_iter().map(|crash| detection_s(link, pause, crash));
         let times: Vec<f64> = times.filter_map(Result::transpose).collect::<Result<_>>()?;
         let max = times.iter().copied().reduce(f64::max);
         Ok(Self {
             tolerate_pause_s: pause.as_secs_f64(),
-            patience_s: patience.as_secs_f64(),
+            patience_s: patience(pause)?.as_secs_f64(),
             false_verdicts,
             detection_mean_s: max
                 .map(|_| six_digits(times.iter().sum::<f64>() / times.len() as f64)),
@@ -98,14 +104,19 @@ impl Trial {
     }
 }
 
+fn patience(pause: Duration) -> Result<Duration> {
+    let interval = Interval::new(Profile::default().interval()).context("no default interval")?;
+    Ok(Detection::default().with_tolerated_pause(pause).patience(interval))
+}
+
 fn false_verdicts(link: &Link, pause: Duration) -> usize {
     let mut samples = link.starting_at(WARM_UP, Duration::ZERO);
     samples.push(sim::LinkSample::new(WARM_UP + link.length, 0.0, Duration::ZERO));
     let scenario = Scenario::quiet("whatif", MEMBERS, link.length + 2 * WARM_UP);
     let mut scenario = scenario.with_recorded_link(samples);
     scenario.tolerate_pause = Some(pause);
-    let replay = |seed: u64| {
-        let story = sim::run_with_story(&scenario, seed).1;
+    let replay = |seed: u32| {
+        let story = sim::run_with_story(&scenario, seed.into()).1;
         // All members report the same verdict. The subject then starts a new incarnation.
         let verdicts = story.into_iter().filter_map(|moment| match moment {
             Moment::Change(it) if it.state == State::Down => Some((it.subject, it.incarnation)),
@@ -113,7 +124,7 @@ fn false_verdicts(link: &Link, pause: Duration) -> usize {
         });
         verdicts.collect::<BTreeSet<_>>().len()
     };
-    (0..REPLAYS).into_par_iter().map(replay).max().unwrap_or(0)
+    (0..runs(REPLAYS)).into_par_iter().map(replay).max().unwrap_or(0)
 }
 
 /// Lets the host behind the link die silently. Returns `None` if it already counted as down.
@@ -125,7 +136,8 @@ fn detection_s(link: &Link, pause: Duration, crash: u32) -> Result<Option<f64>> 
         "title = 'crash'\nnodes = {MEMBERS}\nduration = '{end}s'\n\
          [[fault]]\nat = '{at}s'\nfault = 'host-death'\nnodes = [0]"
     );
-    let samples = link.starting_at(WARM_UP, link.length.saturating_sub(learning) * crash / CRASHES);
+    let samples =
+        link.starting_at(WARM_UP, link.length.saturating_sub(learning) * crash / runs(CRASHES));
     let mut scenario = Scenario::parse("whatif", &text)?.with_recorded_link(samples);
     scenario.tolerate_pause = Some(pause);
     Ok(sim::run(&scenario, crash.into()).deaths.first().and_then(sim::Death::last_s))

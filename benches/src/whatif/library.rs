@@ -4,14 +4,18 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use phi_core::model::Nanos;
-use phi_core::{Calibrated, Config, ConfigError, Detector, Threshold, Timestamp};
+use phi_core::{Calibrated, Config, ConfigError, Detector, Timestamp};
 use serde::Serialize;
 
+use super::presets::{Trial, outage_limit, plain_timeout};
+use super::seconds;
 use super::words::span;
-use crate::detectors::all;
-use crate::measure::{Course, measure};
+use crate::course::Course;
+use crate::detectors::{Entry, all, presets};
+use crate::measure::measure;
 use crate::output::six_digits;
 use crate::recording::Trace;
+use crate::replay::replay;
 
 /// The wanted time is at most this many times as long as the shortest recording.
 const BEYOND_MAX: f64 = 100.0;
@@ -30,12 +34,17 @@ pub(super) struct Advice {
     pub(super) phi: f64,
     /// The silence that reaches the threshold at the end of the recordings (s).
     pub(super) timeout_s: f64,
+    /// The longest silence that the code sets because of outages (s).
+    pub(super) limit_s: Option<f64>,
+    /// What `timeout_s` would be without that limit, as `report` measures the model (s).
+    pub(super) timeout_without_limit_s: f64,
     /// The time from a crash to its suspicion while the detector learns the recordings (s): mean,
     /// and 99th percentile of the slowest recording.
     detection_mean_s: f64,
     detection_p99_s: f64,
     /// How many false alarms this threshold would have raised in the recordings.
     pub(super) false_alarms_recorded: u64,
+    pub(super) outages_missed: u64,
     /// The code that creates this detector.
     pub(super) rust: String,
 }
@@ -51,31 +60,39 @@ impl Advice {
             rounded(Duration::from_secs(seconds).min(limit.max(Duration::from(period) * 20)))
         });
         let phi = threshold(courses, alarms_per)?;
-        let calibrated = all().into_iter().find(|entry| entry.name == "calibrated");
-        let calibrated = calibrated.context("`calibrated` is not on the list of detectors")?;
-        let (mut mean_s, mut p99_s, mut alarms, mut timeout) = (0.0, 0.0_f64, 0, Nanos::ZERO);
+        let bare = Trial::on("", &calibrated(None)?, phi, courses)?;
+        let longest = outage_limit(courses);
+        let advised = calibrated(longest)?;
+        let trial = Trial::on("", &advised, phi, courses)?;
+        let (mut mean_s, mut p99_s) = (0.0, 0.0_f64);
         for course in courses {
-            for measured in measure(&calibrated, course, &[phi])? {
+            for measured in measure(&advised, course, &[phi])? {
                 mean_s += measured.detection_mean_ns / 1e9 / courses.len() as f64;
                 p99_s = p99_s.max(measured.detection_p99_ns / 1e9);
-                alarms += measured.false_alarms;
             }
-            let detector = learnt(course, usize::MAX)?;
-            let deadline = detector.deadline(Threshold::new(phi)?);
-            timeout = timeout.max(deadline.saturating_since(detector.last()));
         }
         Ok(Self {
             alarms_per_s: alarms_per.as_secs_f64(),
             promised_per_s: if alarms_per > limit { rounded(limit) } else { alarms_per }
                 .as_secs_f64(),
             phi,
-            timeout_s: six_digits(Duration::from(timeout).as_secs_f64()),
+            timeout_s: trial.timeout_end_s,
+            limit_s: longest.map(seconds),
+            timeout_without_limit_s: bare.timeout_end_s,
             detection_mean_s: six_digits(mean_s),
             detection_p99_s: six_digits(p99_s),
-            false_alarms_recorded: alarms,
-            rust: rust(period, phi),
+            false_alarms_recorded: trial.false_alarms,
+            outages_missed: trial.outages_missed,
+            rust: rust(period, phi, longest),
         })
     }
+}
+
+/// Returns the detector of the advised code.
+fn calibrated(longest: Option<Nanos>) -> Result<Entry> {
+    let entry = all().into_iter().find(|entry| entry.name == "calibrated");
+    let entry = entry.context("`calibrated` is not on the list of detectors")?;
+    Ok(entry.within([Nanos::ZERO, longest.unwrap_or(Nanos::MAX)]))
 }
 
 /// Rounds a measured period, so that the advised code has a plain number.
@@ -92,15 +109,16 @@ pub(super) fn duration(time: Nanos) -> String {
     format!("Duration::from_{unit}({})", time.get() / ns)
 }
 
-fn rust(period: Nanos, phi: f64) -> String {
+fn rust(period: Nanos, phi: f64, longest: Option<Nanos>) -> String {
     format!(
         "use phi_core::{{Calibrated, Detector, Threshold, Timestamp}};\n\
          use std::time::Duration;\n\
          let model = Calibrated::new({})?\
-         .with_longest_silence(Duration::MAX)?;\n\
+         .with_longest_silence({})?;\n\
          let mut detector = Detector::new(model, Timestamp::ORIGIN);\n\
          let threshold = Threshold::new({phi:?})?; // for detector.deadline(threshold)\n",
-        duration(period)
+        duration(period),
+        longest.map_or_else(|| "Duration::MAX".to_owned(), duration)
     )
 }
 
@@ -110,7 +128,7 @@ fn rust(period: Nanos, phi: f64) -> String {
 ///
 /// ```text
 /// φ = max(log₁₀ N, φ(s)), rounded up to the next hundredth
-/// where N is the number of heartbeats in the wanted time, s the longest silence in a recording,
+/// where N is the number of heartbeats in the wanted time, s the longest silence but the outages,
 /// φ(s) its level for a detector that knows the whole recording
 /// ```
 ///
@@ -137,43 +155,27 @@ fn threshold(courses: &[Course], wanted: Duration) -> Result<f64> {
             "--alarms-per: only {beats:.0} heartbeats arrive in {}",
             span(wanted_s)
         );
-        let detector = learnt(course, course.trace.arrivals.len())?;
-        let longest = detector.last().saturating_add(longest_silence(&course.trace));
+        let detector = learnt(course)?;
+        let longest = detector.last().saturating_add(course.longest_silence());
         phi = phi.max(beats.log10()).max(detector.phi(longest).value());
     }
     Ok(((phi * 100.0).floor() + 1.0) / 100.0)
 }
 
-/// Returns a detector that has received the first `count` heartbeats.
-fn learnt(course: &Course, count: usize) -> Result<Detector> {
+/// Returns a detector that has received all heartbeats.
+fn learnt(course: &Course) -> Result<Detector> {
     let model = Calibrated::new(course.trace.period.into())?.with_longest_silence(Duration::MAX)?;
     let mut detector = Detector::new(model, Timestamp::ORIGIN);
-    for arrival in course.trace.arrivals.iter().take(count) {
+    for arrival in &course.trace.arrivals {
         detector.heartbeat_seq(arrival.sequence, arrival.at);
     }
     Ok(detector)
 }
 
-pub(super) fn longest_silence(trace: &Trace) -> Duration {
-    silences(trace).max().unwrap_or_default().into()
-}
-
-pub(super) fn length_s(trace: &Trace) -> f64 {
-    silences(trace).map(|gap| gap.get() as f64 / 1e9).sum()
-}
-
-fn silences(trace: &Trace) -> impl Iterator<Item = Nanos> {
-    trace
-        .arrivals
-        .iter()
-        .zip(trace.arrivals.iter().skip(1))
-        .map(|(a, b)| b.at.saturating_since(a.at))
-}
-
 /// Returns the length of the shortest recording. Each member is judged by its own heartbeats, so
 /// more recordings do not help.
 fn shortest_s(courses: &[Course]) -> f64 {
-    courses.iter().map(|course| length_s(&course.trace)).reduce(f64::min).unwrap_or_default()
+    courses.iter().map(Course::length_s).reduce(f64::min).unwrap_or_default()
 }
 
 /// Returns the longest time for which phi-core promises one false alarm about a peer.
@@ -192,34 +194,33 @@ fn rounded(time: Duration) -> Duration {
     unit.map_or(time, |unit| Duration::from_secs(time.as_secs() / unit * unit))
 }
 
-/// Tests the rule on a recording: finds a threshold for its first quarter that allows one false
-/// alarm in the rest, and returns how many there are. `None` if the recording is too short.
-pub(crate) fn false_alarms_after_a_quarter(course: &Course) -> Option<Result<u64>> {
-    let arrivals = &course.trace.arrivals;
-    let (quarter, rest) = arrivals.split_at_checked(arrivals.len() / 4)?;
-    (arrivals.len() >= TESTED_MIN).then(|| {
-        let quarter = Course::new(Trace {
-            name: course.trace.name.clone(),
-            kind: String::new(),
-            period: course.trace.period,
-            arrivals: quarter.to_vec(),
-        })?;
-        let wanted = Duration::from_secs_f64(length_s(&course.trace) - length_s(&quarter.trace));
-        let mut detector = learnt(course, quarter.trace.arrivals.len())?;
-        let phi = threshold(&[quarter], wanted)?;
-        let mut alarms = 0;
-        for arrival in rest {
-            alarms += u64::from(detector.phi(arrival.at).value() >= phi);
-            detector.heartbeat_seq(arrival.sequence, arrival.at);
-        }
-        Ok(alarms)
-    })
+/// Tests the advice on a recording: takes it from the first quarter, with the goal of one false alarm
+/// in the rest. Returns how many the `Detector` and the plain timeout raise there, or `None` if the
+/// recording is too short.
+pub(crate) fn false_alarms_after_a_quarter(course: &Course) -> Option<[u64; 2]> {
+    let all = &course.trace.arrivals;
+    let arrivals = all.get(..all.len() / 4).filter(|_| all.len() >= TESTED_MIN)?.to_vec();
+    let last = arrivals.last()?.sequence;
+    let (name, kind, period) = (String::new(), String::new(), course.trace.period);
+    // `whatif` refuses a quarter that is mostly outages. There is then no advice to test.
+    let quarter = [Course::new(Trace { name, kind, period, arrivals }, course.outage).ok()?];
+    let wanted = Duration::try_from_secs_f64(course.length_s() - shortest_s(&quarter)).ok()?;
+    let phi = threshold(&quarter, wanted).ok()?;
+    let alarms = |entry: Entry| {
+        let alarms = replay(&entry, phi, course).ok()?.false_alarms;
+        Some(alarms.into_iter().filter(|after| *after >= last).count() as u64)
+    };
+    let [_, _, fixed] = presets();
+    let plain = alarms(fixed.within([plain_timeout(&quarter); 2]))?;
+    Some([alarms(calibrated(outage_limit(&quarter)).ok()?)?, plain])
 }
 
 #[cfg(test)]
 mod tests {
     use std::fs;
     use std::path::Path;
+
+    use phi_core::Threshold;
 
     use super::*;
     use crate::networks::Set;
@@ -236,7 +237,7 @@ mod tests {
         let set =
             Set::of(files.map(|file| Trace::open(&file).expect("legal")).collect()).expect("legal");
         let alarms = set.courses.iter().filter_map(false_alarms_after_a_quarter);
-        let alarms: Vec<u64> = alarms.map(|count| count.expect("legal")).collect();
+        let alarms: Vec<u64> = alarms.map(|[count, _]| count).collect();
         assert!(alarms.len() > 10 && alarms.iter().all(|count| *count < 4), "{alarms:?}");
         assert!(alarms.iter().sum::<u64>() <= alarms.len() as u64, "{alarms:?}");
     }
@@ -246,10 +247,10 @@ mod tests {
     #[test]
     fn no_threshold_is_a_guess() {
         let course = Course::of_world("pause", 5_000); // 500 s
-        let longest = longest_silence(&course.trace);
+        let longest = course.longest_silence();
         let phi =
             threshold(std::slice::from_ref(&course), Duration::from_secs(5)).expect("long enough");
-        let detector = learnt(&course, usize::MAX).expect("legal");
+        let detector = learnt(&course).expect("legal");
         let deadline = detector.deadline(Threshold::new(phi).expect("legal"));
         assert!(phi > 50_f64.log10(), "50 heartbeats alone would need less than {phi}");
         assert!(deadline.saturating_since(detector.last()) > longest.into(), "{phi}");

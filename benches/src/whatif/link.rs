@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use phi_node::sim::LinkSample;
 
-use super::outages::gaps;
-use crate::measure::Course;
+use crate::course::Course;
+use crate::outages::{Silence, gaps};
 
 /// The length of the parts that a long recording is cut into.
 const PART: Duration = Duration::from_secs(300);
@@ -49,6 +49,13 @@ impl Link {
         self.samples.iter().filter_map(moved).collect()
     }
 
+    /// Returns the longest time in which the link drops everything.
+    pub(super) fn longest_blackout(&self) -> Duration {
+        let pairs = self.samples.iter().zip(self.samples.iter().skip(1));
+        let blackouts = pairs.filter(|(sample, _)| sample.loss >= 1.0);
+        blackouts.map(|(sample, next)| next.at.saturating_sub(sample.at)).max().unwrap_or_default()
+    }
+
     fn push(&mut self, length: Duration, loss: f64, delay: Duration) {
         self.samples.push(LinkSample::new(self.length, loss, delay));
         self.length += length.min(PART);
@@ -58,7 +65,10 @@ impl Link {
 fn parts(course: &Course, base: Duration) -> Vec<Link> {
     let (mut parts, mut part) = (Vec::new(), Link::default());
     let period = Duration::from(course.trace.period);
-    for ((step, next), gap) in course.steps().zip(course.steps().skip(1)).zip(gaps(&course.trace)) {
+    let gaps = gaps(&course.trace, &course.steps().map(|step| step.silence).collect::<Vec<_>>());
+    let steps = course.steps().zip(course.steps().skip(1)).zip(gaps);
+    // The agent is right to report an outage, so every verdict on the rest is a false one.
+    for ((step, next), gap) in steps.filter(|((step, _), _)| step.silence == Silence::Ordinary) {
         let [delay, next_delay] = [step, next].map(|it| Duration::from_nanos(it.delay_ns as u64));
         let apart =
             (Duration::from(step.gap.unwrap_or_default()) + delay).saturating_sub(next_delay);

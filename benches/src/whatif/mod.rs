@@ -4,7 +4,6 @@
 mod agent;
 mod library;
 mod link;
-mod outages;
 mod presets;
 mod words;
 
@@ -13,19 +12,17 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
+use phi_core::model::Nanos;
 use serde::Serialize;
 
 pub(crate) use self::library::false_alarms_after_a_quarter;
-use self::library::{length_s, longest_silence, two_digits};
+use self::library::two_digits;
 use self::link::Link;
-use self::outages::Outage;
 pub(crate) use self::words::in_words;
-use crate::measure::Course;
+use crate::course::Course;
+use crate::outages::{OUTAGE, parse_time};
 use crate::output::{print_json, six_digits};
 use crate::recording::{Input, Options};
-
-/// The default of `--outage`.
-const OUTAGE: Duration = Duration::from_secs(10);
 
 const EXAMPLES: &str = "Examples:
   ping -D -w 3600 db-2 > ping.log                   # record for an hour
@@ -76,9 +73,18 @@ pub(crate) struct Advice {
     library: library::Advice,
 }
 
+/// A long silence that random losses do not explain.
+#[derive(Serialize)]
+struct Outage {
+    recording: String,
+    /// The time since the first arrival (s).
+    start_s: f64,
+    length_s: f64,
+}
+
 pub(crate) fn run(args: &Args) -> Result<()> {
     let inputs = Input::open_all(&[&args.files[..], &args.trace].concat(), &args.options)?;
-    let advice = advice(&inputs, args.alarms_per, args.outage)?;
+    let advice = advice(&inputs, args.alarms_per, args.outage.unwrap_or(OUTAGE))?;
     let mut stdout = io::stdout().lock();
     if args.json {
         return print_json(&mut stdout, &advice);
@@ -89,20 +95,14 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 pub(crate) fn advice(
     inputs: &[Input],
     alarms_per: Option<Duration>,
-    outage: Option<Duration>,
+    outage: Duration,
 ) -> Result<Advice> {
-    let outage = outage.unwrap_or(OUTAGE);
-    let (mut courses, mut outages) = (Vec::new(), Vec::new());
-    for Input { trace, silence_at_end, .. } in inputs {
-        courses.push(Course::new(outages::without(trace, outage, &mut outages))?);
-        if *silence_at_end > outage {
-            let (start_s, length_s) = (length_s(trace), silence_at_end.as_secs_f64());
-            outages.push(Outage { recording: trace.name.clone(), start_s, length_s });
-        }
-    }
+    let courses = inputs.iter().map(|input| Course::of(input, outage));
+    let mut courses = courses.collect::<Result<Vec<_>>>()?;
+    let outages = courses.iter().flat_map(outages).collect();
     let link = Link::worst(courses.iter().zip(inputs.iter().map(|input| input.shortest_delay)));
-    let seconds = |time: Option<Duration>| six_digits(time.unwrap_or_default().as_secs_f64());
-    let ordinary_silence_s = seconds(courses.iter().map(|it| longest_silence(&it.trace)).max());
+    let ordinary_silence = courses.iter().map(Course::longest_silence).max().unwrap_or_default();
+    // The figures must be those of the advised code, which has a plain number.
     for course in &mut courses {
         course.trace.period = two_digits(course.trace.period);
     }
@@ -110,12 +110,14 @@ pub(crate) fn advice(
     let library = library::Advice::find(&courses, alarms_per)?;
     let agent = agent::Advice::find(&link)?;
     let traces = || inputs.iter().map(|input| &input.trace);
+    let pairs = || traces().flat_map(|it| it.arrivals.iter().zip(it.arrivals.iter().skip(1)));
+    let silences = || pairs().map(|(a, b)| seconds(b.at.saturating_since(a.at)));
     Ok(Advice {
         doubts: inputs.iter().flat_map(|input| input.doubts.clone()).collect(),
-        length_s: six_digits(traces().map(length_s).sum()),
-        period_s: seconds(traces().map(|trace| trace.period.into()).max()),
-        longest_silence_s: seconds(traces().map(longest_silence).max()),
-        ordinary_silence_s,
+        length_s: six_digits(silences().sum()),
+        period_s: six_digits(traces().map(|trace| seconds(trace.period)).fold(0.0, f64::max)),
+        longest_silence_s: six_digits(silences().fold(0.0, f64::max)),
+        ordinary_silence_s: six_digits(ordinary_silence.as_secs_f64()),
         outages,
         settings: agent.settings(),
         agent,
@@ -124,7 +126,15 @@ pub(crate) fn advice(
     })
 }
 
-fn parse_time(text: &str) -> Result<Duration, String> {
-    let time = humantime::parse_duration(text).map_err(|error| error.to_string())?;
-    if time.is_zero() { Err("the time must be longer than 0".to_owned()) } else { Ok(time) }
+fn outages(course: &Course) -> impl Iterator<Item = Outage> {
+    let start = course.trace.arrivals.first().map(|first| first.at).unwrap_or_default();
+    course.outages().map(move |step| Outage {
+        recording: course.trace.name.clone(),
+        start_s: seconds(step.arrival.at.saturating_since(start)),
+        length_s: seconds(step.gap.unwrap_or_default()),
+    })
+}
+
+fn seconds(time: Nanos) -> f64 {
+    Duration::from(time).as_secs_f64()
 }

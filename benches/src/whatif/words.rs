@@ -23,6 +23,12 @@ pub(super) fn span(seconds: f64) -> String {
 fn answer(advice: &Advice) -> String {
     let defaults = &advice.agent.defaults;
     let apart = if advice.outages.is_empty() { "" } else { ", apart from the outages" };
+    let plain = if advice.peers.plain_timeout_is_as_good {
+        let timeout = three_digits(advice.peers.plain_timeout.timeout_mean_s);
+        format!(" On this recording, a plain timeout of {timeout} s is as good as phi's presets.\n")
+    } else {
+        " ".to_owned()
+    };
     let (patience, silence) = (defaults.patience_s, three_digits(advice.ordinary_silence_s));
     if defaults.false_verdicts > 0 {
         let what = match advice.agent.advised {
@@ -34,7 +40,7 @@ fn answer(advice: &Advice) -> String {
             count => format!("{count} times"),
         };
         return format!(
-            "{what} With its defaults, the agent would have declared a live host down\n{times} in \
+            "{what}{plain}With its defaults, the agent would have declared a live host down\n{times} in \
              {}{apart}. The longest silence was {silence} s.",
             span(advice.agent.simulated_s)
         );
@@ -47,12 +53,12 @@ fn answer(advice: &Advice) -> String {
         format!("Its probes and its quorum bridge the recorded silences, up to {silence} s")
     };
     let what = if advice.doubts.is_empty() {
-        "No change is needed. "
+        "No change is needed."
     } else {
-        "Settle this doubt before you rely on the rest, which is for the rows as they were read.\n"
+        "Settle this doubt before you rely on the rest, which is for the rows as they were read."
     };
     format!(
-        "{what}With its defaults, the agent would have declared no live host down.\n{why}{apart}."
+        "{what}{plain}With its defaults, the agent would have declared no live host down.\n{why}{apart}."
     )
 }
 
@@ -90,12 +96,14 @@ fn agent(advice: &Advice) -> String {
 
 fn peers(advice: &Advice) -> String {
     let peers = &advice.peers;
-    let lines = peers.presets.iter().map(|it| {
+    let limited = peers.shortest_silence_s.map(|_| &peers.advised);
+    let lines = peers.presets.iter().chain(limited).chain([&peers.plain_timeout]).map(|it| {
         format!(
-            "  {:<17}  false alarms: {}. A silent peer is down after {} s on average, \
+            "  {:<17}  false alarms: {}{}. A silent peer is down after {} s on average, \
              {} s at the end.",
             it.name,
             it.false_alarms,
+            missed(advice, it.outages_missed),
             three_digits(it.timeout_mean_s),
             three_digits(it.timeout_end_s)
         )
@@ -103,8 +111,8 @@ fn peers(advice: &Advice) -> String {
     let take = match peers.shortest_silence_s {
         None => format!("take {}.", peers.take),
         Some(seconds) => format!(
-            "both presets raise false alarms here. Take {}, and let it wait\nat least {} s, which \
-             covers every recorded silence.",
+            "both presets make mistakes here. Take {}, and let it wait\nat least {} s, which \
+             covers every recorded silence that is no outage.",
             peers.take,
             three_digits(seconds)
         ),
@@ -114,6 +122,10 @@ fn peers(advice: &Advice) -> String {
         lines.collect::<Vec<_>>().join("\n"),
         indented(&peers.rust)
     )
+}
+
+fn missed(advice: &Advice, count: u64) -> String {
+    if advice.outages.is_empty() { String::new() } else { format!(", outages missed: {count}") }
 }
 
 fn library(advice: &Advice) -> String {
@@ -127,15 +139,25 @@ fn library(advice: &Advice) -> String {
     } else {
         String::new()
     };
+    let limit = library.limit_s.map(|limit| {
+        format!(
+            "\nThe code takes any silence of {} s for an outage. Without that limit, the detector \
+             would\nwait {} s, because it learns from outages, too.",
+            three_digits(limit),
+            three_digits(library.timeout_without_limit_s)
+        )
+    });
     format!(
         "For a Detector of your own: φ = {} raises at most one false alarm in {} about each peer\n\
-         on average, if the network stays as it is ({} in the recording).{beyond}\n\n{}\n\n\
-         It suspects a peer after {} s of silence, once it has seen as much as was recorded.",
+         on average, if the network stays as it is ({} in the recording{}).{beyond}\n\n{}\n\n\
+         It suspects a peer after {} s of silence, once it has seen as much as was recorded.{}",
         library.phi,
         span(library.promised_per_s),
         library.false_alarms_recorded,
+        missed(advice, library.outages_missed),
         indented(&library.rust),
         three_digits(library.timeout_s),
+        limit.unwrap_or_default(),
     )
 }
 

@@ -116,16 +116,18 @@ mod tests {
     /// are in order.
     #[test]
     fn a_seed_defines_a_world() {
+        let is_full = std::env::var_os("PHI_ALL_SEEDS").is_some_and(|it| it == "1");
+        let beats = if is_full { BEATS } else { 1_000 };
         for world in ALL {
             let again = World::parse(world.name).expect("known");
             assert_eq!(again, world);
             let other = World::parse(&format!("{}:2", world.name)).expect("known");
-            let [first, second, third] = [world, again, other].map(|world| world.trace());
+            let [first, second, third] = [world, again, other].map(|world| world.trace_of(beats));
             assert_eq!(first.arrivals, second.arrivals, "{}", world.name);
             assert_ne!(first.arrivals, third.arrivals, "{}", world.name);
             let sorted =
                 first.arrivals.is_sorted_by(|a, b| a.at <= b.at && a.sequence < b.sequence);
-            assert!(sorted && first.arrivals.len() > 10_000, "{}", world.name);
+            assert!(sorted && first.arrivals.len() as u64 > beats / 2, "{}", world.name);
         }
     }
 

@@ -59,9 +59,10 @@ fn an_outage_is_listed_and_not_tolerated() {
         advice["outages"],
         json!([{"recording": "in", "start_s": 199.0, "length_s": 120.0}])
     );
-    for key in ["settings", "phi", "timeout_s"] {
+    for key in ["settings", "phi"] {
         assert_eq!(advice[key], flawless[key]);
     }
+    assert_eq!(json!([advice["timeout_s"], advice["outages_missed"]]), json!([11.0, 0]));
 }
 
 /// Returns how often the real `Peers` reports the peer of `advice` as down.

@@ -6,7 +6,7 @@
 use fastrand::Rng;
 use serde_json::Value;
 
-use crate::run_on;
+use crate::{run_on, seeds};
 
 /// Names that say what a column is, that say nothing, and that mislead.
 const NAMES: [&str; 12] = [
@@ -104,8 +104,8 @@ fn table(case: &Case, time: &str, random: &mut Rng) -> String {
 
 #[test]
 fn no_column_hides_a_silence() {
-    let mut asked = 0;
-    for seed in 0..400 {
+    let (mut asked, count) = (0, seeds(40, 400));
+    for seed in 0..count {
         let mut random = Rng::with_seed(seed);
         let mut case = case(&mut random);
         let times = [("time", ""), ("time", "--arrival time"), ("when", "--arrival when")];
@@ -129,5 +129,5 @@ fn no_column_hides_a_silence() {
             asked += 1;
         }
     }
-    assert!((100..400).contains(&asked), "both outcomes must occur: {asked}");
+    assert!((count / 4..count).contains(&asked), "both outcomes must occur: {asked}");
 }

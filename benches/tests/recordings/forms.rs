@@ -7,7 +7,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use jiff::Timestamp;
 
-use crate::{arrivals, json_of, run_on};
+use crate::{arrivals, json_of, run_on, seeds};
 
 /// The format, the header, the line of an arrival, and the line of a loss. `{n}` is the number,
 /// `{r}` the round-trip time, and `%` starts a part of the time of arrival.
@@ -68,7 +68,7 @@ fn saved(text: &str, random: &mut Rng) -> Vec<u8> {
 
 #[test]
 fn every_form_gives_the_same_recording() {
-    for seed in 0..12 {
+    for seed in 0..seeds(2, 12) {
         let mut random = Rng::with_seed(seed);
         let count = random.u64(20..120);
         // Most recordings cross midnight, and half of them the end of a 16-bit counter.

@@ -5,14 +5,23 @@ mod advice;
 mod columns;
 mod files;
 mod forms;
+mod logs;
+mod promises;
 mod tables;
 
 use std::path::Path;
 use std::process::{Command, Output};
 use std::{fs, io};
 
+/// Returns `few`, or `all` if `PHI_ALL_SEEDS=1` asks for the full number of random runs.
+fn seeds(few: u64, all: u64) -> u64 {
+    if std::env::var_os("PHI_ALL_SEEDS").is_some_and(|it| it == "1") { all } else { few }
+}
+
 fn phi_bench(folder: &Path, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_phi-bench"));
+    // Nearly all the time of `whatif` goes into the seeds of its simulations.
+    command.env("PHI_BENCH_RUNS", seeds(1, 20).to_string());
     command.current_dir(folder).args(arguments).output()
 }
 

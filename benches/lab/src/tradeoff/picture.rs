@@ -23,7 +23,7 @@ use crate::table::word;
 const TEMPLATE: &str = include_str!("../../../src/report/templates/chart.svg");
 const COLOURS: &str = concat!(
     include_str!("../../../src/report/templates/colours.css"),
-    ".chart .dot{stroke:var(--c);stroke-width:4}"
+    ".chart .dot{stroke:currentColor;stroke-width:4}"
 );
 
 /// The size of the picture, and the height of a line of the legend (pixels).
@@ -49,7 +49,7 @@ fn chart(points: &[Point]) -> Result<Chart> {
     let shape = Shape {
         width: WIDTH,
         height: HEIGHT,
-        x: around(points.iter().map(|point| point.bytes()), 2.4),
+        x: around(points.iter().map(|point| point.bytes()), 2.8),
         y: around(points.iter().map(|point| point.seconds()), 1.4),
         x_label: "bytes that an agent sends per second",
         y_label: "seconds until all know of a dead host",
@@ -58,13 +58,11 @@ fn chart(points: &[Point]) -> Result<Chart> {
     let mut frame = Frame::new("traffic", label, &shape);
     let tick = |value| Tick { at: frame.y.place(value), text: plain(value) };
     frame.chart.y_ticks = steps(&shape.y).into_iter().map(tick).collect();
-    let mut legend = Vec::new();
     for own in points.chunk_by(|one, next| one.agent == next.agent) {
         let Some(&&Point { agent, .. }) = own.first() else { continue };
         let mut line: Vec<_> = own.iter().map(|point| place(point)).collect();
         line.sort_by(|one, other| one.0.total_cmp(&other.0));
         frame.line(class(agent), &line, &word(&agent));
-        legend.push((class(agent), word(&agent)));
     }
     for point in &points {
         let (bytes, seconds) = place(point);
@@ -72,14 +70,14 @@ fn chart(points: &[Point]) -> Result<Chart> {
         let tip = format!("{name}: {bytes:.0} B/s, {seconds:.1} s");
         frame.mark(class(point.agent), place(point), tip);
     }
-    let notes = [format!("{NODES} agents"), "setting (false downs in 2 min of 30 % loss)".into()];
+    let notes =
+        [format!("{NODES} agents"), "agent, setting (false downs in 2 min of 30 % loss)".into()];
     let first = frame.chart.top + LINE;
-    let line = |(row, (class, text)): (u8, (&str, String))| {
+    let line = |(row, text): (u8, String)| {
         let (x, y) = (frame.chart.right - 10.0, first + LINE * f64::from(row));
-        Word { class: class.to_owned(), x, y, text, anchor: "end" }
+        Word { class: "c0".to_owned(), x, y, text, anchor: "end" }
     };
-    let legend = notes.map(|note| ("c0", note)).into_iter().chain(legend);
-    let legend: Vec<Word> = (0..).zip(legend).map(line).collect();
+    let legend: Vec<Word> = (0..).zip(notes).map(line).collect();
     label_all(&mut frame, &points);
     frame.chart.words.extend(legend);
     Ok(frame.chart)
@@ -98,7 +96,7 @@ fn label_all(frame: &mut Frame, points: &[&Point]) {
             let hatch = |down: f64| vec![(x - CLEAR, y + down), (x + CLEAR, y + down)];
             frame.drawn.extend([-CLEAR / 2.0, 0.0, CLEAR / 2.0].map(hatch));
         }
-        let text = format!("{} ({})", point.setting, point.false_downs);
+        let text = format!("{} {} ({})", word(&point.agent), point.setting, point.false_downs);
         // The second choice is half a line lower.
         let lower = (point.bytes(), point.seconds() / 1.08);
         names::add(frame, class(point.agent), &text, &[lower, place(point)]);
@@ -139,7 +137,8 @@ mod tests {
         let expected = [("200", "2"), ("1000", "20")]
             .map(|(bytes, seconds)| (at(&chart.x_ticks, bytes), at(&chart.y_ticks, seconds)));
         assert_eq!(chart.marks.iter().map(|mark| (mark.x, mark.y)).collect::<Vec<_>>(), expected);
-        assert_eq!(chart.words.iter().filter(|word| word.text == "lan (7)").count(), 2);
+        let labels = chart.words.iter().map(|word| &word.text).filter(|it| it.ends_with("(7)"));
+        assert_eq!(labels.collect::<Vec<_>>(), ["phi lan (7)", "serf lan (7)"]);
         assert!(draw(&points[2..]).is_err());
     }
 }

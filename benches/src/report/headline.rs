@@ -1,0 +1,214 @@
+//! The answer of a comparison: how phi does against a fixed timeout, on each kind of network.
+//!
+//! A mean over kinds depends on which kinds are in it, so someone with other networks cannot repeat
+//! it. The headline therefore takes each kind alone, with the best thresholds for it.
+
+use phi_bench::results::{At, Detector, RATES, Recording};
+use serde::{Deserialize, Serialize};
+
+use super::Findings;
+use super::table::{Table, one_in};
+use crate::course::WARM_UP_BEATS;
+use crate::networks::ALARMS_MIN;
+
+/// A detector is faster than another if it needs less than this share of its time. Smaller
+/// differences come and go with the choice of recordings.
+pub(super) const LEAD: f64 = 0.9;
+
+/// The name of the last row in the table, which is not in the picture.
+const SHARED: &str = "all, with one threshold";
+
+/// The results on the other recordings, or else on the known ones.
+pub(super) struct Headline<'a> {
+    /// The detectors that people know. The first one is the fixed timeout.
+    pub(super) detectors: Vec<&'a Detector>,
+    /// The place of phi among them. If it is not compared, the first rival takes its role.
+    pub(super) subject: usize,
+    pub(super) kinds: Vec<KindTimes>,
+    pub(super) recordings: &'a [Recording],
+    pub(super) is_elsewhere: bool,
+}
+
+/// For each detector, the rates with their detection times (periods).
+pub(super) struct KindTimes {
+    pub(super) name: String,
+    pub(super) times: Vec<Vec<(f64, f64)>>,
+}
+
+/// For each rate, phi's detection time divided by that of the fixed timeout.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Ratios {
+    name: String,
+    ratios: Vec<(f64, f64)>,
+}
+
+impl KindTimes {
+    pub(super) fn periods(&self, detector: usize, rate: f64) -> Option<f64> {
+        at(self.times.get(detector)?, rate)
+    }
+
+    fn ratios(&self, subject: usize) -> Ratios {
+        let ratio = |rate| Some((rate, self.periods(subject, rate)? / self.periods(0, rate)?));
+        Ratios { name: self.name.clone(), ratios: RATES.into_iter().filter_map(ratio).collect() }
+    }
+}
+
+impl<'a> Headline<'a> {
+    pub(super) fn of(findings: &'a Findings) -> Self {
+        let results = &findings.report.results;
+        let is_elsewhere = !results.elsewhere.is_empty();
+        let detectors: Vec<_> =
+            results.detectors.iter().filter(|it| it.known_as.is_some()).collect();
+        let kinds = findings.kinds.iter().filter(|kind| kind.is_elsewhere == is_elsewhere);
+        let recordings = if is_elsewhere { &results.elsewhere } else { &results.known };
+        let kinds = kinds.map(|kind| {
+            // A short kind has its figures in the tables, but must not decide the answer.
+            let own = recordings.iter().filter(|it| it.network == kind.name);
+            let is_short = own.map(|it| it.rarest_rate.is_some()).max() == Some(false);
+            let own = kind.detectors.iter().filter(|_| !is_short).map(|one| &one.own);
+            let times = own.map(|own| own.iter().map(|it| (it.wanted, it.periods)).collect());
+            KindTimes { name: kind.name.clone(), times: times.collect() }
+        });
+        let mut headline = Self {
+            subject: detectors.iter().position(|it| it.name == "calibrated").unwrap_or(1),
+            detectors,
+            kinds: kinds.collect(),
+            recordings,
+            is_elsewhere,
+        };
+        if headline.kinds.is_empty() {
+            let name = match headline.recordings {
+                [only] => &only.name,
+                _ => "all recordings",
+            };
+            headline.kinds.push(headline.shared(name));
+        }
+        headline
+    }
+
+    /// Returns the times with one threshold for all recordings.
+    fn shared(&self, name: &str) -> KindTimes {
+        let times = self.detectors.iter().map(|one| {
+            let all: &[At] = if self.is_elsewhere { &one.elsewhere } else { &one.known };
+            all.iter().map(|at| (at.rate, at.periods)).collect()
+        });
+        KindTimes { name: name.to_owned(), times: times.collect() }
+    }
+
+    /// Returns the ratios of each kind, and then those with one threshold for several kinds.
+    pub(super) fn ratios(&self) -> Vec<Ratios> {
+        let shared = (self.kinds.len() > 1).then(|| self.shared(SHARED));
+        self.kinds.iter().chain(&shared).map(|kind| kind.ratios(self.subject)).collect()
+    }
+
+    /// Returns the ratios of the kinds that have some, without their rates.
+    fn figures(&self) -> Vec<Vec<f64>> {
+        let kinds = self.kinds.iter().map(|kind| kind.ratios(self.subject).ratios);
+        kinds.filter(|it| !it.is_empty()).map(|it| it.iter().map(|at| at.1).collect()).collect()
+    }
+
+    pub(super) fn name(&self) -> &str {
+        self.detectors.get(self.subject).map_or("phi", |detector| detector.short_name())
+    }
+
+    /// Says what holds for all kinds and rates, in two parts. `None` if nothing was compared.
+    pub(super) fn verdict(&self) -> Option<[String; 2]> {
+        let kinds = Some(self.figures()).filter(|kinds| !kinds.is_empty())?;
+        let wins = |ratios: &Vec<f64>| ratios.iter().any(|ratio| *ratio < LEAD);
+        let (verb, scope) = if !kinds.iter().any(wins) {
+            let scope =
+                if kinds.len() > 1 { "on any of these networks" } else { "on this network" };
+            ("does not clearly beat", scope)
+        } else if !kinds.iter().all(wins) {
+            ("beats", "on some networks, not on all")
+        } else if kinds.iter().flatten().any(|ratio| *ratio >= LEAD) {
+            ("beats", "only at some rates of false alarms")
+        } else {
+            ("beats", "at each rate that was measured")
+        };
+        Some([format!("{} {verb} a tuned timeout", self.name()), scope.to_owned()])
+    }
+
+    /// Returns the answer in one sentence.
+    pub(super) fn answer(&self) -> String {
+        let Some([what, scope]) = self.verdict() else {
+            if self.detectors.len() < 2 {
+                return "There is no answer without phi: add --detector phi.".to_owned();
+            }
+            let needed = ALARMS_MIN / RATES[0] + WARM_UP_BEATS as f64;
+            return format!("To compare detectors, record at least {needed} heartbeats.");
+        };
+        let ratios = self.figures().concat();
+        let [low, high] = [f64::min, f64::max]
+            .map(|pick| format!("{:.2}", ratios.iter().copied().reduce(pick).unwrap_or_default()));
+        let range = if low == high { low } else { format!("{low} to {high}") };
+        format!(
+            "{what} {scope}: with as many false alarms, it needs {range} times as long to notice \
+             a crash."
+        )
+    }
+
+    /// Returns the table that has the ratios with the rule for outages, and `without` it.
+    pub(super) fn table(&self, without: &[Ratios]) -> Table {
+        let with = self.ratios();
+        let has = |rate: &f64| with.iter().chain(without).any(|it| at(&it.ratios, *rate).is_some());
+        let rates: Vec<f64> = RATES.into_iter().filter(has).collect();
+        let row = |(with, without): (&Ratios, &Ratios)| {
+            let text = |of: &Ratios, rate| {
+                at(&of.ratios, rate).map_or_else(|| "–".into(), |it| format!("{it:.2}"))
+            };
+            let cells =
+                rates.iter().map(|it| format!("{} / {}", text(with, *it), text(without, *it)));
+            [with.name.clone()].into_iter().chain(cells).collect()
+        };
+        Table {
+            name: "headline",
+            title: "The headline, with and without the rule for outages".to_owned(),
+            about: format!(
+                "The detection time of {}, divided by that of a fixed timeout: if outages are real \
+                 failures / if they are false alarms.",
+                self.name()
+            ),
+            header: ["network".to_owned()]
+                .into_iter()
+                .chain(rates.iter().copied().map(one_in))
+                .collect(),
+            rows: with.iter().zip(without).filter(|_| !rates.is_empty()).map(row).collect(),
+        }
+    }
+}
+
+fn at(figures: &[(f64, f64)], rate: f64) -> Option<f64> {
+    figures.iter().find(|(other, _)| *other == rate).map(|(_, figure)| *figure)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::detectors::all;
+    use crate::networks::Set;
+    use crate::recording::Trace;
+    use crate::worlds::World;
+
+    /// Goal: phi wins on the short recording alone, but next to a long one that changes no word of
+    /// the answer.
+    #[test]
+    fn a_short_recording_does_not_change_the_answer() {
+        let entries: Vec<_> = all().into_iter().take(2).collect();
+        let answer = |traces: &[&Trace]| {
+            let set = Set::of(traces.iter().copied().cloned().collect()).expect("legal");
+            Headline::of(&Findings::of(&entries, &set, &Set::default()).expect("legal")).answer()
+        };
+        let mut long = World::parse("normal").expect("known").trace_of(1_000);
+        let mut short = Trace { name: "short".to_owned(), ..long.clone() };
+        // In its last quarter, a third of the heartbeats come, and the long one is 20 times slower.
+        short.arrivals.retain(|it| it.sequence < 750 || it.sequence % 3 == 0);
+        long.period = phi_core::model::Nanos::new(20 * long.period.get());
+        for arrival in &mut long.arrivals {
+            arrival.at = phi_core::Timestamp::from_nanos(20 * arrival.at.as_nanos());
+        }
+        assert!(answer(&[&short]).starts_with("phi beats"), "{}", answer(&[&short]));
+        assert!(answer(&[&long]).starts_with("phi does not"), "{}", answer(&[&long]));
+        assert_eq!(answer(&[&long, &short]), answer(&[&long]));
+    }
+}
