@@ -2,6 +2,8 @@
 //! signals.
 #![expect(clippy::expect_used, clippy::panic, reason = "a test may fail with a panic")]
 
+#[path = "cli/declared.rs"]
+mod declared;
 #[path = "cli/hosts.rs"]
 mod hosts;
 #[path = "cli/limits.rs"]

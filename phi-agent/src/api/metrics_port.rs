@@ -1,4 +1,4 @@
-//! Serves `GET /metrics` over TCP, because Prometheus cannot read a Unix socket.
+//! Serves `/metrics` and `/v1/targets` over TCP, because Prometheus cannot read a Unix socket.
 //!
 //! `/healthz` and `/readyz` are for probes. They ignore all other members, so that a dead neighbour
 //! neither restarts a pod nor blocks a rollout.
@@ -14,6 +14,7 @@ use tokio::net::TcpListener;
 use super::connections::{Limits, serve_tcp};
 use super::problem::Problem;
 use super::server::metrics;
+use super::targets;
 use crate::driver::Handle;
 
 const LIMITS: Limits = Limits { connections: 64, time: Duration::from_secs(5) };
@@ -22,6 +23,7 @@ const LIMITS: Limits = Limits { connections: 64, time: Duration::from_secs(5) };
 pub async fn serve(listener: TcpListener, agent: Handle) {
     let routes = Router::new()
         .route("/metrics", get(metrics))
+        .route("/v1/targets", targets::route(listener.local_addr().ok().map(|it| it.port())))
         .route("/healthz", get(health))
         .route("/readyz", get(readiness))
         .with_state(agent);

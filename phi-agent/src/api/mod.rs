@@ -54,6 +54,7 @@ mod problem;
 pub mod server;
 mod service_client;
 mod services;
+mod targets;
 pub(crate) mod visible;
 
 pub use crate::views::{change, keys, own, past, testimony, value, view};

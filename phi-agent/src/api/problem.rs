@@ -28,6 +28,8 @@ pub(super) enum Problem {
     BadName(ParseNameError),
     #[error(transparent)]
     Service(#[from] ServiceError),
+    #[error("this agent serves no metrics over TCP; set `metrics`, or ask for ?service=NAME")]
+    NoMetricsPort,
     #[error("invalid query: {0}")]
     BadQuery(String),
     #[error(
@@ -113,6 +115,10 @@ impl Problem {
             Self::Service(ServiceError::Reported) => {
                 (StatusCode::CONFLICT, "already-reported", "Service has another reporter")
             }
+            Self::Service(ServiceError::Declared) => {
+                (StatusCode::CONFLICT, "declared-service", "Service is declared in the settings")
+            }
+            Self::NoMetricsPort => (StatusCode::CONFLICT, "no-metrics-port", "No port for metrics"),
             Self::Service(ServiceError::Unknown) => {
                 (StatusCode::NOT_FOUND, "no-such-service", "Service not found")
             }

@@ -36,7 +36,7 @@ use super::past::{PastQuery, PastView};
 use super::peer::Peer;
 use super::problem::Problem;
 use super::view::{MemberView, MembersView};
-use super::{arrivals, events, findings, services};
+use super::{arrivals, events, findings, services, targets};
 use crate::diagnosis::Status;
 use crate::driver::{Handle, ListenError, Observation, Stopped};
 use crate::ident::Name;
@@ -61,7 +61,7 @@ pub async fn serve(
     agent: Handle,
     stop: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    serve_clients(Clients::of(socket)?, agent, stop).await;
+    serve_clients(Clients::of(socket)?, agent, None, stop).await;
     Ok(())
 }
 
@@ -69,9 +69,10 @@ pub async fn serve(
 pub(crate) async fn serve_clients(
     mut clients: Clients,
     agent: Handle,
+    metrics_port: Option<u16>,
     stop: impl Future<Output = ()>,
 ) {
-    let mut open = Connections::new(routes(agent));
+    let mut open = Connections::new(routes(agent, metrics_port));
     let mut http = http1::Builder::new();
     // `half_close` is for clients that close their side after the request, such as `nc -N`.
     http.half_close(true).max_buf_size(HEAD_BYTES_MAX);
@@ -95,7 +96,7 @@ pub(crate) async fn serve_clients(
     connections.shutdown().await;
 }
 
-fn routes(agent: Handle) -> Router {
+fn routes(agent: Handle, metrics_port: Option<u16>) -> Router {
     Router::new()
         .route("/v1/status", get(status))
         .route("/v1/self", get(own))
@@ -105,6 +106,7 @@ fn routes(agent: Handle) -> Router {
         .route("/v1/events", get(follow_events))
         .route("/v1/history", get(history))
         .route("/v1/leave", post(leave))
+        .route("/v1/targets", targets::route(metrics_port))
         .merge(services::routes())
         .merge(findings::routes())
         .route("/metrics", get(metrics))

@@ -61,7 +61,12 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     };
     let (set, unset): (Vec<Key>, Vec<Key>) =
         keys().into_iter().partition(|key| values.contains_key(&key.name));
-    let lines: String = set.iter().chain(&unset).map(line).collect();
+    let services = values.get("services").and_then(toml::Value::as_table).into_iter().flatten();
+    let origin = sources.origin("services", &settings);
+    let services =
+        services.map(|(name, value)| format!("services.{name:?} = {value} # {origin}\n"));
+    let lines: String =
+        set.iter().map(line).chain(services).chain(unset.iter().map(line)).collect();
     let patience = format!(
         "# The silence of a member with this interval counts after {} (tolerate-pause and 1.25 \
          intervals).\n",
@@ -95,10 +100,12 @@ fn describe_unset(key: &Key, settings: &Settings) -> String {
 
 fn json(sources: &Sources, settings: &Settings) -> serde_json::Result<serde_json::Value> {
     let values = serde_json::to_value(&settings.values)?;
-    let entry = |key: Key| {
-        let value = values.get(&key.name).cloned().unwrap_or_default();
-        let origin = sources.origin(&key.name, settings).to_string();
-        (key.name, serde_json::json!({ "value": value, "from": origin }))
+    let entry = |name: String| {
+        let value = values.get(&name).cloned().unwrap_or_default();
+        let origin = sources.origin(&name, settings).to_string();
+        (name, serde_json::json!({ "value": value, "from": origin }))
     };
-    Ok(serde_json::Value::Object(keys().into_iter().map(entry).collect()))
+    let services = settings.values.services.as_ref().map(|_| "services".to_owned());
+    let names = keys().into_iter().map(|key| key.name).chain(services);
+    Ok(serde_json::Value::Object(names.map(entry).collect()))
 }

@@ -9,7 +9,7 @@ use crate::driver::{Handle, Options};
 use crate::settings::{Layer, Settings, Surroundings, changed_keys};
 
 /// Settings that take effect at once. All others need a restart.
-const AT_ONCE: [&str; 3] = ["labels", "log", "seeds"];
+const AT_ONCE: [&str; 4] = ["labels", "log", "seeds", "services"];
 
 /// Where the settings of the running agent come from, and what they are.
 #[derive(Debug)]
@@ -23,11 +23,10 @@ pub(super) struct Reloader {
 impl Reloader {
     /// Reads the settings again. If they are invalid, the agent keeps those that it has.
     pub(super) async fn reload(&mut self, agent: &Handle) {
-        let error = self.try_reload(agent).await.err();
-        if let Some(reason) = &error {
+        if let Err(reason) = self.try_reload(agent).await {
             tracing::error!("The settings are invalid, so nothing changes: {reason}");
+            agent.set_reload_error(Some(reason)).await;
         }
-        agent.set_reload_error(error).await;
     }
 
     async fn try_reload(&mut self, agent: &Handle) -> Result<(), String> {
@@ -44,6 +43,7 @@ impl Reloader {
         tracing::info!(keys = ids.join(", "), seals = %keys.sealing(), "The keys are read again");
         let _agent_has_ended = agent.set_keys(keys).await;
         self.logging.set_levels(&settings.log_levels());
+        declare_services(&settings, agent).await;
         let _agent_has_ended = agent.set_seeds(settings.options.seeds).await;
         let _agent_has_ended = agent.set_labels(settings.options.labels).await;
         let changed = changed_keys(&self.current, &settings.values);
@@ -53,10 +53,18 @@ impl Reloader {
         if !later.is_empty() {
             tracing::warn!("Restart the agent to change {}", later.join(", "));
         }
-        self.current.labels = settings.values.labels;
+        (self.current.labels, self.current.services) =
+            (settings.values.labels, settings.values.services);
         (self.current.log, self.current.seeds) = (settings.values.log, settings.values.seeds);
         Ok(())
     }
+}
+
+/// Lets the agent check the services of `settings`. `phi` names a service without room.
+pub(super) async fn declare_services(settings: &Settings, agent: &Handle) {
+    let error = agent.declare_services(settings.services()).await.err();
+    let error = error.map(|error| format!("cannot declare all services: {error}"));
+    agent.set_reload_error(error.inspect(|error| tracing::error!("{error}"))).await;
 }
 
 /// Reads the settings from all sources.

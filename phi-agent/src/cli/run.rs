@@ -12,7 +12,7 @@ use tracing::field::display;
 
 use super::exit::Exit;
 use super::logging;
-use super::reload::Reloader;
+use super::reload::{Reloader, declare_services};
 use super::serving::Server;
 use super::signal::Signals;
 use super::sources::{ignored_variables, in_thread, sources};
@@ -52,8 +52,8 @@ Each setting is a flag (--interval), a variable (PHI_INTERVAL) and a key of the 
 (interval). Flags take precedence over variables, and variables over the file. To see the result,
 run `phi check-config` with the same flags.
 
-On SIGHUP, the agent reads the settings again. Log level, seeds and labels change at once, all other
-settings at the next start.
+On SIGHUP, the agent reads the settings again. Log level, seeds, labels and services change at once,
+all other settings at the next start.
 
 On SIGTERM, the agent stops and tells the others that it will be back soon. They raise an alarm if
 it does not return within --away-on-stop. To leave for good, run `phi leave`.";
@@ -93,6 +93,8 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
 
     let changes = first_events.map(|events| changes(agent.handle(), events, Filter::default()));
     let events = changes.map(|changes| tokio::spawn(write_events(changes)));
+    // Before the socket answers, so that no report takes the name of a declared service.
+    declare_services(&settings, &agent.handle()).await;
     let (stop, stopped) = oneshot::channel::<()>();
     let api = server.serve(agent.handle(), stopped);
     let systemd = tokio::spawn(systemd::report(agent.handle()));

@@ -78,13 +78,14 @@ impl Sockets {
     }
 
     async fn answer(self, agent: Handle, stop: oneshot::Receiver<()>) {
+        let port = self.metrics.as_ref().and_then(|it| Some(it.local_addr().ok()?.port()));
         if let Some(metrics) = self.metrics {
             tokio::spawn(metrics_port::serve(metrics, agent.clone()));
         }
         let until_stopped = async {
             let _stopped_or_dropped = stop.await;
         };
-        server::serve_clients(self.api, agent, until_stopped).await;
+        server::serve_clients(self.api, agent, port, until_stopped).await;
     }
 }
 

@@ -15,6 +15,6 @@ mod status;
 pub(crate) mod words;
 
 pub(crate) use member::{MemberReport, is_about};
-pub(crate) use problem::{Kind, Problem};
+pub(crate) use problem::Problem;
 pub(crate) use seeds::old_seed;
 pub(crate) use status::Status;

@@ -17,6 +17,9 @@ pub(crate) struct Problem {
     pub(crate) name: Option<Name>,
     /// Its id, if other members have the same name.
     pub(crate) id: Option<String>,
+    /// The service that it is about, as `host/service`.
+    #[serde(skip)]
+    pub(crate) service: Option<String>,
     /// The address of that member.
     pub(crate) addr: Option<SocketAddr>,
     /// Since when, as wall-clock time for people.
@@ -39,7 +42,7 @@ impl Problem {
     pub(crate) fn new(kind: Kind, what: String, advice: impl Into<String>) -> Self {
         let (name, id, addr, since, age_s) = (None, None, None, None, None);
         let (advice, finding, beneath) = (advice.into(), None, Vec::new());
-        Self { kind, name, id, addr, since, age_s, what, advice, finding, beneath }
+        Self { kind, name, service: None, id, addr, since, age_s, what, advice, finding, beneath }
     }
 
     /// Returns what it is about, for people.
@@ -57,7 +60,7 @@ impl Problem {
         let of = |kind| self.beneath.iter().filter(move |it| it.kind == kind);
         let hosts: Vec<&str> = of(Kind::Down).filter_map(Self::subject).collect();
         let services: Vec<&str> =
-            of(Kind::ServiceDown).filter_map(|it| it.what.split(": ").next()).collect();
+            of(Kind::ServiceDown).filter_map(|it| it.service.as_deref()).collect();
         [hosts, services].iter().filter(|it| !it.is_empty()).map(|it| few(it)).collect()
     }
 }
@@ -74,6 +77,8 @@ pub(crate) enum Kind {
     Suspect,
     Missing,
     ServiceDown,
+    /// It may work, but nothing would notice if it stopped working.
+    ServiceUnwatched,
     Link,
     NameTaken,
     NotMet,
@@ -103,6 +108,7 @@ impl Kind {
             Self::Suspect => "SUSPECT",
             Self::Missing => "NOT BACK",
             Self::ServiceDown => "SERVICE DOWN",
+            Self::ServiceUnwatched => "SERVICE NOT WATCHED",
             Self::Link => "LINK",
             Self::NameTaken => "NAME TAKEN",
             Self::NotMet => "NOT MET",

@@ -89,6 +89,7 @@ fn missed(
         Liveness::Up | Liveness::Suspect | Liveness::Left => (Kind::Suspect, what),
     };
     Some(Problem {
+        service: None,
         kind,
         name: Some(member.name.clone()),
         id: (!member.same_name.is_empty()).then(|| member.id.clone()),

@@ -9,14 +9,14 @@ use crate::services::{ServiceReason, ServiceState};
 use crate::views::services::{ServiceView, ServicesView};
 
 impl Status {
-    /// Adds the services that are down as problems, and a count of all as a note.
+    /// Adds the services that are down or not watched as problems, and a count of all as a note.
     pub(crate) fn with_services(mut self, view: &ServicesView) -> Self {
         let all = &view.services;
         if all.is_empty() && view.damaged_file.is_none() {
             return self;
         }
         let with = |state| all.iter().filter(move |it| it.state == state);
-        self.problems.extend(all.iter().filter(|it| it.is_alarm()).map(problem));
+        self.problems.extend(all.iter().filter_map(problem));
         self.problems.extend(view.damaged_file.as_deref().map(loss));
         self.setup = None;
         self.review();
@@ -32,14 +32,17 @@ impl Status {
     }
 }
 
-fn problem(it: &ServiceView) -> Problem {
-    Problem {
+fn problem(it: &ServiceView) -> Option<Problem> {
+    let unwatched = (it.reason == ServiceReason::Unreported).then_some(Kind::ServiceUnwatched);
+    let kind = it.is_alarm().then_some(Kind::ServiceDown).or(unwatched)?;
+    Some(Problem {
+        service: Some(it.path()),
         name: Some(it.member.clone()),
         addr: Some(it.addr),
         since: Some(it.since.clone()),
         age_s: Some(it.state_age_s),
-        ..Problem::new(Kind::ServiceDown, format!("{}: {}", it.path(), it.story()), advice(it))
-    }
+        ..Problem::new(kind, format!("{}: {}", it.path(), it.story()), advice(it))
+    })
 }
 
 fn loss(file: &str) -> Problem {

@@ -4,9 +4,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{HumanDuration, Layer, LogFormat, LogLevels, ModelName, SettingsError, Surroundings};
+use super::{
+    HumanDuration, Layer, LogFormat, LogLevels, ModelName, Services, SettingsError, Surroundings,
+};
 use crate::driver::{Options, Seed, reaches};
 use crate::proto::{Profile, SEEDS_MAX};
+use crate::services::Declared;
 use crate::wire::Interval;
 
 /// Settings that an agent can run with.
@@ -64,6 +67,11 @@ impl Settings {
     #[must_use]
     pub fn log_levels(&self) -> LogLevels {
         self.values.log.clone().unwrap_or_default()
+    }
+
+    /// Returns the services that the agent checks itself.
+    pub(crate) fn services(&self) -> Vec<Declared> {
+        self.values.services.as_ref().map(Services::declared).unwrap_or_default()
     }
 
     /// Returns the format of the log.

@@ -10,7 +10,7 @@ use super::key_folder::read_keys;
 use super::labels::{self, Label};
 use super::{
     Advertise, Bind, HumanDuration, Level, LogFormat, LogLevels, Loss, ModelName, ProfileName,
-    SettingsError, Surroundings,
+    Services, SettingsError, Surroundings,
 };
 use crate::driver::{Options, PORT_DEFAULT, Seed};
 use crate::ident::Name;
@@ -203,6 +203,10 @@ layer! {
         /// Format of the log: text or json [default: text]
         #[arg(long, value_enum, hide_possible_values = true)]
         pub log_format: Option<LogFormat>,
+
+        /// Services that the agent checks itself. Only the file can declare them.
+        #[arg(skip)]
+        pub services: Option<Services>,
     }
 }
 

@@ -24,6 +24,7 @@ mod labels;
 mod layer;
 mod log;
 mod names;
+mod services;
 mod settings_file;
 mod socket_path;
 mod sources;
@@ -42,6 +43,7 @@ pub use labels::{CollectLabelsError, Label, ParseLabelError};
 pub use layer::Layer;
 pub use log::{LogFormat, LogLevels, ParseLevelError};
 pub use names::{Key, changed_keys, keys};
+pub use services::Services;
 pub use settings_file::ReadError;
 #[cfg(feature = "sim")]
 pub(crate) use settings_file::read_text;

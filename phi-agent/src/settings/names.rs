@@ -49,6 +49,6 @@ fn key(arg: &Arg) -> Key {
 #[must_use]
 pub fn changed_keys(old: &Layer, new: &Layer) -> Vec<String> {
     let [old, new] = [old, new].map(|layer| toml::Table::try_from(layer).unwrap_or_default());
-    let names = keys().into_iter().map(|key| key.name);
+    let names = keys().into_iter().map(|key| key.name).chain(["services".to_owned()]);
     names.filter(|name| old.get(name) != new.get(name)).collect()
 }

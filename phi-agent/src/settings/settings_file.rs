@@ -93,7 +93,8 @@ pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
     let is_known = |name: &str| known.iter().any(|key| key.name == name);
     // A position takes a pass over the text, so only a bounded number of keys gets one.
     let place = |(name, offset): (&str, usize)| (name.to_owned(), position(&text, offset));
-    let first_unknown = offsets(&table).filter(|it| !is_known(it.0)).min_by_key(|it| it.1);
+    let first_unknown =
+        offsets(&table).filter(|it| !is_known(it.0) && it.0 != "services").min_by_key(|it| it.1);
     if let Some((name, place)) = first_unknown.map(place) {
         return Err(illegal(place, unknown(&name)));
     }

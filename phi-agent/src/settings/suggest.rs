@@ -13,6 +13,7 @@ pub(super) fn setting(name: &str) -> Option<String> {
         "port" | "listen" | "address" => "bind",
         "peers" | "join" => "seeds",
         "timeout" => "tolerate-pause",
+        "service" | "check" | "checks" => return Some("services".to_owned()),
         other => other,
     };
     let rated = keys().into_iter().map(|key| (strsim::osa_distance(&key.name, name), key.name));

@@ -1,6 +1,6 @@
 //! The JSON documents about services and verdicts.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -33,6 +33,11 @@ pub(crate) struct ServiceView {
     pub(crate) id: String,
     pub(crate) addr: SocketAddr,
     pub(crate) service: Name,
+    /// Where the service listens, as far as phi knows. Older agents say neither.
+    #[serde(default)]
+    pub(crate) ip: Option<IpAddr>,
+    #[serde(default)]
+    pub(crate) port: Option<u16>,
     pub(crate) state: ServiceState,
     pub(crate) reason: ServiceReason,
     pub(crate) code: Option<u8>,
@@ -57,6 +62,9 @@ pub(crate) struct ServiceEventView {
     pub(crate) seq: u64,
     pub(crate) time: String,
     pub(crate) mono_ns: MonoNs,
+    /// Whether this is the first event of an outage that says `failed`.
+    #[serde(default)]
+    pub(crate) newly_failed: bool,
     #[serde(flatten)]
     pub(crate) service: ServiceView,
 }
@@ -140,6 +148,8 @@ impl ServiceView {
             id: it.id.to_string(),
             addr: it.addr,
             service: it.name.clone(),
+            ip: Some(it.addr.ip()),
+            port: it.port,
             state: it.state,
             reason: it.reason,
             code: it.code,
@@ -174,7 +184,9 @@ impl ServiceView {
 }
 
 impl ServiceEventView {
-    pub(crate) fn new(ServiceEvent { number, at, service }: &ServiceEvent) -> Self {
+    pub(crate) fn new(
+        ServiceEvent { number, at, service, is_newly_failed }: &ServiceEvent,
+    ) -> Self {
         let is_removed = service.reason == ServiceReason::Removed;
         Self {
             event: format!(
@@ -184,6 +196,7 @@ impl ServiceEventView {
             seq: *number,
             time: wall(*at),
             mono_ns: MonoNs(*at),
+            newly_failed: *is_newly_failed,
             service: ServiceView::new(service, *at),
         }
     }

@@ -174,5 +174,9 @@ fn the_sample_of_the_settings_file_is_complete() {
         let default = default.map(|default| format!("# Default: {default}\n")).unwrap_or_default();
         write!(sample, "\n# {help}\n{default}#{line}\n").expect("text");
     }
+    sample.push_str(
+        "\n# A service that the agent checks itself. Such tables must follow all other settings\n\
+         #[services.web]\n#port = 8080\n#http = \"/healthz\"\n",
+    );
     check_file("config/phi.toml", sample.as_bytes());
 }

@@ -117,16 +117,16 @@ async fn it_waits_for_the_agent_and_outlives_a_hangup() {
 
 #[tokio::test]
 async fn a_handler_learns_whether_a_service_has_failed() {
-    let host = Host::new("echo $PHI_EVENT:$PHI_EVENT_FAILED").serving();
+    let host = Host::new("echo $PHI_EVENT:$PHI_EVENT_FAILED$PHI_EVENT_NEWLY_FAILED").serving();
     let mut follower = host.follow("/web");
-    assert_eq!(follower.next().await, "service-snapshot:0");
+    assert_eq!(follower.next().await, "service-snapshot:00");
     host.beat("web").await;
-    assert_eq!(follower.next().await, "service-up:0");
+    assert_eq!(follower.next().await, "service-up:00");
     let mut stream = UnixStream::connect(host.path("phi.sock")).await.expect("it listens");
     let body = r#"{"reason":"failed"}"#;
     let head = format!("PUT /v1/services/web HTTP/1.0\r\ncontent-length: {}", body.len());
     stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).await.expect("it reads");
-    assert_eq!(follower.next().await, "service-down:1");
+    assert_eq!(follower.next().await, "service-down:11");
 }
 
 #[tokio::test]

@@ -10,67 +10,60 @@
 //! For the port of a service, it is the other way round: only a connection counts.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::num::NonZeroU16;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use tokio::net::TcpSocket;
 use tokio::task::JoinSet;
 
-use crate::engine::Connect;
+use super::own_port;
+use crate::engine::{Answer, Connect};
+use crate::services::OwnCheck;
 
 /// The most checks at a time. Services may need five for each of 16 hosts and 64 ports.
 const CHECKS_MAX: usize = 432;
 
 /// The connects that are under way.
 #[derive(Debug, Default)]
-pub(super) struct Connects(JoinSet<Option<Connect>>);
+pub(super) struct Connects(JoinSet<Option<Answer>>);
 
 impl Connects {
-    /// Starts a connect, unless there are too many. `bound` is the address of the agent: routes and
-    /// firewalls may depend on it. `public` finds the one at which others reach this host.
-    pub(super) fn start(
-        &mut self,
-        (to, wait): (Connect, Duration),
-        bound: IpAddr,
-        public: impl FnOnce() -> Option<IpAddr>,
-    ) {
+    /// Starts a connect to another host, unless there are too many. `bound` is the address of the
+    /// agent: routes and firewalls may depend on it.
+    pub(super) fn start(&mut self, to: Connect, wait: Duration, bound: IpAddr) {
         if self.0.len() >= CHECKS_MAX {
             return;
         }
-        let bound = Some(bound).filter(|ip| !ip.is_unspecified());
-        let own = if matches!(to, Connect::OwnPort(_)) { public().or(bound) } else { None };
         self.0.spawn(async move {
             let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
             let shows_life = match to {
                 Connect::Host(addr) => connect(bound, addr, wait).await.is_err_and(is_refusal),
                 Connect::Port(addr) => connect(bound, addr, wait).await.is_ok(),
-                Connect::OwnPort(port) => accepts_here(own, port, wait).await,
             };
-            shows_life.then_some(to)
+            shows_life.then_some(Answer::Lives(to))
         });
     }
 
-    /// Waits for the end of the next connect, and returns it if it shows life. Returns `None` if no
-    /// connect is under way. The wait can be cancelled.
-    pub(super) async fn next(&mut self) -> Option<Option<Connect>> {
+    /// Starts to check a service on this host, whose address is `own`. The core waits for each
+    /// result, so none may be dropped. It has only a few of them open for each service.
+    pub(super) fn start_own(&mut self, check: OwnCheck, own: Option<IpAddr>) {
+        self.0.spawn(async move {
+            let OwnCheck { number, port, http, limit } = check;
+            let result = own_port::check((own, port), http.as_deref(), limit).await;
+            Some(Answer::Own { number, port, result })
+        });
+    }
+
+    /// Waits for the end of the next connect, and returns its answer. Returns `None` if no connect
+    /// is under way. The wait can be cancelled.
+    pub(super) async fn next(&mut self) -> Option<Option<Answer>> {
         Some(self.0.join_next().await?.unwrap_or_default())
     }
 }
 
-/// Tries each address at which a service on this host may listen.
-async fn accepts_here(own: Option<IpAddr>, port: NonZeroU16, wait: Duration) -> bool {
-    for ip in own.into_iter().chain([Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]) {
-        if connect(None, SocketAddr::new(ip, port.get()), wait).await.is_ok() {
-            return true;
-        }
-    }
-    false
-}
-
-async fn connect(from: Option<IpAddr>, addr: SocketAddr, wait: Duration) -> io::Result<()> {
+async fn connect(from: IpAddr, addr: SocketAddr, wait: Duration) -> io::Result<()> {
     let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    if let Some(from) = from {
+    if !from.is_unspecified() {
         socket.bind(SocketAddr::new(from, 0))?;
     }
     tokio::time::timeout(wait, socket.connect(addr)).await?.map(drop)
@@ -90,10 +83,10 @@ mod tests {
         let addr = listener.local_addr().expect("bound");
         let (mut connects, check) = (Connects::default(), Connect::Host(addr));
         assert_eq!(connects.next().await, None);
-        connects.start((check, Duration::from_secs(1)), own, || None);
+        connects.start(check, Duration::from_secs(1), own);
         assert_eq!(connects.next().await, Some(None));
         drop(listener);
-        connects.start((check, Duration::from_secs(1)), own, || None);
-        assert_eq!(connects.next().await, Some(Some(check)));
+        connects.start(check, Duration::from_secs(1), own);
+        assert_eq!(connects.next().await, Some(Some(Answer::Lives(check))));
     }
 }

@@ -21,6 +21,7 @@ mod observation;
 mod options;
 mod outputs;
 mod overflow;
+mod own_port;
 #[doc(hidden)]
 pub mod private;
 mod resolver;
@@ -55,6 +56,8 @@ pub use observation::{MemberObservation, Observation, SelfObservation};
 pub use options::{Options, StartError};
 #[doc(hidden)]
 pub use outputs::{explain_refusal, finite};
+#[doc(hidden)]
+pub use own_port::read_status;
 pub use seed_watch::{SeedObservation, SeedProblem};
 pub use seeds::{PORT_DEFAULT, ParseSeedError, Seed, reaches};
 pub use services::LiveMember;

@@ -76,9 +76,10 @@ impl Outputs {
             let (node, bound) = (engine.node(), self.socket.local_addr());
             match output {
                 Output::Node(output) => self.on_node_output(output, node, cause, now),
-                Output::Connect(to, wait) => {
-                    let public = || Some(interfaces::own_addr(node, bound)?.ip());
-                    self.connects.start((to, wait), bound.ip(), public);
+                Output::Connect(to, wait) => self.connects.start(to, wait, bound.ip()),
+                Output::CheckOwn(check) => {
+                    let own = interfaces::own_addr(node, bound).unwrap_or(bound).ip();
+                    self.connects.start_own(check, Some(own).filter(|ip| !ip.is_unspecified()));
                 }
                 Output::Service(event) => {
                     services::log(&event.service, node);

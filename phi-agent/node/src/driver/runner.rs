@@ -19,7 +19,7 @@ use super::seeds::Seed;
 use super::services::{LiveMember, LiveMembers, ServiceSnapshot};
 use super::socket::{Inbox, Socket};
 use super::{clock, interfaces};
-use crate::engine::{Connect, Engine, Input};
+use crate::engine::{Answer, Engine, Input};
 use crate::ident::NodeId;
 use crate::proto::{self, Heard, Member, Memory};
 use crate::seal::Ring;
@@ -61,7 +61,7 @@ enum Wake {
     Other,
     Command(Command),
     Seeds(Vec<Resolved>),
-    Answered(Connect),
+    Answered(Answer),
     NoHandles,
 }
 
@@ -95,7 +95,7 @@ impl Runner {
                 Wake::Other => {}
                 Wake::Command(command) => command(&mut self),
                 Wake::Seeds(seeds) => self.on_seeds(seeds),
-                Wake::Answered(connect) => self.tell(Input::Answered(connect)),
+                Wake::Answered(answer) => self.tell(Input::Answered(&answer)),
                 Wake::NoHandles => {
                     self.has_handles = false;
                     self.tell(Input::Leave { back_within: None, is_maintenance: false });
@@ -135,7 +135,7 @@ impl Runner {
             () = self.inbox.readable() => Wake::Other,
             () = self.alarm.until(self.engine.deadline()) => Wake::Other,
             Some(seeds) = self.sources.seeds.recv() => Wake::Seeds(seeds),
-            Some(answer) = self.outputs.connects.next() => answer.map_or(Wake::Other, Wake::Answered),
+            Some(it) = self.outputs.connects.next() => it.map_or(Wake::Other, Wake::Answered),
             command = self.sources.commands.recv(), if self.has_handles => {
                 command.map_or(Wake::NoHandles, Wake::Command)
             }

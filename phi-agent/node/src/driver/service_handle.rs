@@ -14,7 +14,7 @@ use crate::engine::Input;
 use crate::findings::Matrix;
 use crate::ident::Name;
 use crate::services::verdict::{Question, Verdict, Who};
-use crate::services::{Beat, Reporter, ServiceError, ServiceObservation, ServiceReason};
+use crate::services::{Beat, Declared, Reporter, ServiceError, ServiceObservation, ServiceReason};
 use crate::wire::Labels;
 
 impl Handle {
@@ -125,6 +125,14 @@ impl Handle {
     ) -> Result<(), ServiceError> {
         let done = self.ask(move |it| it.request(Input::Maintain { name: &name, uid, time })).await;
         done.unwrap_or(Err(ServiceError::Stopped))
+    }
+
+    /// Replaces the services that the agent checks itself.
+    #[doc(hidden)]
+    pub async fn declare_services(&self, all: Vec<Declared>) -> Result<(), ServiceError> {
+        let done =
+            self.ask(move |it| it.request(Input::Declare { all: &all, uid: system::user() }));
+        done.await.unwrap_or(Err(ServiceError::Stopped))
     }
 
     /// Leaves for some time, in which the services of this host raise no alarm.

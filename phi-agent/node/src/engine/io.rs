@@ -13,7 +13,7 @@ use crate::findings::FindingEvent;
 use crate::ident::Name;
 use crate::proto;
 use crate::services::verdict::Who;
-use crate::services::{Beat, Reporter, Saved, ServiceEvent};
+use crate::services::{Beat, CheckResult, Declared, OwnCheck, Reporter, Saved, ServiceEvent};
 use crate::wire::Labels;
 
 #[derive(Clone, Copy, Debug)]
@@ -22,33 +22,64 @@ pub(crate) enum Input<'a> {
     Node(proto::Input<'a>),
     /// A datagram, with the address of this host that it was sent `to`. That address is secondary
     /// if this host would answer from another one.
-    Datagram { datagram: proto::Input<'a>, to: SocketAddr, is_secondary: bool },
+    Datagram {
+        datagram: proto::Input<'a>,
+        to: SocketAddr,
+        is_secondary: bool,
+    },
     /// The seeds that have an address, and whether there are others.
-    Seeds { addrs: &'a [SocketAddr], has_unresolved: bool },
-    /// A connect had the result that shows life. Any other result needs no input.
-    Answered(Connect),
+    Seeds {
+        addrs: &'a [SocketAddr],
+        has_unresolved: bool,
+    },
+    Answered(&'a Answer),
+    /// The services that the settings declare from now on. `uid` is the agent's user.
+    Declare {
+        all: &'a [Declared],
+        uid: u32,
+    },
     /// A report about a service. If another reporter holds the name, only the driver can find out
     /// whether its process still `runs`.
-    Beat { beat: &'a Beat, runs: fn(Reporter) -> bool },
+    Beat {
+        beat: &'a Beat,
+        runs: fn(Reporter) -> bool,
+    },
     /// The user `uid` begins the maintenance of a service, or ends it with a time of zero.
-    Maintain { name: &'a Name, uid: u32, time: Duration },
+    Maintain {
+        name: &'a Name,
+        uid: u32,
+        time: Duration,
+    },
     /// The user `uid` removes a service.
-    Remove { name: &'a Name, uid: u32 },
+    Remove {
+        name: &'a Name,
+        uid: u32,
+    },
     /// The new labels of this member.
     Labels(&'a Labels),
     /// A program is about to read the services, or to ask whether something `has_failed`.
-    Look { has_failed: Option<&'a Who> },
+    Look {
+        has_failed: Option<&'a Who>,
+    },
     /// Say good-bye, as soon as the others will believe it. Only the first order counts.
-    Leave { back_within: Option<Duration>, is_maintenance: bool },
+    Leave {
+        back_within: Option<Duration>,
+        is_maintenance: bool,
+    },
     /// Ends a turn: all that arrived before `read_until` was handed in. `unix` is the wall clock,
     /// which only dates what goes to the disk.
-    Proceed { read_until: Timestamp, unix: Duration },
+    Proceed {
+        read_until: Timestamp,
+        unix: Duration,
+    },
 }
 
 #[derive(Debug)]
 pub(crate) enum Output {
     /// An output of the node, but never `Timeout` or `CheckHost`.
     Node(proto::Output),
+    /// Check a service on this host. Each check must get its [`Answer`].
+    CheckOwn(OwnCheck),
     /// Make a TCP connection, and wait so long for the result.
     Connect(Connect, Duration),
     Service(Arc<ServiceEvent>),
@@ -59,13 +90,19 @@ pub(crate) enum Output {
     SaveLeft,
 }
 
-/// A TCP connect, and the result that shows life.
+/// A TCP connect to another host, and the result that shows life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Connect {
     /// To the port of another agent, where no process listens: a living kernel refuses.
     Host(SocketAddr),
     /// To a service on another host, which accepts.
     Port(SocketAddr),
-    /// To a service on this host, which accepts.
-    OwnPort(NonZeroU16),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Answer {
+    /// A connect had the result that shows life. Any other result needs no answer.
+    Lives(Connect),
+    /// An [`OwnCheck`] has ended.
+    Own { number: u64, port: NonZeroU16, result: CheckResult },
 }

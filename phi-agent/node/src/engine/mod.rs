@@ -1,7 +1,7 @@
 //! The core of an agent: the node, its services, its findings and its good-bye, without IO.
 //!
-//! The real driver and the simulator both run this type, and only move bytes, time and files for it.
-//! A turn of either one has the same three steps:
+//! The real driver and the simulator both run this type, and only move bytes, time and files for
+//! it. A turn of either one has the same three steps:
 //!
 //! 1. Wait for a datagram, a request or the [deadline](Engine::deadline).
 //! 2. Hand in all that has arrived, one [`Input`] at a time, and then [`Input::Proceed`].
@@ -20,10 +20,10 @@ use crate::proto::{self, Node};
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Calendar, Layer, Registry, Saved, ServiceError};
 use good_bye::GoodBye;
-pub(crate) use io::{Connect, Input, Output};
+pub(crate) use io::{Answer, Connect, Input, Output};
 
-/// How long a service on this host may take to accept a connection.
-const OWN_PORT_WAIT: Duration = Duration::from_secs(1);
+/// A wall clock that gains or loses so much against the monotonic one has been set.
+const STEP: Duration = Duration::from_secs(1);
 
 /// All that an agent decides.
 #[derive(Debug)]
@@ -32,8 +32,8 @@ pub(crate) struct Engine {
     services: Layer,
     findings: findings::Board,
     good_bye: GoodBye,
-    /// The services as the disk has them.
-    saved: Vec<Saved>,
+    /// The services as the disk has them, and the clocks that their deadlines were converted with.
+    saved: (Vec<Saved>, Calendar),
     checks_hosts: bool,
     turn: Turn,
     /// The outputs that are not the node's.
@@ -62,7 +62,7 @@ impl Engine {
             turn: Turn::Open,
             outputs: VecDeque::new(),
             node,
-            saved,
+            saved: (saved, at),
             checks_hosts,
         }
     }
@@ -88,11 +88,16 @@ impl Engine {
                 self.node.set_unresolved_seeds(has_unresolved);
                 self.drive(proto::Input::Seeds(addrs), now);
             }
-            Input::Answered(Connect::Host(addr)) => {
+            Input::Answered(&Answer::Lives(Connect::Host(addr))) => {
                 self.drive(proto::Input::HostAnswers(addr), now);
             }
-            Input::Answered(Connect::Port(addr)) => self.node.on_connected(addr, now),
-            Input::Answered(Connect::OwnPort(port)) => registry.on_connected(port),
+            Input::Answered(&Answer::Lives(Connect::Port(addr))) => {
+                self.node.on_connected(addr, now);
+            }
+            Input::Answered(Answer::Own { number, port, result }) => {
+                registry.on_checked((*number, *port), result, now);
+            }
+            Input::Declare { all, uid } => registry.declare(all, uid, now)?,
             Input::Beat { beat, runs } => registry.beat(beat, runs, now)?,
             Input::Maintain { name, uid, time } => registry.maintain((name, uid), time, now)?,
             Input::Remove { name, uid } => registry.remove(name, uid)?,
@@ -173,12 +178,13 @@ impl Engine {
 
     /// Judges the services, and then fires the timers, so that a change goes out in the same turn.
     fn proceed(&mut self, read_until: Timestamp, at: Calendar) {
-        if self.services.judge(&mut self.node, at.now) {
+        // After a step of the wall clock, the deadlines on the disk would be off by that step.
+        let (old, then) = &self.saved;
+        let expected = then.unix.saturating_add(at.now.saturating_since(then.now).into());
+        if self.services.judge(&mut self.node, at.now) || at.unix.abs_diff(expected) >= STEP {
             let saved = self.services.registry.save(at);
-            if saved != self.saved {
-                self.saved.clone_from(&saved);
-                self.outputs.push_back(Output::SaveServices(saved));
-            }
+            self.outputs.extend((saved != *old).then(|| Output::SaveServices(saved.clone())));
+            self.saved = (saved, at);
         }
         if at.now >= self.node.deadline() {
             self.drive(proto::Input::Timer { read_until }, at.now);
@@ -189,9 +195,7 @@ impl Engine {
     /// Draws the conclusions from all inputs of a turn.
     fn close_turn(&mut self, now: Timestamp) {
         self.turn = Turn::Closed;
-        for port in self.services.registry.take_connects() {
-            self.outputs.push_back(Output::Connect(Connect::OwnPort(port), OWN_PORT_WAIT));
-        }
+        self.outputs.extend(self.services.registry.take_checks().into_iter().map(Output::CheckOwn));
         for addr in self.node.take_connects() {
             let wait = self.node.host_check_wait(addr);
             self.outputs.push_back(Output::Connect(Connect::Port(addr), wait));

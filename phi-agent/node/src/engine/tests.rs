@@ -69,3 +69,23 @@ fn an_agent_without_the_host_check_is_no_witness() {
         assert_eq!(own.is_witness, checks_hosts);
     }
 }
+
+#[test]
+fn saved_deadlines_follow_a_step_of_the_wall_clock() {
+    for (before, after) in [(9_000_000, 1_000), (1_000, 9_000_000)] {
+        let (mut engine, every) = (engine(), Some(Duration::from_secs(3_600)));
+        let beat = Beat { every, ..Beat::own("a".parse().unwrap(), 1, ServiceReason::Alive) };
+        engine.handle(Input::Beat { beat: &beat, runs: |_| true }, at(0)).unwrap();
+        let mut deadline_s = |second, boot_s| {
+            let (now, unix) = (at(1_000 * second), Duration::from_secs(boot_s + second));
+            engine.handle(Input::Proceed { read_until: now, unix }, now).unwrap();
+            let saved = std::iter::from_fn(|| engine.poll_output()).filter_map(|it| {
+                let Output::SaveServices(saved) = it else { return None };
+                serde_json::to_value(saved).unwrap()[0]["deadline_ms"].as_u64()
+            });
+            saved.last().map(|ms| ms / 1_000 - boot_s)
+        };
+        let all = [deadline_s(0, before), deadline_s(0, before), deadline_s(0, after)];
+        assert_eq!(all, [Some(11_700), None, Some(11_700)]);
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
@@ -10,7 +11,7 @@ use super::failure;
 use super::reading::services_of;
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
-use crate::proto::{CheckResults, Liveness, Node, is_check_blocked};
+use crate::proto::{Liveness, Node, is_check_blocked};
 use crate::wire::service::{Service, ServiceReason, ServiceState};
 
 /// A service, as the local agent sees it.
@@ -44,6 +45,10 @@ pub struct ServiceObservation {
     pub maintenance: bool,
     /// What it or its check said last, as one line of plain text, if it is down.
     pub message: Option<String>,
+    /// Its TCP port, if it has named one.
+    pub port: Option<u16>,
+    /// Whether it has failed at any time since it was last up or ended.
+    has_outage_failed: bool,
     /// Whether the members can say if it has failed.
     pub(super) has_evidence: bool,
     /// Since when `failed` is what it is.
@@ -64,6 +69,9 @@ pub struct ServiceEvent {
     pub at: Timestamp,
     #[doc(hidden)]
     pub service: ServiceObservation,
+    /// Whether this is the first event of an outage that says `failed`.
+    #[doc(hidden)]
+    pub is_newly_failed: bool,
 }
 
 impl Logged for ServiceEvent {
@@ -134,8 +142,11 @@ impl Board {
         let before = self.listing.0.remove(&id).unwrap_or_default();
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
         for new in &mut after {
-            if new.follow(find(&before, &new.name), now) {
-                events.push(self.emit(new.clone(), now));
+            let is_event = new.follow(find(&before, &new.name), now);
+            let is_newly_failed = new.failed && !new.has_outage_failed;
+            new.has_outage_failed |= new.failed;
+            if is_event || is_newly_failed {
+                events.push(self.emit(new.clone(), is_newly_failed, now));
             }
         }
         for old in before.iter().filter(|old| find(&after, &old.name).is_none()) {
@@ -143,7 +154,7 @@ impl Board {
             (gone.state, gone.reason) = (ServiceState::Unknown, ServiceReason::Removed);
             (gone.code, gone.message, gone.maintenance) = (None, None, false);
             gone.last_up = if old.state == ServiceState::Up { Some(now) } else { old.last_up };
-            events.push(self.emit(gone, now));
+            events.push(self.emit(gone, false, now));
         }
         if !after.is_empty() {
             self.listing.0.insert(id, after.into());
@@ -159,8 +170,7 @@ impl Board {
         if !matches!(member.state.liveness, Liveness::Away | Liveness::Down) {
             return;
         }
-        let results = CheckResults::of(member, records);
-        if let Some(failed) = failure::of_host(&results, records.is_in_maintenance(id)) {
+        if let Some(failed) = failure::of_host(member, records) {
             self.hosts.insert(id, known.filter(|it| it.0 == failed).unwrap_or((failed, now)));
         }
         let Some(record) = records.get(id) else { return };
@@ -168,8 +178,13 @@ impl Board {
         self.maintenance.extend(ends.filter(|at| *at > now).min().map(|at| (id, at)));
     }
 
-    fn emit(&mut self, service: ServiceObservation, at: Timestamp) -> Arc<ServiceEvent> {
-        self.log.add(|number| ServiceEvent { number, at, service })
+    fn emit(
+        &mut self,
+        service: ServiceObservation,
+        is_newly_failed: bool,
+        at: Timestamp,
+    ) -> Arc<ServiceEvent> {
+        self.log.add(|number| ServiceEvent { number, at, service, is_newly_failed })
     }
 }
 
@@ -185,10 +200,12 @@ impl ServiceObservation {
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
         let ((start, count), (old_start, old_count)) = (self.changes, old.changes);
-        // Two or more changes since the last record: the rate limit has hidden a time that it was up.
+        // Two or more changes since the last record: the rate limit may hide that it was up.
         let has_flapped = start == old_start && count.wrapping_sub(old_count) > 1;
         self.last_up =
             if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };
+        let is_over = has_flapped || matches!(self.state, ServiceState::Up | ServiceState::Ended);
+        self.has_outage_failed = old.has_outage_failed && !is_over;
         if (old.state, old_count) != (self.state, count) {
             return true;
         }
@@ -216,7 +233,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
     };
     let (host_check, is_away) = (!is_check_blocked(records, id), records.is_in_maintenance(id));
     let observe =
-        |Service { name, reason, code, changes, failed, message, .. }| ServiceObservation {
+        |Service { name, reason, code, changes, failed, port, message, .. }| ServiceObservation {
             member: member.clone(),
             id,
             addr,
@@ -230,10 +247,61 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
             failed: failed == Some(true),
             maintenance: is_away || reason == ServiceReason::Maintenance,
             message: Some(message).filter(|it| !it.is_empty()),
+            port: port.map(NonZeroU16::get),
+            has_outage_failed: false,
             has_evidence: failed.is_some(),
             failed_since: since,
             last_up: None,
             changes: (start, changes),
         };
     services_of(id, node, since).into_iter().map(observe).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ServiceReason::*;
+    use super::*;
+    use crate::proto::test_network::{Net, id};
+
+    #[test]
+    fn the_maintenance_of_an_absent_member_has_a_deadline() {
+        let (mut net, mut board) = (Net::new(3, |_| true), Board::default());
+        let service =
+            Service { maintenance_s: 30, ..Service::new("a".parse().unwrap(), Maintenance) };
+        net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
+        net.run(5_000);
+        net.nodes.remove(&1);
+        net.run(20_000);
+        board.update(id(1), &net.nodes[&2], net.now);
+        assert_eq!(board.due(net.now).next(), None);
+        net.run(6_000);
+        assert!(board.due(net.now).eq([id(1)]) && board.due_at() <= net.now);
+        board.update(id(1), &net.nodes[&2], net.now);
+        assert_eq!(board.due_at(), Timestamp::MAX);
+    }
+
+    #[test]
+    fn only_the_first_failure_of_an_outage_is_new() {
+        let (mut net, mut board) = (Net::new(3, |_| true), Board::default());
+        let mut is_new = |(reason, failed)| {
+            let service =
+                Service { failed: Some(failed), ..Service::new("a".parse().unwrap(), reason) };
+            net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
+            net.run(2_000);
+            let events = board.update(id(1), &net.nodes[&2], net.now);
+            assert_eq!(events.len(), 1);
+            events[0].is_newly_failed
+        };
+        let outage = [
+            (CheckFailed, false),
+            (CheckFailed, true),
+            (Killed, true),
+            (Maintenance, false),
+            (Killed, true),
+        ];
+        for end in [Alive, Ended, Alive] {
+            assert!(!is_new((end, false)));
+            assert_eq!(outage.map(&mut is_new), [false, true, false, false, false]);
+        }
+    }
 }

@@ -4,14 +4,19 @@
 //! absent, each other member applies it to what the witnesses have found. All other files only
 //! collect the evidence.
 
-use crate::proto::CheckResults;
+use super::port::Port;
+use crate::proto::{CheckResults, Liveness, Member, Reading};
 use crate::wire::service::ServiceReason::{self, Detached, Ended, Overdue};
 use crate::wire::service::{Service, ServiceState};
 
 /// The best source of knowledge about a service at this moment, and what that source says.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Evidence<'a> {
-    /// `phi beat` runs its program or its check, or has had the last word.
+    /// Its program has crashed. `is_gone` says whether no process is left.
+    Crash { is_gone: bool, port: Option<Port> },
+    /// Its check fails. While it `warms_up`, it has a grace time, and has not passed a check yet.
+    Check { is_confirmed: bool, warms_up: bool },
+    /// `phi beat` runs its program, and knows whether that hangs.
     Reporter { says_failed: bool },
     /// It sends its own heartbeats.
     Heartbeats { says_failed: bool, have_stopped: bool },
@@ -23,8 +28,8 @@ pub(super) enum Evidence<'a> {
     Published(Option<bool>),
     /// Its host is away for maintenance.
     Maintenance,
-    /// Its agent has restarted, and knows it only from the disk.
-    Disk,
+    /// Its agent knows it only from the disk, or has stalled since its last check.
+    Outdated,
     /// There is no source to trust: its reporter is of version 0.2.0, its agent is suspect, or the
     /// member that is asked has no majority.
     Nothing,
@@ -33,8 +38,12 @@ pub(super) enum Evidence<'a> {
 /// Returns whether a service has failed, or `None` if this agent cannot tell.
 pub(super) fn of_service(reason: ServiceReason, evidence: Evidence<'_>) -> Option<bool> {
     let is_proven = match evidence {
-        // Its program, and its check. Only `phi beat` sees processes, and counts failed checks.
+        // Its program. The port shows whether it has been started again, or what is left works.
+        Evidence::Crash { is_gone: true, port } => !port.is_some_and(Port::has_reopened),
+        Evidence::Crash { is_gone: false, port } => port.is_some_and(Port::has_closed),
         Evidence::Reporter { says_failed } => says_failed,
+        // Its check. No port overrules that.
+        Evidence::Check { is_confirmed, warms_up } => is_confirmed && !warms_up,
         // Its own heartbeats.
         Evidence::Heartbeats { says_failed, have_stopped } => says_failed || have_stopped,
         // A planned end is no failure, whatever happens to the host later.
@@ -45,7 +54,7 @@ pub(super) fn of_service(reason: ServiceReason, evidence: Evidence<'_>) -> Optio
             results.is_lost_with_host(last.port) || has_port_closed(last, results)
         }
         Evidence::Port { last, has_closed } => should_listen(last) && has_closed,
-        Evidence::Maintenance | Evidence::Disk => false,
+        Evidence::Maintenance | Evidence::Outdated => false,
         Evidence::Published(failed) => failed?,
         Evidence::Nothing => return None,
     };
@@ -54,11 +63,15 @@ pub(super) fn of_service(reason: ServiceReason, evidence: Evidence<'_>) -> Optio
 }
 
 /// Returns whether the host of an absent agent has failed, or `None` if that is still open.
-pub(super) fn of_host(results: &CheckResults<'_>, is_in_maintenance: bool) -> Option<bool> {
-    if is_in_maintenance || results.has_sign_of_life() {
+pub(super) fn of_host(member: &Member, records: Reading<'_>) -> Option<bool> {
+    let results = CheckResults::of(member, records);
+    if records.is_in_maintenance(member.id) || results.has_sign_of_life() {
         return Some(false);
     }
-    results.is_lost(None).then_some(true)
+    // Only its record says whether an absence is maintenance. A new agent may not have that yet.
+    let may_be_planned =
+        member.state.liveness == Liveness::Away && records.get(member.id).is_none();
+    (results.is_lost(None) && !may_be_planned).then_some(true)
 }
 
 /// Returns whether the witnesses have lost a port that the service should keep open.

@@ -4,6 +4,7 @@
 //! program with an embedded agent, use [`Handle::beat`](crate::driver::Handle::beat).
 
 mod board;
+mod check;
 mod entry;
 mod failure;
 mod layer;
@@ -19,6 +20,9 @@ pub use crate::wire::service::{SERVICES_MAX, ServiceReason, ServiceState};
 pub use board::ServiceObservation;
 #[doc(hidden)]
 pub use board::{Listing, ServiceEvent};
+#[doc(hidden)]
+pub use check::{CHECK_REPEAT, Declared, FAILED_CHECKS};
+pub(crate) use check::{CheckResult, OwnCheck};
 pub(crate) use layer::Layer;
 #[cfg(feature = "sim")]
 pub(crate) use reading::services_of;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use phi_core::{Phi, Timestamp};
 
+use super::check::{CheckResult, Declared, OwnCheck};
 use super::entry::Entry;
 use super::report::{Beat, Reporter, ServiceError, Source};
 use super::saved::{Calendar, Saved};
@@ -39,7 +40,8 @@ pub(crate) struct Registry {
     is_settled: bool,
     /// Whether the silence of a reporter counts as evidence. Only the simulator sets this.
     pub(super) blames_silence: bool,
-    connects: Vec<NonZeroU16>,
+    /// The checks to make, and how many there have been.
+    checks: (Vec<OwnCheck>, u64),
 }
 
 impl Registry {
@@ -73,12 +75,8 @@ impl Registry {
     ) -> Result<(), ServiceError> {
         self.credit_stall(now);
         let (name, uid) = (beat.name.clone(), beat.uid);
-        if !self.entries.contains_key(&name) {
-            let entry = Entry::new(name.clone(), uid, beat.every.unwrap_or(EVERY_USUAL), now)?;
-            self.make_room(uid)?;
-            self.entries.insert(name.clone(), entry);
-        }
-        let entry = self.owned(&name, uid)?;
+        self.entry(&name, (uid, uid), beat.every.unwrap_or(EVERY_USUAL), now)?;
+        let entry = self.reported(&name, uid)?;
         let is_same =
             |it: &Reporter| matches!(beat.source, Source::Reporter(new) if new.token == it.token);
         if let Some(holder) = entry.holder(now).filter(|holder| !is_same(holder)) {
@@ -93,9 +91,39 @@ impl Registry {
         let is_taken = entry.uid == NOBODY || matches!(beat.source, Source::Reporter(_));
         let must_save = entry.on_report(beat, now)?;
         let is_handed_over = is_taken && std::mem::replace(&mut entry.uid, uid) != uid;
+        let is_port_due = entry.is_port_needed();
         self.has_news |= must_save || is_handed_over;
+        if is_port_due {
+            self.look_at = Some(now); // before the program can be started again
+        }
         self.publish(now);
         Ok(())
+    }
+
+    /// Replaces the declared services, which belong to the user `uid`. If one has no room, the
+    /// others are still declared.
+    pub(crate) fn declare(
+        &mut self,
+        all: &[Declared],
+        uid: u32,
+        now: Timestamp,
+    ) -> Result<(), ServiceError> {
+        self.credit_stall(now);
+        let before = self.entries.len();
+        self.entries.retain(|name, it| !it.is_declared() || all.iter().any(|it| it.name == *name));
+        self.is_settled |= self.entries.len() < before;
+        // Those that exist go first, so that none of them is dropped to make room for another.
+        let (known, new): (Vec<_>, Vec<_>) =
+            all.iter().partition(|it| self.entries.contains_key(&it.name));
+        let mut result = Ok(());
+        for declared in known.into_iter().chain(new) {
+            let entry = self.entry(&declared.name, (uid, ROOT), declared.every, now);
+            let done = entry.and_then(|entry| entry.declare(declared, uid, now));
+            result = result.and(done);
+        }
+        self.has_news = true;
+        self.publish(now);
+        result
     }
 
     /// Begins the maintenance of a service, or ends it with a time of zero.
@@ -112,7 +140,7 @@ impl Registry {
     }
 
     pub(crate) fn remove(&mut self, name: &Name, uid: u32) -> Result<(), ServiceError> {
-        self.owned(name, uid)?;
+        self.reported(name, uid)?;
         self.entries.remove(name);
         (self.has_news, self.is_settled) = (true, true);
         Ok(())
@@ -132,20 +160,28 @@ impl Registry {
         let stretch = if now < self.stretch.1 { self.stretch.0 } else { Duration::ZERO };
         for entry in self.entries.values_mut() {
             entry.judge(now.saturating_sub(stretch), now);
-            self.connects.extend(entry.take_connect(now));
+            self.checks.1 += 1;
+            self.checks.0.extend(entry.take_check(self.checks.1, now));
         }
         self.look_at = None;
         self.publish(now);
     }
 
-    /// Returns the ports of this host to make a TCP connection to.
-    pub(crate) fn take_connects(&mut self) -> Vec<NonZeroU16> {
-        std::mem::take(&mut self.connects)
+    /// Returns the checks that the driver must make.
+    pub(crate) fn take_checks(&mut self) -> Vec<OwnCheck> {
+        std::mem::take(&mut self.checks.0)
     }
 
-    /// Records that such a connection was made. The next look draws the conclusion.
-    pub(crate) fn on_connected(&mut self, port: NonZeroU16) {
-        self.entries.values_mut().for_each(|entry| entry.on_connected(port));
+    /// Records the result of the check with this number and port.
+    pub(crate) fn on_checked(
+        &mut self,
+        of: (u64, NonZeroU16),
+        result: &CheckResult,
+        now: Timestamp,
+    ) {
+        self.credit_stall(now);
+        self.entries.values_mut().for_each(|entry| entry.on_checked(of, result, now));
+        self.publish(now);
     }
 
     /// Returns what to publish, if that or what to save has changed since the last call.
@@ -181,6 +217,25 @@ impl Registry {
         if self.look_at.is_none() && self.entries.values().any(Entry::is_waiting) {
             self.look_at = Some(now.saturating_add(LOOK));
         }
+        // A check that is overdue because the last one took long must not look like a stall.
+        let checks = self.entries.values().filter_map(Entry::check_at).map(|at| at.max(now));
+        self.look_at = checks.chain(self.look_at).min();
+    }
+
+    /// Returns the service `name`. A new one gets an owner, and room with the rights of a user.
+    fn entry(
+        &mut self,
+        name: &Name,
+        (owner, rights): (u32, u32),
+        every: Duration,
+        now: Timestamp,
+    ) -> Result<&mut Entry, ServiceError> {
+        if !self.entries.contains_key(name) {
+            let entry = Entry::new(name.clone(), owner, every, now)?;
+            self.make_room(rights)?;
+            self.entries.insert(name.clone(), entry);
+        }
+        self.entries.get_mut(name).ok_or(ServiceError::Unknown)
     }
 
     fn owned(&mut self, name: &Name, uid: u32) -> Result<&mut Entry, ServiceError> {
@@ -190,13 +245,21 @@ impl Registry {
         if may { Ok(entry) } else { Err(ServiceError::NotOwner(owner)) }
     }
 
+    /// The same for a request that a declared service refuses.
+    fn reported(&mut self, name: &Name, uid: u32) -> Result<&mut Entry, ServiceError> {
+        if self.entries.get(name).is_some_and(Entry::is_declared) {
+            return Err(ServiceError::Declared);
+        }
+        self.owned(name, uid)
+    }
+
     /// If the host is full, drops the service of this user that ended first. Failing that, root
     /// drops one of the user that has the most.
     fn make_room(&mut self, uid: u32) -> Result<(), ServiceError> {
         if self.entries.len() < SERVICES_MAX {
             return Ok(());
         }
-        let all = || self.entries.iter();
+        let all = || self.entries.iter().filter(|(_, it)| !it.is_declared());
         let is_spare = |it: &Entry| it.uid == NOBODY || it.uid == uid && it.is_dispensable();
         let own = all().filter(|(_, it)| is_spare(it)).min_by_key(|(_, it)| it.heard());
         let count = |user| self.entries.values().filter(|it| it.uid == user).count();

@@ -96,6 +96,9 @@ pub enum ServiceError {
     /// A `phi beat` that still runs reports the service.
     #[error("another `phi beat` reports this service; end that one, or use another name")]
     Reported,
+    /// The agent checks the service itself.
+    #[error("the agent's settings declare this service; use another name, or remove it there")]
+    Declared,
 }
 
 impl Beat {

@@ -42,6 +42,12 @@ pub(crate) struct Saved {
     pub(super) back_by_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reporter: Option<Reporter>,
+    /// Until when its failed checks are no evidence, as Unix time (ms).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) warms_up_ms: Option<u64>,
+    /// Whether the settings declared it. It then goes with its declaration.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) declared: bool,
 }
 
 /// One instant on both clocks. Deadlines on the disk need the wall clock, which outlasts a reboot.
@@ -67,6 +73,8 @@ impl Saved {
             deadline_ms: None,
             back_by_ms: None,
             reporter: None,
+            warms_up_ms: None,
+            declared: false,
         }
     }
 

@@ -10,14 +10,14 @@ use phi_core::Timestamp;
 use zeroize::Zeroizing;
 
 use super::history::State;
-use crate::engine::{Connect, Engine, Input, Output};
+use crate::engine::{Answer, Connect, Engine, Input, Output};
 use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
 use crate::proto::{self, Config, Liveness, MembersMax, Node, Safeguard};
 pub(super) use crate::proto::{Memory, Safeguards};
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
-use crate::services::{Beat, Calendar, Saved, services_of};
+use crate::services::{Beat, Calendar, OwnCheck, Saved, services_of};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{HEADER_LEN, Header, Labels};
 
@@ -102,6 +102,7 @@ impl Packet {
 pub(super) struct Outputs {
     pub(super) datagrams: Vec<(SocketAddr, Vec<u8>)>,
     pub(super) connects: Vec<Connect>,
+    pub(super) own_checks: Vec<OwnCheck>,
     /// New services for the disk.
     pub(super) saved: Option<Vec<Saved>>,
     pub(super) has_service_events: bool,
@@ -175,8 +176,10 @@ impl Process {
             Packet::Unreachable(quoted) => {
                 Input::Node(proto::Input::Unreachable { to: from, quoted })
             }
-            Packet::ConnectRefused => Input::Answered(Connect::Host(from)),
-            Packet::Accepted(port) => Input::Answered(Connect::Port((from.ip(), *port).into())),
+            Packet::ConnectRefused => Input::Answered(&Answer::Lives(Connect::Host(from))),
+            Packet::Accepted(port) => {
+                Input::Answered(&Answer::Lives(Connect::Port((from.ip(), *port).into())))
+            }
             Packet::Connect | Packet::Dial(_) => return, // the kernel has answered it
         };
         self.handle(input, now, outputs);
@@ -247,6 +250,7 @@ impl Outputs {
             }
             Output::Node(proto::Output::Stopped) => self.stopped = true,
             Output::Connect(to, _) => self.connects.push(to),
+            Output::CheckOwn(check) => self.own_checks.push(check),
             Output::Service(_) => self.has_service_events = true,
             Output::Finding(event) => self.findings.push(event.finding.clone()),
             Output::SaveServices(services) => self.saved = Some(services),

@@ -8,7 +8,9 @@ use phi_core::Timestamp;
 
 use super::dice::Dice;
 use crate::ident::Name;
-use crate::services::{Beat, Reporter, ServiceReason, Source};
+use crate::services::{
+    Beat, CheckResult, Declared, FAILED_CHECKS, Reporter, ServiceReason, Source,
+};
 
 /// The chance in each second of each kind of trouble, such as a planned end or a lost reporter.
 const TROUBLE: f64 = 1.0 / 400.0;
@@ -22,8 +24,6 @@ const FLAPS: u8 = 5;
 const TIMES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(40)];
 /// How long the last report of `phi beat` waits for the agent.
 const LAST_MAX: Duration = Duration::from_secs(3);
-/// So many checks in a row must fail.
-const CHECKS: u32 = 3;
 /// The user who runs all programs.
 pub(super) const USER: u32 = 1;
 
@@ -35,6 +35,8 @@ pub(super) enum Watch {
     /// `phi beat --while CHECK`.
     Check,
     Heartbeats,
+    /// The agent checks its port.
+    Settings,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +65,7 @@ pub(super) struct Program {
     pub(super) is_end_known: bool,
     /// When the last maintenance that the agent accepted ends, and its length.
     pub(super) maintenance: Option<(Timestamp, Duration)>,
-    failed_checks: u32,
+    failed_checks: u8,
     flaps_left: u8,
 }
 
@@ -72,14 +74,25 @@ pub(super) fn is_open(programs: &[Program], port: u16) -> bool {
     programs.iter().any(|it| it.life == Life::Works && it.port.map(NonZeroU16::get) == Some(port))
 }
 
+/// Returns what an agent finds at a port of its own host.
+pub(super) fn check(programs: &[Program], port: NonZeroU16) -> CheckResult {
+    if is_open(programs, port.get()) {
+        CheckResult::Passed
+    } else {
+        CheckResult::Failed(String::new())
+    }
+}
+
 impl Program {
     /// Draws the program with this number on its host, and starts it.
     pub(super) fn draw(number: u16, dice: &mut Dice, now: Timestamp) -> Option<Self> {
-        let watch = *[Watch::Parent, Watch::Check, Watch::Heartbeats].get(dice.below(3))?;
+        let watch = *[Watch::Parent, Watch::Check, Watch::Heartbeats, Watch::Settings]
+            .get(dice.below(4))?;
         let mut program = Self {
             name: format!("s{number}").parse().ok()?,
             watch,
-            port: NonZeroU16::new(80 + number).filter(|_| dice.chance(0.5)),
+            port: NonZeroU16::new(80 + number)
+                .filter(|_| watch == Watch::Settings || dice.chance(0.5)),
             grace: dice.chance(0.3).then(|| dice.between(TIMES[0], TIMES[1])),
             life: Life::Dead,
             since: now,
@@ -98,7 +111,7 @@ impl Program {
     pub(super) fn start(&mut self, dice: &mut Dice, now: Timestamp) {
         let must_load = self.grace.is_some() && self.life != Life::Works;
         self.enter(if must_load { Life::Loads } else { Life::Works }, now);
-        if self.watch != Watch::Heartbeats {
+        if self.has_reporter() {
             self.token.get_or_insert_with(|| u32::try_from(dice.bits() >> 32).unwrap_or(0));
         }
     }
@@ -125,12 +138,32 @@ impl Program {
             let series = if dice.chance(0.2) { FLAPS } else { 1 };
             self.flaps_left = if flaps { self.flaps_left } else { series } - 1;
             self.enter(Life::Dead, now);
-        } else if works && self.is_reported() && dice.chance(TROUBLE) {
+        } else if works
+            && self.is_reported()
+            && self.watch != Watch::Settings
+            && dice.chance(TROUBLE)
+        {
             self.enter(Life::Ended, now);
+        } else if works
+            && self.watch == Watch::Parent
+            && self.token.is_some()
+            && dice.chance(TROUBLE)
+        {
+            // The main process is killed, and a child works on.
+            self.unread = Some((self.beat(ServiceReason::Killed), now.saturating_add(LAST_MAX)));
+            self.token = None;
+        } else if self.may_start_by_hand() && dice.chance(REPAIR) {
+            self.enter(Life::Works, now);
         } else if dice.chance(TROUBLE) {
             self.token = None;
         }
         dice.chance(TROUBLE).then(|| dice.between(TIMES[0], TIMES[1]))
+    }
+
+    /// Returns whether it has crashed, and its agent could notice a start without `phi beat`.
+    fn may_start_by_hand(&self) -> bool {
+        let is_reported = self.token.is_none() && self.unread.is_none();
+        (self.watch, self.life) == (Watch::Parent, Life::Dead) && self.port.is_some() && is_reported
     }
 
     /// Returns how much later than usual its death may be known.
@@ -143,7 +176,25 @@ impl Program {
 
     /// Returns whether the agent would learn of its death.
     pub(super) fn is_reported(&self) -> bool {
-        self.watch == Watch::Heartbeats || self.token.is_some()
+        !self.has_reporter() || self.token.is_some()
+    }
+
+    /// Returns what the settings of the agent say about it.
+    pub(super) fn declared(&self) -> Option<Declared> {
+        let [every, limit] = [1, 5].map(Duration::from_secs);
+        let port = self.port.filter(|_| self.watch == Watch::Settings)?;
+        Some(Declared {
+            name: self.name.clone(),
+            port,
+            http: None,
+            every,
+            limit,
+            grace: self.grace,
+        })
+    }
+
+    const fn has_reporter(&self) -> bool {
+        matches!(self.watch, Watch::Parent | Watch::Check)
     }
 
     /// Hands the newest report to the agent.
@@ -166,28 +217,37 @@ impl Program {
         self.unread
             .take_if(|(it, until)| !has_agent && (now > *until || !is_reported && !it.is_last));
         let reason = match (self.life, self.watch) {
-            _ if !self.is_reported() => return,
+            _ if !is_reported || self.watch == Watch::Settings => return,
+            (Life::Loads | Life::Dead, Watch::Check) => ServiceReason::CheckFailed,
             (Life::Loads, _) => ServiceReason::Starting,
             (Life::Works, _) => ServiceReason::Alive,
             (Life::Ended, _) if self.since == now => ServiceReason::Ended,
             (Life::Dead, Watch::Parent) => ServiceReason::Killed,
-            (Life::Dead, Watch::Check) => ServiceReason::CheckFailed,
             (Life::Dead | Life::Ended, _) => return,
         };
-        self.failed_checks =
-            if reason == ServiceReason::CheckFailed { self.failed_checks + 1 } else { 0 };
-        let is_last = matches!(reason, ServiceReason::Ended | ServiceReason::Killed);
+        self.failed_checks = if reason == ServiceReason::CheckFailed {
+            self.failed_checks.saturating_add(1)
+        } else {
+            0
+        };
+        let beat = self.beat(reason);
+        self.token.take_if(|_| beat.is_last);
+        self.unread = Some((beat, now.saturating_add(LAST_MAX)));
+    }
+
+    fn beat(&self, reason: ServiceReason) -> Beat {
         let source = self.token.map(|token| Source::Reporter(Reporter { token, pid: Some(1) }));
-        let beat = Beat {
+        Beat {
             source: source.unwrap_or(Source::Own),
             port: self.port,
             grace: self.grace,
-            is_evidence: self.watch != Watch::Check || self.failed_checks >= CHECKS,
-            is_last,
+            is_evidence: match self.watch {
+                Watch::Check => self.failed_checks >= FAILED_CHECKS,
+                Watch::Parent | Watch::Heartbeats | Watch::Settings => self.life == Life::Dead,
+            },
+            is_last: matches!(reason, ServiceReason::Ended | ServiceReason::Killed),
             ..Beat::own(self.name.clone(), USER, reason)
-        };
-        self.unread = Some((beat, now.saturating_add(LAST_MAX)));
-        self.token.take_if(|_| is_last);
+        }
     }
 }
 
@@ -201,6 +261,7 @@ impl fmt::Display for Program {
         };
         let watch = match (self.watch, self.token) {
             (Watch::Heartbeats, _) => "its own heartbeats",
+            (Watch::Settings, _) => "a declaration",
             (_, None) => "no reporter left",
             (Watch::Parent, Some(_)) => "a parent",
             (Watch::Check, Some(_)) => "a check",

@@ -94,8 +94,8 @@ pub(crate) struct Service {
     pub(crate) port: Option<NonZeroU16>,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
-    /// `Ended` or `Overdue`, if that would be its reason without the maintenance. Others need that if
-    /// the maintenance ends while its agent is absent.
+    /// `Ended` or `Overdue`, if that would be its reason without the maintenance. Others need that
+    /// if the maintenance ends while its agent is absent.
     pub(crate) planned: Option<ServiceReason>,
     /// What it or its check said last, as [`plain_text`].
     pub(crate) message: String,

@@ -3,12 +3,7 @@
 use std::time::Duration;
 
 use super::report::Report;
-use crate::services::ServiceReason;
-
-/// So many failures in a row are evidence.
-const FAILURES: u8 = 3;
-/// The pause before the check is repeated to confirm a failure.
-const REPEAT: Duration = Duration::from_secs(1);
+use crate::services::{CHECK_REPEAT, FAILED_CHECKS, ServiceReason};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
@@ -44,12 +39,12 @@ impl Streak {
             Outcome::TimedOut => (ServiceReason::CheckTimeout, 0, true),
         };
         self.failures = if has_failed { self.failures.saturating_add(1) } else { 0 };
-        Report { code, is_evidence: self.failures >= FAILURES, ..Report::of(reason) }
+        Report { code, is_evidence: self.failures >= FAILED_CHECKS, ..Report::of(reason) }
     }
 
     /// Returns the pause before the next check, unless the usual interval applies.
     pub(super) fn pause(&self) -> Option<Duration> {
-        (1..FAILURES).contains(&self.failures).then_some(REPEAT)
+        (1..FAILED_CHECKS).contains(&self.failures).then_some(CHECK_REPEAT)
     }
 }
 

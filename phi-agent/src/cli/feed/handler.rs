@@ -161,8 +161,11 @@ impl Handler<'_> {
         for field in ["service", "reason", "addr"] {
             command.env(format!("PHI_EVENT_{}", field.to_uppercase()), text(line, field));
         }
-        let has_failed = line.get("failed").and_then(Value::as_bool) == Some(true);
-        command.env("PHI_EVENT_FAILED", if has_failed { "1" } else { "0" });
+        for field in ["failed", "newly_failed"] {
+            let is_set = line.get(field).and_then(Value::as_bool) == Some(true);
+            command
+                .env(format!("PHI_EVENT_{}", field.to_uppercase()), if is_set { "1" } else { "0" });
+        }
         let input = format!("{line}\n");
         self.is_running.set(true);
         let ended = limited::run(&mut command, input.as_bytes(), self.feed.args.limit).await;

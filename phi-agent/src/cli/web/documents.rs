@@ -12,7 +12,7 @@ use crate::api::own::SelfView;
 use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::api::view::{MemberView, MembersView};
-use crate::diagnosis::{Kind, MemberReport, Problem, Status, is_about, words};
+use crate::diagnosis::{MemberReport, Problem, Status, is_about, words};
 use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::services::ServiceState;
@@ -122,7 +122,7 @@ impl Snapshot {
     pub(super) fn answer(&self) -> String {
         let status = Status::new(&self.members, &self.own, &self.past.events);
         let mut status = status.with_services(&self.services);
-        for problem in status.problems.iter_mut().filter(|it| it.kind == Kind::ServiceDown) {
+        for problem in status.problems.iter_mut().filter(|it| it.service.is_some()) {
             problem.age_s = problem.age_s.map(|age| age + self.age_s(self.services.as_of_ns));
         }
         let status = status.with_findings(&self.findings, &self.members);

@@ -190,7 +190,7 @@ impl Target {
         let has = |wanted| trial.outcomes().any(|it| it == wanted);
         let is_awaited = trial.is_outsider && trial.host != Outcome::Open;
         let matters = is_awaited || trial.hears || has(Outcome::Answers);
-        // Each trial is a new record for all members. Good news waits until it can refute something.
+        // Each trial is a new record for all members. Good news waits until it refutes something.
         let is_due = has(Outcome::Lost) || matters && results::is_in_question(records, member.id);
         is_due.then_some(trial)
     }

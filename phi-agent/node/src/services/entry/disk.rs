@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Comeback, Entry, Heartbeats, RECONNECT, Reports, Restored, Said};
+use super::{Comeback, Entry, Heartbeats, Origin, RECONNECT, Reports, Restored, Said};
 use crate::services::port::Port;
 use crate::services::report::{Source, TIME_MAX};
 use crate::services::saved::{Calendar, OLD_EVERY_MAX, Saved};
@@ -49,6 +49,8 @@ impl Entry {
         let is_in_doubt = said != Detached && job.is_none_or(|at| at <= now);
         it.restored = Some(Restored { waits_until, is_in_doubt });
         it.back_by = saved.back_by_ms.map(|ms| calendar.at(ms, TIME_MAX)).filter(|at| *at > now);
+        it.warms_up = saved.warms_up_ms.map(|ms| calendar.at(ms, it.grace.unwrap_or_default()));
+        it.origin = if saved.declared { Origin::OldSettings } else { Origin::Report };
         Some(it)
     }
 
@@ -79,6 +81,8 @@ impl Entry {
             deadline_ms: deadline.map(|at| calendar.unix_ms(at)),
             back_by_ms: self.back_by.map(|at| calendar.unix_ms(at)),
             reporter: self.reporter().filter(|_| self.is_followed()),
+            warms_up_ms: self.warms_up.map(|at| calendar.unix_ms(at)),
+            declared: self.is_declared(),
             ..Saved::new(name, self.uid, self.every.min(OLD_EVERY_MAX), said == Ended)
         }
     }

@@ -1,19 +1,20 @@
 //! One service of this host: its state and the evidence, from its reports and their absence.
 
+mod checks;
 mod disk;
 
-use std::num::NonZeroU16;
 use std::time::Duration;
 
 use phi_core::{Calibrated, Detector, Phi, Threshold, Timestamp};
 
+use super::check::Checker;
 use super::failure::{self, Evidence};
 use super::port::Port;
 use super::report::{Beat, EVERY, Reporter, ServiceError, Source};
 use crate::ident::Name;
 use crate::wire::service::ServiceReason::{
-    self, AgentRestarted, Alive, Detached, Ended, Maintenance, Overdue, Silent, Starting,
-    Unreported,
+    self, AgentRestarted, Alive, CheckFailed, CheckTimeout, Detached, Ended, Exited, Killed,
+    Maintenance, Overdue, Silent, Starting, Unreported,
 };
 use crate::wire::service::{Service, ServiceState, plain_text};
 
@@ -25,6 +26,8 @@ const SILENCE_MIN: Duration = Duration::from_secs(1);
 const LEARNT_MAX: Duration = Duration::from_secs(13 * 86_400);
 /// The extra time for a service to find its restarted agent.
 const RECONNECT: Duration = Duration::from_secs(10);
+/// In a stall of this length, a service may have come back.
+const STALL_LONG: Duration = Duration::from_secs(1);
 /// The longest that a silent reporter keeps its name if the agent cannot see its process.
 const HOLD_UNSEEN_MAX: Duration = Duration::from_secs(60);
 
@@ -35,6 +38,9 @@ pub(super) struct Entry {
     grace: Option<Duration>,
     port: Option<Port>,
     source: Source,
+    origin: Origin,
+    /// Until when failed checks are no evidence, unless one passes before.
+    warms_up: Option<Timestamp>,
     said: Said,
     message: String,
     /// It gets the heartbeats.
@@ -48,11 +54,22 @@ pub(super) struct Entry {
     comeback: Comeback,
     back_by: Option<Timestamp>,
     restored: Option<Restored>,
+    /// Whether the agent has stalled since the check or the connect that its verdict rests on.
+    is_outdated: bool,
     /// What the members know.
     published: Service,
 }
 
-/// The last report.
+/// Who has registered the service.
+#[derive(Debug)]
+enum Origin {
+    Report,
+    /// The settings of the last process. Those of this one are not known yet.
+    OldSettings,
+    Settings(Box<Checker>),
+}
+
+/// The last report, or the result of the agent's last check.
 #[derive(Clone, Copy, Debug)]
 struct Said {
     /// `Silent` means that the reporter works, but its program hangs.
@@ -102,6 +119,10 @@ impl Said {
     const fn reason(self) -> ServiceReason {
         if matches!(self.word, Silent) { Alive } else { self.word }
     }
+
+    const fn is_crash(self) -> bool {
+        matches!(self.word, Exited | Killed)
+    }
 }
 
 impl Entry {
@@ -117,6 +138,8 @@ impl Entry {
             grace: None,
             port: None,
             source: Source::Unknown,
+            origin: Origin::Report,
+            warms_up: None,
             said: Said { word: Starting, code: 0, is_evidence: false },
             message: String::new(),
             detector: detector(every, now)?,
@@ -127,6 +150,7 @@ impl Entry {
             comeback: Comeback::NotExpected,
             back_by: None,
             restored: None,
+            is_outdated: false,
             published: Service::new(name, AgentRestarted),
         })
     }
@@ -142,7 +166,8 @@ impl Entry {
 
     /// Records a report. Returns whether the disk must learn of it, even in the same state.
     pub(super) fn on_report(&mut self, beat: &Beat, now: Timestamp) -> Result<bool, ServiceError> {
-        let to_save = |it: &Self| (it.every, it.grace, it.source, it.comeback, it.is_followed());
+        let to_save =
+            |it: &Self| (it.every, it.grace, it.source, it.comeback, it.warms_up, it.is_followed());
         let (before, grace) = (to_save(self), self.grace);
         if let Some(every) = beat.every.filter(|every| *every != self.every) {
             (self.detector, self.every) = (detector(every, now)?, every);
@@ -157,6 +182,11 @@ impl Entry {
             (None, old) if !is_reporter => old,
             (new, _) => new.map(Port::new),
         };
+        // A new `phi beat` may have been started together with a service that needs its time.
+        if is_new && is_reporter {
+            self.warms_up = self.grace.map(|grace| now.saturating_add(grace));
+        }
+        self.warms_up.take_if(|_| beat.reason == Alive);
         self.reports =
             if is_reporter && !beat.is_last { Reports::Arrive } else { Reports::NotExpected };
         // The name is free two intervals after the reporter counts as lost.
@@ -164,7 +194,7 @@ impl Entry {
         let is_seen = self.reporter().is_some_and(|it| it.pid.is_some());
         let hold = if is_seen { hold } else { hold.min(HOLD_UNSEEN_MAX) };
         self.held_until = self.is_followed().then(|| now.saturating_add(hold));
-        (self.heard, self.message) = (now, plain_text(&beat.message));
+        (self.heard, self.message, self.is_outdated) = (now, plain_text(&beat.message), false);
         if beat.reason != Silent {
             // Each run of a job ends anew. A reporter only repeats itself.
             let is_again = beat.reason == Ended && (is_new || !is_reporter);
@@ -172,7 +202,17 @@ impl Entry {
             self.on_heartbeat(beat.reason, is_anew, now);
         }
         let code = if beat.reason == Silent { 0 } else { beat.code };
-        self.said = Said { word: beat.reason, code, is_evidence: beat.is_evidence };
+        let said = Said { word: beat.reason, code, is_evidence: beat.is_evidence };
+        let old = std::mem::replace(&mut self.said, said);
+        if let Some(port) = self.port.as_mut().filter(|_| said.is_crash()) {
+            // The port is tried at once: at the crash, and again when the last process has ended.
+            if !old.is_crash() {
+                port.forget_crash();
+            }
+            if !old.is_crash() || old.is_evidence != said.is_evidence {
+                port.start_again();
+            }
+        }
         Ok(self.is_job() || before != to_save(self))
     }
 
@@ -197,7 +237,9 @@ impl Entry {
     /// Draws the conclusions from all silence until `then`.
     pub(super) fn judge(&mut self, then: Timestamp, now: Timestamp) {
         self.back_by.take_if(|at| now >= *at);
-        if self.restored.is_some_and(|it| then < it.waits_until) {
+        self.warms_up.take_if(|at| now >= *at);
+        // A declared service has no heartbeats: the limit of its check takes their place.
+        if self.checker().is_some() || self.restored.is_some_and(|it| then < it.waits_until) {
             return;
         }
         let is_restored = self.restored.as_mut().map(|it| it.is_in_doubt = false).is_some();
@@ -219,26 +261,17 @@ impl Entry {
 
     /// Takes a stall of the agent off the silence.
     pub(super) fn credit(&mut self, stall: Duration, now: Timestamp) {
+        if let Origin::Settings(checker) = &mut self.origin {
+            checker.credit(stall, (stall >= STALL_LONG).then_some(now));
+        }
+        self.is_outdated |=
+            stall >= STALL_LONG && (self.checker().is_some() || self.is_port_needed());
         self.detector.pause(stall, now);
         self.heard = self.heard.saturating_add(stall).min(now);
         let restored = self.restored.as_mut().map(|it| &mut it.waits_until);
         for until in self.held_until.iter_mut().chain(restored) {
             *until = until.saturating_add(stall);
         }
-    }
-
-    /// Returns the port to connect to now.
-    pub(super) fn take_connect(&mut self, now: Timestamp) -> Option<NonZeroU16> {
-        let (is_lost, last) = (self.reports == Reports::Stopped, self.said.reason());
-        // While the reporter works, the only aim is to see the port work once.
-        let is_wanted =
-            self.is_followed() && last == Alive || is_lost && failure::should_listen(last);
-        let port = self.port.as_mut().filter(|_| is_wanted)?;
-        port.take_turn(is_lost, now).then_some(port.number)
-    }
-
-    pub(super) fn on_connected(&mut self, number: NonZeroU16) {
-        self.port.iter_mut().filter(|port| port.number == number).for_each(Port::on_connected);
     }
 
     /// Brings what the members know up to date. Returns whether that has changed.
@@ -271,16 +304,21 @@ impl Entry {
 
     /// Returns φ, if the service is up or silent.
     pub(super) fn level(&self, now: Timestamp) -> Option<Phi> {
-        matches!(self.published.reason, Alive | Silent).then(|| self.detector.phi(now))
+        (matches!(self.published.reason, Alive | Silent) && self.checker().is_none())
+            .then(|| self.detector.phi(now))
     }
 
     /// Returns whether time alone can change anything.
     pub(super) fn is_waiting(&self) -> bool {
+        // Between two checks, a declared service waits only for the next one.
+        let is_idle = self.checker().is_some_and(|it| it.due_at().is_some());
         self.reports == Reports::Arrive
-            || self.reports == Reports::Stopped && self.port.is_some()
+            || self.is_port_needed()
+            || self.warms_up.is_some()
             || self.back_by.is_some()
             || matches!(self.comeback, Comeback::Due(_))
-            || matches!(self.own_reason(), Alive | Starting | AgentRestarted)
+            || self.checker().is_some() && !is_idle
+            || matches!(self.own_reason(), Alive | Starting | AgentRestarted) && !is_idle
     }
 
     /// Returns whether it has ended, and nobody expects it back.
@@ -313,18 +351,24 @@ impl Entry {
     fn evidence(&self, blames_silence: bool) -> Evidence<'static> {
         let says_failed = self.said.is_evidence && self.said.word.state() == ServiceState::Down;
         match (self.source, self.reports) {
+            _ if self.is_outdated => Evidence::Outdated,
             (_, Reports::Stopped) if blames_silence => Evidence::Reporter { says_failed: true },
             (_, Reports::Stopped) => Evidence::Port {
                 last: self.said.reason(),
                 has_closed: self.port.is_some_and(Port::has_closed),
             },
+            // A program that hangs sends no heartbeat, so only its reporter can end this state.
+            _ if self.restored.is_some() && self.said.word != Silent => Evidence::Outdated,
+            (Source::Unknown, _) => Evidence::Nothing,
+            _ if self.said.is_crash() => Evidence::Crash { is_gone: says_failed, port: self.port },
+            _ if matches!(self.said.word, CheckFailed | CheckTimeout) => {
+                Evidence::Check { is_confirmed: says_failed, warms_up: self.warms_up.is_some() }
+            }
             (Source::Reporter(_), _) => Evidence::Reporter { says_failed },
-            _ if self.restored.is_some() => Evidence::Disk,
             (Source::Own, _) => {
                 let have_stopped = self.heartbeats == Heartbeats::Stopped;
                 Evidence::Heartbeats { says_failed, have_stopped }
             }
-            (Source::Unknown, _) => Evidence::Nothing,
         }
     }
 
@@ -342,7 +386,7 @@ impl Entry {
 
     /// Returns whether its heartbeats are so rare that each is saved.
     fn is_job(&self) -> bool {
-        self.every >= RECONNECT && !self.is_followed()
+        self.every >= RECONNECT && !self.is_followed() && !self.is_declared()
     }
 
     /// Returns the shortest silence that φ may count: two lost heartbeats, and a late third one.

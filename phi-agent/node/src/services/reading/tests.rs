@@ -7,7 +7,6 @@ use super::ServiceReason::*;
 use super::*;
 use crate::proto::test_network::{Net, id};
 use crate::proto::{Input, is_check_blocked};
-use crate::services::board::Board;
 
 impl Net {
     fn with_service(count: u16, change: impl FnOnce(&mut Service)) -> Self {
@@ -94,12 +93,8 @@ fn a_planned_end_is_no_failure_and_maintenance_ends_without_the_agent() {
     net.lose_host(1);
     net.run(20_000);
     net.assert_verdict(Maintenance, false);
-    let mut board = Board::default();
-    board.update(id(1), &net.nodes[&2], net.now);
-    assert_eq!(board.due(net.now).next(), None);
     net.run(6_000);
     net.assert_verdict(HostUnreachable, true);
-    assert!(board.due(net.now).eq([id(1)]) && board.due_at() <= net.now);
 }
 
 #[test]
@@ -145,8 +140,8 @@ fn a_host_without_services_costs_nothing_until_someone_asks() {
         net.nodes.get_mut(&2).unwrap().ask_for_check(id(1), net.now);
         net.run(4_000);
         let node = &net.nodes[&2];
-        let results = CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap());
-        assert_eq!(failure::of_host(&results, false), Some(is_host_lost));
+        let failed = failure::of_host(node.member(id(1)).unwrap(), node.records().unwrap());
+        assert_eq!(failed, Some(is_host_lost));
     }
 }
 

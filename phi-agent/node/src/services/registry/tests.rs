@@ -13,6 +13,9 @@ struct Host {
     /// The Unix time of the boot (s).
     boot: u64,
     is_port_open: bool,
+    /// The result of all checks, in place of what the port says.
+    result: Option<CheckResult>,
+    checks: usize,
 }
 
 fn own(name: &str, uid: u32, reason: ServiceReason) -> Beat {
@@ -26,6 +29,12 @@ fn reported(token: u32, reason: ServiceReason) -> Beat {
 
 fn daily(beat: Beat) -> Beat {
     Beat { every: Some(Duration::from_secs(DAY)), grace: Some(Duration::from_secs(3_600)), ..beat }
+}
+
+fn declared(every: u64, grace: Option<u64>) -> Declared {
+    let ([every, limit], grace) =
+        ([every, 5].map(Duration::from_secs), grace.map(Duration::from_secs));
+    Declared { name: "a".parse().unwrap(), port: PORT, http: None, every, limit, grace }
 }
 
 impl Host {
@@ -46,12 +55,27 @@ impl Host {
 
     fn wait(&mut self, seconds: u64) -> &mut Self {
         self.now = self.now.saturating_add(Duration::from_secs(seconds));
-        while self.registry.due_at() <= self.now {
-            self.registry.judge(self.registry.due_at());
-            for port in self.registry.take_connects().into_iter().filter(|_| self.is_port_open) {
-                self.registry.on_connected(port);
+        while self.registry.due_at() <= self.now || !self.registry.checks.0.is_empty() {
+            let now = self.registry.due_at().min(self.now);
+            self.registry.judge(now);
+            for check in self.registry.take_checks() {
+                let closed = CheckResult::Failed("closed".into());
+                let usual = if self.is_port_open { CheckResult::Passed } else { closed };
+                let result = self.result.clone().unwrap_or(usual);
+                self.registry.on_checked((check.number, check.port), &result, now);
+                self.checks += 1;
             }
         }
+        self
+    }
+
+    fn port(&mut self, is_open: bool) -> &mut Self {
+        self.is_port_open = is_open;
+        self
+    }
+
+    fn declare(&mut self, all: &[Declared]) -> &mut Self {
+        self.registry.declare(all, 5, self.now).unwrap();
         self
     }
 
@@ -242,4 +266,170 @@ fn a_service_that_only_the_others_knew_raises_an_alarm_and_belongs_to_anyone() {
     host.registry.inherit(vec![Service::new("a".parse().unwrap(), Alive)], host.now);
     host.wait(14).is(Silent, false).beat(own("a", 2, Alive));
     assert_eq!(host.try_beat(own("a", 1, Alive)), Err(ServiceError::NotOwner(2)));
+}
+
+#[test]
+fn after_a_crash_a_port_that_opens_again_takes_back_the_failure_while_it_answers() {
+    let alive = Beat { port: Some(PORT), ..reported(1, Alive) };
+    let crash = Beat { reason: Killed, is_evidence: true, is_last: true, ..alive.clone() };
+    for closed_for in [0, 1, 999] {
+        let mut host = Host::default();
+        host.port(true)
+            .repeat(&alive, 3)
+            .port(false)
+            .beat(crash.clone())
+            .wait(closed_for)
+            .is(Killed, true);
+        host.port(true).wait(1).is(Killed, false).wait(99).is(Killed, false);
+        host.port(false).wait(4).is(Killed, true).port(true).wait(1).is(Killed, false);
+    }
+}
+
+#[test]
+fn a_port_that_outlives_the_last_process_is_tried_once() {
+    let alive = Beat { port: Some(PORT), ..reported(1, Alive) };
+    let mut host = Host::default();
+    host.port(true).repeat(&alive, 3).checks = 0;
+    host.beat(Beat { reason: Exited, is_evidence: true, is_last: true, ..alive })
+        .wait(99)
+        .is(Exited, true);
+    assert_eq!(host.checks, 1);
+}
+
+#[test]
+fn what_a_crash_leaves_behind_has_failed_when_its_port_closes() {
+    for (port, has_worked, has_failed) in
+        [(Some(PORT), true, true), (Some(PORT), false, false), (None, true, false)]
+    {
+        let alive = Beat { port, ..reported(1, Alive) };
+        let mut host = Host::default();
+        host.port(has_worked).repeat(&alive, 3).beat(Beat {
+            reason: Killed,
+            is_last: true,
+            ..alive
+        });
+        host.wait(9).is(Killed, false).port(false).wait(4).is(Killed, has_failed);
+    }
+}
+
+#[test]
+fn a_port_never_overrules_a_check() {
+    let failed = Beat { port: Some(PORT), is_evidence: true, ..reported(1, CheckFailed) };
+    Host::default().repeat(&failed, 5).port(true).repeat(&failed, 99).is(CheckFailed, true);
+}
+
+#[test]
+fn failed_checks_count_from_the_first_success_or_the_end_of_the_grace_time() {
+    let alive = Beat { grace: Some(Duration::from_secs(300)), ..reported(1, Alive) };
+    let failed = Beat { reason: CheckFailed, is_evidence: true, ..alive.clone() };
+    Host::default()
+        .repeat(&failed, 25)
+        .is(CheckFailed, false)
+        .beat(alive)
+        .beat(failed.clone())
+        .is(CheckFailed, true);
+    let mut host = Host::default();
+    host.repeat(&failed, 100).reboot(0).repeat(&failed, 200).is(CheckFailed, false);
+    host.repeat(&failed, 2).is(CheckFailed, true);
+    let mut host = Host::default();
+    host.declare(&[declared(1, Some(60))])
+        .wait(59)
+        .is(CheckFailed, false)
+        .wait(2)
+        .is(CheckFailed, true);
+    host.declare(&[declared(1, Some(90))]).wait(9).is(CheckFailed, false);
+    host.port(true).wait(1).port(false).wait(3).is(CheckFailed, true);
+}
+
+#[test]
+fn a_declared_service_is_down_after_one_failed_check_and_has_failed_after_three() {
+    for every in [1, 7, DAY] {
+        let mut host = Host::default();
+        host.port(true)
+            .declare(&[declared(every, None)])
+            .is(Starting, false)
+            .wait(3 * every)
+            .is(Alive, false);
+        assert_eq!(host.checks, 4);
+        host.port(false).wait(every).is(CheckFailed, false).wait(1).is(CheckFailed, false);
+        host.wait(1).is(CheckFailed, true).declare(&[declared(every, None)]).is(CheckFailed, true);
+        host.port(true).wait(every).is(Alive, false);
+    }
+}
+
+#[test]
+fn errors_and_stalls_of_the_agent_are_no_evidence_about_a_declared_service() {
+    let mut host = Host::default();
+    host.port(true).declare(&[declared(1, None)]).wait(2).result =
+        Some(CheckResult::OwnError("full".into()));
+    host.wait(1).is(Alive, false).wait(99).is(CheckFailed, false).result = None;
+    host.wait(1).is(Alive, false);
+    for expected in [Alive, CheckTimeout, CheckTimeout, CheckTimeout, CheckTimeout] {
+        host.registry
+            .judge(host.registry.due_at().max(host.now.saturating_add(Duration::from_secs(1))));
+        let check = host.registry.take_checks().pop().unwrap();
+        host.now = host.now.saturating_add(Duration::from_secs(9));
+        host.registry.on_checked((check.number, PORT), &CheckResult::TimedOut, host.now);
+        host.is(expected, false);
+    }
+    host.result = Some(CheckResult::TimedOut);
+    host.wait(4).is(CheckTimeout, true);
+}
+
+#[test]
+fn a_declared_name_belongs_to_the_settings() {
+    let (mut host, name) = (Host::default(), "a".parse().unwrap());
+    host.port(true)
+        .beat(reported(1, Alive))
+        .declare(&[declared(1, None)])
+        .wait(99)
+        .is(Alive, false);
+    for _restart in 0..2 {
+        assert_eq!(host.try_beat(own("a", ROOT, Failed)), Err(ServiceError::Declared));
+        assert_eq!(host.registry.remove(&name, ROOT), Err(ServiceError::Declared));
+        let mut maintain = |uid| host.registry.maintain((&name, uid), Duration::ZERO, host.now);
+        assert_eq!(
+            [1, 5, ROOT].map(&mut maintain),
+            [Err(ServiceError::NotOwner(5)), Ok(()), Ok(())]
+        );
+        host.reboot(0)
+            .is(AgentRestarted, false)
+            .declare(&[declared(1, None)])
+            .wait(0)
+            .is(Alive, false);
+    }
+    assert_eq!(host.reboot(0).declare(&[]).services(), []);
+}
+
+#[test]
+fn a_full_host_makes_room_for_a_declared_service_and_never_drops_one() {
+    let mut host = Host::default();
+    (0..SERVICES_MAX).for_each(|it| _ = host.beat(own(&it.to_string(), 1, Alive)));
+    let named = |number: usize| Declared {
+        name: (number + 9).to_string().parse().unwrap(),
+        ..declared(1, None)
+    };
+    host.declare(&(0..SERVICES_MAX).map(named).collect::<Vec<_>>());
+    assert!(host.registry.entries.values().all(Entry::is_declared));
+    assert_eq!(host.try_beat(own("a", ROOT, Alive)), Err(ServiceError::TooMany));
+}
+
+#[test]
+fn after_a_stall_the_agent_looks_again_before_it_repeats_a_failure() {
+    let crash = Beat { port: Some(PORT), is_evidence: true, is_last: true, ..reported(1, Killed) };
+    for (reason, is_back) in
+        [(Killed, false), (Killed, true), (CheckFailed, false), (CheckFailed, true)]
+    {
+        let mut host = Host::default();
+        if reason == Killed {
+            host.beat(crash.clone())
+        } else {
+            host.declare(&[declared(1, None)])
+        };
+        host.wait(9).is(reason, true).port(is_back).now = Timestamp::from_nanos(50_000_000_000);
+        host.registry.judge(host.now);
+        host.is(reason, false)
+            .wait(1)
+            .is(if is_back && reason != Killed { Alive } else { reason }, !is_back);
+    }
 }

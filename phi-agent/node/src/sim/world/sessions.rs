@@ -11,6 +11,7 @@ use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
 use crate::sim::place::HostId;
 use crate::sim::process::{Process, ring};
+use crate::sim::workload::{Program, USER};
 
 /// The shortest and the longest time of a restart.
 const RESTART: [Duration; 2] = [Duration::from_millis(50), Duration::from_secs(1)];
@@ -34,6 +35,8 @@ impl World {
         self.truth.started(index, start);
         self.tally.ended(index);
         let memory = host.memory.clone();
+        let all: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
+        self.tell(id, Input::Declare { all: &all, uid: USER });
         self.read_keys(id);
         self.tell(id, Input::Node(proto::Input::Remembered(&memory)));
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });

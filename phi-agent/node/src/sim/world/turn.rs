@@ -1,21 +1,21 @@
 //! What happens to packets and processes.
 
-use std::num::NonZeroU16;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
 use super::World;
 use super::agenda::{Event, Flight};
-use crate::engine::{Connect, Input};
+use crate::engine::{Answer, Connect, Input};
 use crate::proto;
+use crate::services::OwnCheck;
 use crate::sim::facts::Phase;
 use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{HostId, Place};
 use crate::sim::process::{Outputs, Packet, Process, damaged_place, wire_len};
-use crate::sim::workload::{Program, is_open};
+use crate::sim::workload::{Program, check, is_open};
 
 /// The headers of a datagram: Ethernet, IPv4 and UDP.
 const AROUND_BYTES: usize = 14 + 20 + 8;
@@ -131,10 +131,13 @@ impl World {
             }
             process.proceed(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
             // A connect on the same host needs no network, and no time.
-            let is_open = |port: &NonZeroU16| is_open(&host.programs, port.get());
-            let accepts = |it: &&Connect| matches!(it, Connect::OwnPort(port) if is_open(port));
-            for own in outputs.connects.iter().filter(accepts).copied().collect::<Vec<_>>() {
-                process.handle(Input::Answered(own), now, outputs);
+            for OwnCheck { number, port, .. } in std::mem::take(&mut outputs.own_checks) {
+                let result = check(&host.programs, port);
+                process.handle(
+                    Input::Answered(&Answer::Own { number, port, result }),
+                    now,
+                    outputs,
+                );
             }
         }
         let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);
@@ -241,7 +244,6 @@ impl World {
             let (to, packet) = match connect {
                 Connect::Host(addr) => (Place::of(addr), Packet::Connect),
                 Connect::Port(addr) => (Place::of_host(addr), Packet::Dial(addr.port())),
-                Connect::OwnPort(_) => continue,
             };
             if let Some(to) = to {
                 self.enter_network(Flight { from, to, sent: self.now, packet });

@@ -4,8 +4,8 @@
 //! Method: run a few seeds with all safeguards, and the same seeds without one. Each safeguard has
 //! a test of its name, so one failure hides no other.
 
-use phi_node::sim::{Moment, Row, Scenario, State, Summary};
-use phi_node::sim::{rows, run, run_with_story, safeguard_names};
+use phi_node::sim::{Change, Moment, Row, Scenario, State, Summary};
+use phi_node::sim::{Change, rows, run, run_with_story, safeguard_names};
 
 /// Makes a test for each safeguard. Its function gets the name of the safeguard, and the arguments.
 macro_rules! cases {
@@ -126,9 +126,9 @@ fn prevents(safeguard: &str, text: &str, goes_wrong: impl Fn(&Scenario, u64) -> 
 
 fn spares_member_1(safeguard: &str, text: &str) {
     prevents(safeguard, text, |scenario, seed| {
-        run_with_story(scenario, seed).1.iter().any(
-            |moment| matches!(moment, Moment::Change(it) if (it.subject, it.state) == (1, State::Down)),
-        )
+        let is_down = |it: &Change| (it.subject, it.state) == (1, State::Down);
+        let story = run_with_story(scenario, seed).1;
+        story.iter().any(|moment| matches!(moment, Moment::Change(it) if is_down(it)))
     });
 }
 

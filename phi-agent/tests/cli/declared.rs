@@ -1,0 +1,166 @@
+//! Goal: a service in the settings file needs no other process, and Prometheus can find it.
+#![expect(clippy::indexing_slicing, reason = "a test may fail with a panic")]
+
+use std::net::{TcpListener, TcpStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::Instant;
+
+use serde_json::{Value, json};
+
+use super::*;
+
+/// Starts a server that answers each request with the current status. Returns its port.
+fn serve(status: Arc<AtomicU16>) -> u16 {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let port = listener.local_addr().expect("bound").port();
+    thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            let _request = client.read(&mut [0; 999]);
+            let _has_left = write!(client, "HTTP/1.1 {} X\r\n\r\n", status.load(Ordering::Relaxed));
+        }
+    });
+    port
+}
+
+/// Starts an agent with these settings. Its file is `phi.toml` in its folder.
+fn with_settings(name: &str, text: &str, args: &[&str]) -> Running {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("phi.toml").display().to_string();
+    fs::write(&file, text).expect("writable");
+    Running::start_in(dir, name, &[&["--config", &file], args].concat())
+}
+
+fn ask(agent: &Running, words: &str) -> (i32, String, String) {
+    let (command, rest) = words.split_once(' ').unwrap_or((words, ""));
+    let socket = agent.socket();
+    outcome(
+        &[command, "--socket", &socket]
+            .into_iter()
+            .chain(rest.split_whitespace())
+            .collect::<Vec<_>>(),
+    )
+}
+
+/// Waits until the services of `agent` fit, and returns them.
+fn until(agent: &Running, fits: impl Fn(&[Value]) -> bool) -> Vec<Value> {
+    let began = Instant::now();
+    loop {
+        let answer: Value =
+            serde_json::from_str(&ask(agent, "services --json").1).unwrap_or_default();
+        match answer["services"].as_array() {
+            Some(all) if fits(all) => return all.clone(),
+            _ => assert!(began.elapsed() < LIMIT, "{answer:#}"),
+        }
+        thread::sleep(Duration::from_millis(50));
+    }
+}
+
+fn get(mut stream: impl Read + Write, target: &str) -> Value {
+    write!(stream, "GET {target} HTTP/1.0\r\n\r\n").expect("it reads");
+    let text = std::io::read_to_string(stream).expect("text");
+    serde_json::from_str(text.split_once("\r\n\r\n").expect("a body").1).expect("JSON")
+}
+
+#[test]
+fn the_agent_checks_a_declared_service_and_follows_a_reload() {
+    let status = Arc::new(AtomicU16::new(200));
+    let port = serve(Arc::clone(&status));
+    let web = format!("[services.web]\nport = {port}\nevery = '50ms'\n");
+    let agent = with_settings("one", &format!("{web}http = '/healthz'"), &[]);
+    let all = until(&agent, |all| all.iter().any(|it| it["state"] == "up"));
+    assert_eq!((&all[0]["ip"], &all[0]["port"]), (&json!("127.0.0.1"), &json!(port)));
+    for words in ["beat web", "beat web --forget"] {
+        let (code, _, why) = ask(&agent, words);
+        assert!(code == 1 && why.contains("settings declare"), "{why}");
+    }
+    assert_eq!(ask(&agent, "beat web -- echo runs").1, "runs\n");
+
+    status.store(503, Ordering::Relaxed);
+    let all = until(&agent, |all| all[0]["failed"] == true);
+    assert_eq!(all[0]["message"], "GET /healthz: status 503");
+    assert_eq!(ask(&agent, "beat web --back-within 1h").0, 0);
+    until(&agent, |all| all[0]["reason"] == "maintenance");
+    assert_eq!(ask(&agent, "beat web --back-within 0s").0, 0);
+
+    for (text, names) in [
+        (format!("{web}[services.also]\nport = {port}"), &["also", "web"][..]),
+        (web.replace("web", "only"), &["only"]),
+        (String::new(), &[]),
+    ] {
+        fs::write(agent.dir.path().join("phi.toml"), text).expect("writable");
+        send(&agent.child, Signal::SIGHUP);
+        until(&agent, |all| {
+            all.iter().map(|it| &it["service"]).eq(names)
+                && all.iter().all(|it| it["state"] == "up")
+        });
+    }
+}
+
+#[test]
+fn a_mistake_in_a_declaration_is_named_with_its_line() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("phi.toml").display().to_string();
+    for (text, words) in [
+        ("[services.web]\nport = 0", [":2:8", "1 to 65535"]),
+        ("[services.web]\nport = '80'", [":2:8", "1 to 65535"]),
+        ("\n[services.web]\nhttp = '/'", [":2:", "port"]),
+        ("[services.web]\nport = 1\nhttp = 'http://a/'", [":3:8", "must be a path"]),
+        ("[services.web]\nport = 1\nhttp = \"/a\\r\\nb\"", [":3:8", "must be a path"]),
+        ("[services.web]\nport = 1\nevery = '0s'", [":3:9", "10 ms"]),
+        ("[services.web]\nport = 1\ngrace = '1y'", [":3:9", "32 days"]),
+        ("[services.web]\nport = 1\ncommand = 'true'", [":3:1", "`http`"]),
+        ("[services]\nweb = 80", [":2:7", "[services.web]"]),
+        ("[services.'a b']\nport = 1", [":1:", "name"]),
+        ("[service.web]\nport = 1", [":1:2", "did you mean `services`?"]),
+    ] {
+        fs::write(&file, text).expect("writable");
+        let (code, _, why) = outcome(&["check-config", &file]);
+        assert!(code == 78 && words.iter().all(|word| why.contains(word)), "{text}: {why}");
+    }
+    // What it prints is a settings file with the same services.
+    fs::write(&file, "[services.'a.b']\nport = 1\nhttp = '/'\ngrace = '2m'").expect("writable");
+    fs::write(&file, outcome(&["check-config", &file]).1).expect("writable");
+    let again: Value =
+        serde_json::from_str(&outcome(&["check-config", "--json", &file]).1).expect("JSON");
+    assert_eq!(again["services"]["value"], json!({"a.b": {"port": 1, "http": "/", "grace": "2m"}}));
+}
+
+#[test]
+fn targets_are_the_members_that_have_not_left_or_the_instances_with_a_port() {
+    let free = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
+    let one = Running::start("one", &["--metrics", &free.to_string()]);
+    let (seed, port) = (one.addr(), serve(Arc::default()));
+    let text = format!("labels = {{ 'a.b-c' = 'x\"y' }}\n[services.web]\nport = {port}");
+    let mut others = ["two", "gone"].map(|name| with_settings(name, &text, &["--seed", &seed]));
+    assert_eq!(ask(&one, "beat web --every 1h").0, 0);
+    until(&one, |all| all.len() == 3 && all.iter().all(|it| it["state"] == "up"));
+    let socket = |agent: &Running| UnixStream::connect(agent.socket()).expect("it listens");
+    assert_eq!(get(socket(&others[0]), "/v1/targets")["code"], "no-metrics-port");
+    assert_eq!(ask(&others[1], "leave").0, 0);
+    others[0].child.kill().expect("it runs");
+    until(&one, |all| all.iter().filter(|it| it["state"] == "up").count() < 3);
+    until(&one, |all| all.iter().any(|it| it["reason"] == "agent-left"));
+
+    let members = get(TcpStream::connect(free).expect("it listens"), "/v1/targets");
+    let names =
+        members.as_array().expect("a list").iter().map(|it| &it["labels"]["__meta_phi_member"]);
+    assert!(names.eq(&["one", "two"]), "{members}");
+    assert_eq!(members[1]["targets"], json!([free]));
+    assert_eq!(members[1]["labels"]["__meta_phi_label_a_b_c"], "x\"y");
+    let instances = get(socket(&one), "/v1/targets?service=web");
+    assert_eq!(instances.as_array().map(Vec::len), Some(1), "{instances}");
+    assert_eq!(instances[0]["targets"], json!([format!("127.0.0.1:{port}")]));
+}
+
+#[test]
+fn a_service_whose_checker_is_lost_is_a_problem_although_its_port_answers() {
+    let (agent, port) = (Running::start("one", &[]), serve(Arc::default()).to_string());
+    let words = ["beat", "pg", "--every", "100ms", "--port", &port, "--while", "true"];
+    let mut checker = program(&words).env("PHI_SOCKET", agent.socket()).spawn().expect("it starts");
+    until(&agent, |all| all.iter().any(|it| it["state"] == "up"));
+    checker.kill().and_then(|()| checker.wait()).expect("it ends");
+    until(&agent, |all| all[0]["reason"] == "unreported");
+    let (code, text, _) = ask(&agent, "status");
+    assert!(code == 4 && text.contains("NOT WATCHED") && text.contains("one/pg"), "{text}");
+}
