@@ -4,6 +4,7 @@
 
 mod api;
 mod datagram;
+mod declared;
 mod lies;
 mod node;
 mod records;
@@ -21,12 +22,13 @@ use phi_agent::wire::Kind;
 pub type Target = fn(&[u8]);
 
 /// All targets, by name.
-pub const TARGETS: [(&str, Target); 5] = [
+pub const TARGETS: [(&str, Target); 6] = [
     ("fuzz_datagram", datagram),
     ("fuzz_node", node),
     ("fuzz_api", api),
     ("fuzz_records", records),
     ("fuzz_services", services),
+    ("fuzz_declared", declared),
 ];
 
 /// Runs one input of the target `fuzz_datagram`.
@@ -52,6 +54,11 @@ pub fn records(data: &[u8]) {
 /// Runs an agent with made-up saved services and reports.
 pub fn services(data: &[u8]) {
     run(data, services::run);
+}
+
+/// Reads made-up declarations of services, and answers to their checks.
+pub fn declared(data: &[u8]) {
+    declared::run(data);
 }
 
 /// Returns whether members understand the record that `fuzz_records` damages.
