@@ -8,12 +8,13 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from declared import declared
 from failover import FAILOVER
 from gray import GRAY
 from recipes import failsafe, haproxy, keepalived, patroni
 from services import speed, starved, traffic
 
-SERVICES = (speed, traffic, starved)
+SERVICES = (speed, traffic, starved, declared)
 RECIPES = (patroni, failsafe, keepalived, haproxy)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY)}
 RUNS = 3
@@ -25,7 +26,7 @@ def main() -> None:
     missed = []
     for trial in sys.argv[2:]:
         # Small clusters run side by side. Large ones would delay each other.
-        with ThreadPoolExecutor(1 if trial == "speed" else RUNS) as pool:
+        with ThreadPoolExecutor(1 if trial in ("speed", "declared") else RUNS) as pool:
             for figures in pool.map(TRIALS[trial], [Path(sys.argv[1])] * RUNS):
                 words = [f"{name}={value:.3g}" for name, (value, _) in figures.items()]
                 print(f"trial={trial}", *words, f"load={os.getloadavg()[0]:.1f}", flush=True)

@@ -148,12 +148,13 @@ def network(count: int) -> Iterator[Testbed]:
 
 
 @contextlib.contextmanager
-def testbed(program: Path, count: int) -> Iterator[Testbed]:
-    """Yields hosts whose agents have met."""
+def testbed(program: Path, count: int, env: dict[str, str] | None = None) -> Iterator[Testbed]:
+    """Yields hosts whose agents have met. Each agent gets the variables `env`."""
     with network(count) as bed:
         (bed.folder / "phi").symlink_to(program.resolve())
         bed.hosts[0].new_key(program)
         for host in bed.hosts:
+            host.env.update(env or {})
             host.start_agent()
         until(lambda: all(host.present() == count for host in bed.hosts), "the agents meet")
         yield bed
