@@ -1,6 +1,7 @@
 //! The client's side of the routes for services, verdicts and findings.
 
 use hyper::Request;
+use hyper::http::request::Builder;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::ask_error::AskError;
@@ -41,13 +42,30 @@ impl ApiClient {
 
     pub(crate) async fn beat(&self, name: &Name, beat: &BeatRequest) -> Result<(), AskError> {
         let body = serde_json::to_vec(beat).unwrap_or_default();
-        let answer = self.fetch(Request::put(format!("/v1/services/{name}")), body).await;
-        answer.map(|IgnoredAny| ()).map_err(too_old)
+        self.change_service(name, Request::put(format!("/v1/services/{name}")), body).await
     }
 
     pub(crate) async fn remove_service(&self, name: &Name) -> Result<(), AskError> {
-        let request = Request::delete(format!("/v1/services/{name}"));
-        self.fetch(request, Vec::new()).await.map(|IgnoredAny| ())
+        self.change_service(name, Request::delete(format!("/v1/services/{name}")), Vec::new()).await
+    }
+
+    /// Status 404 can mean that the agent knows no services at all, or only not this one.
+    async fn change_service(
+        &self,
+        name: &Name,
+        request: Builder,
+        body: Vec<u8>,
+    ) -> Result<(), AskError> {
+        let mut answer = self.fetch(request, body).await.map(|IgnoredAny| ());
+        if let Err(AskError::Refused { status: 404, detail, .. }) = &mut answer {
+            let all: ServicesView = self.get("/v1/services").await.map_err(too_old)?;
+            let own = self.own().await?.id;
+            let names = all.services.iter().filter(|it| it.id == own).map(|it| it.service.as_str());
+            if let Some(nearest) = names.min_by_key(|it| strsim::osa_distance(it, name.as_str())) {
+                *detail = format!("this host has no such service; did you mean {nearest:?}?");
+            }
+        }
+        answer
     }
 
     pub(crate) async fn verdict(

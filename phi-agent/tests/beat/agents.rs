@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::os::unix::process::CommandExt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
+use std::time::Duration;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
 use nix::unistd::geteuid;
@@ -98,6 +99,66 @@ fn flags_reach_the_agent() {
     host.stays("unknown");
     assert_eq!(host.code("beat job --back-within 0s"), 0);
     host.until("down");
+}
+
+#[test]
+fn a_mistyped_name_gets_a_suggestion() {
+    let host = Host::start();
+    let refusal = |words: &str| {
+        let output = host.phi(words).output().expect("it runs");
+        let why = String::from_utf8(output.stderr).expect("text");
+        assert!(output.status.code() == Some(1) && why.contains("no such service"), "{why}");
+        why
+    };
+    assert!(!refusal("beat wbe --back-within 1h").contains("did you mean"));
+    for name in ["backup", "pg", "web"] {
+        assert_eq!(host.code(&format!("beat {name} --every 1h")), 0);
+    }
+    for (words, meant) in [("wbe --back-within 1h", "web"), ("bakup --forget", "backup")] {
+        let why = refusal(&format!("beat {words}"));
+        assert!(why.contains(&format!("did you mean {meant:?}?")), "{why}");
+    }
+}
+
+/// Returns the request's connection, after `status` was sent as its answer.
+fn refuse(listener: &UnixListener, status: u16) -> UnixStream {
+    let (mut stream, _) = listener.accept().expect("a request");
+    assert!(stream.read(&mut [0; 999]).expect("a request") > 0);
+    let problem = json!({"code": "", "title": "", "status": status, "detail": "no"}).to_string();
+    let head = format!("HTTP/1.0 {status} \r\ncontent-length: {}", problem.len());
+    stream.write_all(format!("{head}\r\n\r\n{problem}").as_bytes()).expect("it reads");
+    stream
+}
+
+/// Method: the socket goes through the stages of a restart, and then leads to the agent.
+#[test]
+fn a_single_heartbeat_outlasts_a_restart() {
+    let host = Host::start();
+    let path = host.dir.path().join("old.sock");
+    let listener = UnixListener::bind(&path).expect("a free path");
+    let mut beat = host.beat("--every 1h --socket", "old.sock");
+    let _stopping = refuse(&listener, 503);
+    drop(listener.accept().expect("a second attempt"));
+    drop(listener);
+    std::thread::sleep(Duration::from_millis(300));
+    fs::remove_file(&path).expect("its own");
+    std::thread::sleep(Duration::from_millis(300));
+    symlink(host.socket(), &path).expect("a free path");
+    assert!(beat.end().success());
+    assert_eq!((host.state().as_str(), beat.warnings()), ("up", vec![]));
+}
+
+#[test]
+fn a_single_heartbeat_gives_up_and_repeats_no_refusal() {
+    let host = Host::start();
+    assert_eq!(host.beat("--socket", "absent.sock").end().code(), Some(69));
+    let listener = UnixListener::bind(host.dir.path().join("other.sock")).expect("a free path");
+    // A second attempt would get no answer, and end with 69.
+    for (status, code) in [(403, 77), (409, 1)] {
+        let mut beat = host.beat("--socket", "other.sock");
+        let _stream = refuse(&listener, status);
+        assert_eq!(beat.end().code(), Some(code));
+    }
 }
 
 /// Answers a request as version 0.2.0 or a later one does. Returns the body if it is accepted.

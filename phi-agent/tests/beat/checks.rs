@@ -1,8 +1,10 @@
 //! Goal: only a check that ran and failed three times is evidence.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::symlink;
 
-use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
+use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 
 use crate::host::{Host, PHI, Run, send, until};
 
@@ -34,6 +36,46 @@ fn a_check_that_floods_still_has_its_limit() {
     let _beat = host.beat("--limit 100ms --while", "yes busy");
     host.until("failed");
     assert!(host.job().to_string().contains("check-timeout"), "{}", host.job());
+}
+
+/// Starts `phi beat` with a named pipe as its log. Returns the end that nobody reads yet.
+fn with_blocked_log(host: &Host, words: &str, last: &str) -> (Run, fs::File) {
+    assert!(host.command("mkfifo").arg("log").status().expect("it runs").success());
+    let script = format!("exec \"$0\" beat job --every 100ms {words} \"$1\" 2>log");
+    let beat = Run::start(host.command("sh").args(["-c", &script, PHI, last]));
+    (beat, fs::File::open(host.dir.path().join("log")).expect("a pipe"))
+}
+
+#[test]
+fn a_blocked_log_delays_and_fails_no_check() {
+    let host = Host::start();
+    let check = "echo >>runs; yes noise | head -c 500000 >&2; [ ! -e dead ]";
+    let (mut beat, log) = with_blocked_log(&host, "--while", check);
+    until("nine runs", || fs::read(host.dir.path().join("runs")).is_ok_and(|it| it.len() > 8));
+    assert_eq!(host.history(), ["up"]);
+    fs::write(host.dir.path().join("dead"), "").expect("writable");
+    host.until("failed");
+    let mut lines = BufReader::new(&log).lines().map_while(Result::ok).take(500_000);
+    assert!(lines.any(|line| line.ends_with("bytes of the log are missing here")));
+    send(beat.pid(), SIGTERM);
+    assert!(beat.end().success());
+}
+
+/// Method: the log is full when `phi beat` warns that its socket is missing.
+#[test]
+fn a_warning_to_a_blocked_log_holds_up_no_report() {
+    for (form, last) in [("--while", "true"), ("-- sleep", "99")] {
+        let host = Host::start();
+        let link = host.dir.path().join("link");
+        symlink(host.socket(), &link).expect("a free path");
+        let (_beat, _log) = with_blocked_log(&host, &format!("--socket link {form}"), last);
+        let _flood = Run::start(host.command("sh").args(["-c", "exec yes >log"]));
+        host.until("up");
+        fs::remove_file(&link).expect("its own");
+        host.until("down");
+        symlink(host.socket(), &link).expect("a free path");
+        host.until("up");
+    }
 }
 
 #[test]

@@ -7,5 +7,6 @@ mod agents;
 mod checks;
 mod host;
 mod invisible;
+mod kills;
 mod trees;
 mod watchdog;

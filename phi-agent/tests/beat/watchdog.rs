@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixDatagram;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 use nix::sys::signal::killpg;
@@ -107,6 +108,23 @@ fn a_service_that_is_stopping_has_not_ended() {
     beat.say("sys.exit()");
     assert!(beat.end().success());
     assert_eq!(host.history(), ["up", "ended"]);
+}
+
+#[test]
+fn under_a_service_manager_one_heartbeat_does_not_end_the_start() {
+    for next in ["READY=1", "WATCHDOG=1"] {
+        let host = Host::start();
+        let path = host.dir.path().join("manager");
+        let _manager = UnixDatagram::bind(&path).expect("a free path");
+        let mut beat = Run::start(host.phi(WORDS).arg(PROGRAM).env("NOTIFY_SOCKET", path));
+        run(&mut beat, "notify('WATCHDOG=1')");
+        host.until("unknown");
+        host.stays("unknown");
+        assert_eq!(host.history(), [""; 0]);
+        run(&mut beat, &format!("notify('{next}')"));
+        host.until("failed");
+        assert_eq!(host.history(), ["up", "down"]);
+    }
 }
 
 #[test]

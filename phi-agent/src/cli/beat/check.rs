@@ -8,12 +8,13 @@ use tokio::process::Command;
 use tokio::signal::unix::{self, SignalKind};
 use tokio::time::{Interval, sleep};
 
+use super::log::warn;
 use super::output::Output;
 use super::report::Report;
 use super::reporter::Reporter;
 use super::streak::{Outcome, Streak};
 use super::{BeatArgs, tree};
-use crate::cli::exit::{Exit, warn};
+use crate::cli::exit::Exit;
 use crate::cli::limited;
 use crate::cli::signal::Signals;
 use crate::services::{ServiceReason, ServiceState};

@@ -14,6 +14,8 @@ use crate::services::ServiceReason;
 const AFTER_TERM: Duration = Duration::from_secs(90);
 /// The same for SIGINT. It is short, because many programs only cancel a task and run on.
 const AFTER_INT: Duration = Duration::from_secs(5);
+/// A SIGTERM so soon after a kill for lack of memory is the service manager's answer to it.
+const AFTER_OOM: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
@@ -42,10 +44,30 @@ impl Ending {
 pub(super) struct Requests {
     term: Option<Timestamp>,
     int: Option<Timestamp>,
+    /// When the kernel last killed a process of the control group for lack of memory.
+    oom: Option<Timestamp>,
+    /// What came just before the SIGTERM that began the stop.
+    prelude: Option<Prelude>,
+}
+
+/// A crash that SIGTERM follows. systemd stops a unit while the victim is still dying.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Prelude {
+    Kill,
+    OutOfMemory,
 }
 
 impl Requests {
-    pub(super) const fn record(&mut self, signal: i32, now: Timestamp) {
+    pub(super) const fn record_oom(&mut self, now: Timestamp) {
+        self.oom = Some(now);
+    }
+
+    /// `is_killed` says whether the program had got SIGKILL before this signal arrived.
+    pub(super) fn record(&mut self, signal: i32, is_killed: bool, now: Timestamp) {
+        if signal == SIGTERM && !is_within(self.term, AFTER_TERM, now) {
+            let oom = is_within(self.oom, AFTER_OOM, now).then_some(Prelude::OutOfMemory);
+            self.prelude = oom.or_else(|| is_killed.then_some(Prelude::Kill));
+        }
         match signal {
             SIGTERM => self.term = Some(now),
             SIGINT => self.int = Some(now),
@@ -57,9 +79,17 @@ impl Requests {
         is_within(self.term, AFTER_TERM, now) || is_within(self.int, AFTER_INT, now)
     }
 
+    /// Returns whether the program is being stopped because memory ran out.
+    pub(super) fn is_out_of_memory(self, now: Timestamp) -> bool {
+        self.prelude == Some(Prelude::OutOfMemory) && is_within(self.term, AFTER_TERM, now)
+    }
+
     pub(super) fn judge(self, status: ExitStatus, now: Timestamp) -> Ending {
         let crashed = |reason, code: i32| Ending::Crashed(reason, code.try_into().unwrap_or(0));
         match (status.signal(), status.code().unwrap_or(0)) {
+            // The victim may be any process, so the status of the main one says nothing.
+            _ if self.is_out_of_memory(now) => crashed(ServiceReason::Killed, SIGKILL),
+            (Some(SIGKILL), _) if self.prelude.is_some() => crashed(ServiceReason::Killed, SIGKILL),
             (Some(SIGTERM | SIGINT), _) => Ending::Stopped,
             // The stop took too long for the one who asked.
             (Some(SIGKILL), _) if is_within(self.term, AFTER_TERM, now) => Ending::Stopped,
@@ -106,10 +136,40 @@ mod tests {
             (SIGTERM, 999, exit(143), Stopped),
         ] {
             let mut requests = Requests::default();
-            requests.record(request, Timestamp::ORIGIN);
+            requests.record(request, false, Timestamp::ORIGIN);
             let now = Timestamp::from_nanos(seconds * 1_000_000_000);
             let ending = requests.judge(ExitStatus::from_raw(status), now);
             assert_eq!(ending, expected, "status {status}, {seconds} s after signal {request}");
+        }
+    }
+
+    #[test]
+    fn a_sigterm_does_not_excuse_the_kill_that_it_follows() {
+        let killed = Crashed(Killed, 9);
+        for (script, status, expected) in [
+            ("kill term", SIGKILL, killed),
+            ("kill term term 999", SIGKILL, killed),
+            ("kill term", 1 << 8, Stopped), // it was reaped, and had not been killed
+            ("term kill term", SIGKILL, Stopped),
+            ("oom 1 term 89", 0, killed),
+            ("oom term 9 term", SIGTERM, killed),
+            ("oom 2 term", SIGTERM, Stopped),
+            ("oom 2 term", SIGKILL, Stopped),
+            ("term oom term", SIGKILL, Stopped),
+            ("oom term 90 term", SIGKILL, Stopped),
+            ("oom", 0, Finished),
+        ] {
+            let (mut requests, mut now, mut is_killed) =
+                (Requests::default(), Timestamp::ORIGIN, false);
+            for word in script.split(' ') {
+                match word {
+                    "kill" => is_killed = true,
+                    "oom" => requests.record_oom(now),
+                    "term" => requests.record(SIGTERM, is_killed, now),
+                    _ => now = now.saturating_add(Duration::from_secs(word.parse().unwrap())),
+                }
+            }
+            assert_eq!(requests.judge(ExitStatus::from_raw(status), now), expected, "{script}");
         }
     }
 }

@@ -1,12 +1,21 @@
 //! Sends one report to the local agent, in the form that its version accepts.
 
+use std::time::Duration;
+
 use super::BeatArgs;
+use super::log::warn;
 use crate::api::ask_error::AskError;
-use crate::cli::exit::{Exit, warn};
+use crate::cli::exit::Exit;
 use crate::cli::{SocketArg, connect};
+use crate::driver::clock;
 use crate::ident::Name;
 use crate::services::ServiceReason;
 use crate::views::services::BeatRequest;
+
+/// Between two attempts to reach the agent.
+pub(super) const RETRY: Duration = Duration::from_millis(250);
+/// How long a single report waits for an agent that restarts.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(super) struct Link {
@@ -18,13 +27,34 @@ pub(super) struct Link {
 #[derive(Debug)]
 pub(super) struct Failure {
     pub(super) exit: Exit,
-    /// Whether the next attempt would fail too, unlike while the agent restarts.
-    pub(super) is_refusal: bool,
+    pub(super) cause: Cause,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// No agent serves the socket, as during a restart.
+    Absence,
+    /// The next attempt would fail too.
+    Refusal,
+    Other,
 }
 
 impl Link {
     pub(super) fn new(args: &BeatArgs) -> Self {
         Self { name: args.name.clone(), socket: args.socket.clone(), has_warned: false }
+    }
+
+    /// Sends a report that no other one follows. If it were lost, a job would raise a false alarm.
+    pub(super) async fn send_patiently(&mut self, request: &BeatRequest) -> Result<(), Failure> {
+        let end = clock::now().saturating_add(PATIENCE);
+        loop {
+            match self.send(request).await {
+                Err(Failure { cause: Cause::Absence, .. }) if clock::now() < end => {
+                    clock::sleep_until(end.min(clock::now().saturating_add(RETRY))).await;
+                }
+                result => return result,
+            }
+        }
     }
 
     /// Remembers neither the socket nor the version, because the agent can be replaced at any time.
@@ -59,16 +89,23 @@ impl Link {
 
 impl Failure {
     const fn refusal(exit: Exit) -> Self {
-        Self { exit, is_refusal: true }
+        Self { exit, cause: Cause::Refusal }
     }
 }
 
 impl From<AskError> for Failure {
     fn from(error: AskError) -> Self {
-        let is_refusal = matches!(
-            error,
-            AskError::Refused { status: 400 | 403 | 409, .. } | AskError::NotPermitted { .. }
-        );
-        Self { exit: error.into(), is_refusal }
+        let cause = match error {
+            AskError::NoAgent { .. }
+            | AskError::Closed { .. }
+            | AskError::Refused { status: 503, .. } => Cause::Absence,
+            AskError::Refused { status: 400 | 403 | 409, .. } | AskError::NotPermitted { .. } => {
+                Cause::Refusal
+            }
+            AskError::TimedOut { .. } | AskError::Refused { .. } | AskError::Garbled { .. } => {
+                Cause::Other
+            }
+        };
+        Self { exit: error.into(), cause }
     }
 }

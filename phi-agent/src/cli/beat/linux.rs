@@ -81,7 +81,7 @@ pub(super) fn user(pid: Pid) -> Option<u32> {
     field(pid, "status", "Uid:", 10)?.try_into().ok()
 }
 
-/// Returns the signals that a process has got and blocks.
+/// Returns the signals that a process has got and not handled yet.
 pub(super) fn pending_signals(pid: Pid) -> Vec<i32> {
     signals_in(field(pid, "status", "ShdPnd:", 16).unwrap_or(0))
 }

@@ -6,7 +6,9 @@ mod ending;
 mod forward;
 mod launch;
 mod link;
+mod log;
 mod notify;
+mod oom;
 mod output;
 mod process;
 mod pulse;
@@ -145,7 +147,9 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
     } else if args.forking && !system::ADOPTS_ORPHANS {
         Exit::Failed("--forking needs Linux; keep the program in the foreground".to_owned())
     } else if args.program.is_empty() {
-        report(args).await.err().unwrap_or(Exit::Done)
+        let reported = report(args).await;
+        log::flush().await;
+        reported.err().unwrap_or(Exit::Done)
     } else {
         process::run(args).await
     }
@@ -164,6 +168,6 @@ async fn report(args: &BeatArgs) -> Result<(), Exit> {
         client.remove_service(&args.name).await?;
         Ok(())
     } else {
-        link.send(&args.request()).await.map_err(|failure| failure.exit)
+        link.send_patiently(&args.request()).await.map_err(|failure| failure.exit)
     }
 }

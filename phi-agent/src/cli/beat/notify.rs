@@ -69,6 +69,11 @@ impl Notifications {
         }))
     }
 
+    /// Returns whether a service manager gets the notifications too.
+    pub(super) const fn has_manager(&self) -> bool {
+        self.manager.is_some()
+    }
+
     /// Returns the changes to the program's environment. A `watchdog` asks for heartbeats that far
     /// apart.
     pub(super) fn variables(

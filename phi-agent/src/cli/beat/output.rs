@@ -3,10 +3,10 @@
 use std::io;
 use std::os::fd::OwnedFd;
 
-use tokio::io::AsyncWriteExt;
 use tokio::net::unix::pipe::Receiver;
 use tokio::process::Command;
 
+use super::log;
 use super::reporter::MESSAGE_MAX;
 
 /// What a pipe holds by default (bytes).
@@ -43,9 +43,7 @@ impl Output {
             self.last.push(read(&self.stdout, &mut buffer));
             let errors = read(&self.stderr, &mut buffer);
             self.last.push(errors);
-            if !errors.is_empty() {
-                let _standard_error_is_closed = pass_on(errors).await;
-            }
+            log::write(errors);
             if let Some(result) = result {
                 return (result, self.last.text());
             }
@@ -59,12 +57,6 @@ fn read<'a>(pipe: &Receiver, buffer: &'a mut [u8]) -> &'a [u8] {
     let mut read = || Ok(nix::unistd::read(pipe, buffer)?);
     let len = pipe.try_io(&mut read).or_else(|_seems_empty| read());
     buffer.get(..len.unwrap_or(0)).unwrap_or_default()
-}
-
-async fn pass_on(bytes: &[u8]) -> io::Result<()> {
-    let mut stderr = tokio::io::stderr();
-    stderr.write_all(bytes).await?;
-    stderr.flush().await
 }
 
 /// The beginning of the last line that is not blank.

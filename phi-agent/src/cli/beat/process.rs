@@ -4,6 +4,7 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use nix::libc::SIGTERM;
 use phi_core::Timestamp;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::Receiver;
@@ -15,11 +16,12 @@ use super::forward::Forwarder;
 use super::launch::{self, ChildArgs};
 use super::link::Link;
 use super::notify::{Notifications, Said};
+use super::oom::OomKills;
 use super::pulse::Pulse;
 use super::report::Report;
 use super::reporter::Reporter;
 use super::tree::{Change, Tree};
-use super::{BeatArgs, system};
+use super::{BeatArgs, log, system};
 use crate::cli::exit::{Exit, warn};
 use crate::driver::clock;
 use crate::services::ServiceReason;
@@ -45,6 +47,7 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
     let status = program.watch().await;
     let report = program.wind_up(status).await;
     program.into_reporter().finish(report).await;
+    log::flush().await;
     launch::end_like(status)
 }
 
@@ -61,6 +64,7 @@ struct Program<'a> {
     /// Whether a heartbeat of the program waits to be reported.
     has_beaten: bool,
     requests: Requests,
+    oom_kills: Option<OomKills>,
     reporter: Reporter,
     ticks: Interval,
 }
@@ -75,6 +79,8 @@ impl<'a> Program<'a> {
         let notifications = Notifications::open(args.watchdog)?;
         let watchdog = args.watchdog.then(|| args.interval());
         let variables = notifications.iter().flat_map(|it| it.variables(watchdog)).collect();
+        let has_manager = notifications.as_ref().is_some_and(Notifications::has_manager);
+        let oom_kills = OomKills::find();
         let (pid, launch) = child.spawn(&args.program, variables)?;
         tree.follow([pid]);
         forwarder.look(&tree);
@@ -86,9 +92,10 @@ impl<'a> Program<'a> {
             notifications,
             children,
             launch: Some(launch),
-            pulse: Pulse::new(args.interval()),
+            pulse: Pulse::new(args.interval(), has_manager),
             has_beaten: false,
             requests: Requests::default(),
+            oom_kills,
             ticks: reporter.ticks(),
             reporter,
         })
@@ -128,6 +135,7 @@ impl<'a> Program<'a> {
             Some(()) = changed(self.notifications.as_ref()) => {}
             _ = looks.tick() => {
                 self.forwarder.look(&self.tree);
+                self.look_for_oom(clock::now());
                 self.pulse.set_held(self.tree.is_held());
             }
             Some(byte) = async { Some(self.launch.as_mut()?.read_u8().await) } => {
@@ -143,9 +151,17 @@ impl<'a> Program<'a> {
     /// Handles signals and notifications.
     fn listen(&mut self, now: Timestamp) {
         for signal in self.forwarder.forward(&self.tree, now) {
-            self.requests.record(signal, now);
+            let is_killed = signal == SIGTERM && self.tree.may_be_killed();
+            self.look_for_oom(now);
+            self.requests.record(signal, is_killed, now);
         }
         self.read_notifications();
+    }
+
+    fn look_for_oom(&mut self, now: Timestamp) {
+        if self.oom_kills.as_mut().is_some_and(OomKills::has_risen) {
+            self.requests.record_oom(now);
+        }
     }
 
     fn read_notifications(&mut self) {
@@ -196,8 +212,11 @@ impl<'a> Program<'a> {
 
     /// Deals with the processes that are left, and returns the last report.
     async fn wind_up(&mut self, status: ExitStatus) -> Report {
-        let ending = self.requests.judge(status, clock::now());
-        if ending == Ending::Stopped {
+        let now = clock::now();
+        let ending = self.requests.judge(status, now);
+        // Even after a crash, the sender of a SIGTERM may have reached the other processes.
+        let is_stop = ending == Ending::Stopped || self.requests.is_stopping(now);
+        if is_stop {
             self.forwarder.wait_for_term().await;
         }
         self.forwarder.dismiss_sentinel();
@@ -207,14 +226,16 @@ impl<'a> Program<'a> {
             }
             let limit = if ending == Ending::Finished { LEFT_FINISHED_MAX } else { LEFT_MAX };
             if ending != Ending::Finished {
-                self.tree
-                    .terminate(|pid| ending == Ending::Stopped && self.forwarder.has_got_term(pid));
+                self.tree.terminate(|pid| is_stop && self.forwarder.has_got_term(pid));
             }
             let _some_remain = tokio::time::timeout(limit, self.until_gone(ending)).await;
         }
         let is_gone = self.is_gone();
         if !is_gone {
             self.warn_of_processes(ending);
+        }
+        if self.requests.is_out_of_memory(now) {
+            self.reporter.set_message("out of memory");
         }
         ending.report(is_gone)
     }
@@ -245,7 +266,7 @@ impl<'a> Program<'a> {
         } else {
             format!("so {name} has neither ended nor failed; stop them yourself")
         };
-        warn(&format!("the program has left processes behind ({pids}), {result}"));
+        log::warn(&format!("the program has left processes behind ({pids}), {result}"));
     }
 
     /// Removes the socket, which a death by a signal would leave behind.

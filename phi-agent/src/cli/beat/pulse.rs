@@ -11,6 +11,7 @@ const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// A line of a notification about the program's health; see `sd_notify(3)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Notice {
+    Ready,
     Heartbeat,
     Stopping,
     Trigger,
@@ -24,7 +25,8 @@ impl Notice {
     pub(super) fn parse(line: &str) -> Option<Self> {
         let time = |digits: &str| digits.parse().ok().map(Duration::from_micros);
         match line.split_once('=')? {
-            ("READY" | "WATCHDOG", "1") => Some(Self::Heartbeat),
+            ("READY", "1") => Some(Self::Ready),
+            ("WATCHDOG", "1") => Some(Self::Heartbeat),
             ("STOPPING", "1") => Some(Self::Stopping),
             ("WATCHDOG", "trigger") => Some(Self::Trigger),
             ("WATCHDOG_USEC", digits) => time(digits).map(Self::Timeout),
@@ -39,6 +41,9 @@ impl Notice {
 pub(super) struct Pulse {
     every: Duration,
     phase: Phase,
+    /// Whether the next heartbeat is too little to end the start. Under a service manager, a
+    /// program may send one, load for a long time, and only then say that it is ready.
+    awaits_ready: bool,
     /// For how long `phi beat` vouches for the program after each heartbeat.
     credit: Duration,
     /// The time since the last heartbeat, or since the phase began.
@@ -59,21 +64,22 @@ enum Phase {
 }
 
 impl Pulse {
-    pub(super) const fn new(every: Duration) -> Self {
+    pub(super) const fn new(every: Duration, awaits_ready: bool) -> Self {
         let (credit, quiet, excused) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
-        Self { every, phase: Phase::Starting, credit, quiet, excused, held: None }
+        Self { every, phase: Phase::Starting, awaits_ready, credit, quiet, excused, held: None }
     }
 
     /// Records that a program without a watchdog has started. It needs no heartbeats.
     pub(super) fn vouch(&mut self) {
         self.hear(Notice::Timeout(Duration::ZERO));
-        self.hear(Notice::Heartbeat);
+        self.hear(Notice::Ready);
     }
 
     /// Returns whether the notice counts as a heartbeat.
     pub(super) fn hear(&mut self, notice: Notice) -> bool {
         match notice {
-            Notice::Heartbeat => self.enter(Phase::Running),
+            Notice::Heartbeat if self.awaits_ready => self.awaits_ready = false,
+            Notice::Ready | Notice::Heartbeat => self.enter(Phase::Running),
             Notice::Stopping => self.enter(Phase::Stopping),
             Notice::Trigger => self.enter(Phase::Triggered),
             Notice::Timeout(timeout) => {
@@ -85,7 +91,7 @@ impl Pulse {
             }
         }
         let is_heartbeat = self.phase == Phase::Running
-            && matches!(notice, Notice::Heartbeat | Notice::Timeout(_));
+            && matches!(notice, Notice::Ready | Notice::Heartbeat | Notice::Timeout(_));
         if is_heartbeat {
             self.excused = self.excused.saturating_sub(self.quiet);
             self.quiet = Duration::ZERO;
@@ -143,12 +149,12 @@ mod tests {
 
     /// Plays words such as `WATCHDOG=1`, `held` or a number of milliseconds.
     fn after(script: &str) -> Option<(ServiceReason, bool)> {
-        let mut pulse = Pulse::new(Duration::from_secs(1));
+        let mut pulse = Pulse::new(Duration::from_secs(1), script.contains("managed"));
         for word in script.split(' ') {
             match (word, word.parse()) {
                 ("plain", _) => pulse.vouch(),
                 ("held" | "free", _) => pulse.set_held(word == "held"),
-                ("asked", _) => {}
+                ("asked" | "managed", _) => {}
                 (_, Ok(millis)) => pulse.pass(Duration::from_millis(millis)),
                 _ => drop(pulse.hear(Notice::parse(word).unwrap())),
             }
@@ -166,6 +172,12 @@ mod tests {
             ("plain held 3000 held 250", silent),
             ("plain held 3000 free held 3000", None),
             ("plain held 9999 free", alive),
+            ("WATCHDOG=1 3250", silent),
+            ("managed plain 99999", alive),
+            ("managed WATCHDOG=1 99999", Some((Starting, false))),
+            ("managed WATCHDOG=1 8000 WATCHDOG=1 3250", silent),
+            ("managed WATCHDOG=1 8000 READY=1 3250", silent),
+            ("managed READY=1 3000 WATCHDOG=1 3249", None),
             ("READY=1 3249", None),
             ("READY=1 3250", silent),
             ("READY=1 3250 held", silent),

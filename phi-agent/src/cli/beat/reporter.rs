@@ -7,17 +7,15 @@ use tokio::task::JoinHandle;
 use tokio::time::{Interval, MissedTickBehavior, sleep, timeout};
 
 use super::BeatArgs;
-use super::link::{Failure, Link};
+use super::link::{Cause, Failure, Link, RETRY};
+use super::log::warn;
 use super::report::Report;
-use crate::cli::exit::warn;
 use crate::driver::random_bits;
 use crate::services::{EVERY, ServiceReason};
 use crate::views::services::BeatRequest;
 
 /// The longest message (bytes).
 pub(super) const MESSAGE_MAX: usize = 400;
-/// Between two attempts to reach the agent.
-const RETRY: Duration = Duration::from_millis(250);
 /// Between two attempts that the agent refuses.
 const RETRY_REFUSED: Duration = Duration::from_secs(1);
 /// How long the last report waits for an agent that restarts.
@@ -90,13 +88,14 @@ async fn deliver(mut link: Link, mut reports: watch::Receiver<BeatRequest>) {
     let mut warned_of = None;
     loop {
         let report = reports.borrow_and_update().clone();
-        let Err(Failure { exit, is_refusal }) = link.send(&report).await else {
+        let Err(Failure { exit, cause }) = link.send(&report).await else {
             if report.last || reports.changed().await.is_err() {
                 return;
             }
             warned_of = None;
             continue;
         };
+        let is_refusal = cause == Cause::Refusal;
         if warned_of.replace(is_refusal) != Some(is_refusal) {
             let plan = if report.last { "" } else { ", and will keep trying" };
             let why = exit.parts().1.unwrap_or_default();

@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
 use nix::errno::Errno;
+use nix::libc::SIGKILL;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getpgid, getpgrp, getpid, getsid};
 use rustix::process::{WaitId, WaitIdOptions, WaitOptions, waitid};
@@ -91,6 +92,15 @@ impl Tree {
         self.mains
             .iter()
             .all(|(pid, _)| is_stopped(*pid).unwrap_or_else(|| self.stopped.contains(pid)))
+    }
+
+    /// Returns whether SIGKILL may be what ends a main process. The signal stays pending until the
+    /// process is reaped. After that, only its exit status can tell.
+    pub(super) fn may_be_killed(&self) -> bool {
+        self.mains.iter().any(|(pid, _)| {
+            system::pending_signals(*pid).contains(&SIGKILL)
+                || kill(*pid, None) == Err(Errno::ESRCH)
+        })
     }
 
     /// Returns whether all main processes have left the process group of `phi beat`.
