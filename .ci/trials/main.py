@@ -11,11 +11,18 @@ from pathlib import Path
 from declared import declared
 from failover import FAILOVER
 from gray import GRAY
-from recipes import failsafe, haproxy, keepalived, patroni
+from recipes import (
+    failsafe,
+    haproxy,
+    haproxy_namesake,
+    haproxy_repairs,
+    keepalived,
+    patroni,
+)
 from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared)
-RECIPES = (patroni, failsafe, keepalived, haproxy)
+RECIPES = (patroni, failsafe, keepalived, haproxy, haproxy_repairs, haproxy_namesake)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY)}
 RUNS = 3
 

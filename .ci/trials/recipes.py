@@ -181,9 +181,21 @@ class Proxy:
         config = f"global\n maxconn 16\n stats socket {admin} level admin\n"
         config += f"listen web\n bind {host.ip}:80\n{defaults} server {web.name} {web.ip}:80\n"
         (host.folder / "conf").write_text(config)
-        host.start("haproxy.log", "haproxy -f conf")
+        self.start()
+        self.follow()
+
+    def start(self) -> None:
+        self.process = self.host.start("haproxy.log", "haproxy -f conf")
         until(self.status, "HAProxy answers")
-        host.start("follow.log", f"phi events /web -f --exec {RECIPES}/haproxy/follow")
+
+    def follow(self) -> None:
+        command = f"phi events /web -f --exec {RECIPES}/haproxy/follow"
+        self.events = self.host.start("follow.log", command)
+
+    def unfollow(self) -> None:
+        self.events.terminate()
+        self.events.wait()
+        until(lambda: len(self.host.pids()) == 2, "only the agent and HAProxy are left")
 
     def status(self) -> str:
         """Returns UP, DOWN, MAINT or DRAIN."""
@@ -244,6 +256,86 @@ def haproxy(program: Path) -> Figures:
         "overruled": (overruled, 0),
         "taken_out_s": (taken_out, 1),
     }
+
+
+def haproxy_repairs(program: Path) -> Figures:
+    """The server always passes HAProxy's own check, so only the recipe can take it out."""
+    with testbed(program, 3) as bed:
+        web = bed.hosts[1]
+        web.start_server("other", 80)
+        proxy = Proxy(bed.hosts[0], web)
+
+        def report(body: str, state: str) -> None:
+            web.ask("PUT /v1/services/web", body)
+            bed.until_all("/web", state)
+
+        up, down = ('{"every_s": 3600}', "up"), ('{"reason": "failed"}', "down")
+        wrong = 0
+        for before, after in ((up, "UP"), (down, "DOWN")):
+            report(*before)
+            report('{"back_within_s": 3600}', "unknown")
+            proxy.until("DOWN", "maintenance takes the server out")
+            wrong += proxy.leaves("DOWN", 8)
+            report('{"back_within_s": 0}', before[1])
+            proxy.until(after, "maintenance has ended")
+
+        # No event comes after HAProxy's return, and the handler has given up by then.
+        report(*up)
+        proxy.until("UP", "the server is back")
+        proxy.process.kill()
+        report(*down)
+        until(lambda: "failed for" in (proxy.host.folder / "follow.log").read_text(), "it fails")
+        proxy.start()
+        since = time.monotonic()
+        proxy.until("DOWN", "a new HAProxy gets the state")
+        repaired = time.monotonic() - since
+
+        proxy.process.send_signal(signal.SIGSTOP)
+        report(*up)
+        time.sleep(5)
+        proxy.process.send_signal(signal.SIGCONT)
+        proxy.until("UP", "an HAProxy that hung gets the state")
+
+        report(*down)
+        proxy.until("DOWN", "the server is taken out")
+        proxy.unfollow()
+        web.ask("DELETE /v1/services/web")
+        bed.until_all("/web", "unknown")
+        proxy.follow()
+        proxy.until("UP", "a new handler frees the server of a service that was removed")
+
+        report(*up)
+        web.start("leave.log", "phi leave --back-within 1h").wait()
+        proxy.until("DOWN", "the maintenance of its host takes the server out")
+    return {"used_in_maintenance": (wrong, 0), "repaired_s": (repaired, 3)}
+
+
+def haproxy_namesake(program: Path) -> Figures:
+    """The last host takes the name of the second one, which has lost its power."""
+    with testbed(program, 5) as bed:
+        first, old, *_, new = bed.hosts
+        old.start_server("web", 80)
+        new.start_server("other", 80)
+        bed.until_all("/web", "up")
+        time.sleep(10)  # the host check must have worked
+        bed.power_off(old)
+        until(lambda: first.verdict("/web") == "down", "the old host is lost")
+        new.stop(signal.SIGTERM)
+        new.name = old.name
+        proxy = Proxy(first, new)
+        proxy.until("DOWN", "the old host has the name alone")
+        new.start_agent()
+        proxy.until("UP", "a living host without the service is not taken out")
+        new.ask("PUT /v1/services/web", '{"every_s": 3600}')
+        needless = 0
+        for host in (first, new):
+            host.stop(signal.SIGTERM)
+            needless += proxy.leaves("UP", 3)
+            host.start_agent()
+            needless += proxy.leaves("UP", 8)
+        new.ask("PUT /v1/services/web", '{"reason": "failed"}')
+        proxy.until("DOWN", "the living host decides")
+    return {"needless_removals": (needless, 0)}
 
 
 def overrules_others(bed: Testbed, proxy: Proxy) -> int:
