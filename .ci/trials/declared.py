@@ -10,7 +10,7 @@ from pathlib import Path
 from testbed import Figures, Host, run, testbed, until
 
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-http { access_log off; server { listen 8080; location / { return 200 "nginx_up 1\\n"; } } }
+http { access_log off; server { listen 10.77.0.6:8080; location / { return 200 "nginx_up 1\\n"; } } }
 """
 PROMETHEUS = """global: { scrape_interval: 5s }
 scrape_configs:
@@ -33,11 +33,14 @@ def declared(program: Path) -> Figures:
         web, monitor = bed.hosts[5], bed.hosts[9]
         (web.folder / "nginx.conf").write_text(NGINX)
         nginx = web.start("nginx.log", f"nginx -e stderr -p {web.folder} -c nginx.conf")
+        until((web.folder / "nginx.pid").exists, "nginx listens")
         web.stop(signal.SIGTERM)
         (web.folder / "phi.toml").write_text('[services.web]\nport = 8080\nhttp = "/healthz"\n')
         web.env["PHI_CONFIG"] = str(web.folder / "phi.toml")
+        web.addr = "0.0.0.0"  # so the agent must find the one address at which nginx listens
         web.start_agent()
         bed.until_all("/web", "up")
+        false_downs = sum(len(it.changes("state", "down")) for it in bed.hosts)
 
         (monitor.folder / "prometheus.yml").write_text(PROMETHEUS)
         flags = "--config.file=prometheus.yml --storage.tsdb.path=data"
@@ -53,4 +56,8 @@ def declared(program: Path) -> Figures:
             after = [[at for _, at in it.changes(field, value) if at > since] for it in bed.hosts]
             return max(min(times, default=math.inf) for times in after) - since
 
-        return {"down_s": (last("state", "down"), 1.2), "failed_s": (last("newly_failed", True), 4)}
+        return {
+            "downs_at_start": (false_downs, 0),
+            "down_s": (last("state", "down"), 1.2),
+            "failed_s": (last("newly_failed", True), 4),
+        }

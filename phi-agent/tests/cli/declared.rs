@@ -4,8 +4,8 @@
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::time::Instant;
 
+use phi_agent::driver::clock;
 use serde_json::{Value, json};
 
 use super::*;
@@ -44,13 +44,13 @@ fn ask(agent: &Running, words: &str) -> (i32, String, String) {
 
 /// Waits until the services of `agent` fit, and returns them.
 fn until(agent: &Running, fits: impl Fn(&[Value]) -> bool) -> Vec<Value> {
-    let began = Instant::now();
+    let deadline = clock::now().saturating_add(LIMIT);
     loop {
         let answer: Value =
             serde_json::from_str(&ask(agent, "services --json").1).unwrap_or_default();
         match answer["services"].as_array() {
             Some(all) if fits(all) => return all.clone(),
-            _ => assert!(began.elapsed() < LIMIT, "{answer:#}"),
+            _ => assert!(clock::now() < deadline, "{answer:#}"),
         }
         thread::sleep(Duration::from_millis(50));
     }

@@ -44,12 +44,12 @@ impl Connects {
         });
     }
 
-    /// Starts to check a service on this host, whose address is `own`. The core waits for each
+    /// Starts to check a service on this host, which has the addresses `own`. The core waits for each
     /// result, so none may be dropped. It has only a few of them open for each service.
-    pub(super) fn start_own(&mut self, check: OwnCheck, own: Option<IpAddr>) {
+    pub(super) fn start_own(&mut self, check: OwnCheck, own: Vec<IpAddr>) {
         self.0.spawn(async move {
             let OwnCheck { number, port, http, limit } = check;
-            let result = own_port::check((own, port), http.as_deref(), limit).await;
+            let result = own_port::check((&own, port), http.as_deref(), limit).await;
             Some(Answer::Own { number, port, result })
         });
     }

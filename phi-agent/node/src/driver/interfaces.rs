@@ -58,6 +58,18 @@ pub(super) fn own_addr(node: &Node, bound: SocketAddr) -> Option<SocketAddr> {
     })
 }
 
+/// Returns where a service of this host may listen, apart from loopback.
+pub(super) fn service_ips(node: &Node, bound: SocketAddr) -> Vec<IpAddr> {
+    let own = own_addr(node, bound).unwrap_or(bound).ip();
+    if !own.is_unspecified() {
+        return vec![own];
+    }
+    // An agent that is alone, as just after each start, does not know which address others use.
+    // A link-local one would need its interface.
+    let is_usable = |ip: &IpAddr| !matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
+    local_addrs().into_iter().map(|it| it.ip).filter(is_usable).collect()
+}
+
 /// Returns whether a datagram to `addr` comes back to the socket that is bound to `local`.
 ///
 /// Debian gives each host the address 127.0.1.1 for its own name. So a loopback address with the

@@ -78,8 +78,7 @@ impl Outputs {
                 Output::Node(output) => self.on_node_output(output, node, cause, now),
                 Output::Connect(to, wait) => self.connects.start(to, wait, bound.ip()),
                 Output::CheckOwn(check) => {
-                    let own = interfaces::own_addr(node, bound).unwrap_or(bound).ip();
-                    self.connects.start_own(check, Some(own).filter(|ip| !ip.is_unspecified()));
+                    self.connects.start_own(check, interfaces::service_ips(node, bound));
                 }
                 Output::Service(event) => {
                     services::log(&event.service, node);

@@ -16,9 +16,9 @@ const READ_MAX: usize = 16 << 10;
 /// The longest wait for the rest of a response.
 const REST_WAIT: Duration = Duration::from_millis(50);
 
-/// Checks `port`, first at the address `own` of this host, and then on loopback.
+/// Checks `port`, first at the addresses `own` of this host, and then on loopback.
 pub(super) async fn check(
-    (own, port): (Option<IpAddr>, NonZeroU16),
+    (own, port): (&[IpAddr], NonZeroU16),
     http: Option<&str>,
     limit: Duration,
 ) -> CheckResult {
@@ -49,15 +49,15 @@ pub(super) async fn check(
 
 /// Returns a connection to the first address that accepts, or what the failures mean.
 async fn connect(
-    own: Option<IpAddr>,
+    own: &[IpAddr],
     port: NonZeroU16,
     limit: Duration,
 ) -> Result<(TcpStream, SocketAddr), CheckResult> {
     let loopback = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
     let mut result = CheckResult::Failed(format!("port {port} refuses connections"));
-    for ip in own.filter(|ip| !loopback.contains(ip)).into_iter().chain(loopback) {
+    for ip in own.iter().copied().filter(|ip| !loopback.contains(ip)).chain(loopback) {
         let addr = SocketAddr::new(ip, port.get());
-        // A firewall may drop what goes to one address. The other two must get their time.
+        // A firewall may drop what goes to one address. The others must get their time.
         let Ok(connected) = timeout(limit / 3, TcpStream::connect(addr)).await else {
             if !matches!(result, CheckResult::OwnError(_)) {
                 result = CheckResult::TimedOut;
@@ -147,7 +147,7 @@ mod tests {
                 let _hangs_until_it_is_left = client.read(&mut request);
             }
         });
-        check((None, port), Some("/a?b"), Duration::from_millis(limit_ms)).await
+        check((&[], port), Some("/a?b"), Duration::from_millis(limit_ms)).await
     }
 
     #[tokio::test]
@@ -180,7 +180,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port().try_into().unwrap();
         // The own address refuses, and loopback accepts.
-        let result = || check((Some([127, 0, 0, 2].into()), port), None, Duration::from_secs(60));
+        let own = [[127, 0, 0, 2].into()];
+        let result = || check((&own, port), None, Duration::from_secs(60));
         assert_eq!(result().await, CheckResult::Passed);
         drop(listener);
         assert_eq!(result().await, CheckResult::Failed(format!("port {port} refuses connections")));

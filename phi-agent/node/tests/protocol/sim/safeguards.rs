@@ -5,7 +5,7 @@
 //! a test of its name, so one failure hides no other.
 
 use phi_node::sim::{Change, Moment, Row, Scenario, State, Summary};
-use phi_node::sim::{Change, rows, run, run_with_story, safeguard_names};
+use phi_node::sim::{rows, run, run_with_story, safeguard_names};
 
 /// Makes a test for each safeguard. Its function gets the name of the safeguard, and the arguments.
 macro_rules! cases {
