@@ -70,6 +70,11 @@ fn an_agent_without_the_host_check_is_no_witness() {
     }
 }
 
+fn saved_deadline_ms(output: Output) -> Option<u64> {
+    let Output::SaveServices(saved) = output else { return None };
+    serde_json::to_value(saved).unwrap()[0]["deadline_ms"].as_u64()
+}
+
 #[test]
 fn saved_deadlines_follow_a_step_of_the_wall_clock() {
     for (before, after) in [(9_000_000, 1_000), (1_000, 9_000_000)] {
@@ -79,10 +84,7 @@ fn saved_deadlines_follow_a_step_of_the_wall_clock() {
         let mut deadline_s = |second, boot_s| {
             let (now, unix) = (at(1_000 * second), Duration::from_secs(boot_s + second));
             engine.handle(Input::Proceed { read_until: now, unix }, now).unwrap();
-            let saved = std::iter::from_fn(|| engine.poll_output()).filter_map(|it| {
-                let Output::SaveServices(saved) = it else { return None };
-                serde_json::to_value(saved).unwrap()[0]["deadline_ms"].as_u64()
-            });
+            let saved = std::iter::from_fn(|| engine.poll_output()).filter_map(saved_deadline_ms);
             saved.last().map(|ms| ms / 1_000 - boot_s)
         };
         let all = [deadline_s(0, before), deadline_s(0, before), deadline_s(0, after)];

@@ -58,10 +58,10 @@ impl Host {
         while self.registry.due_at() <= self.now || !self.registry.checks.0.is_empty() {
             let now = self.registry.due_at().min(self.now);
             self.registry.judge(now);
+            let closed = CheckResult::Failed("closed".into());
+            let usual = if self.is_port_open { CheckResult::Passed } else { closed };
+            let result = self.result.clone().unwrap_or(usual);
             for check in self.registry.take_checks() {
-                let closed = CheckResult::Failed("closed".into());
-                let usual = if self.is_port_open { CheckResult::Passed } else { closed };
-                let result = self.result.clone().unwrap_or(usual);
                 self.registry.on_checked((check.number, check.port), &result, now);
                 self.checks += 1;
             }
