@@ -30,7 +30,7 @@ cases! {
     vouches: meets_goals("one-way-32", 3),
     refusals: meets_goals("kill-32", 3),
     suspects_abstain: meets_goals("partition-32", 5),
-    sole_elector_waits: meets_goals("pair-loss-40", 60),
+    sole_elector_waits: protects_a_pair(60),
     random_helpers: meets_goals("one-way-32", 10),
     indirect_probes: meets_goals("one-way-32", 3),
     riding: meets_goals("host-death-32-loss-40", 60),
@@ -71,6 +71,13 @@ const ALL_FROZEN: &str = "
         { at = '20s', for = '15s', fault = 'pause', nodes = [0, 2] },
         { at = '20s', for = '20s', fault = 'pause', nodes = [1] },
     ]";
+
+/// The only other member has nobody to confirm a silence that is just longer than the patience.
+const PAIR_PAUSES: &str = "
+    title = 'one of two pauses'
+    nodes = 2
+    duration = '30s'
+    fault = [{ at = '20s', for = '3500ms', fault = 'pause', nodes = [1] }]";
 
 /// A partition heals while its verdicts are fresh, and the new route is slow. So the members that
 /// the minority has declared down cannot answer a probe within the usual round trip.
@@ -122,6 +129,12 @@ fn prevents(safeguard: &str, text: &str, goes_wrong: impl Fn(&Scenario, u64) -> 
     let [with, without]: [Vec<u64>; 2] = [&with, &without].map(wrong);
     assert!(with.is_empty(), "with {safeguard}, seeds {with:?} go wrong");
     assert!(3 * without.len() as u64 >= SEEDS, "without {safeguard}, only {without:?} go wrong");
+}
+
+/// Loss needs the safeguard too, but so rarely that these seeds need not show it.
+fn protects_a_pair(safeguard: &str, seeds: u64) {
+    assert!(is_met(&row("pair-loss-40"), seeds), "pair-loss-40 misses a goal with all safeguards");
+    spares_member_1(safeguard, PAIR_PAUSES);
 }
 
 fn spares_member_1(safeguard: &str, text: &str) {
