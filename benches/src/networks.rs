@@ -107,7 +107,8 @@ impl Set {
     ///
     /// ```text
     /// w = n / max(N, 8 / rate), if n·rate ≥ 1
-    /// where n is the number of heartbeats in the recording, N that in all that count in its network
+    /// where n is the number of heartbeats in the recording,
+    /// and N that in all recordings that count in its network
     /// ```
     pub(crate) fn weights(&self, rate: f64) -> Weights {
         let length_s = |place: &usize| self.lengths_s.get(*place).copied().unwrap_or_default();

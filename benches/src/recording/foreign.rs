@@ -15,8 +15,9 @@ pub(super) fn refusal(start: &str, source: &str) -> Option<String> {
         None
     } else if has("\"irtt\":") {
         Some(format!(
-            "this is the JSON of irtt. Convert it with: jq -r '\"seq,sent,rtt_ns\", (.round_trips[] | \
-             \"\\(.seqno),\\(.timestamps.client.send.wall / 1e9),\\(.delay.rtt)\")' {file} > irtt.csv"
+            "this is the JSON of irtt. Convert it with: jq -r '\"seq,sent,rtt_ns\", \
+             (.round_trips[] | \"\\(.seqno),\\(.timestamps.client.send.wall / 1e9),\
+             \\(.delay.rtt)\")' {file} > irtt.csv"
         ))
     } else if has("\"mtr\":")
         || has("mtr_version")

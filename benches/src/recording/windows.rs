@@ -81,8 +81,8 @@ impl Meaning {
     }
 }
 
-/// Adds the lost probes among `strays` to the numbers of the replies. If `adds_waits` is set, a reply
-/// without a time also gets the time that was waited before it.
+/// Adds the lost probes among `strays` to the numbers of the replies. If `adds_waits` is set, a
+/// reply without a time also gets the time that was waited before it.
 pub(super) fn count_losses(mut strays: Vec<Stray>, log: &mut Log, adds_waits: bool) {
     let ends = log.runs.iter().skip(1).map(|run| run.start).chain([log.beats.len()]);
     let ends: Vec<usize> = ends.collect();
@@ -115,7 +115,8 @@ pub(super) fn count_losses(mut strays: Vec<Stray>, log: &mut Log, adds_waits: bo
     }
     log.doubts.extend(open.first().map(|line| {
         format!(
-            "line {line} is not known, and nothing shows whether it is a lost probe ({} such lines).\n\
+            "line {line} is not known, and nothing shows whether it is a lost probe \
+             ({} such lines).\n\
              If it is, replace it with `Request timed out.`\n\
              If it is not, start it with #",
             open.len()
@@ -123,8 +124,8 @@ pub(super) fn count_losses(mut strays: Vec<Stray>, log: &mut Log, adds_waits: bo
     }));
 }
 
-/// Returns how many of the lines between two replies are losses, and how many of those are timeouts.
-/// Lines without evidence are added to `open`.
+/// Returns how many of the lines between two replies are losses, and how many of those are
+/// timeouts. Lines without evidence are added to `open`.
 fn losses(
     group: &[Stray],
     by_summary: Option<bool>,

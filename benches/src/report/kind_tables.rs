@@ -61,7 +61,8 @@ pub(super) fn tables(kinds: &[Kind], is_own: bool) -> Vec<Table> {
                 "kinds shared",
                 "One threshold for all kinds",
                 "Intervals to notice a crash / false alarms in 10,000 heartbeats. The threshold \
-                 gives 10 on average over the kinds. Other recordings have a threshold of their own.",
+                 gives 10 on average over the kinds. Other recordings have a threshold of \
+                 their own.",
             ],
             names().collect(),
             &|kind, column| {

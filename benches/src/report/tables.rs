@@ -16,8 +16,8 @@ const SHIPPED: [&str; 5] = [
     "false alarms",
 ];
 
-const OVER_CONSTANT: &str = "Divided by that of a fixed timeout with as many false alarms. Both have \
-    one threshold for all these networks. In parentheses are 95 % intervals.";
+const OVER_CONSTANT: &str = "Divided by that of a fixed timeout with as many false alarms. Both \
+    have one threshold for all these networks. In parentheses are 95 % intervals.";
 
 /// Returns all tables. If `known` is set, they only have the detectors that people know.
 pub(super) fn tables(findings: &Findings, known: bool) -> Vec<Table> {

@@ -8,8 +8,8 @@ use phi_core::{Calibrated, Config, ConfigError, Detector, Timestamp};
 use serde::Serialize;
 
 use super::presets::{Trial, outage_limit, plain_timeout};
-use super::seconds;
 use super::words::span;
+use super::{duration, seconds};
 use crate::course::Course;
 use crate::detectors::{Entry, all, presets};
 use crate::measure::measure;
@@ -93,20 +93,6 @@ fn calibrated(longest: Option<Nanos>) -> Result<Entry> {
     let entry = all().into_iter().find(|entry| entry.name == "calibrated");
     let entry = entry.context("`calibrated` is not on the list of detectors")?;
     Ok(entry.within([Nanos::ZERO, longest.unwrap_or(Nanos::MAX)]))
-}
-
-/// Rounds a measured period, so that the advised code has a plain number.
-pub(super) fn two_digits(period: Nanos) -> Nanos {
-    let unit = 10_u64.pow(period.get().max(10).ilog10() - 1);
-    Nanos::new((period.get() + unit / 2) / unit * unit)
-}
-
-/// Returns the Rust code for a duration.
-pub(super) fn duration(time: Nanos) -> String {
-    let units = [("secs", 1_000_000_000), ("millis", 1_000_000), ("micros", 1_000)];
-    let unit = units.into_iter().find(|(_, ns)| time.get().is_multiple_of(*ns));
-    let (unit, ns) = unit.unwrap_or(("nanos", 1));
-    format!("Duration::from_{unit}({})", time.get() / ns)
 }
 
 fn rust(period: Nanos, phi: f64, longest: Option<Nanos>) -> String {
@@ -194,9 +180,9 @@ fn rounded(time: Duration) -> Duration {
     unit.map_or(time, |unit| Duration::from_secs(time.as_secs() / unit * unit))
 }
 
-/// Tests the advice on a recording: takes it from the first quarter, with the goal of one false alarm
-/// in the rest. Returns how many the `Detector` and the plain timeout raise there, or `None` if the
-/// recording is too short.
+/// Tests the advice on a recording: takes it from the first quarter, with the goal of one false
+/// alarm in the rest. Returns how many the `Detector` and the plain timeout raise there, or `None`
+/// if the recording is too short.
 pub(crate) fn false_alarms_after_a_quarter(course: &Course) -> Option<[u64; 2]> {
     let all = &course.trace.arrivals;
     let arrivals = all.get(..all.len() / 4).filter(|_| all.len() >= TESTED_MIN)?.to_vec();

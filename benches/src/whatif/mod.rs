@@ -16,7 +16,6 @@ use phi_core::model::Nanos;
 use serde::Serialize;
 
 pub(crate) use self::library::false_alarms_after_a_quarter;
-use self::library::two_digits;
 use self::link::Link;
 pub(crate) use self::words::in_words;
 use crate::course::Course;
@@ -137,4 +136,18 @@ fn outages(course: &Course) -> impl Iterator<Item = Outage> {
 
 fn seconds(time: Nanos) -> f64 {
     Duration::from(time).as_secs_f64()
+}
+
+/// Rounds a measured period, so that the advised code has a plain number.
+fn two_digits(period: Nanos) -> Nanos {
+    let unit = 10_u64.pow(period.get().max(10).ilog10() - 1);
+    Nanos::new((period.get() + unit / 2) / unit * unit)
+}
+
+/// Returns the Rust code for a duration.
+fn duration(time: Nanos) -> String {
+    let units = [("secs", 1_000_000_000), ("millis", 1_000_000), ("micros", 1_000)];
+    let unit = units.into_iter().find(|(_, ns)| time.get().is_multiple_of(*ns));
+    let (unit, ns) = unit.unwrap_or(("nanos", 1));
+    format!("Duration::from_{unit}({})", time.get() / ns)
 }

@@ -7,8 +7,7 @@ use anyhow::{Context as _, Result};
 use phi_core::model::Nanos;
 use serde::Serialize;
 
-use super::library::{duration, two_digits};
-use super::seconds;
+use super::{duration, seconds, two_digits};
 use crate::course::Course;
 use crate::detectors::{Entry, presets};
 use crate::output::six_digits;

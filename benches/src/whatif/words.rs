@@ -40,8 +40,8 @@ fn answer(advice: &Advice) -> String {
             count => format!("{count} times"),
         };
         return format!(
-            "{what}{plain}With its defaults, the agent would have declared a live host down\n{times} in \
-             {}{apart}. The longest silence was {silence} s.",
+            "{what}{plain}With its defaults, the agent would have declared a live host down\n\
+             {times} in {}{apart}. The longest silence was {silence} s.",
             span(advice.agent.simulated_s)
         );
     }
@@ -58,7 +58,8 @@ fn answer(advice: &Advice) -> String {
         "Settle this doubt before you rely on the rest, which is for the rows as they were read."
     };
     format!(
-        "{what}{plain}With its defaults, the agent would have declared no live host down.\n{why}{apart}."
+        "{what}{plain}With its defaults, the agent would have declared no live host down.\n\
+         {why}{apart}."
     )
 }
 

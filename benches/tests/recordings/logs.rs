@@ -44,7 +44,7 @@ fn single_losses_of_windows_need_no_longer_pause() {
     assert!(said.starts_with("No change is needed.") && said.contains("pause = \"2s\""), "{said}");
 }
 
-/// The code page, a reply, and a lost probe. The last two are languages that the reader does not know.
+/// The code page, a reply, and a lost probe. The last two are languages unknown to the reader.
 const LANGUAGES: [(&Encoding, &str, &str); 9] = [
     (UTF_8, "Reply from 192.0.2.1: bytes=32 time=9ms TTL=57", "Request timed out."),
     (

@@ -44,8 +44,8 @@ impl Connects {
         });
     }
 
-    /// Starts to check a service on this host, which has the addresses `own`. The core waits for each
-    /// result, so none may be dropped. It has only a few of them open for each service.
+    /// Starts to check a service on this host, which has the addresses `own`. The core waits for
+    /// each result, so none may be dropped. It has only a few of them open for each service.
     pub(super) fn start_own(&mut self, check: OwnCheck, own: Vec<IpAddr>) {
         self.0.spawn(async move {
             let OwnCheck { number, port, http, limit } = check;
