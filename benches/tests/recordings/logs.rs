@@ -66,7 +66,7 @@ const LANGUAGES: [(&Encoding, &str, &str); 9] = [
 ];
 
 /// Goal: in any language, a line is a loss if its words, the time stamps, ping's count or its
-/// repetition say so. A note is none, and a line without evidence is a doubt.
+/// repetition say so. A note is not a loss, and a line without evidence counts as doubtful.
 #[test]
 fn a_line_is_a_loss_by_evidence() {
     let mut random = Rng::with_seed(1);
