@@ -63,7 +63,7 @@ fn the_table_of_settings_is_complete() {
     };
     let rows: String = settings().map(row).collect();
     check(
-        "docs/settings.md",
+        "docs/reference/settings.md",
         "settings",
         &format!("| key | meaning | default |\n|---|---|---|\n{rows}"),
     );
@@ -95,7 +95,7 @@ async fn the_table_of_metrics_is_complete() {
     let rows: String = helps.map(row).collect();
     assert!(rows.lines().count() > 10, "{page}");
     let table = format!("| metric | kind | meaning |\n|---|---|---|\n{rows}");
-    check("docs/operating.md", "metrics", &table);
+    check("docs/guides/operating.md", "metrics", &table);
 }
 
 #[test]

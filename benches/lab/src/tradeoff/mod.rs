@@ -49,7 +49,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE", default_value = "benches/docs/traffic.svg")]
     picture: PathBuf,
     /// The page with the table, between the lines `<!-- traffic -->` and `<!-- /traffic -->`
-    #[arg(long, value_name = "FILE", default_value = "phi-agent/docs/performance.md")]
+    #[arg(long, value_name = "FILE", default_value = "phi-agent/docs/design/results.md")]
     page: PathBuf,
 }
 
@@ -131,7 +131,8 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let read = |path| fs::read_to_string(root.join(path)).expect(path);
         let points = points::parse(&read("benches/results/traffic.jsonl")).expect("points");
-        let (svg, page) = (read("benches/docs/traffic.svg"), read("phi-agent/docs/performance.md"));
+        let (svg, page) =
+            (read("benches/docs/traffic.svg"), read("phi-agent/docs/design/results.md"));
         assert!(picture::draw(&points).expect("points") == svg, "the picture is out of date");
         assert!(page.contains(&points::table(&points)), "the table is out of date");
         let drawn = points.iter().filter(|point| point.seconds().is_finite());

@@ -82,7 +82,7 @@
 //! ```
 //!
 //! Each layer calls only those below it. A function's parameters show what it may touch.
-//! `docs/architecture.md` follows a datagram through the layers.
+//! `docs/design/architecture.md` follows a datagram through the layers.
 
 mod change;
 mod config;

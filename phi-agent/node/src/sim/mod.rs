@@ -1,7 +1,7 @@
 //! The simulator runs many nodes in one process, with simulated time and faults.
 //!
 //! The nodes are those of the agent. Checkers compare what they report with the truth.
-//! `docs/simulator.md` explains how to use it.
+//! `docs/design/simulator.md` explains how to use it.
 //!
 //! A run depends only on the scenario and the seed. It uses no real clock, entropy, IO or threads.
 //! To use several processors, start several runs in threads.

@@ -1,4 +1,5 @@
-//! All that differs between operating systems. `docs/install.md` lists what the fallbacks lose.
+//! All that differs between operating systems. `docs/guides/install.md` lists what the
+//! fallbacks lose.
 //!
 //! `RUSTFLAGS='--cfg phi_portable'` selects the fallbacks on Linux too, for tests.
 

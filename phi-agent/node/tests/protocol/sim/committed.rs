@@ -38,5 +38,5 @@ fn the_list_of_faults_is_up_to_date() {
     for fault in faults() {
         writeln!(text, "| `{}` | {} |", fault.name, fault.meaning).expect("memory");
     }
-    compare("../docs/faults.md", &text);
+    compare("../docs/design/faults.md", &text);
 }
