@@ -95,7 +95,7 @@ async fn the_table_of_metrics_is_complete() {
     let rows: String = helps.map(row).collect();
     assert!(rows.lines().count() > 10, "{page}");
     let table = format!("| metric | kind | meaning |\n|---|---|---|\n{rows}");
-    check("docs/guides/operating.md", "metrics", &table);
+    check("docs/reference/metrics.md", "metrics", &table);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! All that differs between operating systems. `docs/guides/install.md` lists what the
+//! All that differs between operating systems. `docs/reference/platforms.md` lists what the
 //! fallbacks lose.
 //!
 //! `RUSTFLAGS='--cfg phi_portable'` selects the fallbacks on Linux too, for tests.
