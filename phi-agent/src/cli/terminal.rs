@@ -26,11 +26,6 @@ impl Screen {
         Self { live: io::stdout().is_terminal(), drawn: 0 }
     }
 
-    /// Returns whether frames replace each other.
-    pub(super) const fn is_live(&self) -> bool {
-        self.live
-    }
-
     /// Prints text that stays. The next frame follows below it.
     pub(super) fn print(&mut self, text: &str) -> io::Result<()> {
         let mut out = io::stdout().lock();

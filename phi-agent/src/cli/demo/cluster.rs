@@ -17,7 +17,6 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::mpsc;
 
-use super::picture::View;
 use super::reactions::{Seen, name};
 use super::{SERVICE, SERVICE_HOST, SERVICE_NAME};
 use crate::api::client::ApiClient;
@@ -26,8 +25,6 @@ use crate::settings::HumanDuration;
 
 /// The maximum number of events in the queue.
 const EVENTS_MAX: usize = 1_024;
-/// The time between two frames.
-const FRAME: Duration = Duration::from_millis(200);
 /// The maximum time from the start of an agent to its first answer.
 const START_MAX: Duration = Duration::from_secs(10);
 /// The maximum time for an agent to end after SIGTERM.
@@ -169,60 +166,20 @@ impl Stage {
         kill(Pid::from_raw(pid), signal).map_err(|error| StageError::Io(error.into()))
     }
 
-    /// Shows φ and events until `done` returns true, for at most `limit`.
-    pub(super) async fn watch_until(
-        &mut self,
-        view: &mut View,
-        limit: Duration,
-        done: impl Fn(&[Seen]) -> bool,
-    ) -> Result<(), StageError> {
+    /// Records events until `done` returns true, for at most `limit`.
+    pub(super) async fn watch_until(&mut self, limit: Duration, done: impl Fn(&[Seen]) -> bool) {
         let end = clock::now().saturating_add(limit);
-        let mut next_frame = clock::now();
         while !done(&self.seen) && clock::now() < end {
-            if clock::now() >= next_frame {
-                next_frame = clock::now().saturating_add(FRAME);
-                self.show(view).await?;
-            }
             tokio::select! {
-                Some(seen) = self.reports.recv() => self.record(seen, view),
-                () = clock::sleep_until(next_frame.min(end)) => {}
+                Some(seen) = self.reports.recv() => self.seen.push(seen),
+                () = clock::sleep_until(end) => {}
             }
         }
-        Ok(())
     }
 
-    /// Shows φ and events for `length`.
-    pub(super) async fn watch_for(
-        &mut self,
-        view: &mut View,
-        length: Duration,
-    ) -> Result<(), StageError> {
-        self.watch_until(view, length, |_| false).await
-    }
-
-    fn record(&mut self, seen: Seen, view: &mut View) {
-        view.event(&seen);
-        self.seen.push(seen);
-    }
-
-    async fn show(&mut self, view: &mut View) -> io::Result<()> {
-        if !view.wants_frames() {
-            return Ok(());
-        }
-        let mut seen = Vec::new();
-        for agent in self.agents.iter().filter(|it| it.index != SERVICE) {
-            // A paused agent does not answer, and must not delay the frame.
-            let answer = tokio::time::timeout(FRAME / 4, self.client(agent.index).members()).await;
-            if let Ok(Ok(answer)) = answer {
-                seen.extend(answer.members.into_iter().map(|member| (agent.index, member)));
-            }
-        }
-        while let Ok(seen) = self.reports.try_recv() {
-            self.record(seen, view);
-        }
-        // The agents report through separate pipes, so an older event may still be on its way.
-        view.print_events(clock::now().saturating_sub(FRAME))?;
-        view.frame(&seen)
+    /// Records events for `length`.
+    pub(super) async fn watch_for(&mut self, length: Duration) {
+        self.watch_until(length, |_| false).await;
     }
 
     /// Ends all agents and removes all files.

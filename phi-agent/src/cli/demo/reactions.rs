@@ -2,10 +2,13 @@
 //!
 //! This code does no IO. It works on the recorded events, and on the times of the failures.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use phi_core::Timestamp;
 use serde::Serialize;
 
-use super::{AGENTS, SERVICE, SERVICE_HOST, SERVICE_NAME};
+use super::{AGENTS, FROZEN, KILLED, PAUSED, SERVICE, SERVICE_HOST, SERVICE_NAME};
 use crate::api::change::EventView;
 use crate::proto::Liveness;
 
@@ -24,16 +27,29 @@ pub(super) fn name(index: usize) -> String {
     format!("agent-{}", index + 1)
 }
 
-/// The agents that failed, and the times of the failures.
+/// The times of the failures and repairs, and the results of the scenes that have their own.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Marks {
-    pub(super) started: Timestamp,
-    pub(super) victim: usize,
-    pub(super) sleeper: usize,
+    started: Timestamp,
+    pub(super) frozen: Option<Timestamp>,
+    pub(super) thawed: Option<Timestamp>,
     pub(super) killed: Option<Timestamp>,
-    pub(super) paused: Option<Timestamp>,
     pub(super) restarted: Option<Timestamp>,
-    pub(super) hung: Option<Hung>,
+    pub(super) paused: Option<Timestamp>,
+    pub(super) silent_host: Outage,
+    pub(super) hung_service: Outage,
+}
+
+/// The agents that have reported one change of an agent or of the service.
+#[derive(Clone, Debug)]
+pub(super) struct Reports {
+    pub(super) state: &'static str,
+    /// The number of agents that could report it.
+    pub(super) expected: usize,
+    /// How long after the cause each agent first reported it, in rising order (s).
+    pub(super) times_s: Vec<f64>,
+    /// The reason in the first report that has one.
+    pub(super) reason: Option<String>,
 }
 
 /// The result of a demo.
@@ -43,10 +59,9 @@ pub(super) struct Figures {
     pub(super) killed: Killed,
     pub(super) paused: Paused,
     pub(super) restarted: Restarted,
-    pub(super) hung_service: Hung,
+    pub(super) hung_service: Outage,
+    pub(super) silent_host: Outage,
     pub(super) false_alarms: usize,
-    #[serde(skip)]
-    expected: usize,
 }
 
 /// How many agents reported the killed agent down, and how long after the kill.
@@ -73,43 +88,86 @@ pub(super) struct Restarted {
     pub(super) last_s: Option<f64>,
 }
 
-/// How many agents reported the hung service down, how long after it hung, and then up again.
+/// How many agents reported something down, how long after it stopped, and then up again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub(super) struct Hung {
+pub(super) struct Outage {
     pub(super) down_by: usize,
     pub(super) last_s: Option<f64>,
     pub(super) seen_up_by: usize,
 }
 
 impl Marks {
-    pub(super) const fn new(started: Timestamp, victim: usize, sleeper: usize) -> Self {
-        Self { started, victim, sleeper, killed: None, paused: None, restarted: None, hung: None }
+    pub(super) fn new(started: Timestamp) -> Self {
+        let (frozen, thawed, killed, restarted, paused) = (None, None, None, None, None);
+        let (silent_host, hung_service) = (Outage::default(), Outage::default());
+        Self { started, frozen, thawed, killed, restarted, paused, silent_host, hung_service }
     }
 
-    /// Returns whether `event` is an alarm about an agent that was neither killed nor paused.
+    /// Returns whether `event` is an alarm that no failure explains.
     fn is_false(&self, event: &EventView) -> bool {
         let alarm = event.event == Liveness::Suspect || event.event == Liveness::Down;
         let since = |index: usize, mark: Option<Timestamp>| {
             event.name.as_str() == name(index) && mark.is_some_and(|mark| event.mono_ns.0 >= mark)
         };
-        let dead = since(self.victim, self.killed) && !since(self.victim, self.restarted);
-        alarm && !dead && !since(self.sleeper, self.paused)
+        let frozen = since(FROZEN, self.frozen) && !since(FROZEN, self.thawed);
+        let dead = since(KILLED, self.killed) && !since(KILLED, self.restarted);
+        alarm && !frozen && !dead && !since(PAUSED, self.paused)
+    }
+}
+
+impl Reports {
+    pub(super) const fn none(state: &'static str, expected: usize) -> Self {
+        Self { state, expected, times_s: Vec::new(), reason: None }
+    }
+
+    /// Returns the first report of each other agent since `mark` that `subject` is in `state`.
+    pub(super) fn of(
+        seen: &[Seen],
+        subject: usize,
+        state: Liveness,
+        mark: Option<Timestamp>,
+    ) -> Self {
+        let mut reports = Self::none(state.as_str(), AGENTS - 1);
+        let Some(mark) = mark else { return reports };
+        let mut counted = BTreeSet::from([subject]);
+        for Seen { observer, event } in seen {
+            let is_report = event.event == state && event.name.as_str() == name(subject);
+            if is_report && event.mono_ns.0 >= mark && counted.insert(*observer) {
+                let reason = event.why.as_ref().and_then(|why| why.reason.clone());
+                reports.add(mark, event.mono_ns.0, reason);
+            }
+        }
+        reports
+    }
+
+    /// Records a report at the time `at`, about a change at `mark`.
+    pub(super) fn add(&mut self, mark: Timestamp, at: Timestamp, reason: Option<String>) {
+        self.times_s.push(since(mark, at));
+        self.times_s.sort_by(f64::total_cmp);
+        self.reason = self.reason.take().or(reason);
+    }
+
+    pub(super) const fn is_complete(&self) -> bool {
+        self.times_s.len() >= self.expected
+    }
+}
+
+impl Outage {
+    pub(super) fn of(down: &Reports, up: &Reports) -> Self {
+        let last_s = down.times_s.last().copied();
+        Self { down_by: down.times_s.len(), last_s, seen_up_by: up.times_s.len() }
     }
 }
 
 impl Figures {
-    /// Returns the result for all events `seen`. The kill should be reported by `expected` agents.
-    pub(super) fn of(seen: &[Seen], marks: &Marks, expected: usize) -> Self {
-        let victim = |what, mark| first_times(seen, marks.victim, what, mark);
-        let sleeper = |what| first_times(seen, marks.sleeper, what, marks.paused).len();
+    /// Returns the result for all events `seen`.
+    pub(super) fn of(seen: &[Seen], marks: &Marks) -> Self {
+        let victim = |state, mark| Reports::of(seen, KILLED, state, mark).times_s;
+        let sleeper = |state| Reports::of(seen, PAUSED, state, marks.paused).times_s.len();
         let down = victim(Liveness::Down, marks.killed);
         let back = victim(Liveness::Up, marks.restarted);
-        let full = seen.iter().filter(|seen| {
-            seen.event.event == Liveness::Up
-                && marks.killed.is_none_or(|at| seen.event.mono_ns.0 < at)
-        });
         Self {
-            full_view_s: full.map(|seen| since(marks.started, &seen.event)).reduce(f64::max),
+            full_view_s: full_view_s(seen, marks),
             killed: Killed {
                 observers: down.len(),
                 first_suspected_s: victim(Liveness::Suspect, marks.killed).first().copied(),
@@ -122,17 +180,20 @@ impl Figures {
                 down_by: sleeper(Liveness::Down),
             },
             restarted: Restarted { seen_up_by: back.len(), last_s: back.last().copied() },
-            hung_service: marks.hung.unwrap_or_default(),
+            hung_service: marks.hung_service,
+            silent_host: marks.silent_host,
             false_alarms: seen.iter().filter(|seen| marks.is_false(&seen.event)).count(),
-            expected,
         }
     }
 
     /// Returns what the agents should have noticed but did not.
     pub(super) fn shortfall(&self) -> Option<String> {
+        let others = AGENTS - 1;
         let counts = [
-            (self.killed.observers, self.expected, "the kill"),
-            (self.restarted.seen_up_by, self.expected, "the restart"),
+            (self.killed.observers, others, "the kill"),
+            (self.restarted.seen_up_by, others, "the restart"),
+            (self.silent_host.down_by, others, "the frozen agent"),
+            (self.silent_host.seen_up_by, others, "that the frozen agent resumed"),
             (self.hung_service.down_by, AGENTS, "the hung service"),
             (self.hung_service.seen_up_by, AGENTS, "that the service resumed"),
         ];
@@ -154,40 +215,19 @@ pub(super) fn full_view(seen: &[Seen], agents: usize) -> bool {
     })
 }
 
-/// Returns how many agents have reported the killed agent down.
-pub(super) fn down_by(seen: &[Seen], marks: &Marks) -> usize {
-    first_times(seen, marks.victim, Liveness::Down, marks.killed).len()
+/// Returns how long the agents took to meet: until the last `up` before the first failure (s).
+pub(super) fn full_view_s(seen: &[Seen], marks: &Marks) -> Option<f64> {
+    let ups = seen.iter().filter(|it| it.event.event == Liveness::Up).map(|it| it.event.mono_ns.0);
+    let last = ups.filter(|at| marks.frozen.is_none_or(|frozen| *at < frozen)).max()?;
+    Some(since(marks.started, last))
 }
 
-/// Returns how many agents have reported the killed agent up again.
-pub(super) fn back_by(seen: &[Seen], marks: &Marks) -> usize {
-    first_times(seen, marks.victim, Liveness::Up, marks.restarted).len()
-}
-
-/// Returns how long after `mark` each agent first reported `subject` as `what`, in rising order
-/// (s).
-///
-/// Agents that did not report it are missing.
-fn first_times(seen: &[Seen], subject: usize, what: Liveness, mark: Option<Timestamp>) -> Vec<f64> {
-    let Some(mark) = mark else { return Vec::new() };
-    let mut first = std::collections::BTreeMap::new();
-    for Seen { observer, event } in seen {
-        if event.event == what && event.name.as_str() == name(subject) && event.mono_ns.0 >= mark {
-            first.entry(*observer).or_insert_with(|| since(mark, event));
-        }
-    }
-    let mut times: Vec<f64> = first.into_values().collect();
-    times.sort_by(f64::total_cmp);
-    times
-}
-
-fn since(mark: Timestamp, event: &EventView) -> f64 {
-    let length = event.mono_ns.0.saturating_since(mark);
-    to_millis(std::time::Duration::from(length).as_secs_f64())
+fn since(mark: Timestamp, at: Timestamp) -> f64 {
+    to_millis(Duration::from(at.saturating_since(mark)).as_secs_f64())
 }
 
 /// Rounds `seconds` to milliseconds, because anything below is noise.
-pub(super) fn to_millis(seconds: f64) -> f64 {
+fn to_millis(seconds: f64) -> f64 {
     (seconds * 1e3).round() / 1e3
 }
 
@@ -214,14 +254,19 @@ mod tests {
 
     fn marks() -> Marks {
         let at = |second: u64| Some(Timestamp::from_nanos(second * 1_000_000_000));
-        let started = Timestamp::ORIGIN;
-        Marks { killed: at(10), paused: at(20), restarted: at(30), ..Marks::new(started, 3, 1) }
+        let marks = Marks { frozen: at(3), thawed: at(6), ..Marks::new(Timestamp::ORIGIN) };
+        Marks { killed: at(10), paused: at(20), restarted: at(30), ..marks }
     }
 
-    /// Goal: an alarm counts as false unless the kill or the pause explains it.
+    /// Goal: an alarm counts as false unless the freeze, the kill or the pause explains it.
     #[test]
     fn false_alarms_are_counted() {
         let story = [
+            seen(0, "up", 4, 1.0),       // the start
+            seen(0, "suspect", 4, 2.0),  // before the freeze: false
+            seen(0, "down", 4, 5.0),     // the freeze
+            seen(0, "up", 4, 6.5),       // its end
+            seen(2, "suspect", 4, 7.0),  // after the freeze: false
             seen(0, "suspect", 3, 9.0),  // before the kill: false
             seen(0, "suspect", 3, 12.0), // the kill
             seen(0, "down", 3, 14.0),    // the kill
@@ -232,8 +277,8 @@ mod tests {
             seen(0, "up", 3, 31.0),      // the restart
             seen(2, "suspect", 3, 32.0), // after the restart: false
         ];
-        let figures = Figures::of(&story, &marks(), 4);
-        assert_eq!(figures.false_alarms, 4);
+        let figures = Figures::of(&story, &marks());
+        assert_eq!((figures.false_alarms, figures.full_view_s), (6, Some(1.0)));
         let Killed { observers, first_suspected_s, first_s, median_s, last_s } = figures.killed;
         assert_eq!((observers, first_suspected_s, first_s), (2, Some(2.0), Some(3.0)));
         assert_eq!((median_s, last_s), (Some(3.5), Some(4.0)));

@@ -1,0 +1,49 @@
+//! The output of the demo: a story that fits a screen of 24 lines and 80 columns, or only JSON.
+
+use std::io;
+
+use super::reactions::{Figures, Reports};
+use crate::cli::terminal::{Screen, bar, length, level};
+
+/// The φ at which a bar is full. On loopback, the verdict comes a little below it.
+const PHI_FULL: f64 = 3.0;
+
+/// The output.
+#[derive(Debug)]
+pub(super) struct Story {
+    /// `None` if only the result is printed, as JSON.
+    screen: Option<Screen>,
+}
+
+impl Story {
+    pub(super) fn new(json: bool) -> Self {
+        Self { screen: (!json).then(Screen::new) }
+    }
+
+    pub(super) fn say(&mut self, text: &str) -> io::Result<()> {
+        self.screen.as_mut().map_or(Ok(()), |screen| screen.print(text))
+    }
+
+    /// Shows the level of suspicion after a silence.
+    pub(super) fn suspicion(&mut self, silence_s: f64, phi: f64) -> io::Result<()> {
+        let (silence, bar) = (length(silence_s), bar(phi, PHI_FULL));
+        self.say(&format!("  silent for {silence:>6}   φ = {} {bar}", level(phi)))
+    }
+
+    /// Says how many agents have reported a change, and how long after its `cause` the last did.
+    pub(super) fn reports(&mut self, reports: &Reports, cause: &str) -> io::Result<()> {
+        let Reports { state, expected, times_s, reason } = reports;
+        let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+        let time = times_s.last().map(|last| format!(", {} after {cause}", length(*last)));
+        let (count, time) = (times_s.len(), time.unwrap_or_default());
+        self.say(&format!("  {count} of {expected} agents report it {state}{reason}{time}."))
+    }
+
+    /// Prints the last line, or the whole result as JSON.
+    pub(super) fn finish(&mut self, figures: &Figures) -> io::Result<()> {
+        if self.screen.is_none() {
+            return Screen::new().print(&serde_json::to_string(figures)?);
+        }
+        self.say(&format!("\nFalse alarms about the healthy agents: {}", figures.false_alarms))
+    }
+}
