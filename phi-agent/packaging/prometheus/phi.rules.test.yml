@@ -189,4 +189,4 @@ tests:
           - exp_labels: { severity: warning, job: phi-kube, instance: b }
             exp_annotations:
               summary: phi-kube on b gives no metrics
-              description: Check its pod with `kubectl describe`.
+              description: Check its Deployment and its pods with `kubectl describe`.

@@ -92,10 +92,14 @@ groups:
           description: The controller's log names the role, policy or webhook.
 
       - alert: PhiKubeMissing
+        # If the controller is enabled, the chart adds `or absent(…)` for the case that no pod exists.
+        # That alert has a namespace, but no instance.
         expr: up{job="phi-kube"} == 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "phi-kube on {{ $labels.instance }} gives no metrics"
-          description: Check its pod with `kubectl describe`.
+          summary: >-
+            phi-kube {{ if $labels.instance }}on {{ $labels.instance }} gives no metrics{{ else }}has
+            no running pod in the namespace {{ $labels.namespace }}{{ end }}
+          description: Check its Deployment and its pods with `kubectl describe`.

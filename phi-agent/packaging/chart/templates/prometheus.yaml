@@ -3,6 +3,14 @@
 {{- range (first $rules.groups).rules }}
 {{- if eq .alert "PhiMemberDown" }}{{ $_ := set . "for" $.Values.prometheus.downFor }}{{ end }}
 {{- end }}
+{{- /* Without a pod there is no target, so `up` is absent instead of 0. Only the chart knows whether
+a controller should exist. The namespace keeps the controller of another release from hiding this. */}}
+{{- if .Values.controller.enabled }}
+{{- $absent := printf `absent(up{job="phi-kube", namespace=%q})` .Release.Namespace }}
+{{- range (last $rules.groups).rules }}
+{{- if eq .alert "PhiKubeMissing" }}{{ $_ := set . "expr" (printf "%s or %s" .expr $absent) }}{{ end }}
+{{- end }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
