@@ -24,7 +24,7 @@ const CALM_BEATS: u32 = 6;
 /// Time to read a scene before the next one begins (heartbeats).
 const READING_BEATS: u32 = 3;
 /// How often φ is shown, half a heartbeat apart. The last time is just before the verdict.
-const READINGS: usize = 5;
+const READINGS: u32 = 5;
 /// The time between two questions about the service. The results use the times of its events.
 const POLL: Duration = Duration::from_millis(200);
 
@@ -67,11 +67,12 @@ async fn freeze(
         name(FROZEN)
     ))?;
     let frozen = *marks.frozen.insert(stage.pause(FROZEN)?);
-    for _ in 0..READINGS {
+    for number in 0..READINGS {
+        // Counted from the freeze, so that slow answers do not push the last reading too far.
+        clock::sleep_until(frozen.saturating_add(beat * number / 2)).await;
         // A member that is down has no φ. On a busy machine, the verdict may come first.
         let Some((silence_s, phi)) = longest_silence(stage).await? else { break };
         story.suspicion(silence_s, phi)?;
-        stage.watch_for(beat / 2).await;
     }
     let down = member_reports(stage, FROZEN, Down, frozen).await;
     story.reports(&down, "it froze")?;
