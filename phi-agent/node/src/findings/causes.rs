@@ -58,15 +58,16 @@ pub(super) fn all(
         links.retain(|link| !earlier.iter().any(|it| explains(it, (kind, link), map)));
         let is_named = |scope| map.subject(scope).is_some_and(|it| is_named(kind, &it));
         for cause in explain(map, &links, is_named) {
-            let Some(it) = found((kind, &cause), map, &links, now) else { continue };
+            let Some(mut it) = found((kind, &cause), map, &links, now) else { continue };
+            it.finding.hint = hint(&it.finding, node, now);
+            // The cut links of this host also delay the records that would show a larger cut.
+            let is_own_cut = kind == Kind::Cut && it.finding.hint == Some(Hint::IsOwn);
+            it.is_settled &= !is_own_cut || cause.sign.ages.raised >= cause.sign.ripe;
             // A fault that is over explains nothing new.
             earlier
                 .extend((cause.sign.ages.seen < quiet_time(it.unlikely)).then_some((kind, cause)));
             all.extend((kind != Kind::Lost || is_a_loss(&it, node)).then_some(it));
         }
-    }
-    for it in &mut all {
-        it.finding.hint = hint(&it.finding, node, now);
     }
     all.extend(flaps.services(now).filter_map(|((id, name), sign)| {
         let host = map.hosts.get(evidence.host(*id)?)?;

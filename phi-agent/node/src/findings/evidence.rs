@@ -141,7 +141,10 @@ impl Evidence {
         if kind == Kind::Stalling {
             return complete(links, self.speakers.iter().map(|it| (*it, *it)));
         }
-        complete(links, self.watched.iter().copied())
+        // A link that is cut shows neither loss nor delay, so it is not good either.
+        let silent = self.complaints.iter().filter(|it| it.2 == Symptom::Silent);
+        let silent: BTreeSet<_> = silent.map(|&(owner, peer, ..)| (peer, owner)).collect();
+        complete(links, self.watched.iter().copied().filter(|it| !silent.contains(it)))
     }
 
     /// Returns all members, as good or bad by themselves.

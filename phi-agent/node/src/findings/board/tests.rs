@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::proto::test_network::Net;
+use crate::proto::test_network::{Net, id};
 use crate::wire::Labels;
+
+/// All links on which member 3 of five sends.
+const FROM_3: [(u16, u16); 4] = [(3, 1), (3, 2), (3, 4), (3, 5)];
 
 /// A cluster in which member 1 has a board.
 struct Watched {
@@ -37,6 +40,18 @@ impl Watched {
             format!("{}{} {subject}", if *is_over { '-' } else { '+' }, kind.as_str())
         };
         events.map(words).collect()
+    }
+
+    /// Lets `links` lose one heartbeat in each `period` of seconds, so many times.
+    fn lose(&mut self, links: &[(u16, u16)], period: u64, times: usize) -> Vec<String> {
+        let mut events = Vec::new();
+        for _ in 0..times {
+            events.extend(self.run(period - 1));
+            self.net.cuts.extend(links);
+            events.extend(self.run(1));
+            self.net.cuts.retain(|it| !links.contains(it));
+        }
+        events
     }
 
     fn power_off(&mut self, numbers: &[u16]) {
@@ -95,4 +110,33 @@ fn a_fault_that_has_returned_must_stay_away_for_longer() {
         events.iter().map(|it| &it[..1]).collect::<String>()
     };
     assert_eq!([round(70), round(70), round(70), round(900)], ["+-", "+", "", "-"]);
+}
+
+#[test]
+fn links_that_are_cut_do_not_speak_for_a_lossy_host() {
+    let mut it = Watched::new(5, 5, &[]);
+    let (lossy, cut) = FROM_3.split_at(2);
+    it.net.cuts.extend(cut);
+    let events = it.lose(lossy, 5, 20);
+    assert!(events.contains(&"+lossy n3".to_owned()), "{events:?}");
+}
+
+/// Method: the clients cannot reach each other, and all neighbours of member 1 are clients.
+#[test]
+fn a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
+    let mut it = Watched::new(12, 12, &[]);
+    it.net.detection = it.net.detection.with_roving_probes(true);
+    (1..=12).for_each(|number| it.net.start(number, 2, true));
+    it.run(15);
+    let links = it.net.nodes[&1].links();
+    let is_far = |number: &u16| *number != 1 && !links.contains(&(id(1), id(*number)));
+    let servers: Vec<u16> = (1..=12).filter(is_far).take(3).collect();
+    let clients = || (1..=12).filter(|it| !servers.contains(it));
+    let labels = Labels::new([("role".parse().unwrap(), "client".to_owned())].into()).unwrap();
+    for number in clients() {
+        it.net.nodes.get_mut(&number).unwrap().set_labels(labels.clone(), it.net.now);
+    }
+    it.run(10);
+    it.net.cuts.extend(clients().flat_map(|from| clients().map(move |to| (from, to))));
+    assert_eq!(it.run(60), ["+cut role=client"]);
 }
