@@ -150,9 +150,13 @@ fn found(
     it.finding.bridges = bridges(cause.scope, map, links);
     it.links = ends.iter().map(|ends| ends.map(|it| it.id)).collect();
     it.is_settled = cause.is_settled;
-    // Each link shows loss by itself, so up to a point, more links show it more often.
-    let links = u32::try_from(cause.bad.len()).ok()?.clamp(1, 3);
-    it.unlikely = it.unlikely.max(cause.sign.ripe / links);
+    if kind == Kind::Lossy {
+        // Each link shows loss by itself, so several links show it at least twice as often. That
+        // holds only for all of them together, so the time counts from their latest signs.
+        let links = u32::try_from(cause.bad.len()).ok()?.clamp(1, 2);
+        let lead = cause.sign.ages.seen.saturating_sub(cause.last_seen);
+        it.unlikely = cause.sign.ripe / links + lead;
+    }
     Some(it)
 }
 

@@ -34,6 +34,8 @@ pub(super) struct Cause {
     pub(super) share: (usize, usize),
     /// The median amount, the beginning of the first sign, and when a quarter were last seen.
     pub(super) sign: Sign,
+    /// Since an eighth of the links were last seen. Of a few links, that is any one.
+    pub(super) last_seen: Duration,
     /// Whether it can be named: it stands out, and it is too late for signs of a larger cause.
     pub(super) is_settled: bool,
 }
@@ -128,19 +130,21 @@ fn cause(it: &Candidate, links: &[Link], is_own: impl Fn(usize) -> bool) -> Opti
     let hit = it.links.iter().filter_map(|(place, side)| Some((at(place)?, *side)));
     let hit = hit.filter(|(link, _)| link.is_probed == is_probed);
     let has = |side| !is_probed && hit.clone().any(|it| it.1 == side && it.0.sign.is_some());
-    // Other new signs may be the beginning of a larger fault, of which this is a part.
-    let mut others = links.iter().enumerate().filter(|(place, _)| !it.has(*place));
-    let is_growing = others.any(|(_, link)| link.sign.is_some_and(|it| it.ages.raised < it.ripe));
-    let wait = if is_growing { sign.ripe / 2 } else { SPREAD.min(sign.ripe / 2) };
+    // Other new signs may be the beginning of a larger fault, of which this is a part. The more
+    // there are, the likelier that is.
+    let others = links.iter().enumerate().filter(|(place, _)| !it.has(*place));
+    let new = others.filter_map(|(_, link)| link.sign).filter(|it| it.ages.raised < it.ripe);
+    let wait = match new.count() {
+        0 => SPREAD.min(sign.ripe / 2),
+        count if count <= bad.len() => sign.ripe / 2,
+        _ => sign.ripe,
+    };
     Some(Cause {
         scope: Some(it.scope),
-        direction: if it.shape == Shape::Within {
-            Some(Direction::Within)
-        } else {
-            direction(has(Side::Out), has(Side::In))
-        },
+        direction: if it.shape == Shape::Within { Some(Direction::Within) } else { direction(has) },
         share: share(hit.map(|it| it.0)),
         is_settled: sign.ages.raised >= wait,
+        last_seen: seen(&own, 8)?,
         bad,
         sign,
     })
@@ -149,15 +153,17 @@ fn cause(it: &Candidate, links: &[Link], is_own: impl Fn(usize) -> bool) -> Opti
 /// Describes links that hang together. One of them must be enough by itself.
 fn without_cause(bad: Vec<Link>) -> Option<Cause> {
     let (sign, share) = (sum(&bad).filter(|it| it.is_sure)?, share(bad.iter().copied()));
-    let has = |is_out| bad.iter().any(|it| !it.is_probed && (it.ends.0 < it.ends.1) == is_out);
+    let side_of = |it: &Link| if it.ends.0 < it.ends.1 { Side::Out } else { Side::In };
+    let has = |side| bad.iter().any(|it| !it.is_probed && side_of(it) == side);
     // By then, the costs of all candidates have stopped changing.
     let wait = sign.ripe / 2 * 3;
     let is_link = share.1 == 1;
     Some(Cause {
         scope: None,
-        direction: direction(has(true), has(false)).filter(|_| is_link),
+        direction: direction(has).filter(|_| is_link),
         share,
         is_settled: sign.ages.raised >= if is_link { wait.min(LINK_WAIT_MAX) } else { wait },
+        last_seen: seen(&bad, 8)?,
         bad,
         sign,
     })
@@ -186,14 +192,19 @@ fn sum(bad: &[Link]) -> Option<Sign> {
     let signs = bad.iter().filter_map(|it| it.sign);
     let mut sum = median(signs.clone())?;
     // A link that was lossy reports its next normal loss, too. So a few links do not count here.
-    let mut seen: Vec<Duration> = signs.clone().map(|it| it.ages.seen).collect();
-    seen.sort_unstable();
-    sum.ages.seen = *seen.get((seen.len() + 1) / 4)?;
+    sum.ages.seen = seen(bad, 4)?;
     for it in signs {
         sum.ages.began = sum.ages.began.max(it.ages.began);
         sum.is_sure |= it.is_sure;
     }
     Some(sum)
+}
+
+/// Returns the time in which more than one of each `one_in` links has shown its fault.
+fn seen(bad: &[Link], one_in: usize) -> Option<Duration> {
+    let mut all: Vec<Duration> = bad.iter().filter_map(|it| Some(it.sign?.ages.seen)).collect();
+    all.sort_unstable();
+    all.get((all.len() + 1) / one_in).copied()
 }
 
 /// Counts the pairs of hosts with a bad link among `links`, and all pairs.
@@ -203,9 +214,8 @@ fn share(links: impl Iterator<Item = Link> + Clone) -> (usize, usize) {
     (bad.len(), links.map(pair).collect::<BTreeSet<_>>().len())
 }
 
-#[expect(clippy::fn_params_excessive_bools, reason = "one for each direction")]
-const fn direction(is_out: bool, is_in: bool) -> Option<Direction> {
-    match (is_out, is_in) {
+fn direction(has_sign: impl Fn(Side) -> bool) -> Option<Direction> {
+    match (has_sign(Side::Out), has_sign(Side::In)) {
         (true, true) => Some(Direction::Both),
         (true, false) => Some(Direction::Out),
         (false, true) => Some(Direction::In),

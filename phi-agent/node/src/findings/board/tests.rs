@@ -113,6 +113,21 @@ fn a_fault_that_has_returned_must_stay_away_for_longer() {
 }
 
 #[test]
+fn light_loss_ends_after_about_six_missing_gaps() {
+    let mut it = Watched::new(5, 5, &[]);
+    assert_eq!(it.lose(&FROM_3, 60, 12), ["+lossy n3"]);
+    assert_eq!(it.run(5 * 60), [""; 0]);
+    assert_eq!(it.run(3 * 60), ["-lossy n3"]);
+}
+
+#[test]
+fn light_loss_lasts_while_one_of_a_few_links_shows_it() {
+    let mut it = Watched::new(5, 5, &[]);
+    assert_eq!(it.lose(&FROM_3, 60, 12), ["+lossy n3"]);
+    assert_eq!(it.lose(&FROM_3[..1], 60, 9), [""; 0]);
+}
+
+#[test]
 fn links_that_are_cut_do_not_speak_for_a_lossy_host() {
     let mut it = Watched::new(5, 5, &[]);
     let (lossy, cut) = FROM_3.split_at(2);

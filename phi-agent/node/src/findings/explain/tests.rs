@@ -127,3 +127,12 @@ fn a_cause_waits_longer_while_other_signs_come_in() {
     assert!(!is_named(7, None) && is_named(8, None) && is_named(8, Some(RIPE_S)));
     assert!(!is_named(29, Some(5)) && is_named(30, Some(5)));
 }
+
+#[test]
+fn a_cause_with_fewer_new_signs_than_the_rest_waits_until_it_is_ripe() {
+    let is_named = |age| {
+        let bad = |a, _| if a == 7 { Some(age) } else { [0, 3].contains(&a).then_some(5) };
+        named(12, zones, bad).contains(&"n7 out".to_owned())
+    };
+    assert!(!is_named(RIPE_S - 1) && is_named(RIPE_S));
+}
