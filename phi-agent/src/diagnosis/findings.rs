@@ -103,7 +103,10 @@ impl<'a> Bearing<'a> {
         // This host knows best whether a link that it watches is cut.
         let may_be_cut = !member.observed || member.link_fault.is_some();
         let all = || self.findings.current().filter(|it| it.kind != "cut" || may_be_cut);
-        [(member, own), (own, member)].map(|(from, to)| all().find(|it| it.hits(from, to)))
+        // A link that is cut shows no other fault.
+        [(member, own), (own, member)].map(|(from, to)| {
+            all().filter(|it| it.hits(from, to)).min_by_key(|it| it.kind != "cut")
+        })
     }
 
     /// Returns in a few words what is wrong with a member that is up.
@@ -111,14 +114,18 @@ impl<'a> Bearing<'a> {
         let is_own_fault = |it: &&FindingView| {
             it.kind != "lost" && !["service", "network"].contains(&it.scope.as_str())
         };
-        let it = self.about(member).find(is_own_fault).filter(|_| member.state == Liveness::Up)?;
+        // A cut from this host matters more here than any other fault.
+        let is_cut_off =
+            |it: &FindingView| it.kind == "cut" && self.on_link(member).contains(&Some(it));
+        let it = self.about(member).filter(is_own_fault).min_by_key(|it| !is_cut_off(it));
+        let it = it.filter(|_| member.state == Liveness::Up)?;
         let is_whole = ["host", "label"].contains(&it.scope.as_str());
         // Of a host that is partly cut, or of links without a cause, only some links are cut.
         let is_certain = !["host", "links"].contains(&it.scope.as_str()) || member.observed;
         Some(match it.kind.as_str() {
             "lossy" if is_whole => "loses packets",
             "lossy" => "lossy link",
-            "cut" if is_certain && self.on_link(member).contains(&Some(it)) => "cut from this host",
+            "cut" if is_certain && is_cut_off(it) => "cut from this host",
             "cut" => "partly cut",
             "slow" if is_whole => "slow",
             "slow" => "slow link",
@@ -132,4 +139,47 @@ impl<'a> Bearing<'a> {
 fn note(it: &FindingView) -> String {
     let (from, to) = (time(&it.since, it.age_s), time(&it.last_seen, 0.0));
     format!("Over: {} {}, from {from} to {to}", it.subject, it.title)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    fn member(name: &str, zone: &str) -> MemberView {
+        let it = json!({
+            "name": name, "id": name, "labels": { "zone": zone }, "is_self": false,
+            "addr": "127.0.0.1:1", "state": "up", "same_name": [], "same_name_count": 0,
+            "incarnation": { "start": 1, "refutation": 0 }, "observed": false, "mean_s": 1,
+            "std_dev_s": 0, "samples": 0, "lost": 0, "late": 0, "duplicates": 0,
+        });
+        from_value(it).unwrap()
+    }
+
+    #[test]
+    fn a_lossy_host_counts_as_cut_only_across_a_split() {
+        let lossy = json!({
+            "kind": "lossy", "scope": "host", "ids": ["db7"], "values": [], "subject": "",
+            "bad": 4, "of": 4, "since": "", "age_s": 0, "last_seen": "", "over": false,
+            "title": "", "what": "", "advice": "",
+        });
+        let lossy: FindingView = from_value(lossy).unwrap();
+        let split = FindingView {
+            kind: "cut".to_owned(),
+            scope: "pair".to_owned(),
+            label: "zone".parse().ok(),
+            values: vec!["a".to_owned(), "b".to_owned()],
+            ..lossy.clone()
+        };
+        let findings = FindingsView { findings: vec![lossy, split], ..FindingsView::default() };
+        for (zone, detail, kind) in
+            [("a", "loses packets", "lossy"), ("b", "cut from this host", "cut")]
+        {
+            let (own, db7) = (member("web1", zone), member("db7", "a"));
+            let bearing = Bearing { findings: &findings, own: Some(&own) };
+            assert_eq!(bearing.detail(&db7), Some(detail));
+            assert_eq!(bearing.on_link(&db7).map(|it| it.unwrap().kind.as_str()), [kind; 2]);
+        }
+    }
 }

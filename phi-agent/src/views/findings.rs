@@ -15,6 +15,8 @@ use crate::ident::Name;
 
 /// A fault that goes on is reported at least every 20 s. This leaves room for light loss.
 const QUIET_SHOWN_S: u64 = 40;
+/// A loss of members needs no reports: each update of the findings sees it.
+const BACK_SHOWN_S: u64 = 10;
 
 /// `GET /v1/findings`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -138,8 +140,8 @@ impl FindingView {
         let hosts = it.subject.hosts();
         // A finding outlasts its fault, by up to 15 minutes. After a repair, people must see that.
         let quiet = Duration::from(now.saturating_since(it.seen)).as_secs();
-        let quiet =
-            (quiet >= QUIET_SHOWN_S && !it.is_over).then(|| format!("; last seen {quiet} s ago"));
+        let least = if it.kind == Kind::Lost { BACK_SHOWN_S } else { QUIET_SHOWN_S };
+        let quiet = (quiet >= least && !it.is_over).then(|| format!("; last seen {quiet} s ago"));
         Self {
             kind: it.kind.as_str().to_owned(),
             scope: scope.to_owned(),
@@ -257,4 +259,57 @@ impl CellView {
 fn median<T: Ord + Copy>(mut all: Vec<T>) -> Option<T> {
     all.sort_unstable();
     all.get(all.len() / 2).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use phi_node::findings::{Direction, Hint, Who};
+
+    use super::*;
+    use crate::ident::NodeId;
+
+    fn finding(kind: Kind, subject: Subject, hint: Option<Hint>) -> Finding {
+        Finding {
+            kind,
+            subject,
+            direction: Some(Direction::In),
+            amount: 200,
+            share: (4, 4),
+            is_probed: false,
+            bridges: Vec::new(),
+            hint,
+            seen: Timestamp::ORIGIN,
+            lasted: Duration::ZERO,
+            is_over: false,
+        }
+    }
+
+    fn advice(subject: Subject, hint: Option<Hint>, drops: Option<u64>) -> String {
+        let findings = vec![finding(Kind::Lossy, subject, hint)];
+        let seen = FindingSnapshot { as_of: Timestamp::ORIGIN, findings, history: Vec::new() };
+        FindingsView::new(&seen, false, drops).findings.remove(0).advice
+    }
+
+    #[test]
+    fn a_group_that_is_back_says_so_sooner_than_a_loss_that_pauses() {
+        for (kind, after_s) in [(Kind::Lost, 10), (Kind::Lossy, 40)] {
+            let it = finding(kind, Subject::Network, None);
+            let what =
+                |s| FindingView::new(&it, it.seen.saturating_add(Duration::from_secs(s))).what;
+            assert!(!what(after_s - 1).contains("last seen"));
+            assert!(what(after_s).ends_with(&format!("; last seen {after_s} s ago")));
+        }
+    }
+
+    #[test]
+    fn advice_blames_hardware_only_if_nothing_else_is_known() {
+        let name = |text: &str| text.parse::<Name>().unwrap();
+        let host = || Subject::Host(Who { name: name("db7"), id: NodeId::from_bits(7) });
+        assert!(advice(host(), Some(Hint::IsOwn), Some(0)).contains("cable"));
+        assert!(advice(host(), None, Some(9)).contains("cable"));
+        assert!(!advice(host(), Some(Hint::IsOwn), Some(9)).contains("cable"));
+        assert!(!advice(host(), Some(Hint::SharesAddress(name("db8"))), None).contains("cable"));
+        let group = |key| advice(Subject::Label(name(key), "a".to_owned()), None, None);
+        assert!(group("rack").contains("switch") && !group("role").contains("switch"));
+    }
 }
