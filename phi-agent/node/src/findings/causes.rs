@@ -10,7 +10,7 @@ use super::explain::{Cause, explain};
 use super::finding::{Finding, Hint, Kind, Subject, Who, is_place};
 use super::flaps::{Flaps, WINDOW};
 use super::map::{Map, Scope};
-use super::signs::quiet_time;
+use super::signs::{GAPS, quiet_time};
 use crate::ident::NodeId;
 use crate::proto::{Member, Node};
 use crate::wire::complaint::CURRENT;
@@ -151,11 +151,11 @@ fn found(
     it.links = ends.iter().map(|ends| ends.map(|it| it.id)).collect();
     it.is_settled = cause.is_settled;
     if kind == Kind::Lossy {
-        // Each link shows loss by itself, so several links show it at least twice as often. That
-        // holds only for all of them together, so the time counts from their latest signs.
-        let links = u32::try_from(cause.bad.len()).ok()?.clamp(1, 2);
-        let lead = cause.sign.ages.seen.saturating_sub(cause.last_seen);
-        it.unlikely = cause.sign.ripe / links + lead;
+        // Each link shows loss by itself, so of several, each need only miss a few gaps. That holds
+        // only for all of them together, so the time counts from their latest signs.
+        let Sign { ripe, ages, .. } = cause.sign;
+        let quiet = if cause.bad.len() > 1 { ripe / GAPS * PAUSES } else { ripe };
+        it.unlikely = quiet + ages.seen.saturating_sub(cause.last_seen);
     }
     Some(it)
 }

@@ -22,7 +22,7 @@ const QUIET_MAX: Duration = Duration::from_secs(900);
 /// The most age that a sign has when this agent first hears of it.
 const CREDIT_MAX: Duration = Duration::from_secs(4);
 /// A lossy link has complained, with near certainty, by the time of so many gaps.
-const GAPS: u32 = 12;
+pub(super) const GAPS: u32 = 12;
 /// All neighbours notice other faults within a few intervals, but may wait 10 s to complain.
 const PROMPT: Duration = Duration::from_secs(16);
 

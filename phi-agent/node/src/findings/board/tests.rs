@@ -113,11 +113,12 @@ fn a_fault_that_has_returned_must_stay_away_for_longer() {
 }
 
 #[test]
-fn light_loss_ends_after_about_six_missing_gaps() {
+fn light_loss_ends_after_about_five_missing_gaps() {
     let mut it = Watched::new(5, 5, &[]);
     assert_eq!(it.lose(&FROM_3, 60, 12), ["+lossy n3"]);
+    // The pause is five gaps at the estimated rate, which is a little below the true one.
     assert_eq!(it.run(5 * 60), [""; 0]);
-    assert_eq!(it.run(3 * 60), ["-lossy n3"]);
+    assert_eq!(it.run(90), ["-lossy n3"]);
 }
 
 #[test]
