@@ -139,7 +139,7 @@ impl Roster {
         let (identity, (addr, content)) = (&node.config().identity, own);
         let (id, name, labels) = (identity.id, identity.name.clone(), identity.labels.clone());
         let (values, services) = published(content);
-        // The node may have to skip some starts, but for its user it stays the same member.
+        // The node may have to skip some starts, but the application sees one and the same member.
         let details = Details { id, start: 0, is_self: true, name, addr, labels, values, services };
         let new = Member(Arc::new(details));
         match self.own.replace(new.clone()) {

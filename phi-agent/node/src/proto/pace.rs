@@ -251,6 +251,9 @@ pub(crate) const LEAVE_RELAY: Permille = Permille(500);
 /// Between two good-byes.
 pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 
+/// The longest round trip that counts in a roll call.
+pub(crate) const ROLL_CALL_ANSWER: Permille = Permille(3_000);
+
 /// How long a node must see a majority until its table has all members.
 pub(crate) const SETTLED: Permille = Permille(10_000);
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use phi_core::{Phi, Timestamp};
 
 use super::failure;
-use super::reading::services_of;
+use super::reading::{changes_at, services_of};
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Node, is_check_blocked};
@@ -102,8 +102,8 @@ pub(crate) struct Board {
     pub(crate) log: EventLog<ServiceEvent>,
     /// Whether the host of an absent member has failed, and since when that is known.
     hosts: BTreeMap<NodeId, (bool, Timestamp)>,
-    /// When the next maintenance of a service of an absent member ends.
-    maintenance: BTreeMap<NodeId, Timestamp>,
+    /// When time alone next changes the services of a member.
+    due: BTreeMap<NodeId, Timestamp>,
 }
 
 impl Board {
@@ -113,12 +113,12 @@ impl Board {
 
     /// Returns when time alone changes the services of a member.
     pub(super) fn due_at(&self) -> Timestamp {
-        self.maintenance.values().copied().min().unwrap_or(Timestamp::MAX)
+        self.due.values().copied().min().unwrap_or(Timestamp::MAX)
     }
 
     /// Returns the members for which that time has come.
     pub(super) fn due(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
-        self.maintenance.iter().filter(move |(_, ends)| now >= **ends).map(|(id, _)| *id)
+        self.due.iter().filter(move |(_, at)| now >= **at).map(|(id, _)| *id)
     }
 
     /// Returns the members about whose services or hosts it says something.
@@ -139,6 +139,8 @@ impl Board {
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
         self.update_host(id, node, now);
+        self.due.remove(&id);
+        self.due.extend(changes_at(id, node, now).map(|at| (id, at)));
         let before = self.listing.0.remove(&id).unwrap_or_default();
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
         for new in &mut after {
@@ -165,7 +167,6 @@ impl Board {
     /// Notes what only matters while the agent of `id` is absent.
     fn update_host(&mut self, id: NodeId, node: &Node, now: Timestamp) {
         let known = self.hosts.remove(&id);
-        self.maintenance.remove(&id);
         let Some((member, records)) = node.member(id).zip(node.records()) else { return };
         if !matches!(member.state.liveness, Liveness::Away | Liveness::Down) {
             return;
@@ -173,9 +174,6 @@ impl Board {
         if let Some(failed) = failure::of_host(member, records) {
             self.hosts.insert(id, known.filter(|it| it.0 == failed).unwrap_or((failed, now)));
         }
-        let Some(record) = records.get(id) else { return };
-        let ends = record.body.content.services.iter().filter_map(|it| record.maintenance_ends(it));
-        self.maintenance.extend(ends.filter(|at| *at > now).min().map(|at| (id, at)));
     }
 
     fn emit(

@@ -1,5 +1,7 @@
 //! What the record of a member says about its services now, given the state of that member.
 
+use std::time::Duration;
+
 use phi_core::Timestamp;
 
 use super::failure::{self, Evidence};
@@ -10,6 +12,9 @@ use crate::wire::service::ServiceReason::{
     self, AgentAbsent, AgentLeft, CutOff, Ended, HostUnreachable, Maintenance, Outdated,
     PortClosed, Suspect,
 };
+
+/// How long an agent needs to learn what it has missed in a stall, or without a majority.
+pub(super) const CATCH_UP: Duration = Duration::from_secs(1);
 
 /// Returns the services of the member `id`, sorted by name, as `node` must see them.
 pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Service> {
@@ -29,7 +34,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     });
     let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
     let results = absent.map(|member| CheckResults::of(member, records));
-    let has_majority = node.majority().is_held();
+    let is_current = node.majority().is_held() && (member.is_none() || now >= caught_up_at(node));
     let read = |last: &Service| {
         // If its agent is absent when a maintenance ends, what lay beneath that counts again.
         let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);
@@ -49,7 +54,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
             (Some(AgentLeft), None) if last.reason == Ended => (Ended, Evidence::Nothing),
             (Some(doubt), None) => (doubt, Evidence::Nothing),
         };
-        let evidence = if has_majority { evidence } else { Evidence::Nothing };
+        let evidence = if is_current { evidence } else { Evidence::Nothing };
         let mut service =
             Service { reason, failed: failure::of_service(reason, evidence), ..last.clone() };
         if doubt.is_some() {
@@ -58,6 +63,23 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         service
     };
     written.iter().map(read).collect()
+}
+
+/// Returns when time alone next changes what [`services_of`] says.
+pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Timestamp> {
+    let record = node.records()?.get(id)?;
+    let is_absent = matches!(node.member(id)?.state.liveness, Liveness::Away | Liveness::Down);
+    let times = record.body.content.services.iter().flat_map(|service| {
+        [record.maintenance_ends(service).filter(|_| is_absent), Some(caught_up_at(node))]
+    });
+    times.flatten().filter(|at| *at > now).min()
+}
+
+/// Returns from when the records of other members are evidence. A node that has just gained the
+/// majority may still hold old ones, and equal digests do not rule that out: its neighbour may have
+/// been in the same minority.
+fn caught_up_at(node: &Node) -> Timestamp {
+    node.majority_since().map_or(Timestamp::ORIGIN, |since| since.saturating_add(CATCH_UP))
 }
 
 /// Returns the reason of a service whose agent is away or down.

@@ -7,15 +7,14 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::board::{Board, ServiceObservation};
+use super::reading::CATCH_UP;
 use crate::ident::{Name, ParseNameError};
 use crate::proto::{Liveness, Member, Node, Reading};
 use crate::wire::service::ServiceReason;
 use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
 
-/// An agent that is so late has stalled, …
+/// An agent that is so late has stalled.
 const STALL: Duration = Duration::from_secs(1);
-/// … and needs this time to learn what it missed.
-const CATCH_UP: Duration = Duration::from_secs(1);
 /// The intervals in which a minority notices all members that it has lost, or finds them again.
 const PARTITION: u32 = 5;
 
@@ -130,9 +129,11 @@ impl Trust {
     }
 
     /// Returns whether a host was lost before this view could be trusted. When a partition heals,
-    /// the majority is back before the last members are.
+    /// the majority is back before the last members are. An old loss may show only while this agent
+    /// catches up, or just after that.
     fn may_be_stale(self, found: Verdict, node: &Node, now: Timestamp) -> bool {
-        found.is_lost_host() && found.since <= self.since && now < settled(self.since, node)
+        let is_old = found.since <= self.since.saturating_add(2 * CATCH_UP);
+        found.is_lost_host() && is_old && now < settled(self.since, node)
     }
 }
 
@@ -346,6 +347,7 @@ mod tests {
             let ground = Ground::Member(Liveness::Down);
             trust.may_be_stale(Verdict::new(Down, ground, at(since)), &node(), at(now))
         };
-        assert_eq!([(20, 60), (20, 65), (61, 61)].map(is_stale), [true, false, false]);
+        let cases = [(20, 60), (20, 65), (61, 61), (63, 63)];
+        assert_eq!(cases.map(is_stale), [true, false, true, false]);
     }
 }

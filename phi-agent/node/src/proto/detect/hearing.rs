@@ -37,7 +37,6 @@ pub(crate) fn hear(
     if net.cx.health.standing().0 == Standing::CutOff {
         net.stand(Standing::Connected);
     }
-    majority::on_heard(id, members, &net.cx);
     let known = members.get(id).ok_or(DropReason::Unknown)?.state.incarnation;
     if incarnation < known {
         claims::on_old_message(id, incarnation, members, net);
@@ -107,9 +106,10 @@ pub(crate) fn on_heartbeat(
         if recorded.is_ok()
             && let Some(echo) = heartbeat.echo
         {
-            let is_news = watch.record_answer(net.cx.time_of(echo.sent), echo.held.get(), arrived);
-            if is_news {
+            let sent = net.cx.time_of(echo.sent);
+            if watch.record_answer(sent, echo.held.get(), arrived) {
                 is_heard(members, net);
+                majority::on_answer(id, sent, members, &net.cx);
             }
         }
         // Recordings keep late heartbeats as well, but each only once.
@@ -176,6 +176,7 @@ pub(crate) fn on_ack(
         watch.record_answer(sent, Duration::ZERO, arrived);
     }
     is_heard(members, net);
+    majority::on_answer(id, sent, members, &net.cx);
     // Its answer shows both: it is alive, and it heard the probe.
     let ages = [arrived, sent].map(|mark| Span::of(net.cx.since(mark)));
     let askers = relays.take(id);

@@ -34,7 +34,7 @@ pub(crate) struct Census {
 }
 
 /// A node that is not connected accuses no member, so its table still shows them all as up. When it
-/// is connected again, it counts only those that it hears, until they are a majority or the table
+/// is connected again, it counts only those that answer it, until they are a majority or the table
 /// is up to date.
 #[derive(Debug, Default)]
 pub(super) struct RollCall {
@@ -132,6 +132,11 @@ impl Census {
     pub(crate) fn is_news(&mut self, seen: (Standing, usize, usize)) -> bool {
         let before = self.seen.replace(seen);
         self.held.is_some() && before.is_some_and(|before| before != seen)
+    }
+
+    /// Returns since when this node sees a majority, if it did when it counted last.
+    pub(crate) fn held_since(&self) -> Option<Timestamp> {
+        self.held.and_then(|(held, since)| held.then_some(since))
     }
 
     /// Records whether this node sees a majority. Returns whether that has changed. After the time

@@ -394,10 +394,15 @@ fn kept_for(member: &Member, cx: &Context) -> Duration {
     if member.state.liveness != Liveness::Down {
         return wanted;
     }
-    // The verdicts after a partition come one by one. A minority that forgot each member at once
-    // would keep its majority throughout.
-    let patience = config.detection.patience(member.interval);
-    wanted.max(patience.saturating_add(pace::SETTLED.of(cx.me.interval())))
+    // A minority that forgot each member at once would keep its majority throughout.
+    wanted.max(settles_in(member, cx))
+}
+
+/// Returns how long after the verdict about `member` the other verdicts of a partition are in. They
+/// come one by one, and until then a minority still sees a majority.
+pub(super) fn settles_in(member: &Member, cx: &Context) -> Duration {
+    let patience = cx.me.config().detection.patience(member.interval);
+    patience.saturating_add(pace::SETTLED.of(cx.me.interval()))
 }
 
 fn cancel_timers(id: NodeId, cx: &mut Context) {

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::commit::Membership;
+use super::commit::{Membership, settles_in};
 use super::{claims, majority};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::{Context, Timer};
@@ -59,11 +59,7 @@ pub(crate) fn check(
 pub(crate) fn predecessor(members: &Membership, cx: &Context) -> Option<NodeId> {
     let own = Some(&cx.me.config().identity).filter(|own| own.labels.is_ephemeral())?;
     let has_ended = |it: &Member| it.known_cause().is_some_and(|it| it.reason == Reason::Refused);
-    // The verdicts after a partition come one by one. Until then, a minority sees a majority.
-    let is_settled = |it: &Member| {
-        let patience = cx.me.config().detection.patience(it.interval);
-        cx.since(it.since) >= patience.saturating_add(pace::SETTLED.of(cx.me.interval()))
-    };
+    let is_settled = |it: &Member| cx.since(it.since) >= settles_in(it, cx);
     let mut dead = members.named(&own.name).filter(|it| is_down(it) && it.labels.is_ephemeral());
     let found = dead.find(|it| has_ended(it) || is_settled(it) && holds_without_heirs(members, cx));
     found.map(|it| it.id)

@@ -1,5 +1,7 @@
 //! Does this node see a majority of the members? People ask before they promote a replica.
 
+use phi_core::Timestamp;
+
 use super::census::RollCall;
 use super::commit::Membership;
 use crate::ident::NodeId;
@@ -8,16 +10,16 @@ use crate::proto::io::{Change, Majority, Standing};
 use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::Liveness;
-use crate::proto::table::Member;
 
 /// The members that a roll call probes in one beat. It probes for ten beats, so it stays well
 /// below the 1,024 addresses of Linux's neighbour table.
 const CALLS: usize = 64;
 
-/// Records that a datagram of `id` has come.
-pub(crate) fn on_heard(id: NodeId, members: &mut Membership, cx: &Context) {
+/// Records that `id` has answered what this node sent at `sent`. Any other datagram could be from
+/// before the cut, and so could a late answer.
+pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
     if let Some(call) = &mut members.roll_call
-        && cx.health.is_connected_since(cx.now)
+        && cx.since(sent) <= pace::ROLL_CALL_ANSWER.of(cx.me.interval())
     {
         call.heard.insert(id);
     }
@@ -38,9 +40,7 @@ fn call_roll(members: &mut Membership, net: &mut Transport) {
     }
     let settled = pace::SETTLED.of(net.cx.me.interval());
     if net.cx.since(since) < settled && !net.is_far_behind() {
-        // Neighbours send heartbeats anyway.
-        let is_wanted = |it: &Member| !it.is_observed() && !call.heard.contains(&it.id);
-        for id in members.draw(CALLS, &mut net.cx.rng, is_wanted) {
+        for id in members.draw(CALLS, &mut net.cx.rng, |it| !call.heard.contains(&it.id)) {
             messages::send_probe(id, members, net);
         }
     }

@@ -252,6 +252,11 @@ impl Node {
         majority::count(&self.members, &self.net.cx)
     }
 
+    /// Returns since when this node holds the majority.
+    pub(crate) fn majority_since(&self) -> Option<Timestamp> {
+        self.members.census().held_since()
+    }
+
     /// Returns the members from before its start that this node has not met since.
     pub fn not_met(&self) -> impl Iterator<Item = &Presence> {
         self.members.census().missing()

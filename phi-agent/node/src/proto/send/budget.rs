@@ -124,13 +124,13 @@ impl Budget {
     /// Returns whether a request of another node is served, and counts it. All
     /// newcomers ask the same few members, whose heartbeats must not queue behind them.
     pub(crate) fn take_request(&mut self, now: Timestamp) -> bool {
-        let waited = self.lag(now);
-        if waited < BEHIND {
+        if !self.is_behind(now) {
             return true;
         }
+        let waited = self.lag(now);
         let may = self.behind_until < now.saturating_add(waited);
         if may {
-            let served = if waited < FAR_BEHIND { SERVED_BEHIND } else { SERVED_FAR_BEHIND };
+            let served = if self.is_far_behind(now) { SERVED_FAR_BEHIND } else { SERVED_BEHIND };
             self.behind_until = self.behind_until.max(now).saturating_add(waited / served);
         }
         may

@@ -178,6 +178,11 @@ impl Watch {
             self.detector.rescale(self.interval.get(), heartbeat.interval.get());
             self.interval = heartbeat.interval;
         }
+        // A stall that has grown is newer than the last answer. The next one may be lost in a full
+        // socket, so it counts as late until it comes.
+        if heartbeat.stall.get() > self.stall {
+            self.answer_age = self.answer_age.max(heartbeat.stall.get());
+        }
         self.stall = heartbeat.stall.get();
         // It goes back with the next heartbeat to the member.
         let Heartbeat { sent, number, .. } = *heartbeat;

@@ -127,8 +127,9 @@ fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ident::Incarnation;
     use crate::proto::config::Detection;
-    use crate::wire::Interval;
+    use crate::wire::{Heartbeat, Interval, Rumors, SentAt, Span};
 
     const SECOND: Duration = Duration::from_secs(1);
 
@@ -209,6 +210,30 @@ mod tests {
         };
         assert_eq!([gained(5_000, 5_000), gained(70_000, 70_000)], [15, 60]);
         assert_eq!([gained(900, 5_000), gained(5_000, 1_000)], [0, 0]);
+    }
+
+    /// Goal: a member that falls behind after a prompt answer is not deaf, although its full socket
+    /// drops all further probes.
+    #[test]
+    fn a_growing_stall_is_a_backlog_until_an_answer_is_prompt() {
+        let mut watch = watch();
+        watch.record_answer(at(10_000), Duration::ZERO, at(10_100));
+        let heartbeat = Heartbeat {
+            incarnation: Incarnation::default(),
+            number: 1,
+            sent: SentAt(Span::default()),
+            interval: watch.interval,
+            echo: None,
+            accused: None,
+            stall: Span::of(4 * SECOND),
+            hello: false,
+            table: 0,
+            rumors: Rumors::default(),
+        };
+        watch.record(&heartbeat, at(15_000), true).expect("new");
+        assert_eq!(watch.backlog(), 4 * SECOND);
+        watch.record_answer(at(16_000), Duration::ZERO, at(16_100));
+        assert_eq!(watch.backlog(), Duration::ZERO);
     }
 
     /// Goal: a member that another observer accuses is doubted at once.

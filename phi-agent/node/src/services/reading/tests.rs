@@ -1,7 +1,6 @@
 //! What the other members conclude when the agent of host 1 is gone.
 
 use std::num::NonZeroU16;
-use std::time::Duration;
 
 use super::ServiceReason::*;
 use super::*;
@@ -188,4 +187,19 @@ fn a_check_that_a_firewall_blocks_proves_nothing() {
         net.run(20_000);
         net.assert_verdict(AgentAbsent, false);
     }
+}
+
+#[test]
+fn a_member_that_regains_the_majority_catches_up_before_it_says_failed() {
+    let mut net = Net::with_service(5, |it| (it.reason, it.failed) = (CheckFailed, Some(true)));
+    net.cuts.extend((1..5).flat_map(|other| [(5, other), (other, 5)]));
+    net.run(10_000);
+    net.cuts.clear();
+    while !net.nodes[&5].majority().is_held() {
+        net.run(10);
+    }
+    let node = &net.nodes[&5];
+    let caught_up = changes_at(id(1), node, net.now).expect("it catches up");
+    let failed = |now| services_of(id(1), node, now)[0].failed;
+    assert_eq!([net.now, caught_up].map(failed), [None, Some(true)]);
 }

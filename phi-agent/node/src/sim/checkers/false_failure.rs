@@ -130,17 +130,19 @@ mod tests {
     use super::*;
     use crate::sim::checkers::settled::Stage;
 
+    const FAILED: Answer = Answer {
+        observer: 1,
+        has_majority: true,
+        host: 0,
+        number: 0,
+        failed: true,
+        host_failed: false,
+    };
+
     #[test]
     fn a_failure_of_a_working_service_is_found() {
         let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-        let answer = Answer {
-            observer: 1,
-            has_majority: true,
-            host: 0,
-            number: 0,
-            failed: true,
-            host_failed: false,
-        };
+        let answer = FAILED;
         stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
         stage
             .wait(9)
@@ -158,14 +160,7 @@ mod tests {
     #[test]
     fn an_extension_that_others_cannot_know_yet_binds_them_only_to_the_first_end() {
         let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-        let answer = Answer {
-            observer: 1,
-            has_majority: true,
-            host: 0,
-            number: 0,
-            failed: true,
-            host_failed: false,
-        };
+        let answer = FAILED;
         let until = |seconds: u64| {
             let plan = Plan::Maintenance(Timestamp::from_nanos(seconds * 1_000_000_000));
             Observation::Program(ProgramFact { plan, ..ProgramFact::default() })

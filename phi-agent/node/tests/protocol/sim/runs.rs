@@ -200,3 +200,16 @@ fn expiry_gives_no_minority_a_majority() {
         }
     }
 }
+
+/// Method: the network holds datagrams back for up to a minute, and then member 0 is cut off. They
+/// still arrive, but must not give it the majority back.
+#[test]
+fn datagrams_from_before_a_cut_give_no_majority() {
+    let text = "title = 'x'\nnodes = 3\nduration = '50s'\nfault = [
+        { at = '5s', for = '10s', fault = 'heavy-tail', median = '200ms', alpha = 0.5 },
+        { at = '15s', fault = 'partition', nodes = [0] }]";
+    let scenario = Scenario::parse("x", text).expect("legal");
+    for seed in 0..20 {
+        assert_eq!(run(&scenario, seed).findings, [], "seed {seed}");
+    }
+}

@@ -23,14 +23,14 @@ macro_rules! cases {
 
 // The number after a row is that of its seeds. Rare failures need many.
 cases! {
-    majority: meets_goals("calm-loss-30", 1),
+    majority: protects_from_loss("calm-loss-30", 1, ONE_ACCUSER),
     refutation: meets_goals("pause-5s", 3),
     isolation: meets_goals("deaf-32", 3),
     declared_stalls: meets_goals("slow-one-32", 20),
     vouches: meets_goals("one-way-32", 3),
     refusals: meets_goals("kill-32", 3),
     suspects_abstain: meets_goals("partition-32", 5),
-    sole_elector_waits: protects_a_pair(60),
+    sole_elector_waits: protects_from_loss("pair-loss-40", 60, PAIR_PAUSES),
     random_helpers: meets_goals("one-way-32", 10),
     indirect_probes: meets_goals("one-way-32", 3),
     riding: meets_goals("host-death-32-loss-40", 60),
@@ -50,6 +50,17 @@ cases! {
 
 /// The seeds of each scenario below.
 const SEEDS: u64 = 12;
+
+/// Member 0 hears only member 2, which does not hear member 1 either. So no helper can vouch for
+/// member 1, although most of its observers hear it.
+const ONE_ACCUSER: &str = "
+    title = 'one accuser'
+    nodes = 5
+    duration = '30s'
+    fault = [
+        { at = '15s', for = '5s', fault = 'cut', from = [1, 3, 4], to = [0] },
+        { at = '15s', for = '5s', fault = 'cut', from = [1], to = [2] },
+    ]";
 
 /// A load that has stalled both observers reaches member 1. It is the first stall there, so the
 /// member has declared none.
@@ -131,10 +142,10 @@ fn prevents(safeguard: &str, text: &str, goes_wrong: impl Fn(&Scenario, u64) -> 
     assert!(3 * without.len() as u64 >= SEEDS, "without {safeguard}, only {without:?} go wrong");
 }
 
-/// Loss needs the safeguard too, but so rarely that these seeds need not show it.
-fn protects_a_pair(safeguard: &str, seeds: u64) {
-    assert!(is_met(&row("pair-loss-40"), seeds), "pair-loss-40 misses a goal with all safeguards");
-    spares_member_1(safeguard, PAIR_PAUSES);
+/// Loss needs the safeguard too, but so rarely that these seeds of the row need not show it.
+fn protects_from_loss(safeguard: &str, name: &str, seeds: u64, text: &str) {
+    assert!(is_met(&row(name), seeds), "{name} misses a goal with all safeguards");
+    spares_member_1(safeguard, text);
 }
 
 fn spares_member_1(safeguard: &str, text: &str) {
