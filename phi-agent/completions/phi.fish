@@ -125,7 +125,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l label -d 'Label that all
 complete -c phi -n "__fish_phi_using_subcommand run" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name encrypts [default: /etc/phi/keys.d]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l state-dir -d 'Directory for the identity of this agent [default: /var/lib/phi for root, else ~/.local/state/phi]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l socket -d 'Socket for local commands such as `members` [default: /run/phi/phi.sock for root, else in the user\'s runtime directory]' -r -F
-complete -c phi -n "__fish_phi_using_subcommand run" -l socket-group -d 'Group of users that may ask the agent, next to its own group' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l socket-group -d 'Group of users that may ask the agent, instead of its own group' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l metrics -d 'Address of metrics for Prometheus, such as 0.0.0.0:16181 [default: only on the socket]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l profile -d 'Kind of network: local, lan or wan [default: lan]' -r -f -a "local\t'One host or rack'
 lan\t'One site'
@@ -170,7 +170,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l label -d 'Label
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l keys -d 'Folder with the keys of the cluster: all are accepted, and the last by name encrypts [default: /etc/phi/keys.d]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l state-dir -d 'Directory for the identity of this agent [default: /var/lib/phi for root, else ~/.local/state/phi]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket -d 'Socket for local commands such as `members` [default: /run/phi/phi.sock for root, else in the user\'s runtime directory]' -r -F
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket-group -d 'Group of users that may ask the agent, next to its own group' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket-group -d 'Group of users that may ask the agent, instead of its own group' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l metrics -d 'Address of metrics for Prometheus, such as 0.0.0.0:16181 [default: only on the socket]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l profile -d 'Kind of network: local, lan or wan [default: lan]' -r -f -a "local\t'One host or rack'
 lan\t'One site'

@@ -97,7 +97,7 @@ layer! {
         #[arg(long, value_name = "PATH")]
         pub socket: Option<PathBuf>,
 
-        /// Group of users that may ask the agent, next to its own group
+        /// Group of users that may ask the agent, instead of its own group
         #[arg(long, value_name = "GROUP")]
         pub socket_group: Option<String>,
 

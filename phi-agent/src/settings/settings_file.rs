@@ -98,6 +98,12 @@ pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
     if let Some((name, place)) = first_unknown.map(place) {
         return Err(illegal(place, unknown(&name)));
     }
+    let services = table.get("services").and_then(|it| it.get_ref().as_table()).into_iter();
+    let services = services.flat_map(DeTable::values).filter_map(|it| it.get_ref().as_table());
+    if let Some((name, place)) = services.flat_map(offsets).find(|it| is_known(it.0)).map(place) {
+        let advice = "move it above the first [services.NAME]";
+        return Err(illegal(place, format!("`{name}` is a setting of the agent; {advice}")));
+    }
     let is_section = |start: usize| text.as_bytes().get(start) == Some(&b'[');
     let labels = table.get("labels").filter(|labels| is_section(labels.span().start));
     let labels = labels.and_then(|labels| labels.get_ref().as_table()).into_iter();
@@ -228,6 +234,7 @@ mod tests {
             ("seeds = 'a, b'", "`seeds = [\"a\", \"b\"]`"),
             ("observers = '4'", "`observers = 4`"),
             ("[labels]\nobservers = 4", "follows [labels]"),
+            ("[services.web]\nport = 80\nobservers = 4", "move it above the first [services."),
         ] {
             assert!(error_of(text).contains(hint), "{}", error_of(text));
         }
