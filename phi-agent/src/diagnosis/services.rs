@@ -68,6 +68,11 @@ pub(crate) fn advice(it: &ServiceView) -> String {
         (ServiceReason::Detached, _) => "start it with `phi beat --forking`".to_owned(),
         (ServiceReason::Unreported, _) => format!("restart its `phi beat` on {member}"),
         (_, true) => format!("see `phi status {host}`"),
+        // Other hosts cannot tell whether the agent or `phi beat` runs the check.
+        (ServiceReason::CheckFailed | ServiceReason::CheckTimeout, false) => format!(
+            "restart it on {member}; if it is gone for good, remove it from the settings there, \
+             or run: phi beat {name} --forget"
+        ),
         (_, false) => format!(
             "restart it on {member}; if it is gone for good, run there: phi beat {name} --forget"
         ),
