@@ -48,9 +48,12 @@ impl Rings {
 
     pub(crate) fn insert(&mut self, id: NodeId) {
         for (number, ring) in (0..).zip(&mut self.rings) {
-            let place = (hash(number, id), id);
+            let mut place = (hash(number, id), id);
             if let Err(index) = ring.binary_search(&place) {
-                ring.insert(index, place);
+                // This is `Vec::insert` without `memmove`. That of musl, which the package uses,
+                // copies backwards byte by byte.
+                ring.iter_mut().skip(index).for_each(|next| std::mem::swap(next, &mut place));
+                ring.push(place);
             }
         }
     }
