@@ -1,5 +1,6 @@
 //! `phi-lab tradeoff`: measures and draws the time to find a dead host against traffic.
 
+mod answer;
 mod picture;
 mod points;
 
@@ -124,7 +125,7 @@ mod tests {
         assert!(with_table("a\n<!-- traffic -->\nb\n", "new\n").is_err());
     }
 
-    /// Goal: the repository shows its stored points, each with its label. If not, run
+    /// Goal: the repository shows its stored points, and names each agent. If not, run
     /// `.ci/full tradeoff --redraw`.
     #[test]
     fn the_picture_and_the_page_show_the_stored_points() {
@@ -135,7 +136,9 @@ mod tests {
             (read("benches/docs/traffic.svg"), read("phi-agent/docs/design/results.md"));
         assert!(picture::draw(&points).expect("points") == svg, "the picture is out of date");
         assert!(page.contains(&points::table(&points)), "the table is out of date");
-        let drawn = points.iter().filter(|point| point.seconds().is_finite());
-        assert_eq!(svg.matches(")</text>").count(), drawn.count() + 1, "the legend has one more");
+        for point in points.iter().filter(|point| point.seconds().is_finite()) {
+            let name = crate::table::word(&point.agent);
+            assert!(svg.contains(&format!(">{name}</text>")), "{name} has found no place");
+        }
     }
 }

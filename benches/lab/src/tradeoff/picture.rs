@@ -14,8 +14,9 @@ use anyhow::{Result, ensure};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment};
 
-use self::chart::{Chart, Frame, Shape, Tick, Word};
-use self::scale::{plain, steps};
+use self::chart::{Chart, Frame, Mark, Shape, Tick, Word};
+use self::scale::{Scale, plain, steps};
+use super::answer::Answer;
 use super::points::{NODES, Point};
 use crate::results::AgentName;
 use crate::table::word;
@@ -23,16 +24,36 @@ use crate::table::word;
 const TEMPLATE: &str = include_str!("../../../src/report/templates/chart.svg");
 const COLOURS: &str = concat!(
     include_str!("../../../src/report/templates/colours.css"),
-    ".chart .dot{stroke:currentColor;stroke-width:4}"
+    include_str!("picture.css"),
 );
 
-/// The size of the picture, and the height of a line of the legend (pixels).
+/// The size of the picture (pixels).
 const WIDTH: f64 = 860.0;
 const HEIGHT: f64 = 600.0;
-const LINE: f64 = 18.0;
 
-/// How far a label should stay from other points (pixels).
-const CLEAR: f64 = 14.0;
+/// The baselines of the title and of the line below it, and the top of the plot (pixels).
+const TITLE_Y: f64 = 46.0;
+const SUBTITLE_Y: f64 = 67.0;
+const PLOT_TOP: f64 = 82.0;
+
+/// The width of the legend, the height of its lines, and the room for its marks (pixels).
+const LEGEND_WIDTH: f64 = 270.0;
+const LEGEND_LINE: f64 = 32.0;
+const LEGEND_INDENT: f64 = 16.0;
+
+/// A disc behind a point, for an order of magnitude of false downs. Trials show no more than that.
+struct Disc {
+    false_downs_min: u64,
+    /// The class in `picture.css`, which sets the size.
+    class: &'static str,
+    legend: &'static str,
+}
+
+const DISCS: [Disc; 3] = [
+    Disc { false_downs_min: 1, class: "disc few", legend: "1 to 9" },
+    Disc { false_downs_min: 10, class: "disc some", legend: "10 to 99" },
+    Disc { false_downs_min: 100, class: "disc many", legend: "100 or more" },
+];
 
 /// Returns the picture as SVG.
 pub(super) fn draw(points: &[Point]) -> Result<String> {
@@ -54,33 +75,19 @@ fn chart(points: &[Point]) -> Result<Chart> {
         x_label: "bytes that an agent sends per second",
         y_label: "seconds until all know of a dead host",
     };
-    let label = format!("Time to find a dead host against traffic, with {NODES} agents");
-    let source = format!("{NODES} real agents on one machine");
-    let mut frame = Frame::new("traffic", label, source, &shape);
+    let answer = Answer::new(&points);
+    let source = format!("{NODES} real agents on one machine; each dot is one setting");
+    let mut frame = Frame::new("traffic", answer.title(), source, &shape);
+    // The template has no room for a title, so the plot begins lower.
+    frame.chart.top = PLOT_TOP;
+    frame.y = Scale::new(&shape.y, frame.chart.bottom, PLOT_TOP);
     let tick = |value| Tick { at: frame.y.place(value), text: plain(value) };
     frame.chart.y_ticks = steps(&shape.y).into_iter().map(tick).collect();
-    for own in points.chunk_by(|one, next| one.agent == next.agent) {
-        let Some(&&Point { agent, .. }) = own.first() else { continue };
-        let mut line: Vec<_> = own.iter().map(|point| place(point)).collect();
-        line.sort_by(|one, other| one.0.total_cmp(&other.0));
-        frame.line(class(agent), &line, &word(&agent));
-    }
-    for point in &points {
-        let (bytes, seconds) = place(point);
-        let name = format!("{} {}", word(&point.agent), point.setting);
-        let tip = format!("{name}: {bytes:.0} B/s, {seconds:.1} s");
-        frame.mark(class(point.agent), place(point), tip);
-    }
-    let notes =
-        [format!("{NODES} agents"), "agent, setting (false downs in 2 min of 30 % loss)".into()];
-    let first = frame.chart.top + LINE;
-    let line = |(row, text): (u8, String)| {
-        let (x, y) = (frame.chart.right - 10.0, first + LINE * f64::from(row));
-        Word { class: "c0".to_owned(), x, y, text, anchor: "end" }
-    };
-    let legend: Vec<Word> = (0..).zip(notes).map(line).collect();
-    label_all(&mut frame, &points);
-    frame.chart.words.extend(legend);
+    add_lines(&mut frame, &points);
+    add_points(&mut frame, &points);
+    add_names(&mut frame, &points);
+    add_legend(&mut frame.chart);
+    add_title(&mut frame.chart, &answer);
     Ok(frame.chart)
 }
 
@@ -88,21 +95,76 @@ fn place(point: &Point) -> (f64, f64) {
     (point.bytes(), point.seconds())
 }
 
-/// Labels each point. Labels avoid lines, so the other points are crossed out with unseen ones.
-fn label_all(frame: &mut Frame, points: &[&Point]) {
-    let lines = frame.drawn.len();
-    for point in points {
-        for other in points.iter().filter(|other| *other != point) {
-            let (x, y) = (frame.x.place(other.bytes()), frame.y.place(other.seconds()));
-            let hatch = |down: f64| vec![(x - CLEAR, y + down), (x + CLEAR, y + down)];
-            frame.drawn.extend([-CLEAR / 2.0, 0.0, CLEAR / 2.0].map(hatch));
-        }
-        let text = format!("{} {} ({})", word(&point.agent), point.setting, point.false_downs);
-        // The second choice is half a line lower.
-        let lower = (point.bytes(), point.seconds() / 1.08);
-        names::add(frame, class(point.agent), &text, &[lower, place(point)]);
-        frame.drawn.truncate(lines);
+/// Returns the points of each agent.
+fn by_agent<'a>(points: &'a [&'a Point]) -> impl Iterator<Item = &'a [&'a Point]> {
+    points.chunk_by(|one, next| one.agent == next.agent)
+}
+
+fn add_lines(frame: &mut Frame, points: &[&Point]) {
+    for own in by_agent(points) {
+        let Some(first) = own.first() else { continue };
+        let mut own = own.to_vec();
+        own.sort_by(|one, other| one.bytes().total_cmp(&other.bytes()));
+        let line: Vec<_> = own.into_iter().map(place).collect();
+        frame.line(class(first.agent), &line, &word(&first.agent));
     }
+}
+
+/// Adds all discs before the dots, so that no disc covers a dot.
+fn add_points(frame: &mut Frame, points: &[&Point]) {
+    for point in points {
+        if let Some(disc) = DISCS.iter().rfind(|it| point.false_downs >= it.false_downs_min) {
+            frame.mark(disc.class, place(point), tip(point));
+        }
+    }
+    for point in points {
+        frame.mark(class(point.agent), place(point), tip(point));
+    }
+}
+
+fn tip(point: &Point) -> String {
+    let Point { setting, false_downs, .. } = point;
+    let agent = word(&point.agent);
+    let figures = format!("{:.0} B/s, {:.1} s", point.bytes(), point.seconds());
+    format!("{agent} {setting}: {figures}, {false_downs} false downs")
+}
+
+/// Names each agent once. A disc would cover the name, so points without one are preferred.
+fn add_names(frame: &mut Frame, points: &[&Point]) {
+    for own in by_agent(points) {
+        let Some(first) = own.first() else { continue };
+        let fewest = own.iter().map(|point| point.false_downs).min();
+        let calmest = own.iter().filter(|point| Some(point.false_downs) == fewest);
+        let places: Vec<_> = calmest.map(|point| place(point)).collect();
+        names::add(frame, class(first.agent), &word(&first.agent), &places);
+    }
+}
+
+/// Explains the discs in the upper right corner. Only a slow agent with much traffic is there.
+fn add_legend(chart: &mut Chart) {
+    let left = chart.right - LEGEND_WIDTH;
+    let mut y = chart.top + LEGEND_LINE / 2.0;
+    chart.words.push(text("note", left, y, "false downs in 2 minutes of 30 % loss"));
+    let discs = DISCS.iter().map(Some);
+    for disc in [None].into_iter().chain(discs) {
+        y += LEGEND_LINE;
+        let legend = disc.map_or("none", |disc| disc.legend);
+        let x = left + LEGEND_INDENT;
+        for class in disc.map(|disc| disc.class).into_iter().chain(["c0"]) {
+            // The middle of a line of text is above its baseline.
+            chart.marks.push(Mark { class: class.to_owned(), x, y: y - 4.0, tip: legend.into() });
+        }
+        chart.words.push(text("note", x + LEGEND_INDENT * 1.5, y, legend));
+    }
+}
+
+fn add_title(chart: &mut Chart, answer: &Answer<'_>) {
+    chart.words.push(text("title", chart.left, TITLE_Y, &answer.title()));
+    chart.words.push(text("note", chart.left, SUBTITLE_Y, &answer.traffic()));
+}
+
+fn text(class: &str, x: f64, y: f64, text: &str) -> Word {
+    Word { class: class.to_owned(), x, y, text: text.to_owned(), anchor: "start" }
 }
 
 /// Returns the class in `colours.css`. phi has the same colour in all pictures.
@@ -137,9 +199,23 @@ mod tests {
         let at = |ticks: &[Tick], text| ticks.iter().find(|it| it.text == text).expect(text).at;
         let expected = [("200", "2"), ("1000", "20")]
             .map(|(bytes, seconds)| (at(&chart.x_ticks, bytes), at(&chart.y_ticks, seconds)));
-        assert_eq!(chart.marks.iter().map(|mark| (mark.x, mark.y)).collect::<Vec<_>>(), expected);
-        let labels = chart.words.iter().map(|word| &word.text).filter(|it| it.ends_with("(7)"));
-        assert_eq!(labels.collect::<Vec<_>>(), ["phi lan (7)", "serf lan (7)"]);
+        let dots = chart.marks.iter().filter(|mark| ["c1", "c2"].contains(&mark.class.as_str()));
+        assert_eq!(dots.map(|mark| (mark.x, mark.y)).collect::<Vec<_>>(), expected);
         assert!(draw(&points[2..]).is_err());
+    }
+
+    #[test]
+    fn a_disc_shows_the_order_of_magnitude_of_the_false_downs() {
+        let discs = |false_downs| {
+            let mut point = point(AgentName::Serf, 100.0, &[1.0]);
+            point.false_downs = false_downs;
+            let marks = chart(&[point]).expect("a point").marks.into_iter();
+            let own = marks.filter(|mark| mark.tip.starts_with("serf"));
+            own.map(|mark| mark.class).filter(|it| it.starts_with("disc")).collect::<Vec<_>>()
+        };
+        assert!(discs(0).is_empty());
+        assert_eq!(discs(1), ["disc few"]);
+        assert_eq!(discs(99), ["disc some"]);
+        assert_eq!(discs(100), ["disc many"]);
     }
 }
