@@ -12,7 +12,7 @@ use super::{clock, interfaces};
 use crate::engine::Engine;
 use crate::ident::{Name, NodeId};
 use crate::proto::{Node, Reading};
-use crate::services::{Layer, Listing, ServiceEvent, ServiceObservation};
+use crate::services::{Listing, ServiceEvent, ServiceObservation};
 use crate::wire::Labels;
 
 #[doc(hidden)]
@@ -62,7 +62,7 @@ impl ServiceSnapshot {
             as_of,
             history: services.board.log.events().iter().cloned().collect(),
             damaged,
-            is_current: Layer::is_current(node),
+            is_current: services.is_current(node, as_of),
             has_been_current: services.has_been_current,
             listing: services.board.listing().clone(),
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::board::{Board, ServiceEvent};
+use super::freshness::Basis;
 use super::registry::Registry;
 use super::verdict::{self, Knowledge, Question, Verdict, Who};
 use crate::proto::{Node, Reading, Safeguard};
@@ -27,11 +28,12 @@ impl Layer {
 
     /// Returns whether the list of all services is current. The records of the others arrive a
     /// moment after the majority, so that alone would let an empty list pass.
-    pub(crate) fn is_current(node: &Node) -> bool {
+    pub(crate) fn is_current(&self, node: &Node, now: Timestamp) -> bool {
         // A node that is alone has nothing to wait for, not even its first look for neighbours.
-        let has_records =
-            node.members().next().is_none() || node.records().is_some_and(Reading::is_synced);
-        node.majority().is_held() && has_records
+        let is_alone = node.members().next().is_none();
+        let has_records = node.records().is_some_and(Reading::is_synced)
+            && self.registry.freshness.is_current(Basis::Records, now);
+        node.majority().is_held() && (is_alone || has_records)
     }
 
     /// Returns when time alone can next change the state of a service, here or on another host.
@@ -68,7 +70,7 @@ impl Layer {
         node: &mut Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
-        self.has_been_current = self.has_been_current || Self::is_current(node);
+        self.has_been_current = self.has_been_current || self.is_current(node, now);
         if node.records().is_some_and(Reading::is_cut_from_news) {
             self.registry.freshness.on_cut_from_news(now);
         }
@@ -101,5 +103,22 @@ impl Layer {
         for id in absent.map(|member| member.id).collect::<Vec<_>>() {
             node.ask_for_check(id, now);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::test_network::Net;
+
+    #[test]
+    fn the_list_is_current_again_a_second_after_a_cut_from_all_neighbours() {
+        let net = Net::new(3, |_| true);
+        let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
+        assert!(layer.is_current(&net.nodes[&1], net.now));
+        layer.registry.freshness.on_cut_from_news(net.now);
+        let after = |millis| net.now.saturating_add(Duration::from_millis(millis));
+        let is_current = [999, 1_000].map(|it| layer.is_current(&net.nodes[&1], after(it)));
+        assert_eq!(is_current, [false, true]);
     }
 }
