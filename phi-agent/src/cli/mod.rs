@@ -65,7 +65,7 @@ Examples:
   phi run --seed 10.0.0.1            Start another one
 
 Exit codes: 0 answered, 1 failed, 2 wrong usage, 3 this host is cut off, 4 something is wrong, such
-as a missing member (only `status`), 69 no agent, 75 cannot tell (only `wait`), 77 not permitted,
+as a missing member (only `status`), 69 no agent, 75 cannot tell, 77 not permitted,
 78 bad settings, 130 interrupted.";
 
 #[derive(Debug, Subcommand)]

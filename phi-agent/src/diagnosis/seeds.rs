@@ -17,8 +17,8 @@ pub(super) fn problems<'a>(
 ) -> impl Iterator<Item = Problem> {
     unexplained(view, own).filter_map(|seed| {
         let detail = seed.detail.as_ref()?;
-        let (why, advice) =
-            forgotten(seed, view, past).unwrap_or_else(|| (detail.clone(), advice(seed, view)));
+        let (why, advice) = forgotten(seed, view, past)
+            .unwrap_or_else(|| (detail.clone(), advice(seed, view, own)));
         let what = format!("the seed {} does not answer: {why}", seed.seed);
         Some(Problem { age_s: Some(seed.age_s), ..Problem::new(Kind::Seed, what, advice) })
     })
@@ -42,7 +42,7 @@ fn unexplained<'a>(view: &'a MembersView, own: &'a SelfView) -> impl Iterator<It
 }
 
 /// Returns what to do about a seed if this host knows only how it fails.
-fn advice(seed: &SeedView, view: &MembersView) -> String {
+fn advice(seed: &SeedView, view: &MembersView, own: &SelfView) -> String {
     let advice = match seed.problem() {
         // An agent ignores datagrams under a key that it lacks, so a wrong key looks like silence.
         Some(SeedFault::Silent) if view.members.len() < 2 => {
@@ -63,6 +63,10 @@ fn advice(seed: &SeedView, view: &MembersView) -> String {
         }
         Some(SeedFault::NoRoute) => "give this host an address and a route: ip addr; ip route",
         Some(SeedFault::Refused) => "start an agent there, or correct `seeds` in the settings",
+        // The first key does that too: it moves the default of `bind` beyond loopback.
+        Some(SeedFault::OutOfReach) if own.needs_restart.iter().any(|it| it == "bind") => {
+            "`bind` has changed, which needs a restart: systemctl restart phi"
+        }
         Some(SeedFault::NameNotFound | SeedFault::OutOfReach | SeedFault::Unknown(_)) | None => {
             "correct `seeds` or `bind` in the settings"
         }

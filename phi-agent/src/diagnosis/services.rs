@@ -74,8 +74,12 @@ pub(crate) fn advice(it: &ServiceView) -> String {
             "the server runs, but refuses the check; correct `http`, `headers` or `status` of \
              this service in the settings on {member}, and reload there"
         ),
+        // Only the message carries this to other hosts. In a declared service, the agent writes it.
         _ if it.declared && it.message.as_ref().is_some_and(|it| it.starts_with(CANNOT_CHECK)) => {
-            format!("the server may well work; on {member}, compare `ip address` with its settings")
+            format!(
+                "the server may well work; on {member}, compare `ip address` with its settings, \
+                 and see whether the agent has run out of open files"
+            )
         }
         _ if it.declared => format!(
             "restart it on {member}; if it is gone for good, remove it from the settings there, \

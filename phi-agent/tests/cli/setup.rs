@@ -75,6 +75,23 @@ fn an_agent_with_seeds_and_no_key_names_the_key() {
 }
 
 #[test]
+fn a_seed_that_a_new_bind_would_reach_asks_for_the_restart() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let keys = new_key(&dir, "a");
+    let file = dir.path().join("phi.toml");
+    fs::write(&file, "bind = '127.0.0.1:0'").expect("writable");
+    // The agent stays bound to loopback, so it sends nothing to that seed.
+    let mut command = program(&["run", "--name=one", "--keys", &keys, "--seed", "192.0.513"]);
+    command.arg("--config").arg(file).arg("--state-dir").arg(dir.path());
+    command.arg("--socket").arg(dir.path().join("phi.sock"));
+    let agent = Running::spawn(command, dir, &[]);
+    agent.addr();
+    says(&agent, "correct `seeds` or `bind`");
+    reload(&agent, "bind = '0.0.0.0'");
+    says(&agent, "`bind` has changed");
+}
+
+#[test]
 fn a_seed_with_another_key_is_named_with_the_key_as_its_likely_cause() {
     let dir = tempfile::tempdir().expect("a directory");
     let one = Running::start("one", &["--keys", &new_key(&dir, "a")]);
