@@ -20,6 +20,8 @@ pub(crate) enum Timer {
     Count(NodeId),
     /// The time is over in which this member can answer what others say about it.
     Answer(NodeId),
+    /// The same for a member that is not in the table yet.
+    Inquiry(NodeId),
     /// This member is not back in time, or has been gone for so long that it is forgotten.
     Gone(NodeId),
     /// All datagrams that had arrived are read: their news can be told together.

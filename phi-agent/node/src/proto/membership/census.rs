@@ -55,6 +55,11 @@ impl Census {
         self.missing.values()
     }
 
+    /// Returns whether `id` is one of those.
+    pub(super) fn misses(&self, id: NodeId) -> bool {
+        self.missing.contains_key(&id)
+    }
+
     /// Returns whether an earlier process of this node knew `member` at the same address.
     pub(crate) fn remembers(&self, member: &Presence) -> bool {
         self.missing.get(&member.id).is_some_and(|it| it.addr == member.addr)

@@ -8,6 +8,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::census::{Census, RollCall};
+use super::inquiry::Inquiries;
 use super::setup::PossibleMove;
 use super::sources::Sources;
 use crate::ident::{Incarnation, NodeId};
@@ -33,6 +34,7 @@ pub(crate) struct Membership {
     pub(super) census: Census,
     pub(super) roll_call: Option<RollCall>,
     pub(super) sources: Sources,
+    pub(super) inquiries: Inquiries,
     /// The seeds as the operator wrote them. They are saved with the table.
     pub(super) seed_names: BTreeSet<String>,
     pub(super) possible_move: Option<PossibleMove>,
@@ -59,6 +61,7 @@ impl Membership {
             census: Census::default(),
             roll_call: None,
             sources: Sources::default(),
+            inquiries: Inquiries::default(),
             seed_names: BTreeSet::new(),
             possible_move: None,
             is_review_due: false,
@@ -168,6 +171,7 @@ impl Membership {
                 cancel_timers(evicted, &mut net.cx);
             }
             self.census.on_admitted(presence, now);
+            self.inquiries.end(id, now);
             self.is_review_due = true;
             self.get(id).into_iter().for_each(|member| plan_end(member, &mut net.cx));
             self.emit(id, Change::State, &mut net.cx);
@@ -332,6 +336,12 @@ impl Membership {
 
     pub(super) const fn refuted_at(&self) -> Timestamp {
         self.refuted_at
+    }
+
+    /// Returns how many members this node knows of that are not in its table.
+    pub(super) fn unlisted(&self) -> usize {
+        let inquired = self.inquiries.subjects().filter(|id| !self.census.misses(*id));
+        self.census.unseen() + inquired.count()
     }
 
     pub(crate) const fn census(&self) -> &Census {

@@ -7,10 +7,12 @@
 use std::net::SocketAddr;
 
 use super::commit::Membership;
+use super::inquiry::Inquiry;
 use super::sources::Support;
 use super::{claims, evidence, forget, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
+use crate::proto::context::Timer;
 use crate::proto::pace;
 use crate::proto::send::{Limit, Purpose, Transport, greet, messages, rush, sync};
 use crate::proto::state::{Liveness, STARTS_MAX, State};
@@ -138,7 +140,9 @@ fn on_new_process(
     let is_confirmed = matches!(support, Support::Second { .. });
     // Only a handshake shows which of two namesakes has the address.
     let is_taken = is_alive && members.namesakes_at(addr, (id, &presence.name)).any(Member::is_met);
-    if (is_confirmed || is_believed) && !is_taken && incarnation.start - known_start <= STARTS_MAX {
+    let is_accepted =
+        (is_confirmed || is_believed) && !is_taken && incarnation.start - known_start <= STARTS_MAX;
+    if is_accepted && !inquire(presence, from.id, members, net) {
         members.admit(presence, addr, Some(from.id), net)?;
         if let Support::Second { first, is_same: true } = support
             && is_alive
@@ -161,6 +165,42 @@ fn on_new_process(
     Err(DropReason::Stale)
 }
 
+/// Says hello to an unknown member that `teller` lists as down. Returns whether that verdict waits
+/// for the answer.
+fn inquire(
+    presence: &Presence,
+    teller: NodeId,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> bool {
+    if presence.finding != Finding::Down || members.get(presence.id).is_some() {
+        return false;
+    }
+    if members.inquiries.contains(presence.id) {
+        return true;
+    }
+    if !members.inquiries.has_room() || !greet::try_once(presence.addr, members, net) {
+        return false;
+    }
+    members.inquiries.begin(presence, teller, net.cx.now);
+    net.cx.timers.set(Timer::Inquiry(presence.id), net.timeout());
+    true
+}
+
+/// Adopts the verdict about `id`, unless the member has come into the table meanwhile.
+pub(crate) fn on_inquiry_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(Inquiry { presence, teller, .. }) = members.inquiries.end(id, net.cx.now) else {
+        return;
+    };
+    // During the wait, an order to forget it may have come, or another member with its session.
+    let is_obsolete = members.has_forgotten(id, presence.incarnation)
+        || members.owner(presence.session).is_some();
+    if !is_obsolete && let Err(reason) = members.admit(&presence, presence.addr, Some(teller), net)
+    {
+        net.cx.outbox.count_drop(reason);
+    }
+}
+
 /// Returns whether only `teller` seems to know a process that does not answer. Then its observers
 /// do not watch it, and the teller must find out whether it lives.
 fn is_unwatched(id: NodeId, teller: NodeId, members: &Membership, net: &Transport) -> bool {
@@ -170,6 +210,13 @@ fn is_unwatched(id: NodeId, teller: NodeId, members: &Membership, net: &Transpor
         |addr| net.contacts().is_silent(addr) && net.cx.now >= rush::ends_at(addr, members, net);
     // While a cluster forms, all tables differ, and a second source is only late.
     place.is_some_and(is_silent) && sync::has_agreed_since(then, net)
+}
+
+/// Returns whether a member was reported that is not in the table yet, and may still answer.
+pub(crate) fn awaits_reported(members: &Membership, net: &Transport) -> bool {
+    let mut unknown = members.sources.living().filter(|it| members.get(it.id).is_none());
+    unknown.any(|it| !net.contacts().is_silent(it.addr))
+        || members.inquiries.subjects().next().is_some()
 }
 
 /// Says hello soon where a process is said to be.

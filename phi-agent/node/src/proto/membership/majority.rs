@@ -77,7 +77,7 @@ fn review(members: &mut Membership, cx: &mut Context) {
 pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
     // A node that starts while it is cut off has met few members, but it knows that there were
     // more.
-    let known = 1 + members.len() - members.count(Liveness::Left) + members.census.unseen();
+    let known = 1 + members.len() - members.count(Liveness::Left) + members.unlisted();
     let is_up =
         |id: &&NodeId| members.get(**id).is_some_and(|it| it.state.liveness == Liveness::Up);
     let others = match &members.roll_call {

@@ -8,6 +8,7 @@ mod commit;
 pub(crate) mod evidence;
 pub(crate) mod forget;
 pub(crate) mod hearsay;
+mod inquiry;
 pub(crate) mod learn;
 pub(crate) mod leave;
 pub(crate) mod majority;
@@ -26,7 +27,7 @@ mod tests {
     use super::*;
     use crate::proto::fixture::*;
     use crate::proto::send::sync;
-    use crate::wire::{List, Message, Page, Presence};
+    use crate::wire::{Finding, List, Message, Page, Presence};
 
     /// Goal: one source adds no member, and no detail that only one source gave is passed on.
     #[test]
@@ -41,6 +42,56 @@ mod tests {
         assert_eq!([1, 1, 2].map(|by| report(by, presence(7))), [None, None, Some(true)]);
         assert_eq!(report(1, presence(8)), None);
         assert_eq!(report(2, Presence { name: presence(9).name, ..presence(8) }), Some(false));
+    }
+
+    fn down(number: u16) -> Presence {
+        Presence { finding: Finding::Down, ..presence(number) }
+    }
+
+    #[test]
+    fn a_newcomer_greets_a_member_before_it_adopts_the_verdict_of_a_table() {
+        for answers in [false, true] {
+            let (mut members, mut net) = layers(3);
+            for by in [1, 2] {
+                learn::learn(from(by), &down(7), &mut members, &mut net).unwrap();
+            }
+            let (sent, events) = drain(&mut net);
+            assert!(matches!(sent[..], [Message::Hello(_)]) && events.is_empty(), "{sent:?}");
+            assert_eq!(majority::count(&members, &net.cx).known, 5, "it counts meanwhile");
+            if answers {
+                members.admit(&presence(7), presence(7).addr, Some(id(7)), &mut net).unwrap();
+            }
+            learn::on_inquiry_due(id(7), &mut members, &mut net);
+            assert_eq!(members.get(id(7)).unwrap().is_present(), answers);
+            assert_eq!(majority::count(&members, &net.cx).known, 5);
+        }
+    }
+
+    #[test]
+    fn many_dead_members_take_few_addresses_and_a_forgotten_one_stays_away() {
+        let (mut members, mut net) = layers(3);
+        for number in 100..400 {
+            learn::learn(from(1), &down(number), &mut members, &mut net).unwrap();
+        }
+        assert_eq!(drain(&mut net).0.len(), 64);
+        members.recall(id(100), FIRST, NOW);
+        for number in 100..400 {
+            learn::on_inquiry_due(id(number), &mut members, &mut net);
+        }
+        assert!(members.get(id(100)).is_none());
+        assert_eq!(members.len(), 3 + 299);
+    }
+
+    #[test]
+    fn a_reported_member_is_awaited_until_its_address_is_silent() {
+        let (mut members, mut net) = layers(3);
+        assert!(!learn::awaits_reported(&members, &net));
+        learn::learn(from(1), &presence(7), &mut members, &mut net).unwrap();
+        for _ in 0..3 {
+            assert!(learn::awaits_reported(&members, &net));
+            net.greet(presence(7).addr);
+        }
+        assert!(!learn::awaits_reported(&members, &net));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::config::MembersMax;
-use crate::wire::{Presence, Span};
+use crate::wire::{Finding, Presence, Span};
 
 /// The most processes at a time.
 const TOLD_MAX: usize = MembersMax::MAX;
@@ -73,6 +73,12 @@ impl Sources {
     pub(crate) fn place(&self, id: NodeId, teller: NodeId, then: Timestamp) -> Option<SocketAddr> {
         let told = self.by_subject.get(&id).filter(|told| told.teller == teller);
         told.filter(|told| told.since <= then).map(|told| told.presence.addr)
+    }
+
+    /// Returns the living processes that one member has reported.
+    pub(super) fn living(&self) -> impl Iterator<Item = &Presence> {
+        let all = self.by_subject.values().map(|told| &*told.presence);
+        all.filter(|presence| presence.finding == Finding::Alive)
     }
 
     pub(crate) fn len(&self) -> usize {

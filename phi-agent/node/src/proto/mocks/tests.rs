@@ -115,6 +115,16 @@ fn a_node_follows_5000_members() {
     assert!(idle[1] * 10 <= idle[0] * 12, "{idle:?}");
 }
 
+/// Goal: no size or draw leaves a few members for a late third pull.
+#[test]
+fn a_node_lists_up_to_2000_members_within_2_s() {
+    for (seed, count) in (1..).zip([700, 950, 1_000, 1_100, 2_000]) {
+        let mut stage = Stage::new(count, seed);
+        let seconds = stage.run(|it| it.count(Liveness::Up) == usize::from(count));
+        assert!(seconds <= 2, "{count} are listed after {seconds} s");
+    }
+}
+
 #[test]
 #[ignore = "takes several seconds: .ci/run"]
 fn long_a_node_learns_10000_records_within_45_s() {

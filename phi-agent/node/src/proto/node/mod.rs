@@ -22,7 +22,7 @@ use crate::proto::context::{Context, Patience, Timer};
 use crate::proto::detect::{Relays, duties, probe};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
-use crate::proto::membership::{Membership, Setup, forget, leave, majority, memory};
+use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
 use crate::proto::records::Reading;
 use crate::proto::send::{Transport, UnknownKey, broadcast, greet, repair, sync};
 use crate::proto::session::{Sessions, sealing};
@@ -322,8 +322,10 @@ impl Node {
     /// Returns whether a neighbour has shown that it knows the same members. Their records show
     /// that within a round trip, and the heartbeats within an interval.
     pub(crate) fn has_agreed(&self) -> bool {
-        sync::has_agreed_since(Timestamp::ORIGIN, &self.net)
-            || self.records().is_some_and(Reading::is_synced)
+        let is_same = sync::has_agreed_since(Timestamp::ORIGIN, &self.net)
+            || self.records().is_some_and(Reading::is_synced);
+        // The neighbour may be a newcomer too, which has met the same few members.
+        is_same && !learn::awaits_reported(&self.members, &self.net)
     }
 
     /// Returns the number of the last [`Event`](super::Event), or 0 before the first one.

@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use super::Node;
 use crate::proto::context::Timer;
 use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
-use crate::proto::membership::{forget, hearsay, leave, majority, memory};
+use crate::proto::membership::{forget, hearsay, learn, leave, majority, memory};
 use crate::proto::send::{broadcast, greet, sync};
 use crate::proto::session::sealing;
 
@@ -23,8 +23,14 @@ impl Node {
         stalls::note_lateness(cx.timers.next().unwrap_or(now), cx);
         stalls::credit_stall(&mut self.members, cx);
         while let Some((timer, due)) = self.net.cx.timers.pop_due(now) {
-            let waits_for_input =
-                matches!(timer, Timer::Judge(_) | Timer::Count(_) | Timer::Answer(_) | Timer::Tell);
+            let waits_for_input = matches!(
+                timer,
+                Timer::Judge(_)
+                    | Timer::Count(_)
+                    | Timer::Answer(_)
+                    | Timer::Inquiry(_)
+                    | Timer::Tell
+            );
             // Many judgements at once would overrun the receivers.
             let is_burst = self.net.cx.outbox.pending() > BURST + self.members.len();
             if waits_for_input && (due > read_until || is_burst && timer != Timer::Tell) {
@@ -45,6 +51,7 @@ impl Node {
             Timer::Judge(id) => judge::judge(id, members, net),
             Timer::Count(id) => verdict::count(id, members, net),
             Timer::Answer(id) => hearsay::on_due(id, members, net),
+            Timer::Inquiry(id) => learn::on_inquiry_due(id, members, net),
             Timer::Gone(id) if members.is_away(id) => leave::on_return_due(id, members, net),
             Timer::Gone(id) => forget::on_due(id, members, net),
             Timer::Collect => broadcast::announce(members, net),

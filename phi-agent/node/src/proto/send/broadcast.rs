@@ -3,6 +3,7 @@
 use super::addresses;
 use super::gossip::News;
 use super::messages::{self, LIST_BYTES};
+use super::rush;
 use super::transport::Transport;
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
@@ -61,15 +62,21 @@ pub(crate) fn announce(table: &Table, net: &mut Transport) {
 
 /// Returns whether the others learn of `member` as soon without an announcement.
 fn is_known_anyway(member: &Member, table: &Table, cx: &Context) -> bool {
-    match member.runs_for(cx.now) {
-        // A new process greets all members by itself, and in a small cluster at once.
-        Some(time) if cx.is_new(time) => {
-            member.is_met() && member.placed.refutation == 0 && table.len() < addresses::REPAIR_MAX
-        }
-        // It is news only to this node.
-        Some(_) => cx.is_new(cx.runs_for().get()),
-        None => false,
+    let Some(age) = member.runs_for(cx.now) else { return false };
+    let own_age = cx.runs_for().get();
+    // A member that has moved greets no others.
+    let has_stayed = member.placed.refutation == 0;
+    // A new process greets all members by itself, and in a small cluster at once.
+    let greets_all = has_stayed && table.len() < addresses::REPAIR_MAX;
+    if has_stayed && cx.now < rush::end(table, cx) {
+        // The fleet is starting, and all handshakes may take long. A member that started before
+        // this node was in the table that this node pulled, and is in that of each later one.
+        return greets_all || age >= own_age;
     }
+    if cx.is_new(age) {
+        return greets_all && member.is_met();
+    }
+    cx.is_new(own_age) // it is news only to this node
 }
 
 /// Sends the news once all waiting datagrams are read, so that theirs goes with it.

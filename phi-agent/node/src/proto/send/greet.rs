@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use super::budget::Request;
-use super::contacts::{BACKOFF_MAX, Purpose};
+use super::contacts::{BACKOFF_FIRST, BACKOFF_MAX, Purpose};
 use super::rush;
 use super::transport::Transport;
 use crate::proto::context::Timer;
@@ -47,6 +47,19 @@ pub(crate) fn visit(addr: SocketAddr, net: &mut Transport) {
     if !net.cx.timers.contains(Timer::Contact(addr)) {
         net.contacts.enqueue(addr);
     }
+}
+
+/// Says hello at `addr` now, and does not repeat that. Returns false if no answer can be expected,
+/// because the address has been silent or belongs to a member that this node has met.
+pub(crate) fn try_once(addr: SocketAddr, table: &Table, net: &mut Transport) -> bool {
+    if table.is_met_at(addr) || net.contacts.is_silent(addr) {
+        return false;
+    }
+    // Otherwise a hello is on its way already, as to a seed.
+    if net.contacts.may_greet(addr, BACKOFF_FIRST, net.cx.now) {
+        net.greet(addr);
+    }
+    true
 }
 
 /// Says hello at one of the addresses that wait for the budget.

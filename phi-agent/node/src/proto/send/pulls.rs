@@ -35,6 +35,10 @@ const DOUBLINGS_MAX: u32 = 6;
 pub(crate) struct Pulls {
     /// Each member comes with the parts that are wanted even if their hashes are equal.
     waiting: VecDeque<(NodeId, Parts)>,
+    /// Since when any of them has waited.
+    waiting_since: Timestamp,
+    /// When the handshakes with new members count as over.
+    pub(super) calm_at: Timestamp,
     last: Option<Pull>,
     /// Pulls in a row that brought no news.
     fruitless: u32,
@@ -57,7 +61,10 @@ struct Pull {
 
 impl Pulls {
     /// Lets `id` be asked when its turn comes. The member that has waited longest makes room.
-    pub(crate) fn request(&mut self, id: NodeId, parts: Parts) {
+    pub(crate) fn request(&mut self, id: NodeId, parts: Parts, now: Timestamp) {
+        if self.waiting.is_empty() {
+            self.waiting_since = now;
+        }
         if let Some((_, wanted)) = self.waiting.iter_mut().find(|(other, _)| *other == id) {
             *wanted |= parts;
             return;
@@ -71,11 +78,18 @@ impl Pulls {
     /// Returns when the next pull is due, if one is wanted.
     pub(crate) fn due_at(&self, interval: Duration) -> Option<Timestamp> {
         self.waiting.front()?;
-        Some(self.last.map_or(Timestamp::ORIGIN, |last| {
-            let times = last.known.saturating_add(1).saturating_mul(1 << self.fruitless);
-            let pause = pace::PULL_PAUSE.of(interval).saturating_mul(times);
-            last.end.saturating_add(pause.min(pace::PULL_PAUSE_MAX.of(interval)))
-        }))
+        let Some(last) = self.last else { return Some(Timestamp::ORIGIN) };
+        let longest = pace::PULL_PAUSE_MAX.of(interval);
+        let times = last.known.saturating_add(1).saturating_mul(1 << self.fruitless);
+        let pause = pace::PULL_PAUSE.of(interval).saturating_mul(times).min(longest);
+        let paused_until = last.end.saturating_add(pause);
+        // Without a table, a newcomer knows no members to greet.
+        if !self.has_read_any() {
+            return Some(paused_until);
+        }
+        // In a cluster that grows without end, differences must still be repaired.
+        let latest = self.waiting_since.max(last.end).saturating_add(longest);
+        Some(paused_until.max(self.calm_at.min(latest)))
     }
 
     /// Removes and returns the next member to ask.
@@ -156,10 +170,10 @@ mod tests {
     /// Pulls from `id`, which answers at once. Returns the parts, and the pause after it (ms).
     fn pull(pulls: &mut Pulls, id: u128, entries: (u32, u32)) -> (Parts, u64) {
         let id = NodeId::from_bits(id);
-        pulls.request(id, 0);
+        pulls.request(id, 0, NOW);
         let (_, parts) = pulls.pop().expect("requested");
         pulls.begin(id, Timestamp::MAX);
-        pulls.request(id, 0);
+        pulls.request(id, 0, NOW);
         let due = |pulls: &Pulls| pulls.due_at(Duration::from_secs(1)).expect("requested");
         assert_eq!(due(pulls), Timestamp::MAX, "one is in flight");
         pulls.on_page(id, entries, true, NOW);
@@ -174,6 +188,18 @@ mod tests {
         let entries = [(50, 0), (1, 99), (0, 99), (0, 99), (0, 99), (0, 99), (1, 0)];
         let pauses = entries.map(|entries| pull(&mut pulls, 1, entries).1);
         assert_eq!(pauses, [10, 1_000, 2_000, 4_000, 8_000, 8_000, 10]);
+    }
+
+    #[test]
+    fn only_the_first_pull_goes_ahead_of_handshakes_and_none_waits_for_ever() {
+        let at = |seconds: u64| Timestamp::from_nanos(seconds * 1_000_000_000);
+        let mut pulls = Pulls { calm_at: at(3), ..Pulls::default() };
+        pulls.request(NodeId::from_bits(1), 0, NOW);
+        assert_eq!(pulls.due_at(Duration::from_secs(1)), Some(NOW));
+        assert_eq!(pull(&mut pulls, 1, (1, 0)).1, 3_000);
+        pulls.calm_at = at(100);
+        pulls.request(NodeId::from_bits(2), 0, at(50));
+        assert_eq!(pulls.due_at(Duration::from_secs(1)), Some(at(58)));
     }
 
     #[test]

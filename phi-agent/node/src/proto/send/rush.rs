@@ -12,6 +12,7 @@ use phi_core::Timestamp;
 use super::contacts::Purpose;
 use super::messages;
 use super::transport::Transport;
+use crate::proto::context::Context;
 use crate::proto::pace;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
@@ -29,8 +30,13 @@ pub(crate) fn ends_at(addr: SocketAddr, table: &Table, net: &Transport) -> Times
     if !net.contacts.is_seed(addr) {
         return Timestamp::ORIGIN;
     }
+    end(table, &net.cx)
+}
+
+/// Returns until when this node assumes that the whole fleet is starting.
+pub(super) fn end(table: &Table, cx: &Context) -> Timestamp {
     let length = PER_MEMBER.saturating_mul(u32::try_from(table.len()).unwrap_or(u32::MAX));
-    net.cx.started().saturating_add(length.min(pace::RUSH_MAX.of(net.cx.me.interval())))
+    cx.started().saturating_add(length.min(pace::RUSH_MAX.of(cx.me.interval())))
 }
 
 /// Returns until when the silence of a neighbour says nothing, if it may not watch this node.

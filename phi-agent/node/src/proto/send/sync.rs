@@ -19,10 +19,32 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
 use crate::wire::{Digest, Finding, Message, PRESENCES_MAX, Page, Presence, Pull, fit_page};
 
-/// Returns the most pages that answer one pull. The rest comes with the next pull. A newcomer
-/// needs each entry twice, and pauses for each that it knows. So large tables get more.
+/// Returns the most pages that answer one pull. A table with few labels fits whole, up to about
+/// 3,000 members. That matters: a newcomer needs each entry twice, and if an answer lacks even a
+/// few, it must pull again, after a pause for all the entries that it knew.
 pub(crate) fn pages_max(members: usize) -> usize {
-    (members / 32).clamp(64, 256)
+    (members / 8).clamp(64, 256)
+}
+
+/// What a pull asks for in one part of the table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Wanted {
+    Nothing,
+    /// The asker knows the same present members. No hash covers those that are gone.
+    Gone,
+    All,
+}
+
+impl Wanted {
+    fn in_part(part: usize, theirs: &Digest, own: &Digest) -> Self {
+        match theirs.0.get(part).zip(own.0.get(part)) {
+            // Agents up to 0.4.0 ask for the members that are gone with a zero.
+            Some((0, _)) | None => Self::All,
+            Some((theirs, own)) if theirs == own => Self::Nothing,
+            Some((theirs, own)) if *theirs == !own => Self::Gone,
+            Some(_) => Self::All,
+        }
+    }
 }
 
 /// Asks one more member for its whole table, until a few have answered since the start. After a
@@ -42,13 +64,13 @@ pub(crate) fn read_another(table: &Table, net: &mut Transport) {
 
 /// Asks `id` for the parts of its table that differ, as soon as the budget allows.
 pub(crate) fn pull(id: NodeId, net: &mut Transport) {
-    net.pulls.request(id, 0);
+    net.pulls.request(id, 0, net.cx.now);
 }
 
 /// Asks `teller` about `subject`, which this node does not know. It may be gone, so that the
 /// digests are equal.
 pub(crate) fn pull_about(subject: NodeId, teller: NodeId, net: &mut Transport) {
-    net.pulls.request(teller, 1 << digest::part(subject));
+    net.pulls.request(teller, 1 << digest::part(subject), net.cx.now);
 }
 
 /// Sends the pull that has waited longest.
@@ -57,10 +79,10 @@ pub(crate) fn pull_next(table: &Table, net: &mut Transport) {
     if !net.may(Limit::Pull, id, pace::ANSWER_SPACING) {
         return;
     }
-    // A member answers with all that it knows in a part that is empty here.
+    // A complement differs from the member's hash, so it also names those that are gone.
     let mut wanted = table.digest(net.cx.me.incarnation());
     for (_, hash) in wanted.0.iter_mut().enumerate().filter(|(part, _)| parts >> part & 1 == 1) {
-        *hash = 0;
+        *hash = !*hash;
     }
     net.pulls.begin(id, net.timeout());
     net.budget.begin(Request::Pull(id), net.timeout());
@@ -89,24 +111,21 @@ pub(crate) fn on_pull(
         return Err(DropReason::Busy);
     }
     let own = table.digest(net.cx.me.incarnation());
-    // In a part that is empty there, the asker may also miss members that are gone.
-    let differs = |id| {
-        let theirs = pull.table.0.get(digest::part(id));
-        theirs == Some(&0) || theirs != own.0.get(digest::part(id))
-    };
-
-    let others =
-        table.select(|id| id != asker && differs(id)).filter(|member| member.is_reported());
+    let wanted = |id| Wanted::in_part(digest::part(id), &pull.table, &own);
+    let others = table.select(|id| id != asker && wanted(id) != Wanted::Nothing);
+    let others = others.filter(|member| member.is_reported());
     let (mut present, gone): (Vec<&Member>, Vec<&Member>) = others.partition(|it| it.is_present());
+    present.retain(|member| wanted(member.id) == Wanted::All);
     // If the budget cuts the answers short, each asker learns of other members.
     let first = net.cx.rng.below(present.len());
     present.rotate_left(first);
     // No digest asks again for members that are gone, so they come first.
     let now = net.cx.now;
-    let myself = net.cx.presence().filter(|myself| differs(myself.id));
+    let myself = net.cx.presence().filter(|myself| wanted(myself.id) == Wanted::All);
     let told = gone.into_iter().chain(present).map(|member| member.presence(now)).chain(myself);
     send_pages(asker, told, table, net);
-    if ![own, Digest::default()].contains(&pull.table) && table.is_back(asker, now) {
+    let is_same = [own, Digest(own.0.map(|hash| !hash))].contains(&pull.table);
+    if !is_same && pull.table != Digest::default() && table.is_back(asker, now) {
         self::pull(asker, net); // it may know what happened on the other side of a partition
     }
     Ok(())
@@ -144,6 +163,13 @@ pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut 
     net.pulls.on_page(from, entries, ends_gone(page), net.cx.now);
 }
 
+/// Records a first handshake. While more of them follow, the table changes faster than a pull could
+/// repair it, and the members that it lacks are about to greet this node anyway.
+pub(crate) fn on_met(net: &mut Transport) {
+    // On a fast network, this is a few milliseconds, and delays no join.
+    net.pulls.calm_at = net.cx.now.saturating_add(net.slack());
+}
+
 /// Records that a neighbour has the same table.
 pub(crate) fn on_agreement(net: &mut Transport) {
     // A difference that lasts shows in each interval.
@@ -171,5 +197,36 @@ pub(crate) fn on_welcome(id: NodeId, is_seed: bool, net: &mut Transport) {
     // A seed may know another part of the cluster. With all others, heartbeats show differences.
     if (is_seed || net.pulls.is_unread(id)) && net.cx.has(Safeguard::HelloPull) {
         pull(id, net);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+
+    /// Returns how many living and dead members answer a pull whose hashes are changed like this.
+    fn answer(change: fn(u32) -> u32) -> [usize; 2] {
+        let (mut members, mut net) = layers(3);
+        let dead = Presence { finding: Finding::Down, ..presence(7) };
+        members.admit(&dead, dead.addr, None, &mut net).unwrap();
+        let table = Digest(members.digest(FIRST).0.map(change));
+        on_pull(from(1), &Pull { incarnation: FIRST, table }, &members, &mut net).unwrap();
+        let mut counts = [0, 0];
+        for message in drain(&mut net).0 {
+            let Message::Page(page) = message else { continue };
+            for member in page.members.as_slice() {
+                counts[usize::from(member.finding == Finding::Down)] += 1;
+            }
+        }
+        counts
+    }
+
+    #[test]
+    fn the_complement_of_an_equal_table_asks_only_for_members_that_are_gone() {
+        assert_eq!(answer(|hash| hash), [0, 0]);
+        assert_eq!(answer(|hash| !hash), [0, 1]);
+        assert_eq!(answer(|hash| !(hash ^ 1)), [2, 1], "the tables differ");
+        assert_eq!(answer(|_| 0), [2, 1], "an older agent asks");
     }
 }

@@ -345,6 +345,7 @@ fn meet(
     }
     if is_new {
         members.supersede(id, &mut net.cx);
+        sync::on_met(net);
         if !was_announced {
             net.announce(id, None);
         }

@@ -1,6 +1,6 @@
 //! The checker: what a member must not report once it has joined, as long as nothing has failed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Member, Node};
@@ -17,6 +17,8 @@ const VIOLATIONS_MAX: usize = 5;
 pub(super) struct Alarms {
     /// The hosts whose running process has joined, and its events at the last look.
     joined: BTreeMap<HostId, Events>,
+    /// Those among them whose process has had the table of its neighbours.
+    agreed: BTreeSet<HostId>,
     /// What has really failed. Alarms about that are right.
     pub(super) victim: Option<Victim>,
     violations: Vec<Finding>,
@@ -60,6 +62,7 @@ impl Alarms {
     /// Records that `host` has a new process, which has not joined yet.
     pub(super) fn on_start(&mut self, host: HostId) {
         self.joined.remove(&host);
+        self.agreed.remove(&host);
     }
 
     /// Checks the process on `host`, which has just had a turn.
@@ -84,10 +87,13 @@ impl Alarms {
             of_services: services.back().map(|event| event.number),
         };
         self.joined.insert(host, events);
+        if node.has_agreed() {
+            self.agreed.insert(host);
+        }
         let majority = node.majority();
         // Until a newcomer has the table of its neighbours, it knows only a part of the members.
         // Like `Cluster::join`, the checker waits for that before it counts on the majority.
-        let alarm = if majority.is_held() || !node.has_agreed() {
+        let alarm = if majority.is_held() || !self.agreed.contains(&host) {
             (last_look != Some(events)).then(|| self.false_alarm(process)).flatten()
         } else {
             Some(format!("has lost the majority: {} of {}", majority.present, majority.known))

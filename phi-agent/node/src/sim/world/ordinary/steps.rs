@@ -276,7 +276,11 @@ impl Days {
     fn kill_programs(&mut self, id: HostId) {
         let now = self.world.now;
         self.jobs.retain(|job| job.host != id || job.work != Work::SlowStart);
-        self.edit(id, |host| host.programs.iter_mut().for_each(|program| program.cut_off(now)));
+        self.edit(id, |host| {
+            for program in &mut host.programs {
+                program.cut_off(now);
+            }
+        });
     }
 
     fn power_on(&mut self, id: HostId) {
