@@ -914,8 +914,8 @@ fn a_seed_that_does_not_answer_is_named() {
     let problem = if HAS_REFUSALS { "refused the port" } else { "host or agent is down" };
     one.logged(&["127.0.0.1:1", problem]); // after several attempts
     let (_, text, _) = outcome(&["status", "--socket", &one.socket()]);
-    // An agent that hears nothing at all does not blame a silent seed.
-    assert_eq!(text.contains("the seed 127.0.0.1:1 does not answer"), HAS_REFUSALS, "{text}");
+    // A silent seed is named too, because it may have another key.
+    assert!(text.contains("the seed 127.0.0.1:1 does not answer"), "{text}");
 }
 
 /// Goal: an agent that can open no more files still sends heartbeats, and answers again later.

@@ -107,8 +107,8 @@ impl Mocks {
         Some(Message::Gossip(Gossip { incarnation: INCARNATION, rumors: List::first_of([vouch]) }))
     }
 
-    /// Answers like [`sync::on_pull`] with a full budget. Like an agent of 0.4.0, it sends the whole
-    /// part for the complement of a hash.
+    /// Answers like [`sync::on_pull`] with a full budget. Like an agent of 0.4.0, it sends the
+    /// whole part for the complement of a hash.
     fn on_pull(&mut self, index: usize, theirs: &Digest, now: Timestamp) -> Option<()> {
         let differs = |part| {
             [Some(&0), None].contains(&theirs.0.get(part))
