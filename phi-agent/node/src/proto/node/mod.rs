@@ -325,7 +325,7 @@ impl Node {
         let is_same = sync::has_agreed_since(Timestamp::ORIGIN, &self.net)
             || self.records().is_some_and(Reading::is_synced);
         // The neighbour may be a newcomer too, which has met the same few members.
-        is_same && !learn::awaits_reported(&self.members, &self.net)
+        is_same && self.has_pulled_table() && !learn::awaits_reported(&self.members, &self.net)
     }
 
     /// Returns the number of the last [`Event`](super::Event), or 0 before the first one.
