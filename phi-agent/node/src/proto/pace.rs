@@ -162,6 +162,9 @@ pub(crate) const STRETCH_MAX: Permille = Permille(6_000);
 /// An answer that takes so long has waited in a socket. An echo can wait for one heartbeat anyway.
 pub(crate) const LATE_ANSWER: Permille = Permille(1_200);
 
+/// After this silence, a member with a backlog is probed like any other. It may have died.
+pub(crate) const BUSY_SILENCE: Permille = Permille(3_000);
+
 /// The longest backlog that counts for a member. It limits the gain from declaring one.
 pub(crate) const BACKLOG_MAX: Permille = Permille(20_000);
 

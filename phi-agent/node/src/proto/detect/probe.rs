@@ -31,20 +31,29 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     // If the member is heard, only its deafness is in doubt.
     let is_heard = net.cx.since(watch.signs.last()) < pace::DOUBT_MIN.of(watch.interval.get());
     let backlog = if is_heard { watch.backlog() } else { Duration::ZERO };
+    let silent_from =
+        watch.signs.last().saturating_add(pace::BUSY_SILENCE.of(watch.interval.get()));
     let probing = watch.doubt(net.cx.now);
-    if net.cx.now < probing.next_at() {
-        return probing.next_at();
+    let due_at = probing.due_at(silent_from);
+    if net.cx.now < due_at {
+        return due_at;
     }
     let spacing = probing.count_probe(has_no_sign);
     // More probes than two in a round trip would only add to the load that makes it long.
     let interval = net.cx.me.interval();
     let spacing = spacing.of(interval).max(slack / 6).min(interval);
     // The same holds for the member's backlog. Four probes still fit into the time that it gains.
+    let is_for_backlog = backlog / 2 > spacing;
     let spacing = spacing.max(backlog / 2);
     // Without jitter, all observers would ask at the same time.
     let wait = net.cx.rng.jittered(spacing);
-    probing.wait(wait, net.cx.now);
-    let (next, needs_help) = (probing.next_at(), probing.needs_help());
+    if is_for_backlog {
+        probing.wait_while_heard(wait, net.cx.now);
+    } else {
+        probing.wait(wait, net.cx.now);
+    }
+    let next = probing.due_at(silent_from);
+    let needs_help = probing.needs_help();
     messages::send_probe(id, members, net);
     if needs_help && !net.is_far_behind() && net.cx.has(Safeguard::IndirectProbes) {
         ask_others(id, members, net);

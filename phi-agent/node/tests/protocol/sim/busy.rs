@@ -50,6 +50,28 @@ fn a_pause_of_the_past_is_no_backlog() {
     }
 }
 
+/// Method: member 1 pauses for long, and the network holds its answers back until its host has
+/// died. They make it look busy. It may gain only the longest patience, of 9.25 s.
+#[test]
+fn a_member_that_dies_with_a_backlog_is_found_when_the_patience_ends() {
+    for seed in 0..12 {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let (pause, clog) = (rng.u32(12..=20), rng.u32(16..=24));
+        let clog_at = 8 + pause;
+        let clog_end = clog_at + clog;
+        let death_at = clog_end - 2;
+        let faults = format!(
+            "{{ at = '10s', for = '{pause}s', fault = 'pause', nodes = [1] }},
+             {{ at = '{clog_at}s', for = '{clog}s', fault = 'clog' }},
+             {{ at = '{death_at}s', fault = 'host-death', nodes = [1] }}"
+        );
+        let last_word = f64::from(clog_end);
+        let found = first_down(&scenario(2, 90, &faults), seed, last_word).expect("found");
+        // The only other member waits 1.75 s more, and then asks for half a second.
+        assert!(found - last_word <= 11.6, "seed {seed}: {found} s, last word at {last_word} s");
+    }
+}
+
 /// Method: the host of a seed dies at a random moment while the cluster forms.
 #[test]
 fn a_seed_that_dies_in_the_rush_is_found_when_that_ends() {
