@@ -57,6 +57,8 @@ pub(crate) struct Records {
     incomplete: Incomplete,
     /// The id under which the own record is stored.
     own: NodeId,
+    /// The last version of the own record that any member has acknowledged.
+    acknowledged: Option<Version>,
     /// Whether a neighbour had the same digest since this node could last have missed news.
     has_agreed: bool,
     /// Whether a member has changed since the services were last read.
@@ -83,6 +85,7 @@ impl Records {
             overlay,
             incomplete: Incomplete::default(),
             own: cx.me.id(),
+            acknowledged: None,
             has_agreed: false,
             has_member_changed: false,
             generation: 0,
@@ -208,6 +211,11 @@ impl Records {
             let age = Duration::from_secs(age.into());
             acks.extend(self.on_chunk(chunk, (packet.is_news, age), members, net)?);
         }
+        if let Some(own) = self.store.get(self.own)
+            && packet.acks.contains(&(self.own, own.version))
+        {
+            self.acknowledged = Some(own.version);
+        }
         if packet.digest == self.store.digest()
             && !std::mem::replace(&mut self.has_agreed, true)
             && members.present_count() < members.len()
@@ -261,6 +269,19 @@ impl Records {
     pub(crate) fn exchange_with(&self, peer: NodeId, table: &Table, net: &mut Transport) {
         news::send((peer, true), [self.own], &self.store, table, net);
         pull((peer, None), &self.store, table, net);
+    }
+
+    /// Sends the own record around broken links, if no neighbour has acknowledged it. Otherwise the
+    /// others would still call a service failed that has recovered.
+    pub(crate) fn send_to_bridge(&self, table: &Table, net: &mut Transport) {
+        let Some(own) = self.store.get(self.own) else { return };
+        if self.acknowledged == Some(own.version) || own.body.content.is_bare() {
+            return;
+        }
+        // A member without a record may be too old to read one.
+        if let Some(bridge) = net.bridge(table).filter(|id| self.store.get(*id).is_some()) {
+            news::send((bridge, true), [self.own], &self.store, table, net);
+        }
     }
 
     /// Records that `id` understands records.

@@ -82,6 +82,22 @@ fn a_member_that_was_cut_off_gets_the_last_record_of_one_that_is_absent() {
 }
 
 #[test]
+fn a_member_that_is_cut_from_its_neighbours_sends_its_record_around_them() {
+    for size in [12, 20, 33] {
+        let mut net = Net::new(size, |_| true);
+        net.report(1, Reason::Failed);
+        net.run(5_000);
+        let (records, ..) = net.parts(1);
+        let neighbours: Vec<_> = records.neighbours().collect();
+        let cut = (2..=size).filter(|number| neighbours.contains(&id(*number)));
+        net.cuts.extend(cut.flat_map(|other| [(1, other), (other, 1)]));
+        net.report(1, Reason::Alive);
+        net.run(5_000);
+        net.assert_all_see(1, Reason::Alive);
+    }
+}
+
+#[test]
 fn a_flapping_service_sends_one_record_a_second() {
     let mut net = Net::new(8, |_| true);
     net.report(1, Reason::Alive);
