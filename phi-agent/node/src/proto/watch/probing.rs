@@ -20,11 +20,18 @@ pub(crate) struct Probing {
     refusals: u32,
     refused_at: Timestamp,
     next_at: Timestamp,
-    /// Whether the next probe is put off only because the member is busy.
-    is_put_off: bool,
+    wait: Wait,
     /// Whether the driver was asked if the host answers, and whether it does.
     is_host_checked: bool,
     host_answers: bool,
+}
+
+/// The kind of wait for the next probe.
+#[derive(Clone, Copy, Debug)]
+enum Wait {
+    Fixed,
+    /// The probe is put off only because the member is busy.
+    WhileHeard,
 }
 
 impl Probing {
@@ -35,7 +42,7 @@ impl Probing {
             refusals: 0,
             refused_at: now,
             next_at: now,
-            is_put_off: false,
+            wait: Wait::Fixed,
             is_host_checked: false,
             host_answers: false,
         }
@@ -60,7 +67,10 @@ impl Probing {
 
     /// Returns when the next probe is due, if the member counts as silent from `silent_from`.
     pub(crate) fn due_at(&self, silent_from: Timestamp) -> Timestamp {
-        if self.is_put_off { self.next_at.min(silent_from) } else { self.next_at }
+        match self.wait {
+            Wait::Fixed => self.next_at,
+            Wait::WhileHeard => self.next_at.min(silent_from),
+        }
     }
 
     /// Counts one more probe. Returns how long to wait for the next one.
@@ -84,14 +94,14 @@ impl Probing {
 
     pub(crate) fn wait(&mut self, wait: Duration, now: Timestamp) {
         self.next_at = now.saturating_add(wait);
-        self.is_put_off = false;
+        self.wait = Wait::Fixed;
     }
 
     /// Like [`wait`](Self::wait), but ends early if the member falls silent. Otherwise its death
     /// would be found late, because an accusation needs several probes.
     pub(crate) fn wait_while_heard(&mut self, wait: Duration, now: Timestamp) {
         self.wait(wait, now);
-        self.is_put_off = true;
+        self.wait = Wait::WhileHeard;
     }
 
     /// Counts a message "port unreachable". The first one is checked with another probe at once.
