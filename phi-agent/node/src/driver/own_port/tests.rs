@@ -10,7 +10,7 @@ use std::thread::{self, JoinHandle};
 use phi_core::Timestamp;
 
 use super::*;
-use crate::services::{Declared, HttpServer, Registry};
+use crate::services::{Declared, Registry};
 
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// It stands for the member's address. Only Linux has more than one address of 127.0.0.0/8.
@@ -28,9 +28,10 @@ fn get(path: &str) -> HttpCheck {
     HttpCheck { server: None, path: path.into(), headers: Vec::new(), statuses: Vec::new() }
 }
 
+#[cfg(any(target_os = "linux", feature = "tls"))]
 fn url(is_tls: bool, host: &str, port: NonZeroU16) -> HttpCheck {
-    let server =
-        HttpServer { is_tls, host: host.into(), port, authority: format!("{host}:{port}") };
+    let authority = format!("{host}:{port}");
+    let server = crate::services::HttpServer { is_tls, host: host.into(), port, authority };
     HttpCheck { server: Some(server), ..get("/") }
 }
 
