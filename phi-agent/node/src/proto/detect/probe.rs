@@ -15,6 +15,7 @@ use crate::proto::send::{Limit, Transport, greet, messages};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
+use crate::proto::watch::Wait;
 use crate::wire::Header;
 
 /// Members drawn at random that ask in this node's place, next to one other observer. Helpers that
@@ -43,15 +44,11 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     let interval = net.cx.me.interval();
     let spacing = spacing.of(interval).max(slack / 6).min(interval);
     // The same holds for the member's backlog. Four probes still fit into the time that it gains.
-    let is_for_backlog = backlog / 2 > spacing;
+    let kind = if backlog / 2 > spacing { Wait::WhileHeard } else { Wait::Fixed };
     let spacing = spacing.max(backlog / 2);
     // Without jitter, all observers would ask at the same time.
     let wait = net.cx.rng.jittered(spacing);
-    if is_for_backlog {
-        probing.wait_while_heard(wait, net.cx.now);
-    } else {
-        probing.wait(wait, net.cx.now);
-    }
+    probing.wait(kind, wait, net.cx.now);
     let next = probing.due_at(silent_from);
     let needs_help = probing.needs_help();
     messages::send_probe(id, members, net);

@@ -122,8 +122,8 @@ impl Node {
         }
     }
 
-    /// Looks at the links in a beat that was due at `due`.
-    pub(super) fn look_at_links(&mut self, due: Timestamp) {
+    /// Does the work of the records and the links in a beat that was due at `due`.
+    pub(super) fn beat_layers(&mut self, due: Timestamp) {
         let Self { layers: Some(layers), members, net, .. } = self else { return };
         layers.records.send_to_bridge(members, net);
         if layers.links.on_beat(due, &layers.records, members, net) {

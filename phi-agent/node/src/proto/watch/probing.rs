@@ -28,9 +28,10 @@ pub(crate) struct Probing {
 
 /// The kind of wait for the next probe.
 #[derive(Clone, Copy, Debug)]
-enum Wait {
+pub(crate) enum Wait {
     Fixed,
-    /// The probe is put off only because the member is busy.
+    /// The probe is put off only because the member is busy, so the wait ends early if it falls
+    /// silent. Otherwise its death would be found late, because an accusation needs several probes.
     WhileHeard,
 }
 
@@ -92,16 +93,10 @@ impl Probing {
         self.since_answer.is_multiple_of(2)
     }
 
-    pub(crate) fn wait(&mut self, wait: Duration, now: Timestamp) {
-        self.next_at = now.saturating_add(wait);
-        self.wait = Wait::Fixed;
-    }
-
-    /// Like [`wait`](Self::wait), but ends early if the member falls silent. Otherwise its death
-    /// would be found late, because an accusation needs several probes.
-    pub(crate) fn wait_while_heard(&mut self, wait: Duration, now: Timestamp) {
-        self.wait(wait, now);
-        self.wait = Wait::WhileHeard;
+    /// Puts the next probe off by `length`.
+    pub(crate) fn wait(&mut self, kind: Wait, length: Duration, now: Timestamp) {
+        self.next_at = now.saturating_add(length);
+        self.wait = kind;
     }
 
     /// Counts a message "port unreachable". The first one is checked with another probe at once.
