@@ -23,7 +23,8 @@ scrape_configs:
 
 def scraped(host: Host) -> list[str]:
     """Returns the job of each target that the Prometheus on this host has scraped."""
-    script = "curl -s http://127.0.0.1:9090/api/v1/targets || echo {}"
+    # While it starts, Prometheus answers with status 503 and plain text.
+    script = "curl -sf http://127.0.0.1:9090/api/v1/targets || echo {}"
     targets = json.loads(run(*host.prefix, "sh", "-c", script)).get("data", {})
     return [it["labels"]["job"] for it in targets.get("activeTargets", []) if it["health"] == "up"]
 
