@@ -6,7 +6,7 @@ use super::messages::{self, LIST_BYTES};
 use super::rush;
 use super::transport::Transport;
 use crate::ident::NodeId;
-use crate::proto::context::{Context, Timer};
+use crate::proto::context::Timer;
 use crate::proto::pace;
 use crate::proto::table::{Member, Table};
 use crate::wire::{Rumor, fit_rumors};
@@ -52,7 +52,7 @@ pub(crate) fn announce(table: &Table, net: &mut Transport) {
     let next = net.cx.after(pace::ANNOUNCE_SPACING).saturating_add(net.budget.lag(net.cx.now));
     for (id, sources) in net.gossip.take_newcomers(next) {
         let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
-        if is_known_anyway(member, table, &net.cx) {
+        if is_known_anyway(member, table, net) {
             continue;
         }
         let rumor = Rumor::Presence(Box::new(member.presence(net.cx.now)));
@@ -61,14 +61,15 @@ pub(crate) fn announce(table: &Table, net: &mut Transport) {
 }
 
 /// Returns whether the others learn of `member` as soon without an announcement.
-fn is_known_anyway(member: &Member, table: &Table, cx: &Context) -> bool {
+fn is_known_anyway(member: &Member, table: &Table, net: &Transport) -> bool {
+    let cx = &net.cx;
     let Some(age) = member.runs_for(cx.now) else { return false };
     let own_age = cx.runs_for().get();
     // A member that has moved greets no others.
     let has_stayed = member.placed.refutation == 0;
     // A new process greets all members by itself, and in a small cluster at once.
     let greets_all = has_stayed && table.len() < addresses::REPAIR_MAX;
-    if has_stayed && cx.now < rush::end(table, cx) {
+    if has_stayed && rush::is_forming(table, net) {
         // The fleet is starting, and all handshakes may take long. A member that started before
         // this node was in the table that this node pulled, and is in that of each later one.
         return greets_all || age >= own_age;

@@ -11,6 +11,7 @@ use phi_core::Timestamp;
 
 use super::contacts::Purpose;
 use super::messages;
+use super::sync;
 use super::transport::Transport;
 use crate::proto::context::Context;
 use crate::proto::pace;
@@ -33,8 +34,17 @@ pub(crate) fn ends_at(addr: SocketAddr, table: &Table, net: &Transport) -> Times
     end(table, &net.cx)
 }
 
+/// Returns whether the cluster is still forming, as far as this node can tell.
+///
+/// The rush is only an assumption, and most clusters have formed long before it ends. A neighbour
+/// with the same table shows that, because tables differ all the time while members pour in.
+pub(super) fn is_forming(table: &Table, net: &Transport) -> bool {
+    let lately = net.cx.now.saturating_sub(pace::RUMOR_AGE.of(net.cx.me.interval()));
+    net.cx.now < end(table, &net.cx) && !sync::has_agreed_since(lately, net)
+}
+
 /// Returns until when this node assumes that the whole fleet is starting.
-pub(super) fn end(table: &Table, cx: &Context) -> Timestamp {
+fn end(table: &Table, cx: &Context) -> Timestamp {
     let length = PER_MEMBER.saturating_mul(u32::try_from(table.len()).unwrap_or(u32::MAX));
     cx.started().saturating_add(length.min(pace::RUSH_MAX.of(cx.me.interval())))
 }

@@ -493,15 +493,12 @@ fn verdicts_from_the_far_side_of_a_partition_are_not_believed() {
     let told = newcomers.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
     let told = told.expect("a newcomer that does not watch node 1");
     let watched = world.host(told).node.observers(id(told));
+    let watches = |index: &&u8| watched.contains(&id(**index));
+    let sender = *far.iter().find(watches).expect("a neighbour on the far side");
     assert_eq!(world.holds(told, 1), Some(Liveness::Up));
     world.partition(&newcomers, &far, false);
-    // The rumour needs a handshake, which follows the next hello to an address that was silent.
-    let neighbours: Vec<u8> = far.into_iter().filter(|it| watched.contains(&id(*it))).collect();
-    let sender = (0..50).find_map(|_| {
-        world.run(SECOND / 10);
-        neighbours.iter().copied().find(|it| world.passes.contains_key(&(addr(*it), addr(told))))
-    });
-    let sender = sender.expect("it meets a neighbour from the far side within 5 s");
+    world.run(SECOND);
+    assert!(world.passes.contains_key(&(addr(sender), addr(told))), "they have met");
     let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
     send_rumor(&mut world, sender, told, gone);
     assert_eq!(world.holds(told, 1), Some(Liveness::Up));
