@@ -19,6 +19,9 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
 use crate::wire::{Digest, Finding, Message, PRESENCES_MAX, Page, Presence, Pull, fit_page};
 
+/// With at least so many members in the table, pulls wait for the handshakes to end.
+const LARGE_TABLE: usize = 100;
+
 /// Returns the most pages that answer one pull. A table with few labels fits whole, up to about
 /// 3,000 members. That matters: a newcomer needs each entry twice, and if an answer lacks even a
 /// few, it must pull again, after a pause for all the entries that it knew.
@@ -165,9 +168,15 @@ pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut 
 
 /// Records a first handshake. While more of them follow, the table changes faster than a pull could
 /// repair it, and the members that it lacks are about to greet this node anyway.
-pub(crate) fn on_met(net: &mut Transport) {
-    // On a fast network, this is a few milliseconds, and delays no join.
-    net.pulls.calm_at = net.cx.now.saturating_add(net.slack());
+pub(crate) fn on_met(table: &Table, net: &mut Transport) {
+    // A small table is cheap to pull again. Waiting would save little traffic, and on a slow
+    // network it would double the time that the cluster needs to form.
+    if table.len() < LARGE_TABLE {
+        return;
+    }
+    // A handshake is two requests. On a fast network, they take a few milliseconds.
+    let handshake = net.slack().saturating_mul(2);
+    net.pulls.calm_at = net.cx.now.saturating_add(handshake);
 }
 
 /// Records that a neighbour has the same table.
@@ -202,6 +211,8 @@ pub(crate) fn on_welcome(id: NodeId, is_seed: bool, net: &mut Transport) {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::proto::fixture::*;
 
@@ -228,5 +239,17 @@ mod tests {
         assert_eq!(answer(|hash| !hash), [0, 1]);
         assert_eq!(answer(|hash| !(hash ^ 1)), [2, 1], "the tables differ");
         assert_eq!(answer(|_| 0), [2, 1], "an older agent asks");
+    }
+
+    #[test]
+    fn handshakes_put_off_pulls_only_in_a_large_table() {
+        let calm_at = |count| {
+            let (members, mut net) = layers(count);
+            net.on_datagram(NOW.saturating_sub(Duration::from_millis(500))); // the host is slow
+            on_met(&members, &mut net);
+            net.pulls.calm_at
+        };
+        assert_eq!(calm_at(99), Timestamp::ORIGIN);
+        assert!(calm_at(100) > NOW);
     }
 }

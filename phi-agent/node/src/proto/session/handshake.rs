@@ -345,7 +345,7 @@ fn meet(
     }
     if is_new {
         members.supersede(id, &mut net.cx);
-        sync::on_met(net);
+        sync::on_met(members, net);
         if !was_announced {
             net.announce(id, None);
         }
