@@ -130,8 +130,14 @@ fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
 
 fn due_at(member: &Member, hearsay: Hearsay, net: &Transport) -> Timestamp {
     let is_restarting = net.successors.holds(&member.id, net.cx.now);
+    // One member may have invented a refutation. An observer has missed the suspect for a whole
+    // patience, but any other node has only this one question, whose answer may be a moment late.
+    // An old table also lists a suspect as up. That is no refutation, and must not delay a verdict.
+    let is_refutation =
+        hearsay.state.liveness.is_present() && hearsay.state.incarnation > member.state.incarnation;
+    let is_doubtful = is_refutation && member.active_watch().is_none();
     let least = match hearsay.urgency {
-        Urgency::Verdict if !is_restarting => WORD_WAIT,
+        Urgency::Verdict if !is_restarting && !is_doubtful => WORD_WAIT,
         Urgency::Verdict | Urgency::Recent | Urgency::Old => {
             pace::CHALLENGE.of(net.cx.me.interval())
         }
@@ -175,6 +181,7 @@ pub(super) fn end(member: &mut MemberMut<'_>, cx: &mut Context) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ident::Incarnation;
     use crate::proto::fixture::*;
     use crate::wire::Message;
 
@@ -200,6 +207,21 @@ mod tests {
         assert_eq!(unanswered(Urgency::Old, 0), (4, ms(2_500)));
         assert_eq!(unanswered(Urgency::Verdict, 400), (1, ms(1_200)));
         assert_eq!(unanswered(Urgency::Verdict, 1_900), (1, ms(5_000)));
+    }
+
+    #[test]
+    fn a_node_that_does_not_watch_a_suspect_waits_longer_only_for_a_refutation() {
+        let wait_for = |refutation| {
+            let (mut members, mut net) = layers(3);
+            members.apply(id(1), State::of(Liveness::Suspect, FIRST), None, &mut net);
+            let claim = State::up(Incarnation { refutation, ..FIRST });
+            check(id(1), claim, Urgency::Verdict, &mut members, &mut net);
+            let suspect = members.get(id(1)).expect("known");
+            let due = due_at(suspect, suspect.hearsay().expect("the claim is open"), &net);
+            Duration::from(due.saturating_since(NOW))
+        };
+        assert_eq!(wait_for(0), Duration::from_millis(20));
+        assert_eq!(wait_for(1), Duration::from_millis(500));
     }
 
     #[test]
