@@ -12,7 +12,7 @@ from consul_cluster import new_cluster
 from consul_contenders import FAST_GOSSIP, Consul, Contender, Phi
 from consul_trials import Figures, dead_hosts, idle, kills, loss, lost_servers
 
-RESULTS = Path(__file__).resolve().parents[2] / "benches/results/consul.json"
+RESULTS = Path(__file__).resolve().parents[2] / "results/consul.json"
 
 
 @dataclass(frozen=True)

@@ -12,12 +12,12 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1]))
+sys.path.append(str(Path(__file__).resolve().parents[3] / ".ci"))
 from agents import Agent as Agent  # noqa: PLC0414
 from agents import loopback as loopback  # noqa: PLC0414
 from agents import until as until  # noqa: PLC0414 (the trials import these from here)
 
-RECIPES = Path(__file__).resolve().parents[2] / "phi-agent/recipes"
+RECIPES = Path(__file__).resolve().parents[2] / "recipes"
 
 SERVER = (
     "$it = IO::Socket::INET->new(LocalPort => shift, Listen => 128, ReuseAddr => 1) or die;"

@@ -18,7 +18,7 @@ from kube_api import CORE, LEASES, PORT, SERVER, SLICES, Api, holds
 from testbed import Host, Testbed, run, until
 
 HERE = Path(__file__).resolve().parent
-CHART = HERE.parents[1] / "phi-agent/packaging/chart"
+CHART = HERE.parents[1] / "packaging/chart"
 CONTROLLERS = (
     "node-lifecycle", "taint-eviction", "endpointslice", "serviceaccount",
     "daemonset", "deployment", "replicaset", "pod-garbage-collector",

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from testbed import SERVER, Figures, Host, Testbed, network, run, until
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 # Longer than `PhiAgentMissing` waits, and than the default of `away-on-stop`.
 ABSENCE_S = 330
 DATABASE = "[services.pg]\nport = 5432\n"

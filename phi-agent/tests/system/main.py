@@ -1,6 +1,6 @@
 """Runs each trial three times, and fails if a run misses a goal. Needs root.
 
-python3 .ci/trials/main.py PROGRAM TRIAL…
+python3 phi-agent/tests/system/main.py PROGRAM TRIAL…
 """
 
 import os
