@@ -25,7 +25,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-/// Compare failure detectors by detection time and false alarms
+/// Compare failure detectors by detection time and false positive rate
 #[derive(Parser)]
 #[command(version, arg_required_else_help = true)]
 struct Args {

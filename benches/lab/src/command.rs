@@ -22,20 +22,18 @@ use crate::scenarios;
 use crate::table::{render, word};
 use crate::tradeoff;
 
-/// Run real agents in network namespaces, cause faults, and measure what the agents report (needs
-/// root)
+/// Run real agents in network namespaces, inject faults, and measure what they report (needs root)
 ///
-/// Each agent runs in its own network namespace. A bridge in another namespace connects them. The
-/// faults are real: signals, cut links, packets dropped by nftables, a bandwidth queue, and
-/// processes that take all processor time. The network of the host is not touched. Everything is
-/// removed at the end, also after an error or Ctrl-C. If a run is killed, the next run removes what
-/// is left of it.
+/// Each agent runs in its own network namespace, and a bridge in another namespace connects them.
+/// The faults are real: signals, cut links, packet loss from nftables, a congested queue, and CPU
+/// starvation. The host's own network is not changed. The testbed is removed on exit, even after an
+/// error or Ctrl-C. If a run is killed, the next run cleans up after it.
 ///
 /// Prints medians with ranges, or every trial with --json.
 ///
-/// Exit codes: 0: success; 1: an error, or with --check a phi-agent that raised a false alarm or
-/// missed a failure; 2: wrong arguments; 69: a program, an agent or a kernel feature is missing;
-/// 77: not root; 129, 130, 143: stopped by a signal.
+/// Exit codes: 0 success; 1 error or, with --check, phi had a false positive or missed a failure; 2
+/// usage error; 69 a tool, an agent or a kernel feature is missing; 77 not root; 129, 130, 143
+/// stopped by a signal.
 #[derive(clap::Parser)]
 #[command(version, args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
@@ -69,8 +67,8 @@ pub(crate) struct Args {
         value_parser = value_parser!(u32).range(1..=10_000),
     )]
     reps: u32,
-    /// The number of trials that run at the same time, each in its own network. Refused for
-    /// scenarios where they would disturb each other
+    /// The number of trials to run in parallel, each in its own network. Not allowed for scenarios
+    /// in which trials would interfere with each other
     #[arg(
         long,
         value_name = "N",
@@ -78,7 +76,7 @@ pub(crate) struct Args {
         value_parser = value_parser!(u8).range(1..),
     )]
     at_once: u8,
-    /// How long to wait before the fault, after all agents see each other
+    /// How long to wait between convergence and the fault
     #[arg(
         long,
         value_name = "TIME",
@@ -90,10 +88,10 @@ pub(crate) struct Args {
     /// kill, pause-1, loss-30 and partition
     #[arg(long, conflicts_with_all = ["nodes", "scenario", "settle"])]
     short: bool,
-    /// Fail if a phi-agent raised a false alarm or missed a failure
+    /// Fail if phi had a false positive or missed a failure
     #[arg(long)]
     check: bool,
-    /// The program phi [default: in the folder of this program]
+    /// Path to the phi binary [default: in the same directory as phi-lab]
     #[arg(long = "agent", value_name = "PATH")]
     phi_agent: Option<PathBuf>,
     #[command(flatten)]
@@ -113,8 +111,7 @@ struct Output {
     /// Print one JSON document instead of a table
     #[arg(long)]
     json: bool,
-    /// Write results to this folder: agents.json, updated after each trial, and the reports of each
-    /// trial
+    /// Directory for agents.json, which is updated after each trial, and for each trial's reports
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 }

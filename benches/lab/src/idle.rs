@@ -15,7 +15,7 @@ use crate::table::{number, word};
 
 const NODES: u8 = 32;
 
-/// Measure traffic, processor time and memory of idle agents, all in the same minute (needs root)
+/// Measure the traffic, CPU time and memory of idle agents side by side (needs root)
 ///
 /// Each kind of agent forms its own cluster of 32. phi runs with its default and its lean setting.
 #[derive(clap::Args)]
@@ -24,7 +24,7 @@ pub(crate) struct Args {
     #[arg(long = "peer", value_name = "AGENT", value_enum, num_args = 1..)]
     #[arg(default_values = ["phi", "serf", "foca", "chitchat", "memberlist"])]
     agents: Vec<AgentName>,
-    /// The program phi, or several to compare them [default: in the folder of this program]
+    /// One or more phi binaries to compare [default: in the same directory as phi-lab]
     #[arg(long = "agent", value_name = "PATH", num_args = 1..)]
     phi_agents: Vec<PathBuf>,
 }

@@ -104,15 +104,15 @@ pub(crate) struct Stalls {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum AgentName {
-    /// phi-agent of this workspace
+    /// the phi agent from this workspace
     Phi,
-    /// the agent of serf: SWIM with Lifeguard (Debian package serf)
+    /// Serf: SWIM with Lifeguard (Debian package serf)
     Serf,
-    /// an agent over the crate foca: SWIM (feature `rivals`)
+    /// an agent built on the foca crate: SWIM (feature `rivals`)
     Foca,
-    /// an agent over the crate chitchat: φ over gossip (feature `rivals`)
+    /// an agent built on the chitchat crate: φ over gossip (feature `rivals`)
     Chitchat,
-    /// an agent over the crate memberlist: SWIM with Lifeguard (feature `rivals`)
+    /// an agent built on the memberlist crate: SWIM with Lifeguard (feature `rivals`)
     Memberlist,
 }
 
@@ -156,7 +156,7 @@ pub(crate) enum ScenarioName {
     #[value(name = "pause-15")]
     #[serde(rename = "pause-15")]
     Pause15,
-    /// 16 processes at nice −20 take all processors, for 60 s
+    /// 16 processes at nice −20 saturate all CPUs, for 60 s
     Burners,
     /// one half of the nodes cannot reach the other, for 30 s
     Partition,
@@ -168,7 +168,7 @@ pub(crate) enum ScenarioName {
     OneWay,
     /// bulk traffic fills the queue of one agent, whose link has 4 Mbit/s, for 30 s
     Bulk,
-    /// no fault, for 60 s: measures traffic, processor time and memory
+    /// no fault, for 60 s: measures traffic, CPU time and memory
     Steady,
     /// all agents except 3 seeds start at the same time
     Join,

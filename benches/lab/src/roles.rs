@@ -21,10 +21,10 @@ const BULK_BYTES: usize = 1_400;
 /// The longest sleep of the sender of bulk traffic. Afterwards it sends everything that is due.
 const BULK_STEP: Duration = Duration::from_millis(5);
 
-/// Do one part of a fault or a measurement (only `phi-lab` starts this)
+/// Run a helper process for a fault or a measurement (internal to `phi-lab`)
 #[derive(clap::Parser)]
 pub(crate) struct Args {
-    /// The process id of the program that started this one
+    /// Process id of the parent
     #[arg(long)]
     parent: u32,
     #[command(subcommand)]
@@ -33,7 +33,7 @@ pub(crate) struct Args {
 
 #[derive(Subcommand)]
 enum Role {
-    /// Take all processor time
+    /// Saturate a CPU
     Burn,
     /// Send bulk traffic
     Flood {

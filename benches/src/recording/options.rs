@@ -11,50 +11,48 @@ use super::names::index_of;
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "If a file is ambiguous (a COLUMN is a name, or a number from 1)")]
 pub(crate) struct Options {
-    /// The interval that the sender promises, like `100ms` [default: the median interval]
+    /// Nominal heartbeat interval, such as `100ms` [default: the median interval]
     #[arg(long, value_parser = parse_period)]
     pub(crate) period: Option<Nanos>,
-    /// The host to read, if the file has several; in a table also COLUMN=HOST, which can be
-    /// repeated to choose a source and a target
+    /// Host to read if the file has several. For a table, you can give COLUMN=HOST, and repeat it
+    /// to select a source and a target
     #[arg(long)]
     pub(crate) host: Vec<String>,
-    /// What to do with times in which a file with delays has no probe [default: skip, if the file
-    /// would show a lost probe]
+    /// How to treat gaps between probes in a file of delays [default: skip, if the file records
+    /// lost probes]
     #[arg(long, value_enum)]
     pub(crate) pauses: Option<Pauses>,
-    /// The sequence number of the heartbeat
+    /// Column with the sequence number
     #[arg(long, value_name = "COLUMN")]
     pub(crate) sequence: Option<String>,
-    /// The time when it was sent; this numbers the heartbeats if there is no --sequence
+    /// Column with the send time, which also numbers the heartbeats if there is no --sequence
     #[arg(long, value_name = "COLUMN")]
     pub(crate) sent: Option<String>,
-    /// The time when it arrived: a number, or a time like 2024-12-12T09:06:37.738+01:00
+    /// Column with the arrival time: a number, or a timestamp like 2024-12-12T09:06:37.738+01:00
     #[arg(long, value_name = "COLUMN")]
     pub(crate) arrival: Option<String>,
-    /// The delay, or round-trip time; empty, negative or a word if the heartbeat was lost
+    /// Column with the delay or round-trip time; an empty, negative or text value means a loss
     #[arg(long, value_name = "COLUMN")]
     pub(crate) delay: Option<String>,
-    /// Rows with this value are lost heartbeats, like `code=503` or `rtt_ms=>990`; can be
-    /// repeated
+    /// Treat matching rows as lost heartbeats, such as `code=503` or `rtt_ms=>990`; can be repeated
     #[arg(long, value_name = "COLUMN=VALUE", value_parser = parse_lost)]
     pub(crate) lost: Vec<(String, String)>,
-    /// Columns that say nothing about losses, delays or hosts
+    /// Columns to ignore when looking for losses, delays and hosts
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
     pub(crate) ignore: Vec<String>,
-    /// The unit of times that are numbers [default: as the column's name or a Unix time implies,
-    /// else s]
+    /// Unit of numeric times [default: inferred from the column name or a Unix time, else s]
     #[arg(long, value_enum)]
     pub(crate) unit: Option<Unit>,
-    /// The unit of the delay [default: as the column's name says, else as --unit]
+    /// Unit of the delay [default: inferred from the column name, else the same as --unit]
     #[arg(long, value_enum)]
     pub(crate) delay_unit: Option<Unit>,
-    /// The separator: one character, or `tab`, or `blanks` for one or more blanks
+    /// Field separator: one character, `tab`, or `blanks` for a run of spaces
     #[arg(long, value_parser = parse_delimiter)]
     pub(crate) delimiter: Option<Delimiter>,
     /// The decimal mark
     #[arg(long, value_enum)]
     pub(crate) decimal: Option<Mark>,
-    /// The first line is data, and columns have numbers instead of names
+    /// The file has no header line, so refer to columns by number
     #[arg(long)]
     pub(crate) no_header: bool,
     /// Whether the file is one of several parts of a recording.
@@ -65,9 +63,9 @@ pub(crate) struct Options {
 /// What the times without a probe mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Pauses {
-    /// The prober paused: read the probes as evenly spaced
+    /// Assume that the prober paused, and treat the probes as evenly spaced
     Skip,
-    /// They are silences that a detector would see
+    /// Treat the gaps as silences that a detector would see
     Keep,
 }
 

@@ -45,31 +45,31 @@ use crate::{exec, whatif};
 const COMMITTED: &str = include_str!("../../results/networks.json");
 
 const EXAMPLES: &str = "Examples:
-  phi-bench report                           # draws the committed results
-  phi-bench report --trace db-2.txt          # compares detectors on my network
-  phi-bench report --exec ./mine.py          # adds a detector of my own";
+  phi-bench report                           # plot the built-in results
+  phi-bench report --trace db-2.txt          # compare detectors on your network
+  phi-bench report --exec ./mine.py          # add your own detector";
 
-/// Compare failure detectors, with pictures, tables and a threshold for my network
+/// Compare failure detectors in an HTML report, and suggest a threshold for your network
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// Recordings to choose thresholds on: from `phi trace`, ping or fping, or CSV
+    /// Recordings to tune the thresholds on: from `phi trace`, ping or fping, or CSV
     #[arg(long, value_name = "FILE", num_args = 1..)]
     trace: Vec<PathBuf>,
-    /// Other recordings, to try these thresholds on
+    /// Held-out recordings to evaluate those thresholds on
     #[arg(long, value_name = "FILE", num_args = 1.., requires = "trace")]
     elsewhere: Vec<PathBuf>,
-    /// Add a detector of your own: a program that reads heartbeats and prints timeouts
+    /// Add your own detector: a program that reads heartbeats and prints timeouts
     #[arg(long, value_name = "PROGRAM", num_args = 1..)]
     exec: Vec<PathBuf>,
     /// Compare only these detectors with the fixed timeout
     #[arg(long, value_name = "NAME", num_args = 1..)]
     detector: Vec<String>,
-    /// A longer blackout is a real failure: no false alarm, and detectors should notice it
-    /// [default: 10s]
+    /// Treat a longer gap as a real outage, so that reporting it is not a false positive [default:
+    /// 10s]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     outage: Option<Duration>,
-    /// Where to write the page
+    /// Where to write the report
     #[arg(long, value_name = "FILE.html", default_value = "target/phi-bench/report.html")]
     out: PathBuf,
     /// Also write the results to this file

@@ -25,9 +25,9 @@ const EXAMPLES: &str = "Examples:
   # a published data set; `phi-bench traces list` shows where it is
   phi-bench traces import cicv5g v2v_info-01.txt --out cicv5g_10ms_n78_r1.txt.gz
 
-`whatif`, `report` and `traces show` also read tables and logs of ping directly.";
+`whatif`, `report` and `traces show` can also read CSV files and ping logs directly.";
 
-/// Convert arrivals that were recorded in another format
+/// Convert heartbeat arrival times from another format into a recording
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Args {
@@ -43,10 +43,10 @@ pub(super) struct Args {
     /// The name of the recording [default: the name of the new file]
     #[arg(long)]
     name: Option<String>,
-    /// What is wrong with the network, in words
+    /// A short description of the network or its fault
     #[arg(long, value_name = "WORDS")]
     kind: Option<String>,
-    /// Where the recording comes from, for the header
+    /// The source of the recording, to be stored in its header
     #[arg(long, value_name = "WORDS")]
     origin: Option<String>,
     /// Print one JSON document instead of one line

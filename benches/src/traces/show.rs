@@ -20,7 +20,7 @@ const ROWS: usize = 24;
 /// The length of the longest bar (characters).
 const BAR: f64 = 40.0;
 
-/// Show figures and a histogram of recordings
+/// Show statistics and a histogram for each recording
 #[derive(clap::Args)]
 pub(super) struct Args {
     /// Names of included recordings, or files: from `phi trace`, ping or fping, or CSV

@@ -30,7 +30,7 @@ const EXAMPLES: &str = "Examples:
   phi-bench whatif ping.log
   phi-bench whatif *.txt.gz --alarms-per 1h --json";
 
-/// Say whether the defaults suit my network, and what to set if not
+/// Check whether phi's defaults suit your network, and recommend settings if they do not
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Args {
@@ -40,11 +40,11 @@ pub(crate) struct Args {
     /// The same as FILE
     #[arg(long, value_name = "FILE", num_args = 1..)]
     trace: Vec<PathBuf>,
-    /// For the library: allow one false alarm about a peer in this time [default: the longest
-    /// time that can be promised]
+    /// For the library: allow one false positive per peer in this time [default: the longest time
+    /// that the recordings support]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     alarms_per: Option<Duration>,
-    /// A longer blackout is a real failure, which should be reported [default: 10s]
+    /// Treat a longer gap as a real outage, which should be reported [default: 10s]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     outage: Option<Duration>,
     /// Print one JSON document

@@ -12,11 +12,11 @@ const ORIGIN_COLUMN: usize = 40;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CheckConfigArgs {
-    /// Settings file to check (TOML) [default: /etc/phi/phi.toml, if it exists]
+    /// Config file to validate (TOML) [default: /etc/phi/phi.toml, if it exists]
     #[arg(value_name = "FILE", env = "PHI_CONFIG", value_parser = path_or_nothing())]
     file: Option<PathBuf>,
 
-    /// Print one JSON document with the value and the origin of each setting
+    /// Print the value and source of each setting as JSON
     #[arg(long)]
     json: bool,
 

@@ -9,15 +9,15 @@ use crate::diagnosis::words::address;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct ForgetArgs {
-    /// Name of the member, or its id if several members have the name
+    /// Name of the member, or its id if the name is ambiguous
     #[arg(value_parser = super::nonempty())]
     name: String,
 
-    /// Forget it even if this host does not see a majority of the members
+    /// Remove the member even if this host cannot reach a majority of the cluster
     #[arg(long)]
     without_majority: bool,
 
-    /// Print what was known about the member, as JSON
+    /// Print the last known state of the member as JSON
     #[arg(long)]
     json: bool,
 
@@ -26,14 +26,14 @@ pub(super) struct ForgetArgs {
 }
 
 const AFTER_HELP: &str = "\
-Only a member that is away, down or left can be forgotten. If its agent starts again, it is a member
-again. Without this command, members are forgotten after the setting `forget-after` (3 days).
+You can only remove a member whose state is away, down or left. It rejoins if its agent starts
+again. Such members are also removed automatically after `forget-after` (3 days by default).
 
 Example:
 
   phi forget db3
 
-Only root and the user of the agent can do this. Other users get exit code 77.";
+Run this command as root or as the agent's user. Other users get exit code 77.";
 
 pub(super) async fn run(args: &ForgetArgs) -> Exit {
     match try_run(args).await {

@@ -34,26 +34,26 @@ pub(super) struct KeyArgs {
 
 #[derive(Debug, Subcommand)]
 enum KeyCommand {
-    /// Make a key, write it to the key folder, and print its path
+    /// Generate a key, write it to the key directory, and print its path
     New {
-        /// Key folder [default: /etc/phi/keys.d]
+        /// Key directory [default: /etc/phi/keys.d]
         #[arg(long, env = "PHI_KEYS", value_name = "DIR", value_parser = path_or_nothing())]
         keys: Option<PathBuf>,
     },
 }
 
 const AFTER_HELP: &str = "\
-All hosts of a cluster need the same key. To begin:
+All hosts in a cluster need the same encryption key. To create the first one:
 
-  phi key new          on one host; then copy the file to the same folder on all others
+  phi key new          on one host; then copy the file to the same directory on all others
 
-To change the key of a running cluster, without an alarm:
+To rotate the key of a running cluster without raising alerts:
 
   1. phi key new       on one host; copy the file to all others, and reload each agent (SIGHUP)
   2. phi key           on each host, until no member uses the old key
   3. rm OLD-FILE       on all hosts, and reload each agent
 
-The order of the hosts does not matter. A host that was switched off can return until step 3.";
+You can update the hosts in any order. A host that was offline can still rejoin before step 3.";
 
 pub(super) async fn run(args: &KeyArgs) -> Exit {
     let done = match &args.command {

@@ -8,11 +8,11 @@ use crate::settings::HumanDuration;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct LeaveArgs {
-    /// Say that the agent will be back within this time, up to 1day
+    /// Announce that the agent will be back within this time, up to 1day
     #[arg(long, value_name = "TIME", value_parser = back_within)]
     back_within: Option<HumanDuration>,
 
-    /// Print the answer of the agent, as JSON
+    /// Print the agent's response as JSON
     #[arg(long)]
     json: bool,
 
@@ -21,13 +21,13 @@ pub(super) struct LeaveArgs {
 }
 
 const AFTER_HELP: &str = "\
-The agent leaves for good, and the other members show it as `left`.
+The agent leaves the cluster permanently, and the other members show it as `left`.
 
-With --back-within, they show it as `away`, and raise an alarm only if it is not back in time:
+With --back-within, they show it as `away`, and raise an alert only if it is not back in time:
 
   phi leave --back-within 30s && systemctl restart phi
 
-Only root and the user of the agent can stop it. Other users get exit code 77.";
+Run this command as root or as the agent's user. Other users get exit code 77.";
 
 /// Parses the value of `--back-within`.
 fn back_within(text: &str) -> Result<HumanDuration, String> {

@@ -33,15 +33,15 @@ pub(super) struct MembersArgs {
     #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
     label: Option<String>,
 
-    /// Show all columns, however wide the table is
+    /// Show all columns, even if they do not fit the terminal
     #[arg(long)]
     wide: bool,
 
-    /// Print the list for another program
+    /// Print the list in a machine-readable format
     #[arg(long, value_enum, value_name = "FORMAT", conflicts_with = "wide")]
     format: Option<Format>,
 
-    /// The same as --format json
+    /// Same as --format json
     #[arg(long, conflicts_with_all = ["format", "wide"])]
     json: bool,
 
@@ -55,9 +55,9 @@ fn pair(text: &str) -> Result<String, &'static str> {
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Format {
-    /// The answer of `GET /v1/members`
+    /// The response to `GET /v1/members`
     Json,
-    /// The answer of `GET /metrics`
+    /// The response to `GET /metrics`
     Prometheus,
     /// Lines for /etc/hosts
     Hosts,
@@ -66,12 +66,13 @@ enum Format {
 const AFTER_HELP: &str = "\
 Examples:
 
-  phi members --label role=db        all databases
-  phi members --down --json          for a program
+  phi members --label role=db        List all database hosts
+  phi members --down --json          List unhealthy members for a script
 
-φ is empty if this host does not watch the member now. `phi status NAME` asks those that do.
-The versions of the agents are shown while they differ.
-Exit code 3: this host is cut off, so the list shows what it knew before.";
+φ is shown only for members that this host monitors. For any other member, `phi status NAME` queries
+its observers. Agent versions are shown if they differ.
+
+Exit code 3 means that this host is cut off from the cluster, so the list may be stale.";
 
 pub(super) async fn run(args: &MembersArgs) -> Exit {
     match try_run(args).await {

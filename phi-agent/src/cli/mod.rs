@@ -40,7 +40,7 @@ use clap::{Arg, ArgAction, CommandFactory, Parser, Subcommand};
 
 use exit::Exit;
 
-/// Failure detector for a group of hosts. One agent on each host knows which other hosts are alive.
+/// Cluster membership, failure detection and health checks, with a gossip agent on each host
 #[derive(Debug, Parser)]
 #[command(name = "phi", version, after_help = AFTER_HELP, max_term_width = 100,
           args_override_self = true, args_conflicts_with_subcommands = true,
@@ -56,51 +56,51 @@ struct Args {
 const AFTER_HELP: &str = "\
 Examples:
 
-  phi                                Is all well? If not: what, since when, and what to do
-  phi status db3                     Why is db3 down?
-  phi events --since 1h              What happened in the last hour?
-  phi leave --back-within 30s        Restart this agent without an alarm
-  phi key new                        Make a key; copy the file to all hosts
+  phi                                Show what is wrong, since when, and what to do
+  phi status db3                     Show why db3 is down
+  phi events --since 1h              Show what happened in the last hour
+  phi leave --back-within 30s        Stop this agent for a restart, without an alert
+  phi key new                        Generate a key, to be copied to all hosts
   phi run                            Start the first agent
-  phi run --seed 10.0.0.1            Start another one
+  phi run --seed 10.0.0.1            Start an agent that joins it
 
-Exit codes: 0 answered, 1 failed, 2 wrong usage, 3 this host is cut off, 4 something is wrong, such
-as a missing member (only `status`), 69 no agent, 75 cannot tell, 77 not permitted,
-78 bad settings, 130 interrupted.";
+Exit codes: 0 success, 1 failure, 2 usage error, 3 this host is cut off, 4 the cluster has a problem
+(`status` only), 69 agent unavailable, 75 state unknown, 77 permission denied,
+78 invalid configuration, 130 interrupted.";
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Say whether all is well, or what is known about one member
+    /// Show the health of the cluster, a member or a service
     Status(status::StatusArgs),
-    /// List all members, the troubled ones first
+    /// List all members, unhealthy ones first
     Members(members::MembersArgs),
-    /// List the services of all members, the troubled ones first
+    /// List the services of all members, unhealthy ones first
     Services(services::ServicesArgs),
-    /// Report a service on this host: a process, a check or one heartbeat
+    /// Monitor a local service through its process, a health check or heartbeats
     Beat(beat::BeatArgs),
-    /// Wait until a host or a service is up, down or has failed, for a script that acts on it
+    /// Wait until a host or service is up, is down or has failed
     Wait(wait::WaitArgs),
-    /// Say what happened, and why
+    /// Show recent events and their causes, or follow new ones
     Events(events::EventsArgs),
-    /// Show φ of one member or of all, live
+    /// Show the suspicion level φ of members in real time
     Watch(watch::WatchArgs),
-    /// Show the cluster on a live page in the browser
+    /// Serve the web UI
     Web(web::WebArgs),
-    /// Stop the local agent without raising an alarm
+    /// Leave the cluster gracefully and stop the local agent
     Leave(leave::LeaveArgs),
-    /// Remove a member that is gone from the lists of all hosts
+    /// Remove a departed member from the member list on all hosts
     Forget(forget::ForgetArgs),
-    /// Show who uses which key of the cluster, or make a new one
+    /// Show which encryption keys are in use, or generate a new one
     Key(key::KeyArgs),
     /// Run an agent in the foreground
     Run(run::RunArgs),
-    /// Check the settings, and print each value with its origin
+    /// Validate the configuration, and print each setting with its source
     CheckConfig(check_config::CheckConfigArgs),
-    /// Record when the heartbeats of a member arrive, for `phi-bench`
+    /// Record a member's heartbeat arrival times for `phi-bench`
     Trace(trace::TraceArgs),
-    /// Run five agents on this machine, let some fail, and show who notices
+    /// Run five agents on this machine, inject faults, and show how they are detected
     Demo(demo::DemoArgs),
-    /// Simulate a cluster with faults, and check its promises
+    /// Simulate a cluster under faults, and check the protocol's guarantees
     #[cfg(feature = "sim")]
     Simulate(simulate::SimulateArgs),
 }

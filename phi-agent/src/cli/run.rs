@@ -31,14 +31,14 @@ const STARTING_MAX: Duration = Duration::from_secs(2);
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct RunArgs {
-    /// Settings file (TOML) [default: /etc/phi/phi.toml, if it exists]
+    /// Config file (TOML) [default: /etc/phi/phi.toml, if it exists]
     #[arg(long, env = "PHI_CONFIG", value_name = "FILE", value_parser = path_or_nothing())]
     config: Option<PathBuf>,
 
     #[command(flatten)]
     flags: Layer,
 
-    /// Write changes of members to standard output, as JSON
+    /// Write membership events to standard output as JSON
     #[arg(long, value_name = "-", value_parser = ["-"], hide_possible_values = true)]
     events: Option<String>,
 
@@ -48,15 +48,15 @@ pub(super) struct RunArgs {
 }
 
 const AFTER_HELP: &str = "\
-Each setting is a flag (--interval), a variable (PHI_INTERVAL) and a key of the settings file
-(interval). Flags take precedence over variables, and variables over the file. To see the result,
-run `phi check-config` with the same flags.
+You can give each setting as a flag (--interval), an environment variable (PHI_INTERVAL) or a key in
+the config file (interval). Flags override variables, and variables override the file. To see the
+effective configuration, run `phi check-config` with the same flags.
 
-On SIGHUP, the agent reads the settings again. Log level, seeds, labels and services change at once,
-all other settings at the next start.
+SIGHUP reloads the configuration and the keys. Changes to the log level, seeds, labels and services
+take effect immediately. All other settings require a restart.
 
-On SIGTERM, the agent stops and tells the others that it will be back soon. They raise an alarm if
-it does not return within --away-on-stop. To leave for good, run `phi leave`.";
+On SIGTERM, the agent announces that it will be back, and stops. The other members raise an alert if
+it does not return within --away-on-stop. To leave the cluster permanently, run `phi leave`.";
 
 pub(super) async fn run(args: RunArgs) -> Exit {
     match try_run(args).await {

@@ -21,11 +21,11 @@ pub(super) struct ServicesArgs {
     /// Show only HOST, HOST/SERVICE, or /SERVICE on any host
     who: Option<Who>,
 
-    /// Print the list for another program
+    /// Print the list in a machine-readable format
     #[arg(long, value_enum, value_name = "FORMAT")]
     format: Option<Format>,
 
-    /// The same as --format json
+    /// Same as --format json
     #[arg(long, conflicts_with = "format")]
     json: bool,
 
@@ -35,7 +35,7 @@ pub(super) struct ServicesArgs {
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Format {
-    /// The answer of `GET /v1/services`
+    /// The response to `GET /v1/services`
     Json,
     /// Lines for a hosts file: each instance that is up, as SERVICE.phi.internal
     Hosts,

@@ -31,15 +31,15 @@ pub(super) struct WaitArgs {
     /// The state to wait for
     state: Option<Wanted>,
 
-    /// Wait until this host sees more than half of the members
+    /// Wait until this host can reach a majority of the cluster
     #[arg(long, conflicts_with = "who")]
     majority: bool,
 
-    /// The state must last so long, without any doubt, while this command runs
+    /// Require the state to hold continuously for this long while the command runs
     #[arg(long = "for", value_name = "TIME", default_value = "0s")]
     lasts: HumanDuration,
 
-    /// Give up after this time; 0s asks once [default: never]
+    /// Give up after this time; 0s checks once [default: never]
     #[arg(long, value_name = "TIME")]
     timeout: Option<HumanDuration>,
 
@@ -49,11 +49,11 @@ pub(super) struct WaitArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Wanted {
-    /// It can be used
+    /// Ready for use
     Up,
-    /// It should not be used: for routing and alerts
+    /// Should not be used; suitable for routing and alerts
     Down,
-    /// There is evidence that it has failed: for replacing it
+    /// There is evidence of a failure; suitable for failover
     Failed,
 }
 
@@ -63,16 +63,17 @@ Examples:
   phi wait /web up --timeout 1m
   phi wait --majority --timeout 0s
 
-/SERVICE is up if one instance is up, and down only if all are down or have ended. It has failed if
-it is down, and the instance that was up last has failed.
+/SERVICE is up if any instance is up, and down only if all instances are down or have ended. It has
+failed if it is down and the last instance that was up has failed.
 
-If the host is renamed, the command says so and follows it.
+If the host is renamed, the command prints a notice and continues with the new name.
 
-Warning: a service is also down after a planned end, or if only `phi beat` is lost, and a host if
-only its agent is. To fail over, wait for `failed`. Failed is not fenced.
+Warning: to fail over, wait for `failed`, not `down`. A service is also down after a planned stop
+or when only `phi beat` has died, and a host is down when only its agent has died. Even a failed
+service may still be running, because phi does no fencing.
 
-Exit codes: 0 it is so, 1 it is not, 75 cannot tell (minority, suspect, unknown, never seen),
-69 no agent, 77 not permitted. Only 0 permits action. In a minority, --majority exits with 1.";
+Exit codes: 0 condition met, 1 not met, 75 undetermined (minority, suspect, unknown, never seen),
+69 agent unavailable, 77 permission denied. Act only on 0. In a minority, --majority exits with 1.";
 
 pub(super) async fn run(args: &WaitArgs) -> Exit {
     wait(args).await.unwrap_or_else(|exit| exit)

@@ -19,7 +19,7 @@ pub(super) struct WatchArgs {
     #[arg(value_parser = super::nonempty())]
     name: Option<String>,
 
-    /// Time between two updates
+    /// Refresh interval
     #[arg(long, value_name = "TIME", default_value = "200ms")]
     every: HumanDuration,
 
@@ -40,8 +40,9 @@ Example:
 
   phi watch db3 --every 1s
 
-The bar is full when φ reaches the threshold. φ is empty if this host does not watch the member now,
-or if the silence is too long for a number. With its name, its observers are asked.";
+The bar is full when φ reaches the threshold. φ is blank if this host does not monitor the member,
+or if the member has been silent for so long that φ is infinite. If you name a member, the command
+queries its observers.";
 
 pub(super) async fn run(args: &WatchArgs) -> Exit {
     match try_run(args).await {

@@ -54,13 +54,12 @@ layer! {
     #[serde(deny_unknown_fields, rename_all = "kebab-case")]
     #[non_exhaustive]
     pub struct Layer {
-        /// Where to listen: an address, a network (10.0.0.0/24) or an interface (eth0), each with
-        /// or without a port [default: port 16180 on all IPv4 and IPv6 addresses; without a key
-        /// 127.0.0.1:16180]
+        /// Address, network (10.0.0.0/24) or interface (eth0) to listen on, with an optional port
+        /// [default: port 16180 on all IPv4 and IPv6 addresses; without a key 127.0.0.1:16180]
         #[arg(long, value_name = "ADDR[:PORT]")]
         pub bind: Option<Bind>,
 
-        /// Address for other agents [default: the source of its messages]
+        /// Address to advertise to other agents [default: the source of its messages]
         #[arg(long, value_name = "ADDR[:PORT]")]
         pub advertise: Option<Advertise>,
 
@@ -73,63 +72,65 @@ layer! {
         #[serde(default, deserialize_with = "host_name")]
         pub name: Option<Name>,
 
-        /// Cluster; agents of other clusters are refused [default: phi]
+        /// Cluster name; agents from other clusters are rejected [default: phi]
         #[arg(long, value_name = "NAME")]
         pub cluster: Option<Name>,
 
-        /// Label that all members see; repeat the flag for more, up to 8
+        /// Label that is visible to all members; repeat the flag for more, up to 8
         #[arg(long = "label", value_name = "KEY=VALUE")]
         #[serde(default, with = "labels::as_table", skip_serializing_if = "Option::is_none")]
         pub labels: Option<Vec<Label>>,
 
-        /// Folder with the keys of the cluster: all are accepted, and the last by name encrypts
-        /// [default: /etc/phi/keys.d]
+        /// Directory of encryption keys. The agent accepts all of them, and encrypts with the one
+        /// whose name sorts last [default: /etc/phi/keys.d]
         #[arg(long, value_name = "DIR")]
         pub keys: Option<PathBuf>,
 
-        /// Directory for the identity of this agent [default: /var/lib/phi for root, else
+        /// Directory for the agent's identity and state [default: /var/lib/phi for root, else
         /// ~/.local/state/phi]
         #[arg(long, value_name = "DIR")]
         pub state_dir: Option<PathBuf>,
 
-        /// Socket for local commands such as `members` [default: /run/phi/phi.sock for root,
-        /// else in the user's runtime directory]
+        /// Unix socket for the API and commands such as `members` [default: /run/phi/phi.sock for
+        /// root, else in the user's runtime directory]
         #[arg(long, value_name = "PATH")]
         pub socket: Option<PathBuf>,
 
-        /// Group of users that may ask the agent, instead of its own group
+        /// Group that may query the agent through the socket, instead of the agent's own group
         #[arg(long, value_name = "GROUP")]
         pub socket_group: Option<String>,
 
-        /// Address of metrics for Prometheus, such as 0.0.0.0:16181 [default: only on the socket]
+        /// Address on which to serve Prometheus metrics, such as 0.0.0.0:16181 [default: only on
+        /// the socket]
         #[arg(long, value_name = "ADDR:PORT")]
         pub metrics: Option<SocketAddr>,
 
-        /// Kind of network: local, lan or wan [default: lan]
+        /// Timing profile for the network: local, lan or wan [default: lan]
         #[arg(long, value_enum, hide_possible_values = true)]
         pub profile: Option<ProfileName>,
 
-        /// Time between heartbeats, 10ms to 1h [default: 1s; local 200ms, wan 3s]
+        /// Heartbeat interval, 10ms to 1h [default: 1s; local 200ms, wan 3s]
         #[arg(long, value_name = "TIME")]
         pub interval: Option<HumanDuration>,
 
-        /// Formula for φ: calibrated or normal [default: calibrated]
+        /// Model that computes φ: calibrated or normal [default: calibrated]
         #[arg(long, value_enum, hide_possible_values = true)]
         pub model: Option<ModelName>,
 
-        /// φ at which silence counts [default: 2; model normal: 8]
+        /// φ at which a silent member can be suspected [default: 2; model normal: 8]
         #[arg(long, value_name = "PHI")]
         pub threshold: Option<Level>,
 
-        /// Maximum false alarms per member and day, up to 24; replaces the threshold
+        /// Maximum false positives per member per day, up to 24; replaces the threshold
         #[arg(long, value_name = "RATE")]
         pub false_alarms_per_day: Option<f64>,
 
-        /// Pause without an alarm [default: 2 intervals; local 5, wan 3]
+        /// How long a member may pause without being suspected [default: 2 intervals; local 5, wan
+        /// 3]
         #[arg(long, value_name = "TIME")]
         pub tolerate_pause: Option<HumanDuration>,
 
-        /// Model normal: intervals in the statistics, 1 to 8192 [default: 1000]
+        /// Model normal: size of the sliding window, 1 to 8192 [default: 1000]
         #[arg(long, value_name = "N")]
         pub window: Option<usize>,
 
@@ -137,7 +138,7 @@ layer! {
         #[arg(long, value_name = "TIME")]
         pub min_std_dev: Option<HumanDuration>,
 
-        /// Model normal: tolerated extra silence [default: 2 intervals]
+        /// Model normal: acceptable heartbeat pause [default: 2 intervals]
         #[arg(long, value_name = "TIME")]
         pub acceptable_pause: Option<HumanDuration>,
 
@@ -145,7 +146,7 @@ layer! {
         #[arg(long, value_name = "N")]
         pub observers: Option<usize>,
 
-        /// Maximum number of members that this agent keeps, 1 to 10000 [default: 10000]
+        /// Maximum size of this agent's member list, 1 to 10000 [default: 10000]
         #[arg(long, value_name = "N")]
         pub members_max: Option<usize>,
 
@@ -153,59 +154,59 @@ layer! {
         #[arg(long, value_name = "N")]
         pub members_per_address: Option<usize>,
 
-        /// This host does not return, as with autoscaling: SIGTERM means that it has left, and it
-        /// is forgotten 5m after it is gone [default: false]
+        /// Mark this host as short-lived, as in an autoscaling group. It leaves the cluster on
+        /// SIGTERM, and is removed 5m after it is gone [default: false]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub ephemeral: Option<bool>,
 
-        /// After SIGTERM, the others expect this agent back within this time, up to 1day; 0s means
-        /// that it has left [default: 5m; ephemeral 0s]
+        /// How long the agent may stay away after SIGTERM without an alert, up to 1day; with 0s it
+        /// leaves the cluster [default: 5m; ephemeral 0s]
         #[arg(long, value_name = "TIME")]
         pub away_on_stop: Option<HumanDuration>,
 
-        /// How long a member that is down or left stays in the list [default: 3days]
+        /// How long to keep listing a member that is down or has left [default: 3days]
         #[arg(long, value_name = "TIME")]
         pub forget_after: Option<HumanDuration>,
 
-        /// Ask the host of a silent member whether it lives, with a TCP connect to the port of its
-        /// agent [default: true]
+        /// Check whether a silent member's host is still up, with a TCP connection to the agent's
+        /// port [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub host_check: Option<bool>,
 
-        /// Take ICMP "port unreachable" for a crash. Turn it off on all hosts if firewalls reject
-        /// for a moment [default: true]
+        /// Treat ICMP "port unreachable" as a crash. Disable this on all hosts if a firewall can
+        /// briefly reject packets [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub trust_refusals: Option<bool>,
 
-        /// Packet loss that is normal on the links of this host and causes no finding, from 0.01%
-        /// to 10% [default: 0.1%]
+        /// Expected packet loss on this host's links, which is not reported as a finding; 0.01% to
+        /// 10% [default: 0.1%]
         #[arg(long, value_name = "PERCENT")]
         pub normal_loss: Option<Loss>,
 
-        /// Probe one non-neighbour every ten intervals, to find cuts that heartbeats do not show
+        /// Probe one non-neighbour every ten intervals, to detect partitions that heartbeats miss
         /// [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub roving_probes: Option<bool>,
 
-        /// Listen beyond loopback, although messages can be forged
+        /// Allow a non-loopback address without encryption, although messages can then be forged
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
               require_equals = true, value_name = "BOOL", hide_possible_values = true)]
         pub insecure_plaintext: Option<bool>,
 
-        /// Log level: off, error, warn, info, debug or trace. A part of the program can have its
-        /// own level: `info,phi_agent::proto=debug` [default: info]
+        /// Log level: off, error, warn, info, debug or trace. You can also set it per module:
+        /// `info,phi_agent::proto=debug` [default: info]
         #[arg(long, value_name = "LEVEL")]
         pub log: Option<LogLevels>,
 
-        /// Format of the log: text or json [default: text]
+        /// Log format: text or json [default: text]
         #[arg(long, value_enum, hide_possible_values = true)]
         pub log_format: Option<LogFormat>,
 
-        /// Services that the agent checks itself. Only the file can declare them.
+        /// Services with health checks that the agent runs. They have no flag or variable.
         #[arg(skip)]
         pub services: Option<Services>,
     }

@@ -42,7 +42,7 @@ pub struct Loss(pub(super) u32);
 #[serde(rename_all = "lowercase")]
 #[expect(clippy::exhaustive_enums, reason = "the list of all models")]
 pub enum ModelName {
-    /// φ is the probability that it states.
+    /// Calibrated so that φ matches the observed rate of false positives.
     #[default]
     Calibrated,
     /// The published formula, over a window of intervals.

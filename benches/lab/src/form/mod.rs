@@ -31,52 +31,51 @@ use crate::{leftovers, machine};
 
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 
-/// Start a large cluster on loopback, and measure how it forms (needs root)
+/// Start a large cluster on loopback, and measure how fast it converges (needs root)
 ///
-/// The agents share a new network namespace, and join through the first three. phi uses a key.
-/// The exit code is 1 if phi reaches no full view or reports a false down. With --cut, it is
-/// also 1 if a member of the majority reports another as down, or if the full view takes more than
-/// 10 s to return. With --restart, it is also 1 after a false down, or if a member or a service
-/// stays missing.
+/// The agents share a new network namespace, and use the first three as seeds. phi runs with
+/// encryption. The exit code is 1 if phi does not converge or has a false positive. With --cut, it
+/// is also 1 if one member of the majority reports another as down, or if recovery takes more than
+/// 10 s. With --restart, it is also 1 if a member or a service stays missing.
 #[derive(clap::Args)]
 #[command(args_override_self = true)]
 pub(crate) struct Args {
-    /// The agents to compare, one kind after the other
+    /// The agents to compare, in consecutive runs
     #[arg(long = "peer", value_name = "AGENT", value_enum, num_args = 1.., default_value = "phi")]
     agents: Vec<AgentName>,
     /// The number of agents
     #[arg(long, default_value_t = 320)]
     #[arg(value_parser = value_parser!(u16).range(i64::from(SEEDS)..=2_048))]
     nodes: u16,
-    /// Agents that start per second [default: all at once]
+    /// Agents to start per second [default: all at once]
     #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
     rate: Option<u16>,
-    /// The profile of phi and serf; the other agents keep their settings for a LAN
+    /// Timing profile for phi and serf; the other agents always use their LAN settings
     #[arg(long, default_value = "lan", value_parser = ["local", "lan", "wan"])]
     profile: String,
-    /// The longest wait for a full view after the last start, the healing or a batch
+    /// How long to wait for convergence after the last start, a partition or a batch of restarts
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     limit: Duration,
-    /// How long to keep watching after the full view
+    /// How long to keep watching after convergence
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_duration)]
     settle: Duration,
-    /// Then cut off a third of the agents for this long, and heal the cut
+    /// After convergence, partition off a third of the agents for this long
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     cut: Option<Duration>,
-    /// Then restart all agents in this many batches, each after the full view has returned
+    /// After convergence, do a rolling restart in this many batches
     #[arg(long, value_name = "BATCHES", value_parser = value_parser!(u16).range(1..))]
     restart: Option<u16>,
-    /// The services that each agent of phi gets before the restart
+    /// The number of services to register with each phi agent before the restart
     #[arg(long, value_name = "N", default_value_t = 0, requires = "restart")]
     #[arg(value_parser = value_parser!(u8).range(..=64))]
     services: u8,
-    /// The program phi [default: in the folder of this program]
+    /// Path to the phi binary [default: in the same directory as phi-lab]
     #[arg(long = "agent", value_name = "PATH")]
     phi_agent: Option<PathBuf>,
     /// Print one line of JSON for each kind of agent
     #[arg(long)]
     json: bool,
-    /// Keep the events and logs of all agents in this folder
+    /// Keep the events and logs of all agents in this directory
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 }

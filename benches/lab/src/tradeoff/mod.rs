@@ -22,31 +22,31 @@ use crate::{machine, requirements};
 /// With 32 agents each, these clusters do not disturb each other.
 const AT_ONCE: u8 = 5;
 
-/// Measure and draw the time to find a dead host against traffic (needs root, except to redraw)
+/// Measure and plot the time to detect a dead host against traffic (needs root, except to redraw)
 ///
-/// Each agent runs at three settings, in clusters of 32. Its new points replace the stored ones,
-/// and those of other agents stay. Then all points are drawn, and written as a table. One kind of
-/// agent takes about five minutes.
+/// Each agent runs at three settings in a cluster of 32, which takes about five minutes. The new
+/// results replace the stored ones for that agent only. The command then updates the chart and the
+/// table.
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The agents to measure
     #[arg(long = "peer", value_name = "AGENT", value_enum, num_args = 1..)]
     #[arg(default_values = ["phi", "serf", "foca", "chitchat", "memberlist"])]
     agents: Vec<AgentName>,
-    /// Measure nothing, and draw the stored points
+    /// Plot the stored results without measuring
     #[arg(long, conflicts_with_all = ["agents", "reps", "phi_agent"])]
     redraw: bool,
-    /// The number of hosts that die for each point, each in a new cluster
+    /// The number of host failures per data point, each in a new cluster
     #[arg(long, value_name = "N", default_value_t = 3)]
     #[arg(value_parser = value_parser!(u32).range(1..))]
     reps: u32,
-    /// The program phi [default: in the folder of this program]
+    /// Path to the phi binary [default: in the same directory as phi-lab]
     #[arg(long = "agent", value_name = "PATH")]
     phi_agent: Option<PathBuf>,
-    /// The stored points
+    /// File that stores the results
     #[arg(long, value_name = "FILE", default_value = "benches/results/traffic.jsonl")]
     points: PathBuf,
-    /// The picture
+    /// Where to write the chart
     #[arg(long, value_name = "FILE", default_value = "benches/docs/traffic.svg")]
     picture: PathBuf,
     /// The page with the table, between the lines `<!-- traffic -->` and `<!-- /traffic -->`

@@ -41,52 +41,53 @@ const FLUSH_MAX: Duration = Duration::from_secs(1);
 #[command(after_help = AFTER_HELP)]
 #[expect(clippy::struct_excessive_bools, reason = "these are flags")]
 pub(super) struct BeatArgs {
-    /// The name of the service on this host
+    /// Name of the service on this host
     #[arg(value_parser = name)]
     name: Name,
 
-    /// The service is up while this program runs
+    /// Program to run; the service is up while it runs
     #[arg(last = true, group = "source")]
     program: Vec<OsString>,
 
-    /// The program must also send WATCHDOG=1, as for systemd
+    /// Require the program to send WATCHDOG=1, as under systemd
     #[arg(long, requires = "program", conflicts_with_all = ["check", "forget", "back_within"])]
     watchdog: bool,
 
-    /// The program puts itself in the background: follow its processes to their end
+    /// Track the background processes of a program that daemonizes
     #[arg(long, requires = "program", conflicts_with_all = ["check", "forget", "back_within"])]
     forking: bool,
 
-    /// The service is up while this shell command succeeds
+    /// Health check: the service is up while this shell command succeeds
     #[arg(long = "while", value_name = "CHECK", group = "source", value_parser = super::nonempty())]
     check: Option<String>,
 
-    /// Time between two heartbeats or checks [default: 1s]
+    /// Interval between heartbeats or health checks [default: 1s]
     #[arg(long, value_name = "TIME", value_parser = every)]
     every: Option<Duration>,
 
-    /// The service is down if it is still starting, ended or late after its interval plus this time
+    /// Grace period: a service that is still starting, ended or late after its interval plus this
+    /// time is down
     #[arg(long, value_name = "TIME", value_parser = span, conflicts_with = "forget")]
     grace: Option<Duration>,
 
-    /// The TCP port of the service, which other hosts try if this host or `phi beat` is lost
+    /// TCP port of the service; other hosts probe it if this host or `phi beat` stops reporting
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..), conflicts_with = "forget")]
     port: Option<u16>,
 
-    /// A check that takes longer is killed, and fails
+    /// Health check timeout; a check that takes longer is killed and counts as failed
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = limited::limit,
         requires = "check", conflicts_with = "program")]
     limit: Duration,
 
-    /// This exit status of the check means "ended", as for a role that another host has now
+    /// Exit status of the check that means "ended", for example when a role moves to another host
     #[arg(long, value_name = "STATUS", requires = "check", conflicts_with = "program")]
     ended_on: Option<u8>,
 
-    /// Remove the service from the lists of all hosts
+    /// Deregister the service, so that no host lists it
     #[arg(long, group = "source")]
     forget: bool,
 
-    /// Maintenance: the service is unknown and raises no alarm for so long; 0s ends that
+    /// Start a maintenance window, in which the service is unknown and raises no alert; 0s ends it
     #[arg(long, value_name = "TIME", value_parser = span, group = "source",
         conflicts_with_all = ["every", "grace", "port", "limit", "ended_on"])]
     back_within: Option<Duration>,
@@ -121,13 +122,14 @@ const AFTER_HELP: &str = "\
 Examples:
   phi beat web -- ./server                  up while this process runs
   phi beat web --watchdog -- ./server       … and sends WATCHDOG=1
-  phi beat web --forking -- nginx           up while the processes that it leaves run
-  phi beat pg --while 'pg_isready -q'       up while this check succeeds
+  phi beat web --forking -- nginx           up while its background processes run
+  phi beat pg --while 'pg_isready -q'       up while this health check passes
   phi beat backup --every 24h --grace 1h    one heartbeat; down if the next is an hour late
-  phi beat pg --back-within 30m             maintenance: no alarm for half an hour
+  phi beat pg --back-within 30m             maintenance: no alerts for half an hour
 
-Signals and the exit status of a program pass through. Exit status 0, SIGTERM and SIGINT are a
-planned end, which raises no alarm. The program and the check also run while the agent is absent.";
+`phi beat` forwards signals to the program and returns its exit status. Exit status 0, SIGTERM and
+SIGINT count as a planned stop and raise no alert. The program or health check keeps running even
+if the agent is unavailable.";
 
 /// Also takes `/NAME`, so that a name may look like a flag.
 fn name(text: &str) -> Result<Name, ParseNameError> {

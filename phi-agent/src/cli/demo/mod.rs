@@ -36,7 +36,7 @@ const DEMO_MAX: Duration = Duration::from_secs(50);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct DemoArgs {
-    /// Time between heartbeats, 50ms to 1s
+    /// Heartbeat interval, 50ms to 1s
     #[arg(long, value_name = "TIME", default_value = "500ms", value_parser = interval)]
     interval: HumanDuration,
 
@@ -44,7 +44,7 @@ pub(super) struct DemoArgs {
     #[arg(long)]
     json: bool,
 
-    /// Show the agents on a live page, with buttons that make them fail
+    /// Show the agents in the web UI, with buttons to inject faults
     #[arg(long, conflicts_with = "json")]
     web: bool,
 }

@@ -29,11 +29,11 @@ pub(super) struct EventsArgs {
     #[arg(value_parser = super::nonempty())]
     name: Option<String>,
 
-    /// Show only events that are not older than this
+    /// Show only events from this long ago or later
     #[arg(long, value_name = "TIME")]
     since: Option<HumanDuration>,
 
-    /// Continue with new events as they come
+    /// Keep printing new events as they occur
     #[arg(short, long)]
     follow: bool,
 
@@ -41,20 +41,20 @@ pub(super) struct EventsArgs {
     #[arg(long)]
     json: bool,
 
-    /// Add all events of services, not only failures in the text. A name such as /pg implies this
+    /// Include all service events (text output always shows failures); implied by a name like /pg
     #[arg(long)]
     services: bool,
 
-    /// With --json or --exec: add an event when a finding begins, and when it is over
+    /// With --json or --exec: include an event when a finding starts and when it clears
     #[arg(long)]
     findings: bool,
 
-    /// Run this program for each new event, in order, also over restarts of the agent
+    /// Run this handler for each new event, in order; continues across agent restarts
     #[arg(long, value_name = "PROGRAM", requires = "follow",
         conflicts_with_all = ["json", "since"])]
     exec: Option<PathBuf>,
 
-    /// Kill a program of --exec that takes longer
+    /// Kill a handler that runs longer than this
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = limited::limit,
         requires = "exec")]
     limit: Duration,
@@ -66,21 +66,22 @@ pub(super) struct EventsArgs {
 const AFTER_HELP: &str = "\
 Examples:
 
-  phi events --since 1h db3      What happened to db3 in the last hour?
-  phi events -f --json           for a program
-  phi events -f --services --exec ./on-change
+  phi events --since 1h db3                      Show what happened to db3 in the last hour
+  phi events -f --json                           Stream events to a script
+  phi events -f --services --exec ./on-change    Run a handler for each event
 
-A program of --exec gets the event as JSON on standard input, and in the variables PHI_EVENT,
+A handler receives the event as JSON on standard input, and in the environment variables PHI_EVENT,
 PHI_EVENT_MEMBER, PHI_EVENT_SERVICE, PHI_EVENT_REASON, PHI_EVENT_ADDR and PHI_EVENT_FAILED (1 or 0).
-PHI_EVENT_NEWLY_FAILED is 1 only for the first event of an outage that says failed. PHI_EVENT_IP is
-the address of a service, and PHI_EVENT_LOCAL_ONLY is 1 if it listens only on loopback.
-It gets a `snapshot` and, with services, a `service-snapshot` at the start and after each `gap`.
-With --exec, the command waits for an absent agent, and ignores SIGHUP. After SIGTERM or SIGINT, a
-running program may finish; a second signal kills it.
+PHI_EVENT_NEWLY_FAILED is 1 only the first time an outage is reported as failed. PHI_EVENT_IP is
+the address of a service, and PHI_EVENT_LOCAL_ONLY is 1 if the service listens only on loopback.
 
-The agent keeps the newest events in memory, a few hundred. The first line says how far back they
-reach. Its log has the older ones, also those from before its start: journalctl -u phi. Programs
-that must not miss any event read `GET /v1/events`.";
+At startup and after each `gap`, the handler receives a `snapshot`, and a `service-snapshot` if
+services are included. With --exec, the command ignores SIGHUP and waits if the agent is
+unavailable. SIGTERM or SIGINT lets a running handler finish; a second signal kills it.
+
+The agent keeps the last few hundred events in memory, and the first line of output shows how far
+back they go. For older events, see the log: journalctl -u phi. Clients that must not miss an event
+should use `GET /v1/events`.";
 
 pub(super) async fn run(args: &EventsArgs) -> Exit {
     match try_run(args).await {

@@ -26,39 +26,39 @@ const DURATION: Duration = Duration::from_secs(600);
 #[derive(Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 pub(super) struct SimulateArgs {
-    /// Run this seed [default: 0]
+    /// Random seed of the run [default: 0]
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
 
-    /// Run the seeds from A up to B, without B; N alone means 0..N
+    /// Run the seeds from A up to but excluding B; N alone means 0..N
     #[arg(long, value_name = "A..B", value_parser = seeds)]
     seeds: Option<Range<u64>>,
 
-    /// Number of members [default: that of the scenario, or 5]
+    /// Number of members [default: from the scenario, or 5]
     #[arg(long, value_name = "N")]
     nodes: Option<usize>,
 
-    /// Simulated time [default: that of the scenario, or 10m]
+    /// Simulated time [default: from the scenario, or 10m]
     #[arg(long, value_name = "TIME")]
     duration: Option<HumanDuration>,
 
-    /// Kind of network: local, lan or wan; sets the interval and the tolerated pause [default: lan]
+    /// Timing profile: local, lan or wan; sets the interval and the tolerated pause [default: lan]
     #[arg(long, value_enum, hide_possible_values = true)]
     profile: Option<ProfileName>,
 
-    /// Scenario file, or name of a shipped scenario [default: random faults]
+    /// Scenario file, or name of a built-in scenario [default: random faults]
     #[arg(long, value_name = "FILE|NAME")]
     scenario: Option<String>,
 
-    /// Switch off a safeguard, to see what breaks without it; can be repeated
+    /// Disable a safeguard to see what breaks without it; can be repeated
     #[arg(long, value_name = "SAFEGUARD")]
     without: Vec<String>,
 
-    /// Give all members a key, so that their datagrams are sealed
+    /// Encrypt all datagrams with a shared key
     #[arg(long)]
     sealed: bool,
 
-    /// Number of parallel runs [default: one per processor]
+    /// Number of parallel runs [default: one per CPU]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
 
@@ -66,21 +66,21 @@ pub(super) struct SimulateArgs {
     #[arg(long)]
     json: bool,
 
-    /// Print all faults, and each new state that a member reports for another one
+    /// Print a timeline of all faults and of the state changes that members report
     #[arg(long, conflicts_with_all = ["json", "seeds"])]
     story: bool,
 
-    /// Measure the goals of the protocol, and print them as a markdown table
+    /// Measure the protocol against its targets, and print a Markdown table
     #[arg(long, conflicts_with_all = ["scenario", "seed", "nodes", "duration", "json", "story"],
           conflicts_with = "profile", group = "tables")]
     table: bool,
 
-    /// Measure how often and how soon a bad host or zone is named, and print a markdown table
+    /// Measure how reliably and quickly a faulty host or zone is identified; prints a table
     #[arg(long, group = "tables", conflicts_with_all = ["scenario", "seed", "duration", "json"],
           conflicts_with_all = ["story", "profile", "sealed", "without", "coverage"])]
     findings: bool,
 
-    /// With --table or --findings: use few seeds, and leave out clusters of 1,000 members
+    /// With --table or --findings: use fewer seeds, and skip clusters of 1,000 members
     #[arg(long, requires = "tables")]
     quick: bool,
 
@@ -88,11 +88,11 @@ pub(super) struct SimulateArgs {
     #[arg(long, value_name = "NAME", requires = "tables")]
     row: Vec<String>,
 
-    /// Also fail if a kind of random fault, or an effect of the network, never occurred
+    /// Also fail if any type of random fault or network effect was never exercised
     #[arg(long, conflicts_with_all = ["scenario", "table"])]
     coverage: bool,
 
-    /// List the shipped scenarios, the faults for scenario files, and the safeguards
+    /// List the built-in scenarios, the faults for scenario files, and the safeguards
     #[arg(long)]
     list: bool,
 }

@@ -25,7 +25,7 @@ const AGAIN_MAX: usize = 5;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct StatusArgs {
-    /// Name or id of a member [default: is all well?]
+    /// Name or id of a member, or HOST/SERVICE [default: the whole cluster]
     #[arg(value_parser = super::nonempty())]
     name: Option<String>,
 
@@ -54,11 +54,11 @@ impl StatusArgs {
 const AFTER_HELP: &str = "\
 Examples:
 
-  phi                 Is all well?
-  phi status db3      Why is db3 down, and what can I do?
-  phi status db3/pg   The same for a service
+  phi                 Show the health of the cluster
+  phi status db3      Show why db3 is down, and what to do
+  phi status db3/pg   Show the same for a service
 
-Exit codes: 0 all is well, 3 this host is cut off, 4 something else is wrong, 69 no agent.";
+Exit codes: 0 healthy, 3 this host is cut off, 4 any other problem, 69 agent unavailable.";
 
 /// The steps for a host where an agent ran before.
 const AGAIN: &str = "

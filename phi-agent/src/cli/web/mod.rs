@@ -41,10 +41,10 @@ pub(super) struct WebArgs {
 const AFTER_HELP: &str = "\
 Examples:
 
-  phi web                                                  then open the address that it prints
-  ssh -tL 8080:127.0.0.1:8080 db1 phi web --port 8080      see the page of db1 on this machine
+  phi web                                                  Print a URL to open in your browser
+  ssh -tL 8080:127.0.0.1:8080 db1 phi web --port 8080      View db1's web UI from this machine
 
-The page is read-only. Its address contains a secret, which is valid until the command ends.";
+The web UI is read-only. Its URL contains a secret token that is valid until the command exits.";
 
 pub(super) async fn run(args: &WebArgs) -> Exit {
     let mut signals = match Signals::catch() {
