@@ -1,4 +1,4 @@
-//! The parts of `phi-bench` that its tests use, too.
+//! The modules that the `phi-bench` binary shares with its tests.
 
 pub mod results;
 pub mod table;

@@ -1,4 +1,4 @@
-//! `phi-bench`: compares failure detectors by detection time and false alarms.
+//! `phi-bench`: compares failure detectors by detection time and false positive rate.
 
 mod compare;
 mod course;

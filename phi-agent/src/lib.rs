@@ -1,8 +1,8 @@
-//! A failure detector for a group of hosts: one agent per host, which knows who is alive.
+//! A gossip agent for cluster membership, failure detection and health checks.
 //!
-//! This crate is the program `phi`; its README shows how to run it. It adds [`api`] (the local
-//! socket), [`settings`] and [`cli`] to the library [`phi_node`], whose modules it re-exports.
-//! To embed an agent in your own program, depend on that library: it needs far fewer crates.
+//! This crate builds the `phi` binary; see its README for how to run it. It re-exports the modules
+//! of [`phi_node`], and adds [`api`] (the local HTTP API), [`settings`] and [`cli`]. To embed a
+//! member in your own program, use `phi_node` directly, which has far fewer dependencies.
 
 pub mod api;
 pub mod cli;

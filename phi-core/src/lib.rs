@@ -1,5 +1,5 @@
-//! Tells which of your peers are up. It notices the crash of a punctual peer within 4.4 heartbeat
-//! intervals, and waits longer for a peer that is often late.
+//! A φ accrual failure detector that tells you which of your peers are up. It detects a crash
+//! within 4.4 heartbeat intervals on a steady link, and waits longer if heartbeats are often late.
 //!
 //! ```text
 //! suspicion │                                    ╱
@@ -10,7 +10,7 @@
 //!                ♥     ♥     ♥      ♥             heartbeats, then silence
 //! ```
 //!
-//! Use it in place of a timeout of your own. You need a message that each peer sends regularly.
+//! Use it instead of a fixed timeout. Any message that a peer sends regularly can be its heartbeat.
 //!
 #![cfg_attr(feature = "tokio", doc = "```no_run")]
 #![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
@@ -36,68 +36,69 @@
 //!
 //! | | [`Peers::responsive`] | [`Peers::new`] |
 //! |---|---|---|
-//! | pick it if | a late `Down` costs most: routing, pools | a false one does: failover |
+//! | optimised for | fast detection: routing, pools | few false positives: failover |
 //! | intervals until `Down`, after the first heartbeat | 4.4 | 28 |
-//! | after 60 punctual heartbeats | 4.4 | 15 |
+//! | after 60 on-time heartbeats | 4.4 | 15 |
 //! | after 3,600 | 3 | 3 |
-//! | after reported outages of over 10 intervals | as before | as before |
+//! | after reported outages of over 10 intervals | unchanged | unchanged |
 //! | after one shorter stall | 4.4 | up to 30 |
-//! | after repeated lateness | up to 30 | up to 30 |
+//! | after repeated delays | up to 30 | up to 30 |
 //! | false alarms in 10,000 heartbeats | 4.0 | 1.6 |
 //!
-//! The false alarms are means over 74 recordings that were not used for tuning. Their three kinds
-//! weigh the same: 5G while driving, a LAN, and the internet. On 5G alone, the presets have 12 and
-//! 4.2. A fixed timeout of 5 intervals has 8.3, and 25 on 5G. [`Config`] adjusts both presets, and
-//! [`Responsive`] is the first one for a [`Detector`].
+//! These false positive rates are means over 74 recordings that were not used for tuning. They give
+//! equal weight to three types of network: 5G in a moving car, a LAN, and the internet. On 5G
+//! alone, the presets have 12 and 4.2. A fixed timeout of 5 intervals has 8.3, and 25 on 5G.
 //!
-//! **An outage of less than 30 intervals can go unreported** if the peer was late before, or if
-//! `new` has not known it for long. [Some crash loops](Peers#outages-and-crash-loops) stay hidden
-//! that way. To hear of every outage above some length, make that length the longest silence with
-//! [`Config::with_silence`].
+//! Use [`Config`] to adjust either preset. To get the responsive preset in a [`Detector`], use the
+//! [`Responsive`] model.
 //!
-//! # Three mistakes of hand-written timeouts
+//! **An outage of less than 30 intervals can go unreported** if the peer has been late before, or
+//! if `new` has little history for it. This can hide [crash loops](Peers#outages-and-crash-loops).
+//! To detect every outage above a given length, cap the timeout with [`Config::with_silence`].
 //!
-//! - **A peer that never spoke is not missed.** It is not in the table of last messages.
-//!   [Expect](Peers::expect) the peers that should be there.
-//! - **Your own pause looks like a crash of everyone.** After a pause, messages wait in the socket
-//!   while the timers are already over. `Peers` notices that, and [lets you read them
-//!   first](Peers#when-your-program-is-slow).
-//! - **Old messages revive dead peers.** Networks deliver some of them late or twice. [Number the
-//!   heartbeats](Peers::heartbeat_seq), and only new ones count.
+//! # Three pitfalls of hand-written timeouts
+//!
+//! - **A peer that never connects goes unnoticed**, because it has no last-seen time. Register the
+//!   peers that should be there with [`Peers::expect`].
+//! - **A local pause makes every peer look dead.** When your process resumes, its timers have
+//!   expired while heartbeats are still queued in the socket. `Peers` detects the pause, and [gives
+//!   you time to read them](Peers#when-your-program-is-slow).
+//! - **Stale messages revive dead peers.** Networks can delay or duplicate packets. If you pass
+//!   [sequence numbers](Peers::heartbeat_seq), old heartbeats are ignored.
 //!
 //! # What it cannot do
 //!
-//! - **It sees silence, not slowness.** A peer that sends heartbeats on time but answers requests
-//!   late is up. Nor can it tell a dead peer from a broken link.
-//! - **The promised interval must be true.** A peer that sends every 60 s is down most of the time
-//!   if you say 1 s. Give it [its own interval](Peers::set_interval).
-//! - **It sends nothing.** Your program sends the heartbeats.
+//! - **It detects silence, not slowness.** A peer whose heartbeats arrive on time is up, even if it
+//!   answers requests slowly. A broken link looks the same as a dead peer.
+//! - **It relies on the configured interval.** If you configure 1 s and a peer sends every 60 s,
+//!   that peer is down most of the time. Give it [its own interval](Peers::set_interval).
+//! - **It does no networking.** Your program sends and receives the heartbeats.
 //!
 //! # φ and thresholds
 //!
-//! φ (phi) is the level of suspicion against a silent peer. φ = 3 means: if the peer is alive, 1
-//! silence in 1,000 is this long. Each step of 1 makes false alarms ten times rarer, and detection
-//! slower.
+//! φ (phi) is the suspicion level of a silent peer. At φ = 3, a healthy peer stays silent this long
+//! only once in 1,000 heartbeats. Raising the threshold by 1 makes false positives ten times rarer,
+//! at the cost of slower detection.
 //!
-//! | what a false alarm costs | threshold |
+//! | cost of a false positive | threshold |
 //! |---|---|
-//! | little: a load balancer skips a slow server for a moment | 2 |
-//! | some: a client asks a replica instead | 3 |
-//! | much: a leader election or a failover | 4 (both presets) or 5 |
+//! | low: a load balancer briefly skips a slow server | 2 |
+//! | medium: a client falls back to a replica | 3 |
+//! | high: a leader election or a failover | 4 (both presets) or 5 |
 //!
-//! Several parts of a program can read the same φ and react at different thresholds.
+//! Different parts of a program can read the same φ and react at different thresholds.
 //!
-//! The model behind φ, [`Calibrated`], is part of the promise. Its constants only change in a major
-//! version of this crate, so a threshold keeps its meaning.
+//! The [`Calibrated`] model behind φ is covered by semantic versioning. Its constants change only
+//! in a major release, so your thresholds keep their meaning.
 //!
-//! # Choose a part
+//! # Choosing an API
 //!
-//! | part | use it for |
+//! | API | use it for |
 //! |---|---|
 //! | [`Peers`] | servers and other programs with an operating system |
 //! | [`Detector`] | one peer on your own clock: firmware, simulators, event loops |
 //! | [`ported`] | thresholds from Akka, Cassandra or chitchat |
-//! | [`model`] | a formula of your own |
+//! | [`model`] | a custom model for φ |
 //!
 //! `Detector` needs no operating system, no allocation and no clock. The whole crate contains no
 //! `unsafe` code. No input causes a panic, and memory stays bounded.
@@ -108,7 +109,7 @@
 //! |---|---|---|
 //! | `std` | [`Peers`] and [`Clock`] | yes |
 //! | `tokio` | [`Peers::changed`] and [`Peers::live`] | no |
-//! | `serde` | [`Detector::snapshot`] and [`Detector::restore`], to keep what was learnt | no |
+//! | `serde` | [`Detector::snapshot`] and [`Detector::restore`], to persist learned state | no |
 //! | `alloc` | `Box<dyn Model>` and windows on the heap, without `std` | no |
 //!
 //! # Limits
@@ -116,9 +117,9 @@
 //! | what | limit |
 //! |---|---|
 //! | time | 584 years from the origin of your clock, in ns |
-//! | promised interval | 1 ns to 13 days |
+//! | heartbeat interval | 1 ns to 13 days |
 //! | threshold | above 0, at most 10⁶ |
-//! | heartbeat numbers | any `u64`; widen smaller counters before they wrap |
+//! | sequence numbers | any `u64`; widen smaller counters before they wrap |
 //! | peers | 100,000, unless you [set more](Config::with_max_peers) |
 //!
 //! # Sources
@@ -126,7 +127,7 @@
 //! - \[HDYK04\] N. Hayashibara, X. Défago, R. Yared, T. Katayama: *The φ accrual failure detector*,
 //!   SRDS 2004. It introduced φ.
 //! - Our own measurements. `phi-bench report` in the repository compares 18 detectors on 101
-//!   recordings. 27 of them were among the 73 recordings of the study that designed the models.
+//!   recordings. The models were designed on a set of 73 recordings, which included 27 of these.
 #![no_std]
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(

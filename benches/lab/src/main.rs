@@ -1,4 +1,4 @@
-//! `phi-lab`, the laboratory: runs real agents in network namespaces of one host, causes faults,
+//! `phi-lab`, the testbed: runs real agents in network namespaces on one host, injects faults,
 //! and measures what the agents report about each other.
 //!
 //! The modules have levels, with the lowest first. A file imports only from lower levels, by

@@ -4,12 +4,12 @@
 //!
 //! ## The low-level modules
 //!
-//! A service needs none of them. [`driver`] runs an agent as a task of your tokio runtime, and
-//! shows all that `phi` shows. [`proto`] is the protocol alone, with no sockets, clocks or threads.
-//! Both build on [`ident`], [`wire`], [`seal`] and [`services`]. The feature `sim` adds the
-//! simulator.
+//! Most applications need only [`Cluster`]. For more control, [`driver`] runs an agent as a task on
+//! your tokio runtime, and exposes everything that `phi` can show. [`proto`] is the sans-IO
+//! protocol core, with no sockets, clocks or threads. Both build on [`ident`], [`wire`], [`seal`]
+//! and [`services`]. The `sim` feature adds the simulator.
 //!
-//! Items that these pages hide exist for the program `phi`. They may change in any version.
+//! Items hidden from this documentation are internal to `phi`, and may change in any release.
 
 #[macro_use]
 mod log;
