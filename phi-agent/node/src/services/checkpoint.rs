@@ -3,6 +3,15 @@
 //! Each heartbeat of a job moves its deadline, and a synced write for each one would wear the disk.
 //! So the disk gets a later deadline, which covers the next heartbeats too. It never has an earlier
 //! one, which could cause a false alarm after a crash of the agent.
+//!
+//! While no state changes, heartbeats cause these writes:
+//!
+//! | interval of the jobs | writes |
+//! |---|---|
+//! | below 10 s | none |
+//! | up to 18 s, and up to a minute with the grace period | one a minute for all jobs |
+//! | any other below a minute | one for all jobs, at least a minute less the interval apart |
+//! | longer | one for each heartbeat |
 
 use std::time::Duration;
 

@@ -104,6 +104,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
     if !is_old {
         members.apply(id, hearsay.state, None, net);
     } else if net.cx.health.is_heard_since(hearsay.since) {
+        // Another member has answered meanwhile, so this node is not the one that is cut off.
         // All others have had the notice. As a verdict, it would get a much shorter wait there.
         members.apply_quietly(id, hearsay.state, net);
     }

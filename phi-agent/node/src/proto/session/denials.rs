@@ -85,6 +85,9 @@ impl Denials {
     }
 
     /// Returns whether this node must take a new identity, if `accepting` neighbours accept it.
+    ///
+    /// With exactly two other members, each clone may be accepted by one and denied by the other.
+    /// Both then keep the id, and report the refusal.
     pub(crate) fn decide(&self, accepting: usize, now: Timestamp) -> bool {
         // A single host can have many ports. Only in tests, many members share one.
         let host = |addr: &SocketAddr| (addr.ip(), addr.ip().is_loopback().then_some(addr.port()));

@@ -41,6 +41,9 @@ pub(crate) fn schedule(member: &Member, cx: &mut Context) {
 }
 
 /// The age counts from the verdict or the good-bye, also if this process has heard of it later.
+///
+/// It is measured on monotonic clocks, so time in which all hosts were off does not count. If the
+/// member died during a partition, the other side's verdict can be older than the death.
 fn expires_at(member: &Member, cx: &Context) -> Timestamp {
     let inherited = if cx.has(Safeguard::InheritedAge) { member.before } else { Duration::ZERO };
     let mut rest = kept_for(member, cx).saturating_sub(inherited);
