@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import subprocess
 import time
@@ -9,8 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from addresses import fails, ip, listed
-from testbed import Figures, Host, happens, run, testbed
+from testbed import Figures, Host, happens, run, testbed, until
 
+GUIDE = Path(__file__).resolve().parents[2] / "docs/guides/containers.md"
 SETTINGS = '[services.bare]\nport = 8080\n[services.page]\nport = 8080\nhttp = "/"\n'
 NAMES = ("bare", "page")
 
@@ -57,12 +59,45 @@ def are_up(asker: Host) -> bool:
 
 
 @contextlib.contextmanager
-def container() -> Iterator[str]:
-    """Yields the pid of a process with a network namespace of its own."""
-    words = ["unshare", "--net", "sh", "-c", "echo $$; exec cat"]
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as box:
-        assert box.stdout
-        yield box.stdout.readline().strip()
+def podman_on(host: Host) -> Iterator[list[str]]:
+    """Yields the command of a podman that keeps all its state in the folder of the testbed."""
+    folder = host.folder.parent / "podman"
+    flags = [f"--{name}={folder}/{name}" for name in ("root", "runroot", "tmpdir")]
+    flags += ["--runtime=crun", "--cgroup-manager=cgroupfs", "--events-backend=none"]
+    flags += ["--network-backend=netavark", "--storage-driver=vfs"]
+    # `ip netns exec` has private mounts, with a /sys that lacks the cgroups that crun looks for.
+    # All calls of podman share those mounts, which disappear with the trial.
+    script = "mount -t cgroup2 -o ro none /sys/fs/cgroup && echo $$ && exec cat"
+    pipe = subprocess.PIPE
+    with subprocess.Popen([*host.prefix, "sh", "-c", script], stdin=pipe, stdout=pipe) as holder:
+        pid = int(holder.stdout.readline())
+        words = ["nsenter", f"--target={pid}", "--mount", "--net", "podman", *flags]
+        try:
+            yield words
+        finally:
+            run(*words, "rm", "--all", "--force", "--time=0")
+
+
+def root_with(host: Host, program: str) -> Path:
+    """Returns a root folder for a container, with a program and its libraries."""
+    root = host.folder.parent / "root"
+    run("install", "-D", program, f"{root}/usr/bin/{Path(program).name}")
+    for library in re.findall(r"(/\S+) \(0x", run("ldd", program)):
+        run("install", "-D", library, f"{root}{library}")
+    return root
+
+
+# The trial may itself run in a container, which has no cgroups and lower limits.
+NESTED = ["--cgroups=disabled", "--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"]
+
+
+@contextlib.contextmanager
+def container(host: Host, *flags: str) -> Iterator[str]:
+    """Yields the pid of a container that runs no server yet."""
+    root = str(root_with(host, "/usr/bin/sleep"))
+    with podman_on(host) as command:
+        run(*command, "run", "-d", "--name=box", *NESTED, *flags, "--rootfs", root, "sleep", "600")
+        yield run(*command, "inspect", "--format={{.State.Pid}}", "box").strip()
 
 
 def publish_as_docker(host: Host, pid: str, has_ipv6: bool) -> None:
@@ -106,19 +141,59 @@ def life_of_server(asker: Host, host: Host, pid: str) -> Figures:
     }
 
 
-def docker_proxy(program: Path) -> Figures:
-    """DOCKER_PROXY names Docker's own program."""
+def published_port(program: Path, is_docker: bool) -> Figures:
     figures: Figures = {}
     for has_ipv6 in (False, True):
         with testbed(program, 3) as bed:
             asker, _, host = bed.hosts
             if has_ipv6:
                 ip(host, "address add fd77::3/64 dev eth0 nodad")
-            with container() as pid:
-                publish_as_docker(host, pid, has_ipv6)
+            with container(host, "--network=none" if is_docker else "-p=8080:8080") as pid:
+                if is_docker:
+                    publish_as_docker(host, pid, has_ipv6)
                 found = life_of_server(asker, host, pid)
         figures |= {f"{name}_v{6 if has_ipv6 else 4}": value for name, value in found.items()}
     return figures
+
+
+def docker_proxy(program: Path) -> Figures:
+    """DOCKER_PROXY names Docker's own program."""
+    return published_port(program, is_docker=True)
+
+
+def podman(program: Path) -> Figures:
+    return published_port(program, is_docker=False)
+
+
+def agent_in_container(program: Path) -> Figures:
+    """Runs the commands of the guide, with an image that has the settings of `packaging/image`."""
+    script = GUIDE.read_text().split("```sh\n")[-1].partition("```")[0]
+    recipe = (GUIDE.parents[2] / "packaging/image").read_text()
+    with testbed(program, 3) as bed, podman_on(bed.hosts[2]) as command:
+        asker, _, host = bed.hosts
+        host.output("phi leave")
+        host.process.wait(30)
+        root_with(host, str(bed.folder / "phi"))
+        (bed.folder / "Dockerfile").write_text(recipe.split("<<'FILE'\n")[1].split("FILE\n")[0])
+        run(*command, "build", "--quiet", "--tag=phi", str(bed.folder))
+        etc = host.folder / "etc/phi"
+        etc.mkdir(parents=True)
+        run("cp", "-r", host.env["PHI_KEYS"], str(etc / "keys.d"))
+        (etc / "phi.toml").write_text(f'seeds = ["{asker.ip}"]\n{SETTINGS}')
+        script = re.sub(r" (/etc/phi|/var/lib/phi)", rf" {host.folder}\1", script)
+        script = script.replace("docker run", " ".join([*command, "run", *NESTED]))
+        server = serve(host, "0.0.0.0")
+        run("sh", "-ec", script)
+        not_up = not are_up(asker)
+        run(*command, "rm", "--force", "phi")
+        until(lambda: asker.service("page")["state"] == "unknown", "the agent is away")
+        run("sh", "-ec", script)
+        not_up |= not are_up(asker)
+        not_up |= "page" not in run(*command, "exec", "phi", "phi", "services")
+        ids = {event["id"] for event in asker.ask("GET /v1/services?history=true")["events"]}
+        server.kill()
+        missed = not fails(asker, "page")
+    return {"not_up": (not_up, 0), "identities": (len(ids), 1), "missed": (missed, 0)}
 
 
 def local_firewall(program: Path) -> Figures:
@@ -151,4 +226,4 @@ def local_firewall(program: Path) -> Figures:
     return figures
 
 
-CONTAINERS = (docker_proxy, local_firewall)
+CONTAINERS = (docker_proxy, podman, agent_in_container, local_firewall)
