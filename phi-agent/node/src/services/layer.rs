@@ -51,7 +51,10 @@ impl Layer {
         self.registry.judge(now);
         let Some(services) = self.registry.take_news(now) else { return false };
         // Some news is only for the disk, such as the next deadline of a job.
-        if node.records().is_none_or(|records| records.draft().services != services) {
+        let is_changed = node.records().is_none_or(|records| records.draft().services != services);
+        // The time counts from each record, so an extension can look like the last one.
+        let has_maintenance = services.iter().any(|service| service.maintenance_s > 0);
+        if is_changed || has_maintenance {
             node.edit_record(now).services = services;
         }
         true
@@ -116,7 +119,8 @@ impl Layer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::test_network::{Net, config};
+    use crate::proto::test_network::{Net, config, id};
+    use crate::services::Beat;
     use crate::wire::service::{Service, ServiceReason};
 
     #[test]
@@ -176,6 +180,23 @@ mod tests {
                 let verdict = layer.verdict(Some(&who), Question::Failure, node, net.now);
                 assert_ne!(verdict.failed(), Some(true));
             }
+        }
+    }
+
+    #[test]
+    fn other_members_learn_of_a_maintenance_that_is_extended_by_the_same_time() {
+        let mut net = Net::new(3, |_| true);
+        let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
+        let beat = Beat::own("pg".parse().unwrap(), 1, ServiceReason::Alive);
+        layer.registry.beat(&beat, |_| true, net.now).unwrap();
+        let time = Duration::from_secs(30);
+        for _ in 0..3 {
+            let promised = net.now.saturating_add(time);
+            layer.registry.maintain(&beat.name, 1, time, net.now).unwrap();
+            layer.judge(net.nodes.get_mut(&1).unwrap(), net.now);
+            net.run(20_000);
+            let record = net.nodes[&2].records().unwrap().get(id(1)).unwrap();
+            assert!(record.maintenance_ends(&record.body.content.services[0]) >= Some(promised));
         }
     }
 }
