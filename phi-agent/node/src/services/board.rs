@@ -66,7 +66,7 @@ pub struct ServiceObservation {
     pub(super) failed_since: Timestamp,
     /// When it was last up, if the local agent knows.
     pub(super) last_up: Option<Timestamp>,
-    /// The start of the agent that wrote its record, and the changes that this process has counted.
+    /// The start of the agent that wrote its record, and the changes counted since then.
     changes: (u64, u8),
 }
 
@@ -221,7 +221,7 @@ impl ServiceObservation {
         let Some(old) = old else { return true };
         let ((start, count), (old_start, old_count)) = (self.changes, old.changes);
         // Two or more changes since the last record: the rate limit may hide that it was up.
-        // Each process counts from 0.
+        // Each start counts from 0.
         let has_flapped = count.wrapping_sub(if start == old_start { old_count } else { 0 }) > 1;
         self.last_up =
             if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };

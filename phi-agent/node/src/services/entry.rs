@@ -133,6 +133,10 @@ impl Entry {
         is_news || is_back
     }
 
+    pub(super) const fn reset_changes(&mut self) {
+        self.published.changes = 0;
+    }
+
     /// Publishes a message that has changed alone. Returns whether there was one.
     pub(super) fn publish_message(&mut self) -> bool {
         let is_news = self.has_new_message();

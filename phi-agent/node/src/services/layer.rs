@@ -18,12 +18,15 @@ pub(crate) struct Layer {
     pub(crate) board: Board,
     /// Whether the list of all services has been current at any time since the start.
     pub(crate) has_been_current: bool,
+    /// The start of the node in which the registry counts changes.
+    start: u64,
 }
 
 impl Layer {
     pub(crate) fn new(mut registry: Registry, node: &Node) -> Self {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
-        Self { registry, board: Board::default(), has_been_current: false }
+        let start = node.incarnation().start;
+        Self { registry, board: Board::default(), has_been_current: false, start }
     }
 
     /// Returns whether the list of all services is current. The records of the others arrive a
@@ -44,6 +47,11 @@ impl Layer {
     /// Judges the services of this host, and passes changes to the node. Returns whether the disk
     /// may have to change.
     pub(crate) fn judge(&mut self, node: &mut Node, now: Timestamp) -> bool {
+        // A process can take a later start, and readers expect each start to count from 0.
+        if self.start != node.incarnation().start {
+            self.start = node.incarnation().start;
+            self.registry.reset_changes();
+        }
         self.registry.inherit(node.take_inherited(), now);
         if node.members().next().is_some() {
             self.registry.on_member(now);
@@ -198,5 +206,27 @@ mod tests {
             let record = net.nodes[&2].records().unwrap().get(id(1)).unwrap();
             assert!(record.maintenance_ends(&record.body.content.services[0]) >= Some(promised));
         }
+    }
+
+    #[test]
+    fn an_outage_outlasts_a_later_start_of_the_same_process() {
+        use ServiceReason::{Alive, Exited, Killed};
+        let mut net = Net::new(3, |_| true);
+        let mut own = Layer::new(Registry::default(), &net.nodes[&1]);
+        let mut other = Layer::new(Registry::default(), &net.nodes[&2]);
+        let mut new_failures = |report: Option<ServiceReason>| {
+            if let Some(reason) = report {
+                let beat = Beat::own("pg".parse().unwrap(), 1, reason);
+                own.registry.beat(&beat, |_| true, net.now).unwrap();
+                own.judge(net.nodes.get_mut(&1).unwrap(), net.now);
+            } else {
+                net.step_over(1);
+            }
+            net.run(3_000);
+            let events = other.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
+            events.iter().filter(|event| event.is_newly_failed).count()
+        };
+        let steps = [Some(Alive), Some(Killed), None, Some(Exited), Some(Alive), Some(Killed)];
+        assert_eq!(steps.map(&mut new_failures), [0, 1, 0, 0, 0, 1]);
     }
 }

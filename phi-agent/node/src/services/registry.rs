@@ -225,6 +225,11 @@ impl Registry {
         self.publish(now);
     }
 
+    /// Counts the changes of each service from 0 again.
+    pub(super) fn reset_changes(&mut self) {
+        self.entries.values_mut().for_each(Entry::reset_changes);
+    }
+
     /// Returns what to publish, if that or what to save has changed since the last call.
     pub(super) fn take_news(&mut self, now: Timestamp) -> Option<Vec<Service>> {
         let all = || self.entries.values().map(|entry| entry.service(now)).collect();

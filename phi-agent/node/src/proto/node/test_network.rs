@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use crate::ident::Incarnation;
 use crate::proto::fixture::NOW;
 pub(crate) use crate::proto::fixture::{config, id};
-use crate::proto::membership::Membership;
+use crate::proto::membership::{Membership, refute};
 use crate::proto::records::Records;
 use crate::proto::rng::Rng;
 use crate::proto::send::Transport;
@@ -186,6 +186,13 @@ impl Net {
     ) -> (&mut Records, &mut Membership, &mut Transport) {
         let Node { layers, members, net, .. } = self.nodes.get_mut(&at).unwrap();
         (&mut layers.as_mut().unwrap().records, members, net)
+    }
+
+    /// Makes a running node take a later start.
+    pub(crate) fn step_over(&mut self, at: u16) {
+        let (_, members, net) = self.parts(at);
+        let claim = Incarnation::of_start(net.cx.me.incarnation().start + 1);
+        assert!(refute::refute(claim, None, members, net));
     }
 
     /// Checks that all nodes have the current record of node 1, with these services.

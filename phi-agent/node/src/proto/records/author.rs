@@ -20,6 +20,8 @@ pub(super) struct Author {
     is_changed: bool,
     /// The highest version that others hold of an earlier process, or of a forger.
     rival: Option<Version>,
+    /// The start in which this process wrote its last record.
+    written_in: Option<u64>,
     full_at: Timestamp,
     /// Changes of values have a budget of the same size, so that they never delay an alarm.
     values_full_at: Timestamp,
@@ -77,6 +79,13 @@ impl Author {
             }
             None | Some(_) => Version { incarnation, counter: 1 },
         };
+        // A process can take a later start. With its old counts, each service would seem to have
+        // recovered and failed again.
+        if self.written_in.replace(incarnation.start).is_some_and(|last| last < incarnation.start) {
+            for service in &mut self.draft.services {
+                service.changes = 0;
+            }
+        }
         self.is_changed = false;
         Some(version)
     }
