@@ -110,6 +110,7 @@ fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem
         code: code.unwrap_or(0),
         message: request.message.unwrap_or_default(),
         is_evidence: evidence.unwrap_or(source == Source::Own),
+        check_age: time("check_age_s", request.check_age_s)?.unwrap_or_default(),
         is_last: request.last,
         ..Beat::own(name, peer.uid, reason)
     })

@@ -101,6 +101,9 @@ pub(crate) struct BeatRequest {
     /// Whether the reason is evidence of a failure. Without a reporter, it is by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) evidence: Option<bool>,
+    /// How long ago the check began whose failure is that evidence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) check_age_s: Option<f64>,
     /// Whether the reporter ends with this report.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) last: bool,
@@ -244,6 +247,7 @@ impl Default for BeatRequest {
             message: None,
             reporter: None,
             evidence: None,
+            check_age_s: None,
             last: false,
             back_within_s: None,
         }

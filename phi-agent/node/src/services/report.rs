@@ -46,6 +46,9 @@ pub struct Beat {
     /// Whether a reason that means down is evidence of a failure.
     #[doc(hidden)]
     pub is_evidence: bool,
+    /// How long ago the check began whose failure it reports. Zero if the reporter does not say.
+    #[doc(hidden)]
+    pub check_age: Duration,
     /// Whether its reporter ends with this report.
     #[doc(hidden)]
     pub is_last: bool,
@@ -122,6 +125,7 @@ impl Beat {
             code: 0,
             message: String::new(),
             is_evidence: true,
+            check_age: Duration::ZERO,
             is_last: false,
         }
     }

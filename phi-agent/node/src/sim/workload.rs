@@ -73,8 +73,9 @@ pub(super) struct Program {
     /// When the last maintenance that the agent accepted ends, and its length.
     pub(super) maintenance: Option<(Timestamp, Duration)>,
     failed_checks: FailedChecks,
-    /// When `phi beat --while` checks next, and what it has found last.
+    /// When `phi beat --while` checks next, when it did so last, and what it found.
     check_at: Timestamp,
+    checked_at: Timestamp,
     has_check_failed: bool,
     flaps_left: u8,
 }
@@ -114,6 +115,7 @@ impl Program {
             maintenance: None,
             failed_checks: FailedChecks::default(),
             check_at: now,
+            checked_at: now,
             has_check_failed: false,
             flaps_left: 0,
         };
@@ -249,13 +251,17 @@ impl Program {
             (Life::Dead, Watch::Parent) => ServiceReason::Killed,
             (Life::Dead | Life::Ended, _) => return,
         };
-        let beat = self.beat(reason);
+        let mut beat = self.beat(reason);
+        if self.watch == Watch::Check {
+            beat.check_age = now.saturating_since(self.checked_at).into();
+        }
         self.token.take_if(|_| beat.is_last);
         self.unread = Some((beat, now.saturating_add(LAST_MAX)));
     }
 
     /// Makes the check of `phi beat --while`, whose result the reports repeat until the next one.
     fn check(&mut self, now: Timestamp) {
+        self.checked_at = now;
         self.has_check_failed = self.life != Life::Works;
         self.failed_checks.record(self.has_check_failed);
         let pause = self.failed_checks.pause(self.every).unwrap_or(self.every);

@@ -17,6 +17,7 @@ use crate::cli::exit::Exit;
 use crate::cli::limited;
 use crate::cli::signal::Signals;
 use crate::cli::stderr::warn;
+use crate::driver::clock;
 use crate::services::{ServiceReason, ServiceState};
 
 /// Repeats the check until SIGTERM or SIGINT.
@@ -36,12 +37,14 @@ pub(super) async fn run(command: &str, args: &BeatArgs, reporter: Reporter) -> R
         let mut streak = Streak::new(args.ended_on);
         loop {
             reap_during(next_check(&streak, &mut checks), &mut children).await;
+            let began = clock::now();
             let (outcome, line) = check(command, args).await.unwrap_or_else(|error| {
                 let line = format!("cannot start the check: {error}");
                 warn(&line);
                 (Outcome::NotStarted, line)
             });
-            let report = streak.record(outcome);
+            let mut report = streak.record(outcome);
+            report.check_began = report.is_evidence.then_some(began);
             let is_down = report.reason.state() == ServiceState::Down;
             reporter.set_message(if is_down { &line } else { "" });
             if last.replace(report) != report || is_down {

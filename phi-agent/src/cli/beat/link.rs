@@ -60,7 +60,14 @@ impl Link {
     /// Remembers neither the socket nor the version, because the agent can be replaced at any time.
     pub(super) async fn send(&mut self, request: &BeatRequest) -> Result<(), Failure> {
         let client = connect::client(&self.socket).map_err(Failure::refusal)?;
-        let error = match client.beat(&self.name, request).await {
+        let mut result = client.beat(&self.name, request).await;
+        let is_rejected = matches!(result, Err(AskError::Refused { status: 400, .. }));
+        // Agents up to 0.5.0 do not know this field.
+        if is_rejected && request.check_age_s.is_some() {
+            let older = BeatRequest { check_age_s: None, ..request.clone() };
+            result = client.beat(&self.name, &older).await;
+        }
+        let error = match result {
             Ok(()) => return Ok(()),
             Err(error @ AskError::Refused { status: 400, .. }) => error,
             Err(error) => return Err(error.into()),

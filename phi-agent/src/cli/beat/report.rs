@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use crate::services::ServiceReason;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,11 +15,13 @@ pub(super) struct Report {
     pub(super) is_evidence: bool,
     /// The time that the program has asked for, in addition to `--grace`.
     pub(super) extension: Duration,
+    /// When the check began, if its failure is the evidence.
+    pub(super) check_began: Option<Timestamp>,
 }
 
 impl Report {
     pub(super) const fn of(reason: ServiceReason) -> Self {
-        Self { reason, code: 0, is_evidence: false, extension: Duration::ZERO }
+        Self { reason, code: 0, is_evidence: false, extension: Duration::ZERO, check_began: None }
     }
 
     pub(super) const fn evidence(reason: ServiceReason) -> Self {

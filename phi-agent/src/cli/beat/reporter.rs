@@ -10,7 +10,7 @@ use super::BeatArgs;
 use super::link::{Cause, Failure, Link, RETRY};
 use super::report::Report;
 use crate::cli::stderr::warn;
-use crate::driver::random_bits;
+use crate::driver::{clock, random_bits};
 use crate::services::{EVERY, ServiceReason};
 use crate::views::services::BeatRequest;
 
@@ -65,10 +65,12 @@ impl Reporter {
 
     pub(super) fn send(&self, report: Report) {
         let grace = self.grace.map(|it| it.saturating_add(report.extension).min(*EVERY.end()));
+        let check_age = report.check_began.map(|began| clock::now().saturating_since(began));
         self.newest.send_modify(|newest| {
             newest.reason = report.reason;
             newest.code = (report.code != 0).then_some(report.code);
             newest.evidence = report.is_evidence.then_some(true);
+            newest.check_age_s = check_age.map(|age| Duration::from(age).as_secs_f64());
             newest.grace_s = grace.map(|grace| grace.as_secs_f64());
         });
     }

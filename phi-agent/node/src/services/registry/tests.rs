@@ -677,3 +677,22 @@ fn after_maintenance_only_a_check_that_began_afterwards_is_evidence() {
         host.is(reason, false).wait(1).is(reason, !is_back);
     }
 }
+
+#[test]
+fn after_maintenance_a_reporter_must_also_have_begun_its_check_afterwards() {
+    let failed = |age_s| Beat {
+        is_evidence: true,
+        check_age: Duration::from_secs(age_s),
+        ..reported(1, CheckFailed)
+    };
+    for rest in [0, 2] {
+        let mut host = Host::default();
+        host.beat(reported(1, Alive)).maintain(60).repeat(&failed(0), 9).maintain(rest);
+        // The next check is slow, so the reporter repeats the last result.
+        for age_s in 1..=9 {
+            host.wait(1).beat(failed(age_s));
+            assert_eq!(host.services()[0].failed, Some(false));
+        }
+        host.is(CheckFailed, false).beat(failed(4)).is(CheckFailed, true);
+    }
+}

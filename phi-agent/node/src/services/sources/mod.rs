@@ -191,9 +191,11 @@ impl Watch {
     }
 
     pub(super) fn on_maintenance_end(&mut self, now: Timestamp) {
-        // A report does not say when its check began.
-        if let Self::Declared(source) = self {
-            source.on_maintenance_end(now);
+        match self {
+            Self::Declared(source) => source.on_maintenance_end(now),
+            Self::Reporter(source) => source.reports.on_maintenance_end(now),
+            // A service that reports its own failure may never repeat that.
+            Self::Heartbeats(_) => {}
         }
     }
 

@@ -43,6 +43,8 @@ pub(in crate::services) struct Reports {
     restored: Option<Restored>,
     /// When the last report or the last result of a connect came.
     confirmed: Stamp,
+    /// A check that began before then is no evidence.
+    checks_count_from: Timestamp,
 }
 
 /// What is expected of the service, and when. The disk must learn of each change.
@@ -98,6 +100,7 @@ impl Reports {
             heard: now,
             restored: None,
             confirmed: Stamp::default(),
+            checks_count_from: Timestamp::ORIGIN,
         })
     }
 
@@ -219,7 +222,20 @@ impl Reports {
             }
         }
         self.set_said(Said::of(beat));
+        if now.saturating_sub(beat.check_age) < self.checks_count_from {
+            self.discount_check();
+        }
         Ok(self.schedule != before)
+    }
+
+    /// Waits for new evidence. A slow server may be back, and the check that shows it under way.
+    pub(super) const fn on_maintenance_end(&mut self, now: Timestamp) {
+        self.checks_count_from = now;
+        self.discount_check();
+    }
+
+    const fn discount_check(&mut self) {
+        self.said.is_evidence &= !self.said.is_failed_check();
     }
 
     fn on_heartbeat(&mut self, now: Timestamp) {
