@@ -11,7 +11,7 @@
 //! Nothing about the member changes until that handshake is complete. So a search delays no
 //! verdict, and a refusal at the other address is not held against the member.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -28,9 +28,11 @@ use crate::proto::table::{Member, Table};
 use crate::proto::watch::Watch;
 use crate::wire::path::PathNote;
 
-/// The most members that are searched at a time, and the most rounds that begin in one beat.
-const SEARCHES_MAX: usize = 64;
+/// The most rounds that begin in one beat.
 const ROUNDS_PER_BEAT: usize = 4;
+
+/// The most members on new paths that wait for a second handshake.
+const SWITCHED_MAX: usize = 64;
 
 /// The random members that are asked in one round.
 const HELPERS: usize = 2;
@@ -84,19 +86,23 @@ impl Reroutes {
         self.ask_for_own_address(table, net);
         let lost = lost_members(unanswered, table);
         self.searches.retain(|id, _| lost.contains(id));
-        let mut rounds = 0;
-        for member in lost.iter().filter_map(|id| table.get(*id)) {
-            let has_room = self.searches.len() < SEARCHES_MAX;
-            match self.searches.get_mut(&member.id) {
-                Some(search) if search.next_round <= net.cx.now && rounds < ROUNDS_PER_BEAT => {
-                    rounds += 1;
-                    search.begin_round(member, records, table, net);
-                }
-                // Most doubts are over by the next beat, so the first round waits for that.
-                None if has_room => drop(self.searches.insert(member.id, Search::new(net.cx.now))),
-                Some(_) | None => {}
+        for member in self.next_turns(net.cx.now).into_iter().filter_map(|id| table.get(id)) {
+            if let Some(search) = self.searches.get_mut(&member.id) {
+                search.begin_round(member, records, table, net);
             }
         }
+        // Most doubts are over by the next beat, so the first round waits for that.
+        for id in lost {
+            self.searches.entry(id).or_insert_with(|| Search::new(net.cx.now));
+        }
+    }
+
+    /// Returns the members whose rounds have waited longest, so hopeless searches block no others.
+    fn next_turns(&self, now: Timestamp) -> Vec<NodeId> {
+        let due = self.searches.iter().filter(|(_, search)| search.next_round <= now);
+        let mut due: Vec<_> = due.collect();
+        due.sort_by_key(|(_, search)| search.next_round);
+        due.into_iter().take(ROUNDS_PER_BEAT).map(|(id, _)| *id).collect()
     }
 
     pub(crate) fn on_hint(&mut self, hint: Hint, table: &Table, net: &mut Transport) {
@@ -124,7 +130,7 @@ impl Reroutes {
     /// Records that member `id` has joined by a new path, at another address of this host than the
     /// listed one. That address may be gone together with the old path.
     pub(super) fn on_switched(&mut self, id: NodeId, now: Timestamp) {
-        if self.switched.len() < SEARCHES_MAX {
+        if self.switched.len() < SWITCHED_MAX {
             self.switched.insert(id, now);
         }
     }
@@ -182,9 +188,10 @@ pub(crate) fn other_address(id: NodeId, failed: SocketAddr, table: &Table) -> Op
 }
 
 /// Returns the members that seem to live, and that this node does not reach.
-fn lost_members(unanswered: impl Iterator<Item = NodeId>, table: &Table) -> Vec<NodeId> {
+fn lost_members(unanswered: impl Iterator<Item = NodeId>, table: &Table) -> BTreeSet<NodeId> {
+    let unanswered = unanswered.filter(|id| table.get(*id).is_some());
     let neighbours = table.neighbours().filter(|it| it.active_watch().is_some_and(is_broken));
-    let mut lost: Vec<NodeId> = neighbours.map(|it| it.id).chain(unanswered).collect();
+    let mut lost: BTreeSet<NodeId> = neighbours.map(|it| it.id).chain(unanswered).collect();
     // Without a third member, the two have declared each other down. One may have come since.
     if table.count(Liveness::Down) > 0 {
         lost.extend(table.iter().filter(|it| it.is_said_to_be_back()).map(|it| it.id));
@@ -225,4 +232,24 @@ fn is_like(addr: SocketAddr, known: SocketAddr) -> bool {
         && ip.is_loopback() == known.ip().is_loopback()
         && !ip.is_unspecified()
         && !ip.is_multicast()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::{id, layers};
+
+    #[test]
+    fn each_search_gets_its_turn_however_many_are_hopeless() {
+        const LOST: u16 = 300;
+        let (members, mut net) = layers(LOST);
+        let records = Records::new(&net.cx);
+        let mut reroutes = Reroutes::default();
+        for beat in 0..=usize::from(LOST) / ROUNDS_PER_BEAT {
+            reroutes.on_beat((1..=LOST).map(id), &records, &members, &mut net);
+            let begun = reroutes.searches.values().filter(|search| search.pause > 1);
+            assert_eq!(begun.count(), beat * ROUNDS_PER_BEAT);
+            net.cx.now = net.cx.now.saturating_add(net.cx.me.interval());
+        }
+    }
 }
