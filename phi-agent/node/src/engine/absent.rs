@@ -78,7 +78,7 @@ pub enum Absence {
     DidNotReturn,
     /// The state directory of the local member lists it, but the two have not met since this start.
     NotMet,
-    /// The local member hears no other one, so it cannot tell whether this one lives.
+    /// The local member hears no other one, or none hears it. This one may be healthy.
     CutOff,
 }
 
@@ -101,8 +101,10 @@ impl Absence {
     fn of(member: &proto::Member, own: Standing) -> Option<Self> {
         match member.state.liveness {
             Liveness::Left => None,
-            // A node that is cut off accuses no member, so the dead ones still seem to be up.
-            Liveness::Up | Liveness::Suspect => (own == Standing::CutOff).then_some(Self::CutOff),
+            // A node that is not connected accuses no member, so the dead ones still seem to be up.
+            Liveness::Up | Liveness::Suspect => {
+                (own != Standing::Connected).then_some(Self::CutOff)
+            }
             Liveness::Away if member.is_missing() => Some(Self::NotMet),
             Liveness::Away => Some(Self::Away),
             Liveness::Down => Some(match member.known_cause().map(|it| it.reason) {
@@ -144,4 +146,26 @@ pub(super) fn absent_members(node: &Node) -> Vec<AbsentMember> {
     let mut all: Vec<AbsentMember> = in_table.chain(not_met).collect();
     all.sort_by(|a, b| a.name().cmp(b.name()));
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::test_network::Net;
+
+    #[test]
+    fn a_member_that_is_not_heard_lists_all_that_it_does_not_count() {
+        let mut net = Net::new(5, |_| true);
+        net.cuts.extend((2..=5).map(|other| (1, other)));
+        let mut was_unheard = false;
+        for _ in 0..200 {
+            net.run(100);
+            let node = &net.nodes[&1];
+            if node.standing().0 == Standing::NotHeard {
+                was_unheard = true;
+                assert_eq!((node.majority().present, absent_members(node).len()), (1, 4));
+            }
+        }
+        assert!(was_unheard);
+    }
 }
