@@ -203,7 +203,7 @@ impl Membership {
         Ok(())
     }
 
-    fn update_roll_call(&mut self, id: NodeId) {
+    pub(super) fn update_roll_call(&mut self, id: NodeId) {
         if let Some(call) = &mut self.roll_call {
             call.on_state(id, self.table.is_up(id));
         }

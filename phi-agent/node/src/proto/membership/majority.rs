@@ -10,6 +10,7 @@ use crate::proto::io::{Change, Majority, Standing};
 use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::Liveness;
+use crate::proto::table::Member;
 
 /// The members that a roll call probes in one beat. It probes for ten beats, so it stays well
 /// below the 1,024 addresses of Linux's neighbour table.
@@ -18,11 +19,11 @@ const CALLS: usize = 64;
 /// Records that `id` has answered what this node sent at `sent`. Any other datagram could be from
 /// before the cut, and so could a late answer.
 pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
-    let is_up = members.is_up(id);
     if let Some(call) = &mut members.roll_call
         && cx.since(sent) <= pace::ROLL_CALL_ANSWER.of(cx.me.interval())
     {
-        call.on_answer(id, is_up);
+        call.on_answer(id);
+        members.update_roll_call(id);
     }
 }
 
@@ -41,9 +42,8 @@ fn call_roll(members: &mut Membership, net: &mut Transport) {
     }
     let settled = pace::SETTLED.of(net.cx.me.interval());
     if net.cx.since(since) < settled && !net.is_far_behind() {
-        for id in
-            members.draw(CALLS, &mut net.cx.rng, |member| !call.answered().contains(&member.id))
-        {
+        let is_silent = |member: &Member| !call.answered().contains(&member.id);
+        for id in members.draw(CALLS, &mut net.cx.rng, is_silent) {
             messages::send_probe(id, members, net);
         }
     }

@@ -70,9 +70,8 @@ pub(super) struct RollCall {
 }
 
 impl RollCall {
-    pub(super) fn on_answer(&mut self, id: NodeId, is_up: bool) {
+    pub(super) fn on_answer(&mut self, id: NodeId) {
         self.answered.insert(id);
-        self.on_state(id, is_up);
     }
 
     /// Records that `id` has a new state, or has left the table.
@@ -111,7 +110,7 @@ mod tests {
     #[test]
     fn a_roll_call_counts_those_that_have_answered_while_they_are_up() {
         let mut call = RollCall::default();
-        call.on_answer(id(1), false);
+        call.on_answer(id(1));
         call.on_state(id(2), true);
         assert_eq!(call.up_count(), 0);
         call.on_state(id(1), true);

@@ -181,7 +181,12 @@ impl World {
             (self.now, self.truth.now) = (at, at);
             self.handle(what);
         }
-        (self.now, self.truth.now) = (end, end);
+        self.set_time(end);
+    }
+
+    const fn set_time(&mut self, now: Timestamp) {
+        self.now = now;
+        self.truth.now = now;
     }
 
     fn process(&self, host: HostId) -> Option<&Process> {

@@ -79,3 +79,22 @@ pub(crate) fn may_expire(member: &Member, footing: Footing, cx: &Context) -> boo
     let is_sure = footing.is_synced && footing.majority_for >= Some(settles_in(member, cx));
     member.state.liveness != Liveness::Down || is_sure
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::layers;
+
+    #[test]
+    fn remembered_members_stay_until_a_sync_and_ten_intervals_of_majority() {
+        let (_, net) = layers(0);
+        let settled = |is_synced, millis: Option<u64>| {
+            let majority_for = millis.map(Duration::from_millis);
+            is_settled(Footing { is_synced, majority_for }, &net.cx)
+        };
+        assert!(settled(true, Some(10_000)));
+        assert!(!settled(true, Some(9_999)));
+        assert!(!settled(true, None));
+        assert!(!settled(false, Some(99_000)));
+    }
+}

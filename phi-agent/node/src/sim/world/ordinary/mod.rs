@@ -134,19 +134,14 @@ impl Days {
 
     fn run_agents(&mut self, until: Timestamp) {
         while let Some((at, event)) = self.world.agenda.next(until) {
-            self.set_time(at);
+            self.world.set_time(at);
             let host = if let Event::Run(host, _) = event { Some(host) } else { None };
             self.world.handle(event);
             if let Some(host) = host {
                 self.alarms.look_at(host, &mut self.world);
             }
         }
-        self.set_time(until);
-    }
-
-    const fn set_time(&mut self, now: Timestamp) {
-        self.world.now = now;
-        self.world.truth.now = now;
+        self.world.set_time(until);
     }
 
     fn finish(mut self, scenario: &Scenario) -> (Outcome, Vec<Moment>) {
