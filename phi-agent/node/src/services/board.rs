@@ -216,6 +216,10 @@ impl ServiceObservation {
         self.state == ServiceState::Down && !self.maintenance
     }
 
+    const fn is_lost_to_witnesses(&self) -> bool {
+        matches!(self.reason, ServiceReason::HostUnreachable | ServiceReason::PortClosed)
+    }
+
     /// Takes over the times from what was known before. Returns whether the change is an event.
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
@@ -225,7 +229,10 @@ impl ServiceObservation {
         let has_flapped = count.wrapping_sub(if start == old_start { old_count } else { 0 }) > 1;
         self.last_up =
             if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };
-        let is_over = has_flapped || self.state.ends_outage();
+        // The last record of an absent agent can arrive after the verdict of the witnesses. What
+        // it counts has happened before the outage.
+        let is_late_record = old.is_lost_to_witnesses() && self.is_lost_to_witnesses();
+        let is_over = has_flapped && !is_late_record || self.state.ends_outage();
         self.has_outage_failed = old.has_outage_failed && !is_over;
         if (old.state, old_count) != (self.state, count) {
             return true;
@@ -350,6 +357,22 @@ mod tests {
                 events.extend(board.update(id(1), &net.nodes[&2], net.now));
             }
             assert_eq!(events.iter().filter(|event| event.is_newly_failed).count(), expected);
+        }
+    }
+
+    #[test]
+    fn a_late_record_of_a_dead_host_begins_no_second_outage() {
+        let mut net = Net::new(3, |_| true);
+        net.report(1, Alive);
+        net.run(1_000);
+        let up = observe(id(1), &net.nodes[&2], net.now).remove(0);
+        for (before, is_same_outage) in [(HostUnreachable, true), (Killed, false)] {
+            let down = ServiceObservation { state: ServiceState::Down, failed: true, ..up.clone() };
+            let old =
+                ServiceObservation { reason: before, has_outage_failed: true, ..down.clone() };
+            let mut new = ServiceObservation { reason: HostUnreachable, changes: (1, 2), ..down };
+            new.follow(Some(&old), net.now);
+            assert_eq!(new.has_outage_failed, is_same_outage);
         }
     }
 }
