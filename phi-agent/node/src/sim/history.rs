@@ -142,6 +142,8 @@ pub(super) struct ProgramFact {
     pub(super) host: usize,
     pub(super) number: usize,
     pub(super) works: bool,
+    /// Whether it has worked since the last fact. After a boot, it can die before the first one.
+    pub(super) has_worked: bool,
     /// Whether it has ended unplanned, perhaps with its host.
     pub(super) is_dead: bool,
     /// Whether it has a reporter that runs, or needs none.

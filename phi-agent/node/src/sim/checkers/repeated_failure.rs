@@ -53,7 +53,7 @@ impl Checker for RepeatedFailure {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         if let Observation::Program(fact) = *observation {
             let program = self.programs.entry((fact.host, fact.number)).or_default();
-            if fact.works && !program.works {
+            if (fact.works || fact.has_worked) && !program.works {
                 program.since = truth.now;
             }
             program.works = fact.works;
@@ -84,5 +84,15 @@ mod tests {
         }
         assert!(stage.found.is_empty());
         assert_eq!(stage.show(&failed).found, ["n0/s0 has one outage, but n1 calls it new twice"]);
+    }
+
+    #[test]
+    fn a_short_life_between_two_facts_separates_two_outages() {
+        let dead = ProgramFact::default();
+        let news = ServiceNews { observer: 1, is_newly_failed: true, ..ServiceNews::default() };
+        let mut stage = Stage::new(5, RepeatedFailure::default());
+        stage.show(&Observation::Program(dead)).show(&Observation::Service(news)).wait(1);
+        stage.show(&Observation::Program(ProgramFact { has_worked: true, ..dead }));
+        assert!(stage.show(&Observation::Service(news)).found.is_empty());
     }
 }

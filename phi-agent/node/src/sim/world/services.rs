@@ -39,6 +39,8 @@ impl World {
         let runs = host.powered && host.suspended == 0;
         let (mut news, clock) = (Vec::new(), host.clock.shown(self.now));
         let agent_runs = host.can_run();
+        let worked: Vec<bool> =
+            host.programs.iter().map(|program| program.life == Life::Works && runs).collect();
         for program in host.programs.iter_mut().filter(|_| runs) {
             let before = (program.life, program.token);
             let is_calm = self.now.saturating_add(CALM) >= self.end;
@@ -70,6 +72,7 @@ impl World {
             host: id.index(),
             number,
             works: it.life == Life::Works && runs,
+            has_worked: worked.get(number) == Some(&true),
             is_dead: it.life == Life::Dead,
             is_reported: it.is_reported(),
             has_port: it.port.is_some(),
