@@ -109,7 +109,12 @@ impl Witness {
             return;
         }
         let own = records.cx.me.id();
-        self.absent.retain(|id| records.table.get(*id).is_some());
+        // A full table drops absent members without an event.
+        let absent_count =
+            records.table.count(Liveness::Away) + records.table.count(Liveness::Down);
+        if self.absent.len() != absent_count {
+            self.absent.retain(|id| records.table.get(*id).is_some());
+        }
         let is_near =
             |id: &NodeId| records.store.witnesses(*id).take(CANDIDATES).any(|it| it == own);
         let near: Vec<_> =

@@ -84,7 +84,7 @@ impl Node {
     /// Returns the members whose services may have changed since the last call.
     pub(crate) fn take_changed_hosts(&mut self) -> BTreeSet<NodeId> {
         let Some(layers) = &mut self.layers else { return BTreeSet::new() };
-        layers.records.take_changed(layers.hosts.witness.absent())
+        layers.records.take_changed(&self.members)
     }
 
     /// Returns the round trips that this node knows of, each with the member that measured it.

@@ -139,13 +139,12 @@ impl Records {
     }
 
     /// Returns the members whose services may have changed since the last call.
-    pub(crate) fn take_changed(
-        &mut self,
-        absent: impl Iterator<Item = NodeId>,
-    ) -> BTreeSet<NodeId> {
+    pub(crate) fn take_changed(&mut self, table: &Table) -> BTreeSet<NodeId> {
         // Any change of a member can change which witnesses must speak about the absent ones.
         if std::mem::take(&mut self.has_member_changed) {
-            self.store.mark(absent);
+            // That matters only where a witness has a result, and hundreds can be absent.
+            let checked = self.store.mentioned().filter(|id| !table.is_present(*id));
+            self.store.mark(checked.collect::<Vec<_>>());
         }
         self.store.take_changed()
     }

@@ -195,6 +195,11 @@ impl Store {
         std::mem::take(&mut self.changed)
     }
 
+    /// Returns the members of whose hosts a record speaks, once for each record.
+    pub(super) fn mentioned(&self) -> impl Iterator<Item = NodeId> {
+        self.mentions.iter().map(|(subject, _owner)| *subject)
+    }
+
     /// Returns the records that speak of the host of `subject`, with their owners.
     pub(super) fn about(&self, subject: NodeId) -> impl Iterator<Item = (NodeId, &Record)> {
         let all = (subject, NodeId::from_bits(0))..=(subject, NodeId::from_bits(u128::MAX));
