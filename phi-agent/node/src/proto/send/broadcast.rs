@@ -25,14 +25,8 @@ pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
             listeners.push(id);
         }
     }
-    let mut back = table.returned(net.cx.now);
-    back.retain(|id| !listeners.contains(id));
-    // The others hear it from these. If the halves of a large cluster told each other everything at
-    // once when they meet again, they would drown in it.
-    let most = 2 * net.cx.me.config().observers.get();
     let near = listeners.len();
-    listeners
-        .extend(net.cx.rng.draw(&mut back, most).into_iter().filter(|id| table.is_present(*id)));
+    listeners.extend(listeners_of_return(&listeners, table, net));
     for (place, id) in listeners.into_iter().enumerate() {
         // A member that sent the news does not need it back. Notices came from those that are back.
         let is_wanted = |news: &News| place < near || !matches!(news.rumor, Rumor::Notice { .. });
@@ -44,6 +38,26 @@ pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
             messages::send_rumors(id, rumors, table, net);
         }
     }
+}
+
+/// Returns the members that get the news in addition to the `near` ones, while members return.
+fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> Vec<NodeId> {
+    let now = net.cx.now;
+    let mut back = table.returned(now);
+    if back.is_empty() {
+        return Vec::new();
+    }
+    // Returning members displace neighbours in the middle of a flood. Those would miss the rest of
+    // it, and wait for anti-entropy. The row `partition-1000` shows that.
+    let before = table.neighbours_without(&|id| table.is_back(id, now));
+    let mut chosen: Vec<NodeId> = before.into_iter().filter(|id| !near.contains(id)).collect();
+    // The others hear it from these. If the halves of a large cluster told each other everything at
+    // once when they meet again, they would drown in it.
+    let room = (2 * net.cx.me.config().observers.get()).saturating_sub(chosen.len());
+    back.retain(|id| !near.contains(id));
+    let drawn = net.cx.rng.draw(&mut back, room);
+    chosen.extend(drawn.into_iter().filter(|id| table.is_present(*id)));
+    chosen
 }
 
 /// Tells the neighbours about the newcomers that were collected.
@@ -130,5 +144,22 @@ mod tests {
         announce(&members, &mut net);
         let next = net.gossip.announce(id(2), None);
         assert_eq!(next, Some(NOW.saturating_add(Duration::from_millis(1_250))));
+    }
+
+    #[test]
+    fn displaced_neighbours_get_the_news_in_place_of_some_members_that_are_back() {
+        let (half, _) = layers(50);
+        let (mut members, mut net) = layers(100);
+        let near = members.observers(id(0));
+        let near: Vec<_> = near.into_iter().collect();
+        assert_eq!(listeners_of_return(&near, &members, &mut net), []);
+        for number in 51..=100 {
+            members.on_return(id(number), &net.cx);
+        }
+        let more = listeners_of_return(&near, &members, &mut net);
+        assert_eq!(more.len(), 8);
+        let before = half.observers(id(0));
+        assert!(before.iter().any(|id| !near.contains(id)));
+        assert!(before.iter().all(|id| near.contains(id) || more.contains(id)));
     }
 }
