@@ -109,7 +109,7 @@ pub(super) const HOST_FAULTS: &[FaultKind] = &[
     },
     FaultKind {
         name: "death-of-a-ring",
-        meaning: "the host and all its observers fall silent, for good",
+        meaning: "the host and all its observers fall silent permanently",
         is_instant: true,
         read: |keys| Action::Host(keys.hosts(), HostFault::DeathOfRing),
         random: None,
