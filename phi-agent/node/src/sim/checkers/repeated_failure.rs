@@ -17,7 +17,9 @@ pub(super) struct RepeatedFailure {
 #[derive(Debug, Default)]
 struct Program {
     works: bool,
-    /// When it last began to work.
+    /// Whether the last event of its own agent says that there is no outage.
+    seems_to_work: bool,
+    /// When it last began to work, or to seem so. A death shows only with the next check.
     since: Timestamp,
     /// By observer and the number of its process.
     views: BTreeMap<(usize, u32), View>,
@@ -35,9 +37,19 @@ impl RepeatedFailure {
     fn is_repeated(&mut self, news: ServiceNews, truth: &Truth) -> Option<bool> {
         let program = self.programs.get_mut(&(news.host, news.number))?;
         let process = truth.fact(news.observer)?.sessions;
+        if news.observer == news.host {
+            if news.ends_outage && !program.seems_to_work {
+                program.since = truth.now;
+            }
+            program.seems_to_work = news.ends_outage;
+        }
         let view = program.views.entry((news.observer, process)).or_default();
         if news.ends_outage {
-            *view = View { recovered: truth.now, is_marked: false };
+            view.is_marked = false;
+            // After a pause, an observer reads old records, whose recoveries are long over.
+            if program.works || program.seems_to_work {
+                view.recovered = truth.now;
+            }
         }
         // An observer that has missed the last recovery may still be learning of earlier outages.
         let is_of_this_outage = !program.works && view.recovered >= program.since;
