@@ -229,4 +229,27 @@ mod tests {
         let steps = [Some(Alive), Some(Killed), None, Some(Exited), Some(Alive), Some(Killed)];
         assert_eq!(steps.map(&mut new_failures), [0, 1, 0, 0, 0, 1]);
     }
+
+    #[test]
+    fn a_node_that_was_deaf_takes_no_old_failure_from_a_member_that_others_have_lost() {
+        for phase in (0..1_000).step_by(200) {
+            let mut net = Net::new(5, |_| true);
+            let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
+            net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
+                vec![Service { failed: Some(true), ..killed }];
+            net.run(5_000);
+            let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
+            net.cuts.extend((1..=5).map(|from| (from, 2)));
+            net.nodes.remove(&1);
+            net.run(20_000 + phase);
+            layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
+            net.cuts.clear();
+            for _ in 0..200 {
+                net.run(50);
+                let events = layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
+                assert!(events.iter().all(|event| !event.service.failed));
+            }
+            assert!(net.nodes[&2].majority().is_held());
+        }
+    }
 }

@@ -5,7 +5,7 @@ use phi_core::Timestamp;
 use super::failure::{self, Evidence};
 use super::freshness::Freshness;
 use crate::ident::NodeId;
-use crate::proto::{CheckResults, Liveness, Node, Standing};
+use crate::proto::{CheckResults, Liveness, Member, Node, Standing};
 use crate::wire::service::Service;
 use crate::wire::service::ServiceReason::{
     self, AgentAbsent, AgentLeft, CutOff, Ended, HostUnreachable, Maintenance, Outdated,
@@ -36,6 +36,10 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);
         let last = &Service { reason, ..last.clone() };
         let (reason, evidence) = match (doubt, &results) {
+            // A node that was cut off may hold the last record of a member that is long gone.
+            (None, _) if last.failed == Some(true) && member.is_some_and(is_said_to_be_down) => {
+                (last.reason, Evidence::Nothing)
+            }
             (None, _) => (last.reason, Evidence::Published(last.failed)),
             // An absent agent cannot end the maintenance of a service, so each reader does.
             (_, Some(_)) if record.maintenance_ends(last) > Some(now) => {
@@ -67,11 +71,20 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
 /// Returns when time alone next changes what [`services_of`] says.
 pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Timestamp> {
     let record = node.records()?.get(id)?;
-    let is_absent = node.member(id)?.state.liveness.is_absent();
+    let member = node.member(id)?;
+    let is_absent = member.state.liveness.is_absent();
+    // The answer that ends such a claim is no event.
+    let next_look = is_said_to_be_down(member).then(|| now.saturating_add(member.interval.get()));
     let times = record.body.content.services.iter().flat_map(|service| {
-        [record.maintenance_ends(service).filter(|_| is_absent), Some(caught_up_at(node))]
+        let maintenance_ends = record.maintenance_ends(service).filter(|_| is_absent);
+        [maintenance_ends, Some(caught_up_at(node)), next_look]
     });
     times.flatten().filter(|at| *at > now).min()
+}
+
+/// Returns whether others say that `member` is down, and this node still waits for its answer.
+fn is_said_to_be_down(member: &Member) -> bool {
+    member.hearsay().is_some_and(|claim| claim.state.liveness == Liveness::Down)
 }
 
 fn caught_up_at(node: &Node) -> Timestamp {
