@@ -19,7 +19,7 @@ struct Program {
     works: bool,
     /// Whether the last event of its own agent says that there is no outage.
     seems_to_work: bool,
-    /// When it last began to work, or to seem so. A death shows only with the next check.
+    /// When it last began to work, or its agent said so. A death shows only with the next check.
     since: Timestamp,
     /// By observer and the number of its process.
     views: BTreeMap<(usize, u32), View>,
@@ -38,7 +38,7 @@ impl RepeatedFailure {
         let program = self.programs.get_mut(&(news.host, news.number))?;
         let process = truth.fact(news.observer)?.sessions;
         if news.observer == news.host {
-            if news.ends_outage && !program.seems_to_work {
+            if news.ends_outage {
                 program.since = truth.now;
             }
             program.seems_to_work = news.ends_outage;
