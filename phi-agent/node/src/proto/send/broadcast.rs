@@ -44,17 +44,18 @@ pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
 fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> Vec<NodeId> {
     let now = net.cx.now;
     let mut back = table.returned(now);
-    if back.is_empty() {
-        return Vec::new();
-    }
-    // Returning members displace neighbours in the middle of a flood. Those would miss the rest of
-    // it, and wait for anti-entropy. The row `partition-1000` shows that.
-    let before = table.neighbours_without(&|id| table.is_back(id, now));
-    let mut chosen: Vec<NodeId> = before.into_iter().filter(|id| !near.contains(id)).collect();
+    back.retain(|id| !near.contains(id));
     // The others hear it from these. If the halves of a large cluster told each other everything at
     // once when they meet again, they would drown in it.
-    let room = (2 * net.cx.me.config().observers.get()).saturating_sub(chosen.len());
-    back.retain(|id| !near.contains(id));
+    let most = 2 * net.cx.me.config().observers.get();
+    let mut chosen = Vec::new();
+    if back.len() > most {
+        // So many displace the neighbours in the middle of the flood. Those would miss the rest of
+        // it, and wait for anti-entropy, as in the row `partition-1000`.
+        let before = table.neighbours_without(&|id| table.is_back(id, now));
+        chosen.extend(before.into_iter().filter(|id| !near.contains(id)));
+    }
+    let room = most.saturating_sub(chosen.len());
     let drawn = net.cx.rng.draw(&mut back, room);
     chosen.extend(drawn.into_iter().filter(|id| table.is_present(*id)));
     chosen
