@@ -38,13 +38,14 @@ impl Detours {
         self.helped.set(asker, until, now);
     }
 
-    /// Returns the helper that worked last, while a neighbour is not heard directly.
+    /// Returns the helper that worked last, while the link to a neighbour fails in any direction.
     pub(crate) fn bridge(&self, table: &Table, own: Duration, now: Timestamp) -> Option<NodeId> {
         let (helper, at) = self.helper?;
         let mut watches = table.neighbours().filter_map(Member::active_watch);
         let is_needed = watches.any(|watch| {
             let last = watch.signs.life().unwrap_or_else(|| watch.signs.since());
-            now > last.saturating_add(pace::ISOLATED_SILENCE.of(watch.interval.get()))
+            let silent_from = last.saturating_add(pace::ISOLATED_SILENCE.of(watch.interval.get()));
+            now > silent_from || watch.fault.is_some()
         });
         let is_recent = now < at.saturating_add(pace::BRIDGE.of(own));
         (is_needed && is_recent && table.is_present(helper)).then_some(helper)
@@ -53,5 +54,21 @@ impl Detours {
     /// Returns the members that keep asking this node for help.
     pub(super) fn dependants(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
         self.helped.keys(now).filter(move |id| !self.new.holds(id, now))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::proto::test_network::Net;
+
+    #[test]
+    fn a_node_keeps_its_helper_whichever_direction_is_broken() {
+        for cut in [(1, 2), (2, 1)] {
+            let mut net = Net::new(5, |_| true);
+            net.cuts.insert(cut);
+            net.run(15_000);
+            let (_, members, transport) = net.parts(1);
+            assert!(transport.bridge(members).is_some(), "{cut:?}");
+        }
     }
 }
