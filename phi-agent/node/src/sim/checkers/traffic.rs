@@ -73,10 +73,12 @@ impl Checker for Traffic {
         {
             *sent += sent_bytes;
         }
-        if let Observation::Program(fact) = *observation
-            && self.programs.insert((fact.host, fact.number), fact) != Some(fact)
-        {
-            self.changed = Some(truth.now);
+        if let Observation::Program(fact) = *observation {
+            // That field follows `works` a second later, which is not another change.
+            let fact = ProgramFact { has_worked: false, ..fact };
+            if self.programs.insert((fact.host, fact.number), fact) != Some(fact) {
+                self.changed = Some(truth.now);
+            }
         }
         if matches!(observation, Observation::Tick) {
             self.end_window(truth, report);
