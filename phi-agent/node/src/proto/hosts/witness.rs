@@ -110,9 +110,7 @@ impl Witness {
         }
         let own = records.cx.me.id();
         // A full table drops absent members without an event.
-        let absent_count =
-            records.table.count(Liveness::Away) + records.table.count(Liveness::Down);
-        if self.absent.len() != absent_count {
+        if self.absent.len() != records.table.absent_count() {
             self.absent.retain(|id| records.table.get(*id).is_some());
         }
         let is_near =

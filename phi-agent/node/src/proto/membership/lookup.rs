@@ -58,7 +58,7 @@ pub(super) fn on_table(source: NodeId, table: &Table, net: &mut Transport) {
 /// Returns the absent members whose turn it is. They leave room for one more rumor.
 fn next_subjects(members: &mut Membership) -> Vec<NodeId> {
     let mut subjects: Vec<NodeId> = members.expected.remembered().map(|member| member.id).collect();
-    if members.count(Liveness::Away) + members.count(Liveness::Down) > 0 {
+    if members.absent_count() > 0 {
         let absent = members.iter().filter(|member| member.state.liveness.is_absent());
         subjects.extend(absent.map(|member| member.id));
     }

@@ -195,7 +195,7 @@ impl Store {
         std::mem::take(&mut self.changed)
     }
 
-    /// Returns the members of whose hosts a record speaks, once for each record.
+    /// Returns the members that records name in host checks. A member can appear more than once.
     pub(super) fn mentioned(&self) -> impl Iterator<Item = NodeId> {
         self.mentions.iter().map(|(subject, _owner)| *subject)
     }

@@ -86,8 +86,12 @@ impl Reroutes {
         self.ask_for_own_address(table, net);
         let lost = lost_members(unanswered, table);
         self.searches.retain(|id, _| lost.contains(id));
-        for member in self.next_turns(net.cx.now).into_iter().filter_map(|id| table.get(id)) {
-            if let Some(search) = self.searches.get_mut(&member.id) {
+        let due = self.searches.iter_mut().filter(|(_, search)| search.next_round <= net.cx.now);
+        let mut due: Vec<_> = due.collect();
+        // The longest wait goes first, so that hopeless searches block no others.
+        due.sort_by_key(|(_, search)| search.next_round);
+        for (id, search) in due.into_iter().take(ROUNDS_PER_BEAT) {
+            if let Some(member) = table.get(*id) {
                 search.begin_round(member, records, table, net);
             }
         }
@@ -95,14 +99,6 @@ impl Reroutes {
         for id in lost {
             self.searches.entry(id).or_insert_with(|| Search::new(net.cx.now));
         }
-    }
-
-    /// Returns the members whose rounds have waited longest, so hopeless searches block no others.
-    fn next_turns(&self, now: Timestamp) -> Vec<NodeId> {
-        let due = self.searches.iter().filter(|(_, search)| search.next_round <= now);
-        let mut due: Vec<_> = due.collect();
-        due.sort_by_key(|(_, search)| search.next_round);
-        due.into_iter().take(ROUNDS_PER_BEAT).map(|(id, _)| *id).collect()
     }
 
     pub(crate) fn on_hint(&mut self, hint: Hint, table: &Table, net: &mut Transport) {

@@ -102,6 +102,11 @@ impl Table {
         self.rings.len() - 1 // this node is on the rings, too
     }
 
+    /// Returns the number of members that are away or down.
+    pub(crate) fn absent_count(&self) -> usize {
+        self.count(Liveness::Away) + self.count(Liveness::Down)
+    }
+
     pub(crate) fn is_present(&self, id: NodeId) -> bool {
         self.get(id).is_some_and(Member::is_present)
     }
