@@ -263,8 +263,11 @@ pub(crate) const ROLL_CALL_ANSWER: Permille = Permille(3_000);
 /// How long a node must see a majority until its table has all members.
 pub(crate) const SETTLED: Permille = Permille(10_000);
 
-/// Between two lookups of the absent members, once a node has a settled majority.
+/// Between two lookups of the absent members, unless a node is catching up.
 pub(crate) const LOOKUP_SPACING: Permille = Permille(8_000);
+
+/// How long a node without a settled majority asks in each beat, after its counts last changed.
+pub(crate) const CATCHING_UP: Permille = Permille(20_000);
 
 /// How long a node that starts waits for members from before, once it has met one of them.
 pub(crate) const MISSED: Permille = Permille(3_000);

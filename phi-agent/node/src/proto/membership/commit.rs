@@ -52,6 +52,16 @@ pub(crate) struct Membership {
 pub(super) struct LookupTurn {
     pub(super) due_at: Timestamp,
     pub(super) cursor: Option<NodeId>,
+    pub(super) counts: Headcount,
+    /// Since when `counts` has not changed.
+    pub(super) counts_since: Timestamp,
+}
+
+/// How many members are present, and how many others count towards the majority.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Headcount {
+    pub(super) present: usize,
+    pub(super) absent: usize,
 }
 
 impl Deref for Membership {

@@ -9,7 +9,7 @@
 //! joining nodes inherit them: all members that have seen a departure may be replaced later.
 
 use super::absence::{self, TOMBSTONES_KEPT};
-use super::commit::Membership;
+use super::commit::{Headcount, Membership};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
@@ -23,10 +23,13 @@ use crate::wire::{List, Presence, RUMORS_MAX, Rumor, fit_rumors};
 /// The newest tombstones follow each handshake. Agents up to 0.5.0 ask for no others.
 const TOMBSTONES_IN_HANDSHAKE: usize = 32;
 
-/// Asks a random member: in each beat while this node's view may be out of date, and rarely after.
+/// Asks a random member: in each beat while this node is catching up, and rarely after.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     let is_settled = absence::is_settled(members.footing(net), &net.cx);
-    let is_due = !is_settled || net.cx.now >= members.lookups.due_at;
+    // A lost majority can last for days. Once the answers change nothing, there is no hurry.
+    let is_changing = track_counts(members, &net.cx);
+    let is_catching_up = !is_settled && is_changing;
+    let is_due = is_catching_up || net.cx.now >= members.lookups.due_at;
     // The first table answers most questions, and another cluster must not hear of the old one.
     let is_early = net.join.is_seeking() || members.likely_move().is_some();
     if !is_due || is_early || !net.cx.has(Safeguard::Lookups) {
@@ -45,6 +48,19 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
         let rumors = List::first_of(lookups.into_iter().map(Lookup::to_rumor));
         messages::send_rumors(peer, rumors, members, net);
     }
+}
+
+/// Records the numbers of present and absent members. Returns whether they have changed recently.
+fn track_counts(members: &mut Membership, cx: &Context) -> bool {
+    let counts = Headcount {
+        present: members.present_count(),
+        absent: members.absent_count() + members.expected.unseen(),
+    };
+    if counts != members.lookups.counts {
+        members.lookups.counts = counts;
+        members.lookups.counts_since = cx.now;
+    }
+    cx.since(members.lookups.counts_since) < pace::CATCHING_UP.of(cx.me.interval())
 }
 
 /// Asks a member for its tombstones as soon as it has sent its table. In a fast deploy, it may be

@@ -7,7 +7,7 @@ use super::sealed::ring;
 use super::world::{World, addr, config, id};
 use phi_core::Timestamp;
 use phi_node::proto::{Change, Config, ForgetError, Input, Liveness, Standing};
-use phi_node::wire::Reason;
+use phi_node::wire::{Header, Kind, Reason};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -591,4 +591,25 @@ fn a_host_that_is_back_without_its_agent_is_recognised() {
         let reasons: Vec<_> = events.filter_map(|it| Some(it.cause.as_ref()?.reason)).collect();
         assert_eq!(reasons, [Reason::Refused, Reason::Silent], "{host}");
     }
+}
+
+/// Method: most members die. The others ask each other about them, but must not do so in each beat
+/// for as long as the majority is lost. They hurry again when a member returns.
+#[test]
+fn a_lasting_minority_rarely_asks_about_absent_members() {
+    let mut world = World::cluster(9);
+    (4..=9).for_each(|index| world.power_off(index));
+    world.run(2 * MINUTE);
+    let gossip_in_16_s = |world: &mut World| {
+        world.transmissions.clear();
+        world.run(16 * SECOND);
+        let headers = world.transmissions.iter().flat_map(|(_, _, bytes)| Header::parse(bytes));
+        headers.filter(|header| header.kind == Kind::Gossip).count()
+    };
+    assert_eq!(gossip_in_16_s(&mut world), 12, "three members ask twice, and get answers");
+
+    world.start(4, config(4, 2), &[addr(1)]);
+    world.run(4 * SECOND);
+    let hurried = gossip_in_16_s(&mut world);
+    assert!(hurried > 4 * 16, "{hurried}");
 }
