@@ -159,7 +159,7 @@ fn a_single_heartbeat_gives_up_and_repeats_no_refusal() {
     }
 }
 
-/// Answers a request as version 0.2.0 or a later one does. Returns the body if it is accepted.
+/// Answers a request as version 0.2.0 or 0.5.0 does. Returns the body if it is accepted.
 fn answer(stream: &UnixStream, is_old: bool) -> Option<Value> {
     let mut reader = BufReader::new(stream);
     let head = reader.by_ref().lines().map_while(Result::ok).take_while(|it| !it.is_empty());
@@ -167,7 +167,8 @@ fn answer(stream: &UnixStream, is_old: bool) -> Option<Value> {
     let body: Map<String, Value> = serde_json::from_reader(reader.take(len)).ok()?;
     let is_known = body.keys().all(|key| ["every_s", "reason", "code"].contains(&key.as_str()))
         && !["silent", "detached"].iter().any(|it| body.get("reason") == Some(&json!(it)));
-    let status = if is_old && !is_known { 400 } else { 200 };
+    let is_rejected = body.contains_key("check_age_s") || (is_old && !is_known);
+    let status = if is_rejected { 400 } else { 200 };
     let problem = json!({"code": "", "title": "", "status": status, "detail": "unknown field"});
     write!(&mut &*stream, "HTTP/1.0 {status} \r\n\r\n{problem}").ok()?;
     (status == 200).then_some(body.into())
@@ -205,4 +206,16 @@ fn an_older_agent_gets_what_it_understands() {
     let last = accepted.try_iter().last();
     let reason = if SEES_ALL { "starting" } else { "ended" };
     assert_eq!(last, Some(json!({"every_s": 3600.0, "reason": reason})));
+}
+
+#[test]
+fn an_agent_that_rejects_the_age_of_a_check_still_gets_the_port() {
+    let host = Host::start();
+    let listener = UnixListener::bind(host.dir.path().join("old.sock")).expect("a free path");
+    let _beat = host.beat("--socket old.sock --port 80 --while", "true");
+    let mut requests = listener.incoming().map_while(Result::ok).take(50);
+    let is_rejected = requests.any(|request| answer(&request, false).is_none());
+    assert!(is_rejected, "a report has the age");
+    let repeated = answer(&requests.next().expect("a second attempt"), false).expect("accepted");
+    assert_eq!((&repeated["reason"], &repeated["port"]), (&json!("alive"), &json!(80)));
 }
