@@ -34,9 +34,10 @@ class Contender(Protocol):
 
 @dataclass(frozen=True)
 class Phi:
-    """phi with a key, and otherwise its default settings."""
+    """phi with a key, and otherwise the default settings of a profile."""
 
     program: Path
+    profile: str
 
     def version(self) -> str:
         return run(str(self.program), "--version").strip()
@@ -46,7 +47,8 @@ class Phi:
         bed.hosts[0].new_key(self.program)
         for host in bed.hosts:
             file = host.folder / "phi.toml"
-            file.write_text(f'[services.web]\nport = {PORT}\nhttp = "/healthz"\nevery = "1s"\n')
+            service = f'[services.web]\nport = {PORT}\nhttp = "/healthz"\nevery = "1s"\n'
+            file.write_text(f'profile = "{self.profile}"\n{service}')
             host.env["PHI_CONFIG"] = str(file)
             host.start_agent()
 

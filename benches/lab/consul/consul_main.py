@@ -59,7 +59,8 @@ def main() -> None:
     arguments = parser.parse_args()
     plan = SHORT if arguments.short else FULL
     contenders: dict[str, Contender] = {
-        "phi": Phi(arguments.phi),
+        "phi": Phi(arguments.phi, profile="lan"),
+        "phi, local": Phi(arguments.phi, profile="local"),
         "Consul": Consul(arguments.consul, gossip_lan={}),
         "Consul, fast": Consul(arguments.consul, gossip_lan=FAST_GOSSIP),
     }
