@@ -9,6 +9,12 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Rumor, Rumors, fit_rumors};
 
+/// On how many messages a rumor rides.
+///
+/// Under heavy packet loss, probes can use these up before each neighbour has the rumor. But with
+/// no limit, a liar causes too much traffic: see `long_a_liar_breaks_no_promise_among_32`.
+const RIDES: u8 = 8;
+
 /// The room for rumors on a message that has something else to say (bytes).
 const RIDING_BYTES: usize = 900;
 
@@ -29,7 +35,7 @@ enum Topic {
 #[derive(Clone, Debug)]
 struct Riding {
     rumor: Rumor,
-    rides: u32,
+    rides: u8,
     until: Timestamp,
 }
 
@@ -45,7 +51,7 @@ pub(crate) struct News {
 pub(crate) struct Broadcasts {
     riding: BTreeMap<Topic, Riding>,
     /// The topics in `riding`, by their rides so far.
-    order: BTreeSet<(u32, Topic)>,
+    order: BTreeSet<(u8, Topic)>,
     /// Told at the end of this input.
     now: Vec<News>,
     /// Newcomers that are announced together, each with the members that know it already.
@@ -138,11 +144,8 @@ impl Broadcasts {
     }
 
     /// Returns the rumors for one message. Those that rode least come first.
-    ///
-    /// Only its age ends a rumor. Under packet loss, a few probes would use up a fixed number of
-    /// rides before the next heartbeat goes to a neighbour that has missed the news.
     pub(crate) fn ride(&mut self, now: Timestamp) -> Rumors {
-        // Rumors that are too old have reached all members by other ways.
+        // Rumors that rode often enough, or are too old, have reached all members by other ways.
         let (mut fresh, mut old) = (Vec::new(), Vec::new());
         let wanted = self.order.iter().filter_map(|(_, topic)| {
             let riding = self.riding.get(topic).filter(|riding| riding.until > now);
@@ -153,10 +156,10 @@ impl Broadcasts {
         for topic in old {
             self.remove(topic);
         }
-        // Only those that fitted into the message go to the back of the queue.
+        // Only those that fitted into the message have used up a ride.
         for topic in fresh.into_iter().take(rumors.as_slice().len()) {
-            if let Some(riding) = self.remove(topic) {
-                self.insert(topic, Riding { rides: riding.rides.saturating_add(1), ..riding });
+            if let Some(riding) = self.remove(topic).filter(|riding| riding.rides + 1 < RIDES) {
+                self.insert(topic, Riding { rides: riding.rides + 1, ..riding });
             }
         }
         rumors
@@ -196,16 +199,16 @@ mod tests {
         Timestamp::from_nanos(nanos)
     }
 
-    /// Goal: the newest rumor of a topic rides on every message until its time is over.
+    /// Goal: the newest rumor of a topic rides eight times, and not after its time.
     #[test]
-    fn the_newest_rides_until_it_is_too_old() {
+    fn the_newest_rides_eight_times() {
         let mut gossip = Broadcasts::default();
         gossip.tell(found(1, 1), at(100));
         gossip.tell(found(1, 2), at(100));
         assert_eq!(gossip.take().len(), 2);
         assert_eq!(gossip.ride(at(1)).as_slice(), [found(1, 2).rumor]);
         let rides = (0..20).filter(|_| !gossip.ride(at(2)).as_slice().is_empty()).count();
-        assert_eq!(rides, 20, "a burst of probes leaves it for the next heartbeat");
+        assert_eq!(rides, 7);
         gossip.tell(found(1, 3), at(100));
         assert!(gossip.ride(at(100)).as_slice().is_empty(), "too old");
     }
