@@ -212,10 +212,11 @@ fn an_older_agent_gets_what_it_understands() {
 fn an_agent_that_rejects_the_age_of_a_check_still_gets_the_port() {
     let host = Host::start();
     let listener = UnixListener::bind(host.dir.path().join("old.sock")).expect("a free path");
-    let _beat = host.beat("--socket old.sock --port 80 --while", "true");
-    let mut requests = listener.incoming().map_while(Result::ok).take(50);
+    // Only a failed check has an age. This one passes once.
+    let _beat = host.beat("--socket old.sock --port 80 --while", "mkdir once");
+    let mut requests = listener.incoming().map_while(Result::ok).take(300);
     let is_rejected = requests.any(|request| answer(&request, false).is_none());
     assert!(is_rejected, "a report has the age");
     let repeated = answer(&requests.next().expect("a second attempt"), false).expect("accepted");
-    assert_eq!((&repeated["reason"], &repeated["port"]), (&json!("alive"), &json!(80)));
+    assert_eq!((&repeated["evidence"], &repeated["port"]), (&json!(true), &json!(80)));
 }
