@@ -131,7 +131,7 @@ fn has_moved(members: &Membership, net: &Transport) -> bool {
     // A table that is half read may lack the old members.
     net.join.is_steady()
         && !possible.is_disproved(members)
-        && possible.has_new_majority(members)
+        && possible.has_new_majority(members, members.inquiries.subjects().count())
         && (is_founder || greet::has_joined_at_seed(members, net))
 }
 

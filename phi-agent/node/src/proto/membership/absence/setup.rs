@@ -70,10 +70,12 @@ impl PossibleMove {
 
     /// Returns whether members that are new to this node hold a majority of the table. This node
     /// does not count itself, so forgetting the others gives no majority that was not there before.
-    pub(crate) fn has_new_majority(&self, table: &Table) -> bool {
+    ///
+    /// The `inquired` members are down according to the new cluster, and not in the table yet.
+    pub(crate) fn has_new_majority(&self, table: &Table, inquired: usize) -> bool {
         let is_new_and_up =
             |it: &&Member| it.state.liveness == Liveness::Up && !self.remembers(it.id);
-        let known = table.len() - table.count(Liveness::Left);
+        let known = table.len() - table.count(Liveness::Left) + inquired;
         2 * table.iter().filter(is_new_and_up).count() > known
     }
 }
