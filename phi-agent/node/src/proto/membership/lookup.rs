@@ -51,6 +51,9 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
 }
 
 /// Records the numbers of present and absent members. Returns whether they have changed recently.
+///
+/// Unlike `majority::count`, this treats suspects as present. Otherwise a lossy link would keep the
+/// numbers changing, and the node would never slow down.
 fn track_counts(members: &mut Membership, cx: &Context) -> bool {
     let counts = Headcount {
         present: members.present_count(),
