@@ -134,25 +134,33 @@ fn a_host_that_founds_its_new_cluster_is_refused_by_none() {
     }
 }
 
-/// Method: production has lost its majority. The host restarts while it waits. It arrives at
-/// different moments, because its sync can end before or after it has listed the dead members.
 #[test]
 fn the_old_members_count_until_the_new_cluster_has_a_majority() {
-    for step in 0..20 {
-        let mut net = two_clusters(6, 4, OTHER_KEY);
-        net.nodes.retain(|number, _| *number <= 102);
-        net.run(30_000 + 430 * step);
-        for start_number in [2, 3] {
-            stop(&mut net, 3, Some(Duration::from_secs(60)));
-            start(&mut net, 3, start_number, OTHER_KEY);
-            net.run(20_000);
-            assert_eq!(majority(&net, 3), (3, 10), "step {step}, start {start_number}");
-        }
-        start(&mut net, 103, 2, OTHER_KEY);
-        net.run(10_000);
-        assert_eq!(majority(&net, 3), (4, 5));
-        assert_apart(&net, &[3]);
+    (0..3).for_each(move_to_a_minority);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_the_old_members_count_whenever_the_host_arrives() {
+    (3..20).for_each(move_to_a_minority);
+}
+
+/// Method: production has lost its majority. The host restarts while it waits. Each step delays its
+/// arrival, because its sync can end before or after it has listed the dead members.
+fn move_to_a_minority(step: u64) {
+    let mut net = two_clusters(6, 4, OTHER_KEY);
+    net.nodes.retain(|number, _| *number <= 102);
+    net.run(30_000 + 430 * step);
+    for start_number in [2, 3] {
+        stop(&mut net, 3, Some(Duration::from_secs(60)));
+        start(&mut net, 3, start_number, OTHER_KEY);
+        net.run(20_000);
+        assert_eq!(majority(&net, 3), (3, 10), "step {step}, start {start_number}");
     }
+    start(&mut net, 103, 2, OTHER_KEY);
+    net.run(10_000);
+    assert_eq!(majority(&net, 3), (4, 5));
+    assert_apart(&net, &[3]);
 }
 
 /// Method: two of seven hosts have a key that the others lack, and two new hosts come to one of
