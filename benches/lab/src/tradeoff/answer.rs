@@ -1,10 +1,10 @@
-//! What the points say: how soon phi and its rivals find a dead host, without false downs.
+//! What the points say: how soon phi and its rivals find a dead host, without false positives.
 
 use super::points::Point;
 use crate::results::AgentName;
 use crate::table::word;
 
-/// The fastest setting without false downs, of phi and of all rivals.
+/// The fastest setting without false positives, of phi and of all rivals.
 pub(super) struct Answer<'a> {
     phi: Option<&'a Point>,
     rival: Option<&'a Point>,
@@ -26,15 +26,15 @@ impl<'a> Answer<'a> {
         let time = |point: &Point| format!("{:.1} s", point.seconds());
         match (self.phi.map(time), self.rival.map(time)) {
             (Some(phi), Some(rival)) => format!(
-                "Without false downs, phi finds a dead host in {phi}, the best rival in {rival}"
+                "Without false positives, phi finds a dead host in {phi}, the best rival in {rival}"
             ),
             (Some(phi), None) => {
-                format!("Only phi finds a dead host without false downs, in {phi}")
+                format!("Only phi finds a dead host without false positives, in {phi}")
             }
             (None, Some(rival)) => {
-                format!("Only a rival finds a dead host without false downs, in {rival}")
+                format!("Only a rival finds a dead host without false positives, in {rival}")
             }
-            (None, None) => "No agent finds a dead host without false downs".to_owned(),
+            (None, None) => "No agent finds a dead host without false positives".to_owned(),
         }
     }
 

@@ -37,11 +37,11 @@ const SUBTITLE_Y: f64 = 67.0;
 const PLOT_TOP: f64 = 82.0;
 
 /// The width of the legend, the height of its lines, and the room for its marks (pixels).
-const LEGEND_WIDTH: f64 = 270.0;
+const LEGEND_WIDTH: f64 = 290.0;
 const LEGEND_LINE: f64 = 32.0;
 const LEGEND_INDENT: f64 = 16.0;
 
-/// A disc behind a point, for an order of magnitude of false downs. Trials show no more than that.
+/// A disc behind a point, for an order of magnitude of false positives. Trials show no more than that.
 struct Disc {
     false_downs_min: u64,
     /// The class in `picture.css`, which sets the size.
@@ -126,7 +126,7 @@ fn tip(point: &Point) -> String {
     let Point { setting, false_downs, .. } = point;
     let agent = word(&point.agent);
     let figures = format!("{:.0} B/s, {:.1} s", point.bytes(), point.seconds());
-    format!("{agent} {setting}: {figures}, {false_downs} false downs")
+    format!("{agent} {setting}: {figures}, {false_downs} false positives")
 }
 
 /// Names each agent once. A disc would cover the name, so points without one are preferred.
@@ -144,7 +144,7 @@ fn add_names(frame: &mut Frame, points: &[&Point]) {
 fn add_legend(chart: &mut Chart) {
     let left = chart.right - LEGEND_WIDTH;
     let mut y = chart.top + LEGEND_LINE / 2.0;
-    chart.words.push(text("note", left, y, "false downs in 2 minutes of 30 % loss"));
+    chart.words.push(text("note", left, y, "false positives in 2 minutes of 30 % loss"));
     let discs = DISCS.iter().map(Some);
     for disc in [None].into_iter().chain(discs) {
         y += LEGEND_LINE;

@@ -112,7 +112,7 @@ pub(super) fn replace(points: &mut Vec<Point>, new: Vec<Point>) {
 /// Returns a table in Markdown.
 pub(super) fn table(points: &[Point]) -> String {
     let mut table = "| agent | setting | sent (B/s) | all know of a dead host (s) \
-                     | false downs under 30 % loss |\n|---|---|---|---|---|\n"
+                     | false positives under 30 % loss |\n|---|---|---|---|---|\n"
         .to_owned();
     let shown = |time: f64| if time.is_finite() { format!("{time:.1}") } else { "never".into() };
     for point in points {
