@@ -41,7 +41,7 @@ const LEGEND_WIDTH: f64 = 290.0;
 const LEGEND_LINE: f64 = 32.0;
 const LEGEND_INDENT: f64 = 16.0;
 
-/// A disc behind a point, for an order of magnitude of false positives. Trials show no more than that.
+/// A disc behind a point, for an order of magnitude of false positives. Trials show no more.
 struct Disc {
     false_downs_min: u64,
     /// The class in `picture.css`, which sets the size.
