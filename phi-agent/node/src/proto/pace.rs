@@ -275,6 +275,7 @@ pub(crate) const MISSED: Permille = Permille(3_000);
 /// A better reason that comes so soon after a verdict is no news of its own.
 pub(crate) const SAME_NEWS: Permille = Permille(3_000);
 
-/// How long before an accusation of silence the host is asked whether it lives. A probe is sent in
-/// that time, so no timer is needed.
+/// How long before an accusation of silence the host is asked whether it lives. A probe is usually
+/// sent in that time, so no timer is needed. If probes have become rare, the check starts with the
+/// accusation instead.
 pub(crate) const HOST_CHECK: Permille = Permille(300);

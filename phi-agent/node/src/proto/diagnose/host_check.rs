@@ -38,5 +38,7 @@ pub(crate) fn on_answer(addr: SocketAddr, members: &mut Membership, net: &mut Tr
         && watch.probing().is_some()
     {
         watch.doubt(net.cx.now).note_host_answer();
+        // If the vote is already decided, the cause is not worked out again before the verdict.
+        cause::improve_cause(&mut member, true, Reason::Silent, &mut net.cx);
     }
 }

@@ -252,7 +252,7 @@ impl Watch {
     #[must_use]
     pub fn last_heartbeat(&self) -> Option<Timestamp> {
         let arrived = self.newest.map(|newest| newest.arrived);
-        arrived.filter(|arrived| *arrived >= self.signs.since())
+        arrived.filter(|arrived| *arrived >= self.signs.began())
     }
 
     /// Returns how far the member is behind with its datagrams, if that is an interval or more. It
@@ -266,7 +266,9 @@ impl Watch {
 
     /// Returns whether the member may not know that it is a neighbour, and so owes no heartbeats.
     pub(crate) fn may_be_unaware(&self) -> bool {
-        self.last_heartbeat().is_none() || self.is_table_different && !self.backlog().is_zero()
+        // Stalls of this node move `since`, so an overloaded node needs a more recent heartbeat.
+        let is_unheard = self.last_heartbeat().is_none_or(|arrived| arrived < self.signs.since());
+        is_unheard || self.is_table_different && !self.backlog().is_zero()
     }
 
     /// Returns the newest heartbeat for the member, so that it knows that it is heard.

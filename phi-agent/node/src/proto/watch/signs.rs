@@ -11,6 +11,8 @@ use crate::proto::io::Fault;
 pub(crate) struct Signs {
     /// No sign could be expected before this time.
     since: Timestamp,
+    /// When the watch began: `since` without any credit for this node's stalls.
+    began: Timestamp,
     /// When the last datagram of the member itself arrived.
     life: Option<Timestamp>,
     /// When others last heard the member, as far as they said.
@@ -30,6 +32,7 @@ impl Signs {
     pub(super) const fn none_since(now: Timestamp) -> Self {
         Self {
             since: now,
+            began: now,
             life: None,
             vouch: None,
             heard: None,
@@ -41,6 +44,10 @@ impl Signs {
 
     pub(crate) const fn since(&self) -> Timestamp {
         self.since
+    }
+
+    pub(super) const fn began(&self) -> Timestamp {
+        self.began
     }
 
     pub(crate) const fn life(&self) -> Option<Timestamp> {

@@ -8,7 +8,7 @@ use super::world::{INTERVAL, World, addr, config, id};
 use phi_core::Timestamp;
 use phi_node::ident::Incarnation;
 use phi_node::proto::{
-    Change, Config, Detection, Event, Fault, Liveness, Majority, Memory, Standing,
+    Change, Config, Detection, Event, Fault, Input, Liveness, Majority, Memory, Standing,
 };
 use phi_node::wire::Reason;
 
@@ -261,6 +261,45 @@ fn a_frozen_member_is_told_from_a_dead_host() {
             let cause = down.and_then(|event| event.cause.as_ref()).expect("it is down");
             assert_eq!((cause.reason, cause.host_answers), (Reason::Silent, answers));
         }
+    }
+}
+
+/// Method: the host of a silent member answers its check late. Both observers have accused the
+/// member by then, and only wait for the answer to their last probe.
+#[test]
+fn a_host_that_answers_just_before_the_verdict_is_part_of_its_cause() {
+    let mut world = World::cluster(3);
+    let begun = world.now;
+    world.power_off(3);
+    let is_decided = (0..10_000).any(|_| {
+        world.run(Duration::from_millis(1));
+        let cause = world.host(1).node.member(id(3)).and_then(|it| it.known_cause());
+        cause.is_some_and(|it| it.accusers.as_slice().len() == 2)
+    });
+    world.run(Duration::from_millis(10));
+    assert!(is_decided && world.holds(1, 3) == Some(Liveness::Suspect));
+    world.handle(addr(1), Input::HostAnswers(addr(3)));
+    world.run(5 * SECOND);
+    let events = events_about(&world, 1, 3, begun);
+    let down = events.into_iter().find(|event| event.liveness == Liveness::Down);
+    let cause = down.and_then(|event| event.cause.as_ref()).expect("it is down");
+    assert!(cause.host_answers, "{cause:?}");
+}
+
+/// Method: a member dies, and its observer stalls for up to twice as long as it had watched it.
+#[test]
+fn a_stall_of_the_observer_does_not_erase_the_last_heartbeat() {
+    let last_heartbeat = |world: &World| {
+        world.host(1).node.member(id(3)).and_then(|it| it.watch.as_ref()?.last_heartbeat())
+    };
+    for seconds in [1, 5, 20] {
+        let mut world = World::cluster(3);
+        world.power_off(3);
+        world.run(SECOND / 10);
+        let before = last_heartbeat(&world).expect("it has sent heartbeats");
+        world.pause(1, seconds * SECOND);
+        world.run(30 * SECOND);
+        assert_eq!(last_heartbeat(&world), Some(before), "{seconds} s");
     }
 }
 
