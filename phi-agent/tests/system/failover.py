@@ -155,7 +155,8 @@ def cut_from_neighbours(program: Path) -> Figures:
 def firewall(program: Path) -> Figures:
     """A firewall drops only the agent's port on the way in. The agent is still heard."""
     with testbed(program, 7) as bed:
-        host = bed.hosts[2]
+        # Ids are random, so one host can have all six others as neighbours.
+        host = max(bed.hosts, key=lambda it: len(neighbours(bed, it)[1]))
         serve(bed, host)
         near, far = neighbours(bed, host)
         port = host.ask("GET /v1/self")["addr"].rpartition(":")[2]
