@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::faults::{alarms, events_about};
+use super::faults::{alarms, down_cause, events_about};
 use super::sealed::ring;
 use super::world::{World, addr, config, id};
 use phi_core::Timestamp;
@@ -130,9 +130,7 @@ fn after_a_power_cut_of_all_a_missing_host_is_missed() {
     world.run(300 * SECOND);
     for index in 1..=4 {
         assert_eq!(liveness(&world, index, 5), Some(Liveness::Down), "{index}");
-        let downs = events_about(&world, index, 5, Timestamp::ORIGIN);
-        let down = downs.into_iter().find(|event| event.liveness == Liveness::Down);
-        let cause = down.and_then(|event| event.cause.as_ref()).expect("it is down");
+        let cause = down_cause(&world, index, 5, Timestamp::ORIGIN);
         assert!(cause.reason == Reason::DidNotReturn && cause.silent.is_some(), "{cause:?}");
     }
     // The next process has it from the others, who know for how long.

@@ -10,7 +10,7 @@ use phi_node::ident::Incarnation;
 use phi_node::proto::{
     Change, Config, Detection, Event, Fault, Input, Liveness, Majority, Memory, Standing,
 };
-use phi_node::wire::Reason;
+use phi_node::wire::{Cause, Reason};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MS: Duration = Duration::from_millis(1);
@@ -53,6 +53,13 @@ fn down_after(world: &World, observer: u8, subject: u8, since: Timestamp) -> f64
     let down = events.iter().find(|event| event.liveness == Liveness::Down);
     assert!(down.is_some(), "{observer} does not detect that {subject} is down: {events:?}");
     down.map_or(f64::INFINITY, |down| seconds(since, down.at))
+}
+
+/// Returns why the `observer` first declared `subject` down after `since`.
+pub(super) fn down_cause(world: &World, observer: u8, subject: u8, since: Timestamp) -> &Cause {
+    let events = events_about(world, observer, subject, since);
+    let down = events.into_iter().find(|event| event.liveness == Liveness::Down);
+    down.and_then(|event| event.cause.as_ref()).expect("it is down")
 }
 
 /// Method: kill one process in clusters of 3, 5, 8 and 12 members. Its host stays up and refuses
@@ -256,9 +263,7 @@ fn a_frozen_member_is_told_from_a_dead_host() {
     world.run(10 * SECOND);
     for observer in 1..=3 {
         for (subject, answers) in [(5, true), (4, false)] {
-            let events = events_about(&world, observer, subject, begun);
-            let down = events.into_iter().find(|event| event.liveness == Liveness::Down);
-            let cause = down.and_then(|event| event.cause.as_ref()).expect("it is down");
+            let cause = down_cause(&world, observer, subject, begun);
             assert_eq!((cause.reason, cause.host_answers), (Reason::Silent, answers));
         }
     }
@@ -272,17 +277,15 @@ fn a_host_that_answers_just_before_the_verdict_is_part_of_its_cause() {
     let begun = world.now;
     world.power_off(3);
     let is_decided = (0..10_000).any(|_| {
-        world.run(Duration::from_millis(1));
+        world.run(MS);
         let cause = world.host(1).node.member(id(3)).and_then(|it| it.known_cause());
         cause.is_some_and(|it| it.accusers.as_slice().len() == 2)
     });
-    world.run(Duration::from_millis(10));
+    world.run(10 * MS);
     assert!(is_decided && world.holds(1, 3) == Some(Liveness::Suspect));
     world.handle(addr(1), Input::HostAnswers(addr(3)));
     world.run(5 * SECOND);
-    let events = events_about(&world, 1, 3, begun);
-    let down = events.into_iter().find(|event| event.liveness == Liveness::Down);
-    let cause = down.and_then(|event| event.cause.as_ref()).expect("it is down");
+    let cause = down_cause(&world, 1, 3, begun);
     assert!(cause.host_answers, "{cause:?}");
 }
 
