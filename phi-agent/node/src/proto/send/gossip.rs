@@ -11,8 +11,8 @@ use crate::wire::{Rumor, Rumors, fit_rumors};
 
 /// On how many messages a rumor rides.
 ///
-/// Under heavy packet loss, probes can use these up before each neighbour has the rumor. But with
-/// no limit, a liar causes too much traffic: see `long_a_liar_breaks_no_promise_among_32`.
+/// Under heavy packet loss, probes can use these up before each neighbour has the rumor. More rides
+/// shorten only the slowest runs of the row `host-death-32-loss-40`, and not its median.
 const RIDES: u8 = 8;
 
 /// The room for rumors on a message that has something else to say (bytes).
