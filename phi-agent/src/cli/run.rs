@@ -50,7 +50,7 @@ pub(super) struct RunArgs {
 const AFTER_HELP: &str = "\
 You can give each setting as a flag (--interval), an environment variable (PHI_INTERVAL) or a key in
 the config file (interval). Flags override variables, and variables override the file. To see the
-effective configuration, run `phi check-config` with the same flags.
+effective configuration, run `phi check-config [FILE]` with the same settings.
 
 SIGHUP reloads the configuration and the keys. Changes to the log level, seeds, labels and services
 take effect immediately. All other settings require a restart.
