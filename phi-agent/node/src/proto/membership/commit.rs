@@ -136,7 +136,7 @@ impl Membership {
             self.refuted_at = net.cx.now;
         }
         if change.has_returned() {
-            self.on_return(id, &net.cx);
+            self.table.on_rejoin(id, net.cx.after(pace::RETURNED), net.cx.now);
         }
         if change.has_gone() && net.join.has_agreed() {
             self.on_shared(id, net.cx.now); // it was in the digest that a neighbour had too

@@ -52,7 +52,7 @@ fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> V
     if back.len() > most {
         // So many displace the neighbours in the middle of the flood. Those would miss the rest of
         // it, and wait for anti-entropy, as in the row `partition-1000`.
-        let before = table.neighbours_without(&|id| table.is_back(id, now));
+        let before = table.former_neighbours(now);
         chosen.extend(before.into_iter().filter(|id| !near.contains(id)));
     }
     let room = most.saturating_sub(chosen.len());
@@ -112,8 +112,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::ident::Incarnation;
     use crate::proto::fixture::*;
     use crate::proto::send::sync;
+    use crate::proto::state::State;
     use crate::wire::{Presence, Span};
 
     #[test]
@@ -155,12 +157,25 @@ mod tests {
         let near: Vec<_> = near.into_iter().collect();
         assert_eq!(listeners_of_return(&near, &members, &mut net), []);
         for number in 51..=100 {
-            members.on_return(id(number), &net.cx);
+            members.apply(id(number), State::down(FIRST), None, &mut net);
+            members.apply(id(number), State::up(Incarnation::of_start(2)), None, &mut net);
         }
         let more = listeners_of_return(&near, &members, &mut net);
         assert_eq!(more.len(), 8);
         let before = half.observers(id(0));
         assert!(before.iter().any(|id| !near.contains(id)));
         assert!(before.iter().all(|id| near.contains(id) || more.contains(id)));
+    }
+
+    #[test]
+    fn members_that_never_left_the_rings_displace_no_neighbours() {
+        let (mut members, mut net) = layers(100);
+        let near: Vec<_> = members.observers(id(0)).into_iter().collect();
+        for number in 51..=100 {
+            members.on_return(id(number), &net.cx);
+        }
+        let more = listeners_of_return(&near, &members, &mut net);
+        assert_eq!(more.len(), 8);
+        assert!(more.iter().all(|id| members.is_back(*id, NOW)));
     }
 }

@@ -58,6 +58,8 @@ pub(crate) struct Table {
     watches: BTreeSet<NodeId>,
     /// Until when each member counts as one that was away.
     returned: Deadlines<NodeId>,
+    /// Those of them that had left the rings. The others were only silent, or sent an old message.
+    rejoined: Deadlines<NodeId>,
     tombstones: Tombstones,
 }
 
@@ -75,6 +77,7 @@ impl Table {
             digest: Digest::default(),
             watches: BTreeSet::new(),
             returned: Deadlines::default(),
+            rejoined: Deadlines::default(),
             tombstones: Tombstones::default(),
         }
     }
@@ -231,6 +234,13 @@ impl Table {
         self.returned.set(id, until, now);
     }
 
+    /// Like [`on_return`](Self::on_return), for a member that has entered the rings again.
+    pub(crate) fn on_rejoin(&mut self, id: NodeId, until: Timestamp, now: Timestamp) {
+        debug_assert!(self.is_present(id));
+        self.on_return(id, until, now);
+        self.rejoined.set(id, until, now);
+    }
+
     /// Returns whether `id` was away until just now.
     pub(crate) fn is_back(&self, id: NodeId, now: Timestamp) -> bool {
         self.returned.holds(&id, now)
@@ -330,6 +340,11 @@ impl Table {
         left_out: &impl Fn(NodeId) -> bool,
     ) -> BTreeSet<NodeId> {
         self.rings.observers(self.own, left_out)
+    }
+
+    /// Returns the neighbours that this node would have without the members that just rejoined.
+    pub(crate) fn former_neighbours(&self, now: Timestamp) -> BTreeSet<NodeId> {
+        self.neighbours_without(&|id| self.rejoined.holds(&id, now))
     }
 
     /// Returns the observers that `subject` would have without the suspects.
@@ -463,6 +478,7 @@ impl Table {
         self.entries.iter_mut().for_each(|member| member.jury.forget(id));
         self.watches.remove(&id);
         self.returned.remove(&id);
+        self.rejoined.remove(&id);
         self.rings.remove(id);
     }
 
