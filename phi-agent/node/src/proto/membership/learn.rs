@@ -110,10 +110,14 @@ fn ask_if_stuck(teller: NodeId, (id, claim): (NodeId, State), table: &Table, net
             && claim.incarnation > it.state.incarnation
             && it.was_said(claim, teller)
     };
-    if table.get(id).is_some_and(is_stuck)
-        && net.may(Limit::Later, id, pace::NOTICE_SPACING)
-        && net.may_question()
-    {
+    if table.get(id).is_some_and(is_stuck) {
+        ask_for_incarnation(id, table, net);
+    }
+}
+
+/// Probes a member, because its answer carries its incarnation.
+fn ask_for_incarnation(id: NodeId, table: &Table, net: &mut Transport) {
+    if net.may(Limit::Later, id, pace::NOTICE_SPACING) && net.may_question() {
         messages::send_probe(id, table, net);
     }
 }
@@ -174,6 +178,13 @@ fn on_new_process(
     }
     if support != Support::Repeated || is_believed {
         return Ok(());
+    }
+    // A running process can take a later start, and that news can get stuck as a refutation can.
+    // The visit does not help if the member is a seed, which gets no hello once it is met. See
+    // `all_learn_a_later_start_of_a_process_that_they_have_met`.
+    let is_met = |known: &Member| known.is_met() && known.session == presence.session;
+    if is_alive && members.get(id).is_some_and(is_met) {
+        ask_for_incarnation(id, members, net);
     }
     if is_alive && is_unwatched(id, from.id, members, net) && net.may_question() {
         // A notice would spread, and members that have not met a slow newcomer would believe it.

@@ -285,6 +285,23 @@ fn a_host_whose_starts_have_jumped_learns_why_it_is_refused() {
     assert_eq!(net.nodes[&4].refusals().count(), 0);
 }
 
+/// Members 1 to 3 are seeds, which are not greeted again once they are met.
+#[test]
+fn all_learn_a_later_start_of_a_process_that_they_have_met() {
+    let mut net = cluster(40);
+    for number in 1..=5 {
+        net.step_over(number);
+    }
+    net.run(15_000);
+    for subject in 1..=5 {
+        let own = net.nodes[&subject].incarnation();
+        for (observer, node) in net.nodes.iter().filter(|(number, _)| **number != subject) {
+            let known = node.member(id(subject)).unwrap().state.incarnation;
+            assert_eq!(known, own, "{observer} about {subject}");
+        }
+    }
+}
+
 #[test]
 fn an_invented_start_shuts_no_member_out() {
     for is_tombstone in [false, true] {
