@@ -69,7 +69,8 @@ fn send_counted(mut transfer: Transfer, table: &Table, net: &mut Transport) {
     let present = table.select(|id| id != to && digest::contains(wanted.present, id));
     let mut present: Vec<&Member> =
         present.filter(|member| member.is_present() && member.is_reported()).collect();
-    // If the budget cuts the answers short, each asker learns of other members.
+    // If the budget cuts the answers short, each asker learns of other members. The test
+    // `answers_that_are_cut_short_cover_the_table_together` needs that.
     let first = net.cx.rng.below(present.len());
     present.rotate_left(first);
     let myself = net.cx.presence().filter(|myself| digest::contains(wanted.present, myself.id));
@@ -143,5 +144,36 @@ impl<I: Iterator<Item = Presence>> Pages<I> {
         self.next.drain(..count);
         self.next.extend(self.rest.by_ref().take(count));
         Page { incarnation: net.cx.me.incarnation(), members }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::proto::fixture::*;
+    use crate::wire::Digest;
+
+    #[test]
+    fn answers_that_are_cut_short_cover_the_table_together() {
+        let size = 100;
+        let (members, mut net) = layers(size);
+        let whole_table = Wanted::new(&Digest::default(), &members.digest(FIRST));
+        while net.budget.take_datagram(false, NOW) {}
+
+        let mut reported = BTreeSet::new();
+        for asker in 1..=size {
+            answer(id(asker), whole_table, &members, &mut net);
+            let (messages, _) = drain(&mut net);
+            let [Message::Page(page)] = messages.as_slice() else {
+                panic!("the budget allows exactly one page: {messages:?}");
+            };
+            let entries = page.members.as_slice();
+            assert!(entries.len() < usize::from(size / 2), "a page holds only part of the table");
+            reported.extend(entries.iter().map(|member| member.id));
+        }
+        let missing: Vec<u16> = (1..=size).filter(|n| !reported.contains(&id(*n))).collect();
+        assert!(missing.is_empty(), "no asker learns of {missing:?}");
     }
 }
