@@ -179,11 +179,10 @@ fn on_new_process(
     if support != Support::Repeated || is_believed {
         return Ok(());
     }
-    // A running process can take a later start, and that news can get stuck as a refutation can.
-    // The visit does not help if the member is a seed, which gets no hello once it is met. See
-    // `all_learn_a_later_start_of_a_process_that_they_have_met`.
+    // A running process can take a later start. The visit confirms that, except for a seed, which
+    // gets no hello once it is met. See `all_learn_a_later_start_of_a_process_that_they_have_met`.
     let is_met = |known: &Member| known.is_met() && known.session == presence.session;
-    if is_alive && members.get(id).is_some_and(is_met) {
+    if is_alive && net.contacts().is_seed(addr) && members.get(id).is_some_and(is_met) {
         ask_for_incarnation(id, members, net);
     }
     if is_alive && is_unwatched(id, from.id, members, net) && net.may_question() {
