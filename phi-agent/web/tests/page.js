@@ -23,8 +23,14 @@ test("five real agents", async (t) => {
   const url = await firstLine(web);
   const { page, context, errors } = await open(t, url);
   const step = (name, body) =>
-    t.test(name, async () => {
-      await body();
+    t.test(name, async (subtest) => {
+      try {
+        await body();
+      } catch (error) {
+        // A timeout names only the text that it waited for, and not what the page showed instead.
+        for (const tab of context.pages()) subtest.diagnostic(await tab.textContent("body"));
+        throw error;
+      }
       assert.deepEqual(errors.splice(0), []);
     });
   const restart = async () => (db1 = await agent(t, "db1", db1.addr, "--label", "rack=a"));
