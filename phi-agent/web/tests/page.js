@@ -28,7 +28,11 @@ test("five real agents", async (t) => {
         await body();
       } catch (error) {
         // A timeout names only the text that it waited for, and not what the page showed instead.
-        for (const tab of context.pages()) subtest.diagnostic(await tab.textContent("body"));
+        for (const tab of context.pages()) {
+          // If the browser is gone, that must not hide why the step failed.
+          const text = await tab.textContent("body").catch(String);
+          subtest.diagnostic(text);
+        }
         throw error;
       }
       assert.deepEqual(errors.splice(0), []);
