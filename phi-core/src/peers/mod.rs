@@ -140,6 +140,8 @@ use crate::time::Timestamp;
 #[derive(Debug)]
 pub struct Peers<K> {
     clock: Clock,
+    /// The last time that the caller gave, in both forms.
+    given: (Instant, Timestamp),
     table: Table<K>,
     /// Whether a peer may have been added on our clock since the clocks were last compared.
     has_added: bool,
@@ -180,8 +182,10 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Watches peers with your own settings.
     #[must_use]
     pub fn with_config(config: Config) -> Self {
+        let origin = now();
         Self {
-            clock: Clock::from_origin(now()),
+            clock: Clock::from_origin(origin),
+            given: (origin, Timestamp::ORIGIN),
             table: Table::new(config),
             has_added: false,
             #[cfg(feature = "tokio")]
@@ -258,7 +262,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// follows and corrects it.
     #[inline]
     pub fn heartbeat_at(&mut self, key: K, seq: Option<u64>, at: impl Into<Instant>) {
-        let at = self.clock.at(at);
+        let at = self.convert(at.into());
         self.note_given(at);
         self.table.heartbeat_at(key, seq, at);
     }
@@ -288,7 +292,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         K: Borrow<Q>,
         Q: Eq + Hash + ToOwned<Owned = K> + ?Sized,
     {
-        let at = self.clock.at(at);
+        let at = self.convert(at.into());
         self.note_given(at);
         self.table.note_arrival(at);
         self.table.record_ref(key, seq, at);
@@ -340,7 +344,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// [`next_deadline`](Self::next_deadline). If no peer is silent, it takes constant time.
     #[inline]
     pub fn poll(&mut self, now: impl Into<Instant>) -> Option<Change<K>> {
-        let now = self.clock.at(now);
+        let now = self.convert(now.into());
         if self.table.try_poll(now) { None } else { self.poll_any(now) }
     }
 
@@ -458,6 +462,15 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         if self.has_added {
             self.compare_clocks(time);
         }
+    }
+
+    /// Converts a given time. A poll often gets the time of the heartbeat before it.
+    #[inline]
+    fn convert(&mut self, instant: Instant) -> Timestamp {
+        if instant != self.given.0 {
+            self.given = (instant, self.clock.at(instant));
+        }
+        self.given.1
     }
 
     #[cold]

@@ -98,7 +98,8 @@ impl Peer {
 
     /// Records a heartbeat on the common path: the next one of a peer that is up, and not clearly
     /// late. Returns false, and does nothing, for any other.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "with two types of key, it would become a call")]
     pub(super) fn try_heartbeat(&mut self, beat: Beat) -> bool {
         if self.state != State::Up
             || beat.at < self.detector.last()
