@@ -14,7 +14,7 @@ use crate::time::{Nanos, Timestamp};
 ///
 /// The model `M` decides how suspicious a silence is. Use [`Responsive`] or [`Calibrated`], unless
 /// you bring thresholds from [another system](crate::ported), or a [model of your
-/// own](crate::model::Model).
+/// own](crate::model::Model). Your clock [must not wrap](Timestamp#ticks-that-wrap).
 ///
 /// ```
 /// # use core::time::Duration;
@@ -63,6 +63,12 @@ impl<M: Model> Detector<M> {
 
     /// Records a heartbeat without a number that arrived at `now`. The caller must reject
     /// duplicates and late heartbeats, because the time alone does not show them.
+    ///
+    /// **Pass only regular heartbeats, not every message.** A detector learns each gap, so a burst
+    /// can push its timeout below the promised interval. The next idle time then looks like a
+    /// crash. If any message counts as a heartbeat, use [`Peers`](crate::Peers), which does not
+    /// learn bursts. Without `std`, use `Detector<Responsive>` and its [`down_at`](Self::down_at),
+    /// which waits at least 3 intervals.
     #[inline]
     pub fn heartbeat(&mut self, now: Timestamp) -> Heartbeat {
         if self.is_common_path(now) {

@@ -18,8 +18,27 @@ use phi_core::{ConfigError, Detector, Threshold, Timestamp};
 /// How many intervals the detector remembers. 16 of them take 128 bytes.
 const WINDOW: usize = 16;
 
-/// When the heartbeats arrive (ms).
-const ARRIVALS_MS: [u64; 8] = [0, 1_010, 1_985, 3_040, 3_990, 5_005, 6_020, 6_970];
+/// The board's 32-bit millisecond tick at each heartbeat. It wraps after 49 days, as it does here.
+const TICKS: [u32; 8] = [4_294_964_296, 4_294_965_306, 4_294_966_281, 40, 990, 2_005, 3_020, 3_970];
+
+/// Widens the tick to a time that never wraps.
+///
+/// After a wrap of the bare tick, a detector would reject all heartbeats, and never suspect the
+/// peer again.
+struct Uptime {
+    tick: u32,
+    now: Timestamp,
+}
+
+impl Uptime {
+    /// Returns the time of `tick`. Call this at least once between two wraps.
+    fn at(&mut self, tick: u32) -> Timestamp {
+        let elapsed_ms = tick.wrapping_sub(self.tick);
+        self.tick = tick;
+        self.now = self.now.saturating_add(Duration::from_millis(elapsed_ms.into()));
+        self.now
+    }
+}
 
 /// What the detector says after these heartbeats.
 struct Reading {
@@ -53,11 +72,11 @@ fn run() -> u8 {
 fn read() -> Result<Reading, ConfigError> {
     let config = NormalConfig::for_interval(Duration::from_secs(1))?;
     let mut subject = Detector::new(Normal::new([0_u64; WINDOW], config)?, Timestamp::ORIGIN);
-    let mut last = Timestamp::ORIGIN;
-    for arrival in ARRIVALS_MS {
-        last = Timestamp::ORIGIN.saturating_add(Duration::from_millis(arrival));
-        subject.heartbeat(last);
+    let mut uptime = Uptime { tick: TICKS[0], now: Timestamp::ORIGIN };
+    for tick in TICKS {
+        subject.heartbeat(uptime.at(tick));
     }
+    let last = uptime.now;
     let after = |seconds| subject.phi(last.saturating_add(Duration::from_secs(seconds))).value();
     let threshold = Threshold::new(8.0)?;
     let deadline = subject.deadline(threshold);

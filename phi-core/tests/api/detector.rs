@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use phi_core::model::{Model, Nanos};
 use phi_core::ported::{Normal, NormalConfig};
-use phi_core::{Calibrated, Detector, Heartbeat, Phi, Threshold, Timestamp};
+use phi_core::{Calibrated, Detector, Heartbeat, Phi, Responsive, Threshold, Timestamp};
 
 type Peer = Detector<Normal<[u64; 50]>>;
 
@@ -351,4 +351,38 @@ fn a_step_back_in_time_does_not_shorten_the_next_count() {
     assert_eq!(peer.heartbeat_seq(3, at(3)), Heartbeat::Backwards);
     assert_eq!(peer.heartbeat_seq(4, at(8)), Heartbeat::Recorded { lost: 1 });
     assert_eq!(peer.mean(), Duration::from_secs(1));
+}
+
+/// Goal: the warning of `Detector::heartbeat` is true, and so is its remedy.
+#[test]
+fn a_burst_shortens_the_deadline_but_not_down_at() {
+    let interval = Duration::from_millis(100);
+    let mut bare = Detector::new(Calibrated::new(interval).expect("legal"), Timestamp::ORIGIN);
+    let mut guarded = Detector::new(Responsive::new(interval).expect("legal"), Timestamp::ORIGIN);
+    let mut now = Timestamp::ORIGIN;
+    for _ in 0..30_000 {
+        now = now.saturating_add(Duration::from_millis(2));
+        assert!(bare.heartbeat(now).is_accepted() && guarded.heartbeat(now).is_accepted());
+    }
+    assert!(bare.deadline(Threshold::new(4.0).expect("legal")) < now.saturating_add(interval));
+    assert_eq!(guarded.down_at(), now.saturating_add(interval * 3));
+}
+
+/// Goal: the warning of `Timestamp` is true, and so is its remedy.
+#[test]
+fn a_tick_that_wraps_must_be_widened() {
+    let model = Responsive::new(Duration::from_secs(1)).expect("legal");
+    let time = |millis: u64| Timestamp::from_nanos(millis * 1_000_000);
+    let [mut bare, mut widened] = [(); 2].map(|()| Detector::new(model, Timestamp::ORIGIN));
+    let (mut tick, mut millis) = (u32::MAX - 10_500, 0);
+    for _ in 0..20 {
+        let next = tick.wrapping_add(1_000);
+        millis += u64::from(next.wrapping_sub(tick));
+        tick = next;
+        let is_wrapped = tick < 10_000;
+        assert_eq!(bare.heartbeat(time(tick.into())) == Heartbeat::Backwards, is_wrapped);
+        assert!(widened.heartbeat(time(millis)).is_accepted());
+    }
+    assert!(bare.down_at() > time(u32::MAX.into()), "no tick reaches this time");
+    assert_eq!(widened.down_at(), time(millis + 4_400));
 }
