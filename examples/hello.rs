@@ -23,8 +23,11 @@ fn main() {
                 return;
             }
         }
-        // At φ = 2, only one silence in 100 lasts this long.
-        println!("  φ = {:.2}", peers.phi(&"db-1").unwrap_or_default());
+        if let Some(status) = peers.status(&"db-1", Instant::now()) {
+            // At φ = 2, only one silence in 100 lasts this long. The φ of a dead peer jumps to
+            // 1.8e308, so cap it for display.
+            println!("  up: {}, φ = {:.2}", status.is_up(), status.phi().value().min(10.0));
+        }
         sleep(interval / 2);
     }
 }

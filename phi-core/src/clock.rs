@@ -10,6 +10,9 @@ use crate::time::Timestamp;
 /// The farthest instant that a timestamp becomes. Some systems have no later ones.
 const FAR_AWAY: Duration = Duration::from_secs(30 * 365 * 86_400);
 
+/// How far [`Clock::with_past`] reaches back, at most: 2²⁷ s are over four years.
+const PAST: Duration = Duration::from_secs(1 << 27);
+
 /// A monotonic clock that starts when it is created.
 ///
 /// All timestamps for one detector must come from the same clock. So create one clock and pass it
@@ -42,6 +45,17 @@ impl Clock {
     /// Creates a clock whose [`Timestamp::ORIGIN`] is at `origin`.
     #[must_use]
     pub const fn from_origin(origin: Instant) -> Self {
+        Self { origin }
+    }
+
+    /// Creates a clock that also has timestamps for the years before `start`.
+    pub(crate) fn with_past(start: Instant) -> Self {
+        // Some systems have no instants before their boot. Halved steps get as close as possible.
+        let (mut origin, mut step) = (start, PAST / 2);
+        while !step.is_zero() {
+            origin = origin.checked_sub(step).unwrap_or(origin);
+            step /= 2;
+        }
         Self { origin }
     }
 

@@ -32,6 +32,21 @@
 //!
 //! This needs the feature `tokio`. [`Peers`] also works without an async runtime.
 //!
+//! To ask whether one peer is available, and for its suspicion level φ, call [`Peers::status`]:
+//!
+//! ```
+//! # use std::time::{Duration, Instant};
+//! # let mut peers = phi_core::Peers::responsive(Duration::from_secs(1));
+//! peers.heartbeat("db-1");
+//! if let Some(status) = peers.status(&"db-1", Instant::now()) {
+//!     let phi = status.phi().value().min(10.0); // capped for a graph
+//!     println!("up: {}, φ: {phi:.1}", status.is_up());
+//! }
+//! ```
+//!
+//! Without the cap, the φ of a dead peer jumps from about 3.7 to 1.8e308. The [guide] has the exact
+//! guarantees of `Peers`.
+//!
 //! # Presets
 //!
 //! | | [`Peers::responsive`] | [`Peers::new`] |
@@ -53,7 +68,7 @@
 //! [`Responsive`] model.
 //!
 //! **An outage of less than 30 intervals can go unreported** if the peer has been late before, or
-//! if `new` has little history for it. This can hide [crash loops](Peers#outages-and-crash-loops).
+//! if `new` has little history for it. This can hide [crash loops](guide#outages-and-crash-loops).
 //! To detect every outage above a given length, cap the timeout with [`Config::with_silence`].
 //!
 //! # Three pitfalls of hand-written timeouts
@@ -62,7 +77,7 @@
 //!   peers that should be there with [`Peers::expect`].
 //! - **A local pause makes every peer look dead.** When your process resumes, its timers have
 //!   expired while heartbeats are still queued in the socket. `Peers` detects the pause, and [gives
-//!   you time to read them](Peers#when-your-program-is-slow).
+//!   you time to read them](guide#when-your-program-is-slow).
 //! - **Stale messages revive dead peers.** Networks can delay or duplicate packets. If you pass
 //!   [sequence numbers](Peers::heartbeat_seq), old heartbeats are ignored.
 //!
@@ -116,7 +131,7 @@
 //!
 //! | what | limit |
 //! |---|---|
-//! | time | 584 years from the origin of your clock, in ns |
+//! | time | 584 years from the origin of your clock, in ns; [widen a 32-bit tick](Timestamp#ticks-that-wrap) |
 //! | heartbeat interval | 1 ns to 13 days |
 //! | threshold | above 0, at most 10⁶ |
 //! | sequence numbers | any `u64`; widen smaller counters before they wrap |
@@ -154,6 +169,8 @@ struct Readme;
 mod clock;
 mod detector;
 mod error;
+#[cfg(feature = "std")]
+pub mod guide;
 mod heartbeat;
 pub mod model;
 mod moved;
@@ -176,7 +193,7 @@ pub use model::responsive::Responsive;
 #[doc(hidden)]
 pub use moved::*;
 #[cfg(feature = "std")]
-pub use peers::{Change, Config, Peers};
+pub use peers::{Change, Config, Peers, Status};
 pub use phi::{Phi, Threshold};
 pub use time::Timestamp;
 

@@ -12,6 +12,8 @@ use crate::time::{Nanos, Timestamp};
 /// Several methods take `watched`: the number of peers, or 0 if no silence would change any.
 #[derive(Debug, Default)]
 pub(super) struct Caller {
+    /// When it created the table. That counts as its first call.
+    start: Timestamp,
     /// The pauses between calls. They decide when a peer is down.
     calls: Pauses,
     /// The pauses that show in the times of arrival, too. They decide what is learnt.
@@ -29,6 +31,17 @@ pub(super) struct Caller {
 }
 
 impl Caller {
+    pub(super) fn new(start: Timestamp) -> Self {
+        let mut caller = Self { start, ..Self::default() };
+        caller.calls.record_listening(start);
+        caller.arrivals.record_listening(start);
+        caller
+    }
+
+    pub(super) const fn start(&self) -> Timestamp {
+        self.start
+    }
+
     /// Adapts to the settings, and to the interval of the fastest peer.
     pub(super) fn set_pace(&mut self, config: &Config, fastest: Nanos) {
         (self.interval, self.doubt) = (config.interval, config.doubt());
@@ -126,7 +139,9 @@ impl Caller {
     /// change no later result of `poll`.
     pub(super) fn ask(&self, since: Timestamp, now: Timestamp, watched: usize) -> Timestamp {
         let mut first_asked = self.first_asked.lock().unwrap_or_else(PoisonError::into_inner);
-        if !self.is_pause(self.evidence().last(), *first_asked) {
+        let is_in_pause = |time| self.is_pause(self.evidence().last(), time);
+        // An earlier question can have been about the future.
+        if !is_in_pause(*first_asked) || (is_in_pause(now) && now < *first_asked) {
             *first_asked = now;
         }
         // A caller that keeps asking runs. In the end, it must have had nothing to deliver.
@@ -140,6 +155,18 @@ impl Caller {
     /// Returns when the horizon reaches `time`, if there is no further pause.
     pub(super) fn reaches(&self, time: Timestamp) -> Timestamp {
         self.calls.reaches(time)
+    }
+
+    /// Returns when the horizon reaches `time`, if the caller listens from `now` on.
+    pub(super) fn reaches_from(
+        &self,
+        now: Timestamp,
+        time: Timestamp,
+        watched: usize,
+    ) -> Timestamp {
+        let mut pauses = self.evidence().clone();
+        pauses.record(now, self.arrivals_needed_from(now, watched));
+        pauses.reaches(time).max(now)
     }
 
     /// Returns when the caller should call again, to show that it listens.

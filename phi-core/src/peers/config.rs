@@ -176,7 +176,7 @@ impl Config {
         Self { peers_max: peers, ..self }
     }
 
-    /// Sets whether [outages](super::Peers#outages-and-crash-loops) are learnt like any other
+    /// Sets whether [outages](crate::guide#outages-and-crash-loops) are learnt like any other
     /// silence. By default, they are not.
     ///
     /// Turn this on if a peer that comes back should never have been down, as behind a radio link
@@ -187,9 +187,9 @@ impl Config {
     }
 
     /// Sets whether a long gap between calls counts as a [pause of your
-    /// program](super::Peers#when-your-program-is-slow). By default, it does.
+    /// program](crate::guide#when-your-program-is-slow). By default, it does.
     ///
-    /// Turn this off [in tests](super::Peers#testing) that advance their clock in large steps. All
+    /// Turn this off [in tests](crate::guide#testing) that advance their clock in large steps. All
     /// time then counts as silence, so a real stall of your program would take every peer down.
     #[must_use]
     pub const fn with_pause_detection(self, is_on: bool) -> Self {
@@ -205,6 +205,11 @@ impl Config {
     /// Returns the shortest silence for a peer with an interval of its own.
     pub(super) fn shortest_at(&self, interval: Nanos) -> Nanos {
         self.shortest.scaled(self.interval, interval)
+    }
+
+    /// Returns the longest silence for a peer with an interval of its own.
+    pub(super) fn longest_at(&self, interval: Nanos) -> Nanos {
+        self.longest.scaled(self.interval, interval)
     }
 
     /// Returns how long a time without calls counts as a pause, where it could also mean that all

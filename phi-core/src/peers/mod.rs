@@ -11,6 +11,7 @@ mod pauses;
 mod peer;
 mod recount;
 mod slots;
+mod status;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -25,6 +26,7 @@ use core::time::Duration;
 use std::time::Instant;
 
 pub use self::config::Config;
+pub use self::status::Status;
 pub use self::table::Change;
 
 use self::table::Table;
@@ -40,6 +42,8 @@ use crate::time::Timestamp;
 /// - With tokio, wait for [`changed`](Self::changed) next to your socket (feature `tokio`).
 /// - Otherwise, call [`poll`](Self::poll) at each [`next_deadline`](Self::next_deadline).
 ///
+/// To ask about one peer, call [`status`](Self::status).
+///
 /// ```
 /// use std::time::{Duration, Instant};
 /// use phi_core::{Change, Peers};
@@ -48,95 +52,28 @@ use crate::time::Timestamp;
 /// peers.expect("db-1"); // it should be there, so you hear of it even if it never speaks
 /// peers.heartbeat("db-2");
 ///
-/// assert_eq!(peers.poll(Instant::now()), Some(Change::Up("db-2")));
-/// assert!(peers.up().eq([&"db-2"]));
+/// let status = peers.status(&"db-2", Instant::now()).expect("it is known");
+/// assert!(status.is_up());
+/// println!("φ = {:.1}", status.phi());
 ///
-/// let in_a_minute = Instant::now() + Duration::from_secs(60);
-/// assert!(peers.next_deadline() < Some(in_a_minute)); // wait until then, unless one speaks
+/// assert_eq!(peers.poll(Instant::now()), Some(Change::Up("db-2")));
 /// ```
 ///
 /// # When a peer is down
 ///
-/// A peer is down when it has been silent for 3 to 30 intervals. In between, its history and the
-/// [preset](crate#presets) decide. [`Config`] changes these limits.
+/// A peer is up from its first heartbeat on. It is down when it has been silent for 3 to 30
+/// intervals. In between, its history and the [preset](crate#presets) decide. [`Config`] changes
+/// these limits.
 ///
-/// - **New peers.** A peer that you have not heard before is up from its first heartbeat on.
-/// - **Expected peers.** [`expect`](Self::expect) a peer that should be there. If it never speaks,
-///   it is down after 4.4 intervals, or after 28 with [`new`](Self::new).
-/// - **Restarts.** If you pass [heartbeat numbers](Self::heartbeat_seq), late and repeated
-///   heartbeats do not revive a dead peer, unless they look like a peer that counts from the
-///   beginning again.
-/// - **Other evidence.** If your program knows more, call [`mark_down`](Self::mark_down) or
-///   [`mark_restarted`](Self::mark_restarted).
-/// - **Busy peers.** Messages without a number that are less than half an interval apart end the
-///   silence, but are learnt as one heartbeat per interval. So bursts do not shorten the timeout.
-/// - **Peers that are gone.** A peer is forgotten after 100 times the longest silence, or when a
-///   new one [needs its room](Config::with_max_peers), unless you expect it. If it comes back, it
-///   is a new peer.
+/// - **Short outages can go unreported** if the peer was late before, which can hide a [crash
+///   loop](crate::guide#outages-and-crash-loops). [`Config::with_silence`] caps the timeout.
+/// - **Call `poll` at least once per interval**, or wait for `changed`. A longer gap is a [pause of
+///   your program](crate::guide#when-your-program-is-slow). After it, you have 3 intervals to read
+///   the heartbeats that wait.
+/// - **A test that advances its clock** looks like such a pause. [Turn pause detection
+///   off](crate::guide#testing) there.
 ///
-/// # Outages and crash loops
-///
-/// A silence is an *outage* if it takes the peer down and lasts more than 10 intervals. Outages are
-/// [not learnt](Config::with_outage_learning), so they do not delay the next `Down`.
-///
-/// All other silences are learnt, and can raise the timeout to 30 intervals. So three kinds of
-/// crash loop go unreported, at once or after a few rounds:
-///
-/// | crash loop | why it stays hidden |
-/// |---|---|
-/// | silences of at most 10 intervals | It looks like a busy peer. |
-/// | only one heartbeat or burst in each life | It looks like a sender that has become slow. |
-/// | silences below the current timeout | The peer is never down. `new` starts at 28 intervals. |
-///
-/// To hear of every silence above some length, make that length the [longest
-/// silence](Config::with_silence). A silence that ends with a known restart is never learnt, so it
-/// also helps to number the heartbeats of each life from 0.
-///
-/// # When your program is slow
-///
-/// Your program *listens* while it calls [`poll`](Self::poll), [`heartbeat`](Self::heartbeat) or
-/// [`heartbeat_seq`](Self::heartbeat_seq) at least once per interval, or has no peer to watch.
-/// Waiting for [`changed`](Self::changed) is enough. A longer gap between these calls is a *pause*,
-/// and so is the time from a change to the next call.
-///
-/// **A pause counts as silence only after your program has listened for 3 more intervals. Once a
-/// peer is overdue, `poll` reports it within 3.1 intervals of listening.**
-///
-/// A program that hardly listens must still find its dead peers. So two more times count as
-/// listening:
-///
-/// - The last part of a long gap, as far as needed for 1.5 intervals since the previous long gap.
-/// - Whenever `poll` returns `None`, a tenth of the time for the changes before, at most 1.5
-///   intervals.
-///
-/// | your program | a punctual peer | a dead peer |
-/// |---|---|---|
-/// | stops once, for any time | stays up | is down 3 intervals later, if it is overdue |
-/// | stops twice, and then reads all that waits | stays up | the same |
-/// | stops three times before it reads | can be down | is down |
-/// | reads all that waits in rounds | stays up | is down within two rounds after the overdue one |
-/// | always handles changes | can be down if you lag 20 intervals | is down 30 intervals late |
-///
-/// The intervals are those of the fastest peer. With a [shortest silence](Config::with_silence) of
-/// your own, that silence replaces the 3 intervals, and the other times change with it.
-///
-/// # Testing
-///
-/// A test that advances its clock and asks once looks like a program that has stalled. Turn [pause
-/// detection](Config::with_pause_detection) off to get the verdict at once:
-///
-/// ```
-/// use std::time::{Duration, Instant};
-/// use phi_core::{Change, Config, Peers};
-///
-/// let config = Config::responsive(Duration::from_secs(1))?.with_pause_detection(false);
-/// let mut peers = Peers::with_config(config);
-/// let start = Instant::now();
-/// peers.heartbeat_at("db-1", None, start);
-/// assert_eq!(peers.poll(start), Some(Change::Up("db-1")));
-/// assert_eq!(peers.poll(start + Duration::from_secs(60)), Some(Change::Down("db-1")));
-/// # Ok::<(), phi_core::ConfigError>(())
-/// ```
+/// The [guide](crate::guide) has the exact guarantees.
 #[derive(Debug)]
 pub struct Peers<K> {
     clock: Clock,
@@ -182,11 +119,12 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Watches peers with your own settings.
     #[must_use]
     pub fn with_config(config: Config) -> Self {
-        let origin = now();
+        let start = now();
+        let clock = Clock::with_past(start);
         Self {
-            clock: Clock::from_origin(origin),
-            given: (origin, Timestamp::ORIGIN),
-            table: Table::new(config),
+            clock,
+            given: (start, clock.at(start)),
+            table: Table::starting_at(config, clock.at(start)),
             has_added: false,
             #[cfg(feature = "tokio")]
             live: None,
@@ -238,28 +176,16 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// it look slow, and late or repeated ones do not make it look alive. Number only the regular
     /// heartbeats, and pass other messages to [`heartbeat`](Self::heartbeat).
     ///
-    /// A number that looks like a restart (0, 1, or 32 below the highest) begins a new silence for
-    /// a peer that is up, and so do rising numbers after it. A peer that is down must prove its
-    /// restart with three rising numbers, in one of two ways:
-    ///
-    /// - They start at 0 or 1, and arrive half an interval to 10 intervals apart.
-    /// - They are all at least 32 below the highest one.
-    ///
-    /// Copies that arrive in such a pattern do revive a dead peer, until they stop.
+    /// The guide says how a [restart](crate::guide#restarts-of-a-peer) is recognised.
     pub fn heartbeat_seq(&mut self, key: K, seq: u64) {
         self.table.heartbeat(key, Some(seq), self.clock.now());
     }
 
     /// Records a heartbeat that arrived `at` a known time, with or without a number.
     ///
-    /// Use this if the kernel or another thread has noted the time.
-    ///
-    /// The time does not show that your program [listens](Self#when-your-program-is-slow), so poll
-    /// at least once per interval. If a heartbeat waited beyond a call of `poll`, the next silence
-    /// starts at that call.
-    ///
-    /// A time in the future keeps the peer up until then, unless a heartbeat with an ordinary time
-    /// follows and corrects it.
+    /// Use this if the kernel or a queue has noted the time, or to pass on saved times after a
+    /// restart. A heartbeat that is older than the longest silence [brings no peer
+    /// up](crate::guide#times-of-arrival). You still have to poll at least once per interval.
     #[inline]
     pub fn heartbeat_at(&mut self, key: K, seq: Option<u64>, at: impl Into<Instant>) {
         let at = self.convert(at.into());
@@ -369,22 +295,40 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.next_deadline().map(|deadline| self.clock.instant(deadline))
     }
 
-    /// Returns the peers that are not down now, in any order. Some of them may have been silent for
-    /// a while. This looks at every peer.
+    /// Returns the state of one peer at the current time `now`, or `None` if the peer is unknown.
     ///
-    /// After a [pause](Self#when-your-program-is-slow), these are the peers from before it. If you
-    /// keep asking, but neither poll nor pass on heartbeats, that ends after 30 intervals.
+    /// This needs no [`poll`](Self::poll), and agrees with [`up`](Self::up). It cannot look back:
+    /// an earlier time than you have passed before counts as that time.
     ///
-    /// A program that has never polled has less protection: a time without heartbeats only counts
-    /// as its pause if there are several peers, and up to 30 intervals.
+    /// ```
+    /// # use std::time::{Duration, Instant};
+    /// let mut peers = phi_core::Peers::<String>::responsive(Duration::from_secs(1));
+    /// peers.heartbeat_ref("db-1", None);
+    /// let now = Instant::now();
+    /// let is_up = |name: &str| peers.status(name, now).is_some_and(|status| status.is_up());
+    /// assert!(is_up("db-1") && !is_up("db-2"));
+    /// ```
+    #[must_use]
+    pub fn status<Q>(&self, key: &Q, now: impl Into<Instant>) -> Option<Status<'_>>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        let now = self.clock.at(now).max(self.table.latest());
+        Some(Status { question: self.table.question(key, now)?, clock: &self.clock })
+    }
+
+    /// Returns the peers that are up now, in any order. This looks at every peer.
+    ///
+    /// After a [pause](crate::guide#questions-during-a-pause), these are the peers from before it.
     pub fn up(&self) -> impl Iterator<Item = &K> {
         self.table.up(self.now())
     }
 
     /// Returns whether the last change of this peer was [`Change::Up`].
     ///
-    /// Unlike [`up`](Self::up), this reads no clock. It follows the changes that
-    /// [`poll`](Self::poll) returns, so it is always false in a program that never polls.
+    /// This is always false in a program that never [polls](Self::poll). To ask whether a peer is
+    /// up now, use [`status`](Self::status).
     #[must_use]
     pub fn is_up(&self, key: &K) -> bool {
         self.table.is_up(key)
@@ -393,19 +337,13 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Returns the peers whose last change was [`Change::Down`], in any order. Each comes with the
     /// time of its last heartbeat, or `None` if it never spoke. This looks at every peer.
     ///
-    /// A peer stays in this list until it is up, removed or [forgotten](Self#when-a-peer-is-down).
+    /// A peer stays in this list until it is up, removed or
+    /// [forgotten](crate::guide#when-a-peer-is-down).
     pub fn down(&self) -> impl Iterator<Item = (&K, Option<Instant>)> {
         self.table.down().map(|(key, heard)| (key, heard.map(|at| self.clock.instant(at))))
     }
 
-    /// Returns φ of a peer now, or `None` if the peer is unknown.
-    ///
-    /// φ is the bare suspicion. The shortest silence does not change it, so φ can be high although
-    /// the peer is up. After the longest silence, or the limit of
-    /// [`Responsive`](crate::Responsive), it is [`Phi::MAX`]. So it is for a peer that is [marked
-    /// down](Self::mark_down).
-    ///
-    /// φ omits the pauses of your program that do not count yet, as [`up`](Self::up) does.
+    /// Returns [φ](Status::phi) of a peer now, or `None` if the peer is unknown.
     #[must_use]
     pub fn phi(&self, key: &K) -> Option<Phi> {
         self.table.phi(key, self.now())

@@ -144,6 +144,54 @@ impl Peer {
         }
     }
 
+    /// Returns whether a heartbeat that arrived `at` is too old to show that the peer lives `now`.
+    pub(super) fn is_stale(&self, at: Timestamp, now: Timestamp, config: &Config) -> bool {
+        // Most heartbeats have not waited, and are spared the division.
+        at < now && now.saturating_since(at) > config.longest_at(self.interval)
+    }
+
+    /// Returns the state that a stale heartbeat must not change.
+    pub(super) fn state_to_keep(&self, horizon: Timestamp, config: &Config) -> State {
+        // Until the caller is told otherwise, the heartbeat can be a part of its own backlog.
+        if self.state == State::Up && !self.is_marked_down {
+            return State::Up;
+        }
+        self.state_at(horizon, config)
+    }
+
+    /// Records a stale heartbeat, and leaves the peer in `state`.
+    ///
+    /// Unless the peer is down, its silence begins again, because newer heartbeats may still wait.
+    pub(super) fn stale_heartbeat(
+        &mut self,
+        beat: Beat,
+        state: State,
+        horizon: Timestamp,
+        config: &Config,
+    ) {
+        let Self { since, in_a_row, is_marked_down, .. } = *self;
+        self.heartbeat(beat, horizon, config);
+        match state {
+            State::Up => {}
+            State::Awaited => self.in_a_row = in_a_row,
+            State::Down => (self.since, self.in_a_row) = (since, in_a_row),
+        }
+        if is_marked_down {
+            self.mark_down();
+        }
+    }
+
+    /// Judges a last heartbeat from before the caller's `start`, such as a saved one.
+    pub(super) fn apply_start(&mut self, start: Timestamp, config: &Config) {
+        if self.is_stale(self.detector.last(), start, config) {
+            // No backlog of the caller explains this silence.
+            self.mark_down();
+        } else if self.is_clearly_late(start) {
+            // The caller did not run, so this silence says nothing about the peer's rhythm.
+            self.skip_silence();
+        }
+    }
+
     /// Records a heartbeat that is part of a burst, is new, or proves a restart. Returns false for
     /// any other.
     fn try_accept(&mut self, beat: Beat, horizon: Timestamp) -> bool {
@@ -340,8 +388,13 @@ impl Peer {
             return from;
         }
         // The exact deadline is needed only now, because most silences end earlier.
+        self.deadline(config)
+    }
+
+    /// Returns the first horizon at which the silence makes the peer late.
+    pub(super) fn deadline(&self, config: &Config) -> Timestamp {
         let timeout = self.model(config).timeout(config.threshold).unwrap_or(Nanos::MAX);
-        self.since.saturating_add(timeout).max(from)
+        self.since.saturating_add(timeout).max(self.suspicious_from())
     }
 
     /// Returns when the peer is forgotten, if it is down and not expected.
@@ -349,7 +402,7 @@ impl Peer {
         if self.is_expected || self.is_watched() {
             return NEVER;
         }
-        let longest = config.longest.scaled(config.interval, self.interval());
+        let longest = config.longest_at(self.interval);
         // Without a longest silence, the dead must still have an order in which they make room.
         let after = longest.get().saturating_mul(FORGOTTEN_AFTER).min(u64::MAX / 2);
         self.since.saturating_add(Nanos::new(after))
@@ -368,6 +421,10 @@ impl Peer {
     /// Returns when the last heartbeat arrived.
     pub(super) fn heard(&self) -> Option<Timestamp> {
         self.is_heard.then(|| self.detector.last())
+    }
+
+    pub(super) const fn detector(&self) -> &Detector<Responsive> {
+        &self.detector
     }
 
     pub(super) fn phi(&self, now: Timestamp, config: &Config) -> Phi {

@@ -9,6 +9,7 @@ use super::caller::Caller;
 use super::config::Config;
 use super::peer::{Beat, Peer, State};
 use super::slots::Slots;
+use super::status::Question;
 use super::timers::{NEVER, Timers};
 use crate::phi::Phi;
 use crate::time::{Nanos, Timestamp};
@@ -39,7 +40,8 @@ pub(super) struct Table<K> {
 }
 
 impl<K: Clone + Eq + Hash> Table<K> {
-    pub(super) fn new(config: Config) -> Self {
+    /// Creates a table whose caller listens from `start` on. Heartbeats can be older.
+    pub(super) fn starting_at(config: Config, start: Timestamp) -> Self {
         let mut table = Self {
             config,
             peers: Slots::new(),
@@ -48,7 +50,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
             forgotten: Timers::new(),
             faster: BTreeSet::new(),
             ignored: 0,
-            caller: Caller::default(),
+            caller: Caller::new(start),
         };
         table.set_pace();
         table
@@ -165,11 +167,18 @@ impl<K: Clone + Eq + Hash> Table<K> {
             return;
         };
         let Some(peer) = self.peers.value_mut(slot) else { return };
-        if peer.try_rewind(beat) {
+        let is_stale = peer.is_stale(beat.at, self.caller.last_call(), &self.config);
+        if !is_stale && peer.try_rewind(beat) {
             self.caller.rewind_arrivals(beat.at);
         }
         let horizon = self.caller.horizon_of_arrival(peer.heard().unwrap_or_default(), beat.at);
-        peer.heartbeat(beat, horizon, &self.config);
+        if is_stale {
+            let state = peer.state_to_keep(self.caller.horizon(), &self.config);
+            peer.stale_heartbeat(beat, state, horizon, &self.config);
+        } else {
+            peer.heartbeat(beat, horizon, &self.config);
+        }
+        peer.apply_start(self.caller.start(), &self.config);
         self.schedule(slot, horizon);
     }
 
@@ -325,11 +334,23 @@ impl<K: Clone + Eq + Hash> Table<K> {
     }
 
     pub(super) fn phi(&self, key: &K, now: Timestamp) -> Option<Phi> {
-        let peer = self.peer(key)?;
-        Some(peer.phi(self.caller.ask(peer.since(), now, self.watched()), &self.config))
+        self.question(key, now).map(|question| question.phi())
     }
 
-    fn peer(&self, key: &K) -> Option<&Peer> {
+    /// Returns what it takes to judge one peer at `now`.
+    pub(super) fn question<Q>(&self, key: &Q, now: Timestamp) -> Option<Question<'_>>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        let (config, caller, watched) = (&self.config, &self.caller, self.watched());
+        Some(Question { peer: self.peer(key)?, config, caller, watched, now })
+    }
+
+    fn peer<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&Peer>
+    where
+        K: Borrow<Q>,
+    {
         self.peers.get(self.peers.find(key)?).map(|(_, peer)| peer)
     }
 
@@ -339,8 +360,9 @@ impl<K: Clone + Eq + Hash> Table<K> {
 
     /// Forgets all peers, but not what is known about the caller.
     pub(super) fn clear(&mut self) {
+        let empty = Self::starting_at(self.config, self.caller.start());
         let caller = core::mem::take(&mut self.caller);
-        *self = Self { caller, ignored: self.ignored, ..Self::new(self.config) };
+        *self = Self { caller, ignored: self.ignored, ..empty };
         self.set_pace();
     }
 

@@ -26,73 +26,8 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// # }
     /// ```
     ///
-    /// # Do not wait behind a lock
-    ///
-    /// `shared.lock().await.changed().await` holds the lock while it waits, so no task can pass on
-    /// a heartbeat, and living peers go down. Give `Peers` one owner, and feed it through a
-    /// channel.
-    ///
-    /// ```
-    /// # use std::{sync::Arc, time::Duration};
-    /// # use phi_core::{Change, Peers};
-    /// # use tokio::{sync::{Mutex, mpsc}, time::sleep};
-    /// # #[tokio::main(flavor = "current_thread", start_paused = true)]
-    /// # async fn main() {
-    /// # let second = Duration::from_secs(1);
-    /// // Wrong: the peer speaks every second, but its task waits for the lock.
-    /// let shared = Arc::new(Mutex::new(Peers::responsive(second)));
-    /// shared.lock().await.heartbeat("db-1");
-    /// let reader = Arc::clone(&shared);
-    /// tokio::spawn(async move {
-    ///     loop {
-    ///         sleep(second).await;
-    ///         reader.lock().await.heartbeat("db-1");
-    ///     }
-    /// });
-    /// assert_eq!(shared.lock().await.changed().await, Change::Up("db-1"));
-    /// assert_eq!(shared.lock().await.changed().await, Change::Down("db-1"));
-    ///
-    /// // Right: the peer stays up for as long as it speaks.
-    /// let (sender, mut heard) = mpsc::channel(1_024);
-    /// let speaker = tokio::spawn(async move {
-    ///     for _ in 0..60 {
-    ///         sender.send("db-1").await.unwrap();
-    ///         sleep(second).await;
-    ///     }
-    /// });
-    /// let mut peers = Peers::responsive(second);
-    /// loop {
-    ///     tokio::select! {
-    ///         Some(peer) = heard.recv() => peers.heartbeat(peer),
-    ///         change = peers.changed() => if change == Change::Down("db-1") { break },
-    ///     }
-    /// }
-    /// assert!(speaker.is_finished());
-    /// # }
-    /// ```
-    ///
-    /// # In tests, wait for the change
-    ///
-    /// A test that sleeps on paused time sees no `Down` afterwards, because the sleep is a
-    /// [pause of your program](Self#when-your-program-is-slow). Wait for the change instead, or
-    /// [turn pause detection off](Self#testing).
-    ///
-    /// ```
-    /// # use std::time::Duration;
-    /// # use phi_core::{Change, Peers};
-    /// # use tokio::time::{Instant, sleep, timeout};
-    /// # #[tokio::main(flavor = "current_thread", start_paused = true)]
-    /// # async fn main() {
-    /// let hour = Duration::from_secs(3_600);
-    /// let mut peers = Peers::responsive(Duration::from_secs(1));
-    /// peers.expect("db-1");
-    ///
-    /// sleep(hour).await; // wrong: nothing listens in this hour
-    /// assert_eq!(peers.poll(Instant::now()), None);
-    ///
-    /// assert_eq!(timeout(hour, peers.changed()).await, Ok(Change::Down("db-1"))); // right
-    /// # }
-    /// ```
+    /// Do not wait [behind a lock](crate::guide#sharing-peers-between-tasks) that other tasks need
+    /// to pass on heartbeats.
     pub async fn changed(&mut self) -> Change<K> {
         loop {
             if let Some(change) = self.poll(now()) {

@@ -10,4 +10,6 @@ mod properties;
 mod released;
 mod rivals;
 mod snapshot;
+mod stale;
+mod status;
 mod tail;

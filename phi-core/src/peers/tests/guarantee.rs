@@ -75,6 +75,7 @@ impl Checker {
 }
 
 /// A peer with a connection of its own.
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Sender {
     /// The time and the number of its next unread heartbeat.
     next: u64,
@@ -84,6 +85,8 @@ struct Sender {
     has_true_times: bool,
     /// When its silence began for the caller.
     since: Option<u64>,
+    /// Whether it was not up, and only stale heartbeats have come since. Those bring no peer up.
+    is_only_stale: bool,
 }
 
 struct Run {
@@ -122,6 +125,7 @@ impl Run {
             has_true_times: draw.unit()
                 < [0.0, 0.5, 1.0][usize::try_from(seed % 3).expect("small")],
             since: None,
+            is_only_stale: false,
         };
         let senders = (0..PEERS).map(&mut sender).collect();
         let timeouts = (timeouts.0 * INTERVAL, timeouts.1 * INTERVAL);
@@ -144,8 +148,9 @@ impl Run {
 
     /// Reads at most `count` heartbeats of one connection. One in ten is lost.
     fn read(&mut self, key: usize, count: usize) {
-        let sender = &mut self.senders[key];
         for _ in 0..count {
+            let is_up = self.table.is_up(&key) || !self.may_be_down(key);
+            let sender = &mut self.senders[key];
             let (sent, seq) = (sender.next, sender.is_numbered.then_some(sender.number));
             if sent > self.now.min(sender.crash) {
                 return;
@@ -160,6 +165,8 @@ impl Run {
                 self.table.heartbeat(key, seq, micros(self.now));
                 self.checker.on_call(self.now);
             }
+            let is_stale = sender.has_true_times && sent + self.timeouts.1 < self.checker.last_call;
+            sender.is_only_stale = is_stale && !is_up;
             sender.since = Some(sent.max(self.checker.last_call));
         }
     }
@@ -169,7 +176,8 @@ impl Run {
     }
 
     fn may_be_down(&self, key: usize) -> bool {
-        self.senders[key].since.is_none_or(|since| self.checker.silence(since) >= self.timeouts.0)
+        let Sender { since, is_only_stale, .. } = self.senders[key];
+        is_only_stale || since.is_none_or(|since| self.checker.silence(since) >= self.timeouts.0)
     }
 
     /// Polls once, and checks the answer. Returns whether there was a change.

@@ -34,6 +34,12 @@ fn all_settings() -> [Config; 4] {
     [config(), responsive(), low, config().with_silence(SECOND * 3, SECOND * 3).expect("legal")]
 }
 
+impl<K: Clone + Eq + core::hash::Hash> Table<K> {
+    fn new(config: Config) -> Self {
+        Self::starting_at(config, Timestamp::ORIGIN)
+    }
+}
+
 /// Peers, and a loop around them that sleeps until the next deadline or heartbeat.
 struct Program {
     table: Table<u8>,
