@@ -15,8 +15,12 @@ pub(super) struct Fact {
     pub(super) disturbances: u32,
     /// The firewalls among them.
     pub(super) firewalls: u32,
+    /// The pauses among them.
+    pub(super) pauses: u32,
     /// When the last disturbance began or ended.
     pub(super) calm_since: Timestamp,
+    /// The same, if pauses do not count.
+    pub(super) steady_since: Timestamp,
     /// The highest incarnation that the member ever had.
     pub(super) highest: Incarnation,
     /// The incarnation of the last process.
@@ -36,6 +40,14 @@ pub(super) struct Fact {
     pub(super) unaccountable: bool,
     /// When a member last reported its present process as alive, if one did.
     pub(super) known: Option<Timestamp>,
+}
+
+impl Fact {
+    /// Returns whether a claim about this `incarnation` is about an earlier process of the member.
+    pub(super) const fn has_succeeded(&self, incarnation: Incarnation) -> bool {
+        // One that has lost its memory has the number of an earlier start, until it has joined.
+        incarnation.start < self.own.start || self.forgot && self.known.is_none()
+    }
 }
 
 /// What became of a member's process.

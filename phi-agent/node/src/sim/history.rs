@@ -105,8 +105,8 @@ pub(super) enum Observation<'a> {
     Turn { host: usize, outputs: usize, datagram_bytes: usize, sent_bytes: u64 },
     /// A process ran: whether it says that it is connected, and how it counts the members.
     Count { host: usize, is_connected: bool, majority: Majority },
-    /// The members that say that they hold a majority.
-    Majorities(&'a [usize]),
+    /// A pause of the process on `host` begins or ends.
+    Pause { host: usize, begins: bool },
     /// The truth about a program, once a second.
     Program(ProgramFact),
     /// A member was asked whether a service has failed.
@@ -172,7 +172,7 @@ pub(super) enum Plan {
 }
 
 /// What `phi wait … failed` says at an observer: about one service, and about its host.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Answer {
     pub(super) observer: usize,

@@ -107,7 +107,7 @@ struct Bucket {
 impl Host {
     pub(super) fn new(host: HostId, id: NodeId, clock: Clock, drift_ppm: i32) -> Self {
         Self {
-            place: Place { host, moves: 0 },
+            place: Place::first(host),
             id,
             cluster: None,
             name: None,
@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn sockets_are_bounded() {
         let mut host = host();
-        let from = Place { host: HostId(1), moves: 0 };
+        let from = Place::first(HostId(1));
         let taken = (0..300)
             .filter(|_| host.receive(from, Packet::Datagram(Vec::new()), Timestamp::ORIGIN))
             .count();

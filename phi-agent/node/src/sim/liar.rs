@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::dice::Dice;
-use super::place::{HostId, Place};
+use super::place::{Address, HostId, Place};
 use super::process::Packet;
 use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
 use crate::wire::{
@@ -198,11 +198,11 @@ impl Liar {
 
     /// Invents a member at an address that does not exist.
     fn invent(&mut self) -> Option<Presence> {
-        let host = HostId::new(60_000 + self.dice.below(1_000));
+        let number = HostId::new(60_000 + self.dice.below(1_000)).0;
         Some(Presence {
             id: NodeId::from_bits(u128::from(self.dice.bits()) << 64),
             name: "elsewhere".parse().ok()?,
-            addr: Place { host, moves: 9 }.addr(),
+            addr: Address { number, moves: 9 }.socket_addr(),
             session: SessionId::from_bits(self.dice.bits().into()),
             incarnation: Incarnation::of_start(1),
             interval: Interval::new(Duration::from_secs(1))?,

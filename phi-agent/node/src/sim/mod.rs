@@ -84,7 +84,7 @@ fn run_world(scenario: &Scenario, seed: u64, with_story: bool) -> (Outcome, Vec<
     } else if scenario.is_long_life() {
         world::long_life::run(scenario, seed, with_story)
     } else {
-        World::new(scenario, seed, with_story).run()
+        World::new(&scenario.sized_by(seed), seed, with_story).run()
     }
 }
 

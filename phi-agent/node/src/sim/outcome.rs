@@ -29,6 +29,9 @@ pub struct Outcome {
     pub trace: String,
     /// The broken promises.
     pub findings: Vec<Finding>,
+    /// For how long each checker was in force (s). At other times it could not have fired, because
+    /// there was nothing to check, or a fault excused the members.
+    pub in_force_s: BTreeMap<&'static str, f64>,
     /// The deaths, and when others noticed them.
     pub deaths: Vec<Death>,
     /// Reports that a member is down, although it ran undisturbed and could be reached.
@@ -75,6 +78,7 @@ impl Death {
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     pub(super) occurred: BTreeMap<&'static str, u64>,
+    pub(super) in_force: BTreeMap<&'static str, Duration>,
     pub(super) network: Counts,
     pub(super) sent_bytes: u64,
     pub(super) socket_drops: u64,
@@ -134,7 +138,9 @@ impl Tally {
         let reached = truth.is_open(change.subject, change.observer)
             && truth.is_open(change.observer, change.subject);
         let calm = truth.is_calm(change.subject, Duration::ZERO);
-        if fact.phase == Phase::Running && calm && reached && !fact.unaccountable {
+        // A verdict about the process before this one is true, however late it comes.
+        let is_current = fact.phase == Phase::Running && !fact.has_succeeded(change.incarnation);
+        if is_current && calm && reached && !fact.unaccountable {
             self.false_downs += u64::from(is_down);
             self.false_suspects += u64::from(!is_down);
         }
@@ -154,7 +160,9 @@ impl Outcome {
         let bytes_per_node_s = tally.sent_bytes as f64
             / (scenario.nodes as f64
                 * scenario.duration.saturating_sub(scenario.measure_from).as_secs_f64());
+        let in_force = tally.in_force.into_iter();
         Self {
+            in_force_s: in_force.map(|(checker, time)| (checker, time.as_secs_f64())).collect(),
             scenario: scenario.name.clone(),
             seed,
             nodes: scenario.nodes,

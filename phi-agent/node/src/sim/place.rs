@@ -24,31 +24,55 @@ impl HostId {
     }
 }
 
-/// An address. It names the host, and how often the host had moved before it got this address.
+/// An address in the world: `10.moves.number`, with two bytes for the number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
-    pub(super) host: HostId,
+pub(super) struct Address {
+    /// At first, that of its host. No two hosts have the same number at a time.
+    pub(super) number: u16,
+    /// How often the holders of that number had moved before this address.
     pub(super) moves: u8,
 }
 
-impl Place {
-    /// Returns `10.moves.host`, with two bytes for the host.
-    pub(super) fn addr(self) -> SocketAddr {
-        let [high, low] = self.host.0.to_be_bytes();
-        SocketAddr::from(([10, self.moves, high, low], PORT))
+impl Address {
+    /// Returns the address of the agent at `addr`, if that belongs to this world.
+    pub(super) fn of(addr: SocketAddr) -> Option<Self> {
+        let SocketAddr::V4(addr) = addr else { return None };
+        let [ten, moves, high, low] = addr.ip().octets();
+        let number = u16::from_be_bytes([high, low]);
+        (ten == 10 && addr.port() == PORT).then_some(Self { number, moves })
     }
 
-    /// Returns the place with the IP address of `addr`.
+    /// Like [`of`](Self::of), for any port.
     pub(super) fn of_host(addr: SocketAddr) -> Option<Self> {
         Self::of(SocketAddr::new(addr.ip(), PORT))
     }
 
-    /// Returns the place with this address, if it belongs to this world.
-    pub(super) fn of(addr: SocketAddr) -> Option<Self> {
-        let SocketAddr::V4(addr) = addr else { return None };
-        let [ten, moves, high, low] = addr.ip().octets();
-        let host = HostId(u16::from_be_bytes([high, low]));
-        (ten == 10 && addr.port() == PORT).then_some(Self { host, moves })
+    pub(super) fn socket_addr(self) -> SocketAddr {
+        let [high, low] = self.number.to_be_bytes();
+        SocketAddr::from(([10, self.moves, high, low], PORT))
+    }
+}
+
+/// A host at an address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Place {
+    pub(super) host: HostId,
+    pub(super) address: Address,
+}
+
+impl Place {
+    /// Returns `host` at its first address.
+    pub(super) const fn first(host: HostId) -> Self {
+        Self { host, address: Address { number: host.0, moves: 0 } }
+    }
+
+    pub(super) fn addr(self) -> SocketAddr {
+        self.address.socket_addr()
+    }
+
+    /// Gives the host an address that is new.
+    pub(super) const fn move_on(&mut self) {
+        self.address.moves = self.address.moves.wrapping_add(1);
     }
 }
 
@@ -104,13 +128,13 @@ impl fmt::Display for Hosts {
 mod tests {
     use super::*;
 
-    /// Goal: a place can be read back from its address, and foreign addresses are rejected.
+    /// Goal: an address can be read back, and foreign addresses are rejected.
     #[test]
     fn addresses_lead_back() {
-        let place = Place { host: HostId(999), moves: 3 };
-        assert_eq!(Place::of(place.addr()), Some(place));
+        let address = Address { number: 999, moves: 3 };
+        assert_eq!(Address::of(address.socket_addr()), Some(address));
         for foreign in ["10.0.0.1:1", "192.168.0.1:16180", "[::1]:16180"] {
-            assert_eq!(Place::of(foreign.parse().expect("an address")), None);
+            assert_eq!(Address::of(foreign.parse().expect("an address")), None);
         }
     }
 

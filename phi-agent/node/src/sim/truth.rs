@@ -19,12 +19,17 @@ const FRESH_MAX: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub(super) struct Truth {
     pub(super) now: Timestamp,
-    /// How often a member has joined or left.
+    /// How often a member has joined, left or was forgotten by force.
     pub(super) turnover: u64,
     facts: Vec<Fact>,
     /// The number of faults at work.
     faults: u32,
     quiet_since: Timestamp,
+    /// The faults among them that can delay or lose a datagram.
+    impairments: u32,
+    unimpaired_since: Timestamp,
+    /// When a way was last cut, or a cut last ended.
+    pub(super) cuts_changed: Timestamp,
     by_id: BTreeMap<NodeId, usize>,
     ways: Vec<Way>,
     views: Vec<Option<View>>,
@@ -37,6 +42,8 @@ struct Way {
     /// The faults among these that let nothing through.
     cut_by: u32,
     open_since: Timestamp,
+    /// Since when nothing has passed, while `cut_by` is above 0.
+    cut_since: Timestamp,
 }
 
 impl Truth {
@@ -47,7 +54,9 @@ impl Truth {
             since: now,
             disturbances: 0,
             firewalls: 0,
+            pauses: 0,
             calm_since: now,
+            steady_since: now,
             highest: Incarnation::default(),
             own: Incarnation::default(),
             own_since: now,
@@ -68,8 +77,11 @@ impl Truth {
             facts: vec![fact; count],
             faults: 0,
             quiet_since: now,
+            impairments: 0,
+            unimpaired_since: now,
+            cuts_changed: now,
             by_id,
-            ways: vec![Way { closed_by: 0, cut_by: 0, open_since: now }; count * count],
+            ways: vec![Way { open_since: now, ..Way::default() }; count * count],
             views: vec![None; count * count],
         }
     }
@@ -123,6 +135,16 @@ impl Truth {
         let now = self.now;
         if let Some(fact) = self.facts.get_mut(host) {
             fact.disturbances = stepped(fact.disturbances, begins);
+            (fact.calm_since, fact.steady_since) = (now, now);
+        }
+    }
+
+    /// Like [`disturb`](Self::disturb), for a pause.
+    pub(super) fn pause(&mut self, host: usize, begins: bool) {
+        let now = self.now;
+        if let Some(fact) = self.facts.get_mut(host) {
+            fact.disturbances = stepped(fact.disturbances, begins);
+            fact.pauses = stepped(fact.pauses, begins);
             fact.calm_since = now;
         }
     }
@@ -139,16 +161,29 @@ impl Truth {
     /// Records that a fault which closes a way lets nothing through at all, or no longer does.
     pub(super) fn cut(&mut self, from: usize, to: usize, begins: bool) {
         if let Some(way) = self.ways.get_mut(from * self.facts.len() + to) {
+            if way.cut_by == 0 {
+                way.cut_since = self.now;
+            }
             way.cut_by = stepped(way.cut_by, begins);
+            self.cuts_changed = self.now;
         }
     }
 
-    /// Returns true if nothing has passed between two hosts for this long.
-    pub(super) fn is_separated(&self, a: usize, b: usize, length: Duration) -> bool {
-        [self.way(a, b), self.way(b, a)]
-            .into_iter()
-            .flatten()
-            .all(|way| way.cut_by > 0 && self.has_lasted(way.open_since, length))
+    /// Returns true if nothing has passed from one host to another for this long.
+    pub(super) fn is_cut(&self, from: usize, to: usize, length: Duration) -> bool {
+        let way = self.way(from, to);
+        way.is_some_and(|way| way.cut_by > 0 && self.has_lasted(way.cut_since, length))
+    }
+
+    /// Records that a fault begins or ends which can delay or lose a datagram.
+    pub(super) const fn impair(&mut self, begins: bool) {
+        self.impairments = stepped(self.impairments, begins);
+        self.unimpaired_since = self.now;
+    }
+
+    /// Returns true if there was no such fault for this long.
+    pub(super) fn is_unimpaired(&self, length: Duration) -> bool {
+        self.impairments == 0 && self.has_lasted(self.unimpaired_since, length)
     }
 
     /// Records that a fault begins or ends.
@@ -255,6 +290,16 @@ impl Truth {
             fact.phase == Phase::Running
                 && fact.disturbances == 0
                 && self.has_lasted(fact.since.max(fact.calm_since), length)
+        })
+    }
+
+    /// Returns true if a process runs now, and nothing but pauses has disturbed its host for this
+    /// long. It may have started just now.
+    pub(super) fn is_awake(&self, host: usize, length: Duration) -> bool {
+        self.fact(host).is_some_and(|fact| {
+            fact.phase == Phase::Running
+                && fact.disturbances == 0
+                && self.has_lasted(fact.steady_since, length)
         })
     }
 

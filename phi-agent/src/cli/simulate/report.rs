@@ -45,6 +45,11 @@ pub(super) fn summary(outcomes: &[Outcome], took: Duration) -> String {
         [one] => format!("seed {}", one.seed),
         many => format!("{} seeds", many.len()),
     };
+    let sizes = || outcomes.iter().map(|outcome| outcome.nodes);
+    let members = match sizes().min().zip(sizes().max()) {
+        Some((least, most)) if least < most => format!("{least} to {most}"),
+        Some(_) | None => first.nodes.to_string(),
+    };
     let speed = if took.is_zero() {
         String::new()
     } else {
@@ -54,9 +59,8 @@ pub(super) fn summary(outcomes: &[Outcome], took: Duration) -> String {
     line(
         &mut text,
         format_args!(
-            "{}: {runs}, {} members, {} simulated{speed}",
+            "{}: {runs}, {members} members, {} simulated{speed}",
             first.scenario,
-            first.nodes,
             length(simulated)
         ),
     );
@@ -90,10 +94,28 @@ pub(super) fn summary(outcomes: &[Outcome], took: Duration) -> String {
     let occurred: Vec<String> =
         occurred(outcomes).iter().map(|(fault, count)| format!("{fault} {count}")).collect();
     line(&mut text, format_args!("faults             {}", occurred.join(", ")));
+    times_in_force(&mut text, outcomes);
     if let [one] = outcomes {
         line(&mut text, format_args!("trace              {}", one.trace));
     }
     text
+}
+
+/// Prints for how long each checker could have fired. One that is always excused proves nothing.
+fn times_in_force(text: &mut String, outcomes: &[Outcome]) {
+    let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
+    for (checker, seconds) in outcomes.iter().flat_map(|outcome| &outcome.in_force_s) {
+        *sums.entry(checker).or_default() += seconds;
+    }
+    let shown = |(checker, seconds): (&str, f64)| {
+        let time = if seconds > 0.0 { length(seconds) } else { "never".to_owned() };
+        format!("{checker} {time}")
+    };
+    let times: Vec<String> = sums.into_iter().map(shown).collect();
+    // Ordinary days and long lives have checks of their own.
+    if !times.is_empty() {
+        line(text, format_args!("checkers in force  {}", times.join(", ")));
+    }
 }
 
 /// Counts how often each fault occurred in all runs.

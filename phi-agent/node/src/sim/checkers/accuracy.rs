@@ -42,6 +42,11 @@ impl Checker for Accuracy {
             ));
         }
     }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        let majority = (0..truth.hosts()).filter(|host| truth.is_in_majority(*host, self.calm_for));
+        majority.take(2).count() == 2
+    }
 }
 
 #[cfg(test)]

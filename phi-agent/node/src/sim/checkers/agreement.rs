@@ -7,6 +7,8 @@
 //!   fault.
 //! - An observer may not know the newest refutation yet. It learns it from the next heartbeat or
 //!   table, so this counts after [`BEHIND_MAX`].
+//!
+//! The limit starts again for an observer that learns about a member only after it is gone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +17,7 @@ use phi_core::Timestamp;
 
 use super::{Checker, Report};
 use crate::ident::Incarnation;
-use crate::sim::facts::Phase;
+use crate::sim::facts::{Fact, Phase};
 use crate::sim::history::{Entry, Observation, State};
 use crate::sim::truth::Truth;
 
@@ -25,6 +27,8 @@ const BEHIND_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(super) struct Agreement {
     within: Duration,
+    /// So many of the first hosts are the seeds.
+    seeds: usize,
     /// Pairs that already have a finding.
     reported: BTreeSet<(usize, usize)>,
     /// Since when an observer has had an old incarnation of a subject.
@@ -51,9 +55,10 @@ impl Majority {
 }
 
 impl Agreement {
-    pub(super) fn new(within: Duration) -> Self {
+    pub(super) fn new(within: Duration, seeds: usize) -> Self {
         Self {
             within,
+            seeds,
             reported: BTreeSet::new(),
             behind: BTreeMap::new(),
             majority: Majority::default(),
@@ -72,9 +77,12 @@ impl Agreement {
         let is_settled = truth.is_connected(observer, subject, self.within)
             && truth.has_lasted(truth.gone_since(subject), self.within)
             && truth.has_lasted(fact.own_since, self.within);
-        if fact.unaccountable || !is_settled {
+        let can_have_joined = |host| self.can_have_joined(host, truth);
+        if fact.unaccountable || !is_settled || ![observer, subject].into_iter().all(can_have_joined) {
             return None;
         }
+        let view = truth.view(observer, subject);
+        let is_news = view.is_some_and(|view| !truth.has_lasted(view.present_since, self.within));
         match (fact.phase, entry) {
             (Phase::Running, entry) if self.majority.contains(subject, self.within, truth) => {
                 let Some(entry) = entry else {
@@ -92,7 +100,7 @@ impl Agreement {
                 })
             }
             (Phase::Absent | Phase::Crashed | Phase::Dead | Phase::Left, Some(entry))
-                if entry.state.is_present() =>
+                if entry.state.is_present() && !is_news =>
             {
                 let (state, incarnation) = (entry.state.as_str(), entry.incarnation);
                 Some(format!(
@@ -102,6 +110,14 @@ impl Agreement {
             }
             (_, _) => None,
         }
+    }
+
+    /// Returns false for the first process of a member while no seed has been there to let it in.
+    fn can_have_joined(&self, host: usize, truth: &Truth) -> bool {
+        let is_new = |it: &Fact| it.phase == Phase::Running && it.sessions == 1 && it.known.is_none();
+        let is_usable =
+            |seed| truth.is_calm(seed, self.within) && truth.is_connected(host, seed, self.within);
+        !truth.fact(host).is_some_and(is_new) || (0..self.seeds).any(is_usable)
     }
 
     fn is_reported_alive(
@@ -159,6 +175,12 @@ impl Checker for Agreement {
             }
         }
     }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        (0..truth.hosts()).any(|host| {
+            truth.is_informed(host, self.within) && truth.is_in_majority(host, self.within)
+        })
+    }
 }
 
 #[cfg(test)]
@@ -167,7 +189,7 @@ mod tests {
     use crate::sim::checkers::settled::{FIRST, Stage, refuted};
 
     fn stage() -> Stage<Agreement> {
-        Stage::new(4, Agreement::new(Duration::from_secs(30)))
+        Stage::new(4, Agreement::new(Duration::from_secs(30), 1))
     }
 
     /// Goal: each kind of disagreement is a violation, but only after the limit.
@@ -241,5 +263,30 @@ mod tests {
         assert!(stage.found.is_empty(), "{:?}", stage.found);
         stage.wait(1).table(1, &[]);
         assert_eq!(stage.found.len(), 2, "{:?}", stage.found);
+    }
+
+    #[test]
+    fn the_limit_for_a_dead_member_starts_when_the_observer_learns_of_it() {
+        let mut stage = stage();
+        stage.truth.ended(3, Phase::Dead);
+        let rows = [1, 2, 3].map(|subject| (subject, State::Alive, FIRST));
+        stage.wait(60).says(0, 3, State::Alive, FIRST).wait(29).table(0, &rows);
+        assert!(stage.found.is_empty(), "{:?}", stage.found);
+        stage.wait(1).table(0, &rows);
+        assert_eq!(stage.found.len(), 1, "{:?}", stage.found);
+    }
+
+    #[test]
+    fn a_new_member_must_be_known_only_if_a_seed_runs() {
+        for (has_seed, violations) in [(false, 0), (true, 1)] {
+            let mut stage = stage();
+            stage.says(1, 2, State::Alive, FIRST).says(2, 1, State::Alive, FIRST);
+            if !has_seed {
+                stage.truth.ended(0, Phase::Dead);
+            }
+            let seed = if has_seed { State::Alive } else { State::Down };
+            stage.wait(60).table(1, &[(0, seed, FIRST), (2, State::Alive, FIRST)]);
+            assert_eq!(stage.found.len(), violations, "{:?}", stage.found);
+        }
     }
 }

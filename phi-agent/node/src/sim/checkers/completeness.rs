@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Checker, Report};
-use crate::sim::facts::{Phase, View};
+use crate::sim::facts::{Fact, Phase, View};
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
 
@@ -23,24 +23,34 @@ impl Completeness {
     pub(super) const fn new(within: Duration) -> Self {
         Self { within, reported: BTreeSet::new() }
     }
+
+    /// Returns the members whose end all others must know by now.
+    fn overdue<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = (usize, &'a Fact)> + use<'a> {
+        let within = self.within;
+        truth.facts().filter(move |(subject, fact)| {
+            let gone_for = Duration::from(truth.now.saturating_since(truth.gone_since(*subject)));
+            matches!(fact.phase, Phase::Crashed | Phase::Dead | Phase::Left)
+                && !fact.unaccountable
+                && gone_for > within
+        })
+    }
+
+    fn observers<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = usize> + use<'a> {
+        let within = self.within;
+        (0..truth.hosts())
+            .filter(move |host| truth.is_informed(*host, within) && truth.is_in_majority(*host, within))
+    }
 }
 
 impl Checker for Completeness {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Tick = observation else { return };
         let since = |at| Duration::from(truth.now.saturating_since(at));
-        let gone: Vec<_> = truth
-            .facts()
-            .filter(|(_, fact)| matches!(fact.phase, Phase::Crashed | Phase::Dead | Phase::Left))
-            .filter(|(_, fact)| !fact.unaccountable)
-            .filter(|(subject, _)| since(truth.gone_since(*subject)) > self.within)
-            .collect();
+        let gone: Vec<_> = self.overdue(truth).collect();
         if gone.is_empty() {
             return;
         }
-        let observers = (0..truth.hosts()).filter(|host| {
-            truth.is_informed(*host, self.within) && truth.is_in_majority(*host, self.within)
-        });
+        let observers = self.observers(truth);
         let pairs = observers.flat_map(|observer| gone.iter().map(move |gone| (observer, gone)));
         for (observer, (subject, fact)) in pairs {
             let is_late =
@@ -54,6 +64,10 @@ impl Checker for Completeness {
                 ));
             }
         }
+    }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        self.overdue(truth).next().is_some() && self.observers(truth).next().is_some()
     }
 }
 

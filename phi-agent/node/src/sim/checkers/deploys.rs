@@ -51,6 +51,10 @@ impl Checker for Deploys {
             _ => {}
         }
     }
+
+    fn is_in_force(&self, _truth: &Truth) -> bool {
+        self.watched.is_some()
+    }
 }
 
 #[cfg(test)]

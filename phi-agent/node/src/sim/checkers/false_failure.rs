@@ -38,9 +38,11 @@ impl FalseFailure {
 
     fn on_program(&mut self, it: ProgramFact, truth: &Truth) {
         let (known, since) = self.addresses.entry(it.host).or_insert((it.moves, truth.now));
-        if *known == it.moves
-            || truth.has_lasted(*since, self.calm_for) && truth.is_calm(it.host, self.calm_for)
-        {
+        // A handshake announces the address, so the agent must also be able to receive.
+        let has_announced = || {
+            truth.has_lasted(*since, self.calm_for) && truth.is_in_majority(it.host, self.calm_for)
+        };
+        if *known == it.moves || has_announced() {
             (*known, *since) = (it.moves, truth.now);
         }
         // Behind a new firewall or at a new address, a host whose agent is silent looks dead.
@@ -95,6 +97,19 @@ impl FalseFailure {
             && since.is_some_and(|since| truth.has_lasted(*since, self.calm_for))
             && 2 * (0..truth.hosts()).filter(|it| *it != answer.host).filter(reaches).count()
                 > truth.hosts()
+            && !self.may_lack_witnesses(answer.host, truth)
+    }
+
+    /// Returns whether the agent of `host` is silent, and all its witnesses may be cut off from it.
+    /// That takes two members that are cut off, and the loss of some that were not.
+    fn may_lack_witnesses(&self, host: usize, truth: &Truth) -> bool {
+        if truth.runs(host) {
+            return false;
+        }
+        let others = (0..truth.hosts()).filter(|other| *other != host && truth.runs(*other));
+        let (reaching, cut_off): (Vec<usize>, Vec<usize>) =
+            others.partition(|other| truth.is_connected(host, *other, self.calm_for));
+        cut_off.len() >= 2 && 2 * reaching.len() <= truth.hosts()
     }
 }
 
@@ -114,6 +129,13 @@ impl Checker for FalseFailure {
                 "n{host}/s{number} {state}, but n{observer} says that {what} has failed"
             ));
         }
+    }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        self.plans.keys().any(|&(host, number)| {
+            let claim = Answer { host, number, failed: true, ..Answer::default() };
+            self.is_wrong(claim, truth) || self.is_against_plan(claim, truth)
+        })
     }
 }
 
@@ -164,5 +186,38 @@ mod tests {
             stage.wait(7).show(&until(40)).show(&Observation::Failure(answer)).found.len(),
             2
         );
+    }
+
+    #[test]
+    fn a_silent_host_is_excused_only_if_the_witnesses_that_reach_it_are_lost() {
+        for (crashes, violations) in [(0, 1), (1, 0)] {
+            let mut stage = Stage::new(7, FalseFailure::new(Duration::from_secs(10)));
+            stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+            for witness in [1, 2] {
+                stage.truth.close(witness, 0, true);
+            }
+            for host in [0, 6].into_iter().take(1 + crashes) {
+                stage.truth.ended(host, Phase::Crashed);
+            }
+            assert_eq!(stage.wait(20).show(&Observation::Failure(FAILED)).found.len(), violations);
+        }
+    }
+
+    #[test]
+    fn a_host_that_cannot_receive_has_not_announced_its_new_address() {
+        for (is_deaf, violations) in [(false, 1), (true, 0)] {
+            let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
+            let at = |moves| {
+                Observation::Program(ProgramFact { works: true, moves, ..ProgramFact::default() })
+            };
+            let deaf = |truth: &mut Truth, begins| {
+                (1..5).filter(|_| is_deaf).for_each(|other| truth.close(other, 0, begins));
+            };
+            deaf(&mut stage.show(&at(0)).truth, true);
+            deaf(&mut stage.show(&at(1)).wait(20).show(&at(1)).truth, false);
+            stage.truth.pause(0, true);
+            stage.wait(20).show(&at(1)).show(&Observation::Failure(FAILED));
+            assert_eq!(stage.found.len(), violations);
+        }
     }
 }

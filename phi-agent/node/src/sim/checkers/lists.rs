@@ -104,6 +104,10 @@ impl Checker for Lists {
             _ => {}
         }
     }
+
+    fn is_in_force(&self, _truth: &Truth) -> bool {
+        !self.sums.is_empty()
+    }
 }
 
 fn name(id: NodeId, truth: &Truth) -> String {

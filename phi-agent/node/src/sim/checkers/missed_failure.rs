@@ -123,6 +123,13 @@ impl Checker for MissedFailure {
             ));
         }
     }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        self.programs.keys().any(|&(host, number)| {
+            let denial = Answer { host, number, has_majority: true, ..Answer::default() };
+            self.is_missed(denial, truth) == Some(true)
+        })
+    }
 }
 
 #[cfg(test)]

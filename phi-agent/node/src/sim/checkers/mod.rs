@@ -19,10 +19,13 @@ mod repeated_failure;
 mod resurrection;
 #[cfg(test)]
 mod settled;
+mod sides;
 mod sizes;
 mod split_brain;
+mod tolerated_pause;
 mod traffic;
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
@@ -40,6 +43,11 @@ type Report<'a> = &'a mut dyn FnMut(String);
 pub(super) trait Checker: Debug + Send {
     /// Checks one observation. `truth` does not contain it yet.
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>);
+
+    /// Returns whether a member could break the promise now. Some promises hold at all times.
+    fn is_in_force(&self, _truth: &Truth) -> bool {
+        true
+    }
 }
 
 /// All checkers with their violations. The default is a run without checkers.
@@ -47,17 +55,24 @@ pub(super) trait Checker: Debug + Send {
 pub(super) struct Checkers {
     all: Vec<(&'static str, Box<dyn Checker>)>,
     violations: Vec<Finding>,
+    /// For how long each checker was in force, as far as the ticks show.
+    in_force: BTreeMap<&'static str, Duration>,
+    last_tick: Duration,
 }
 
 impl Checkers {
     pub(super) fn new(scenario: &Scenario, hosts: usize) -> Self {
         let bounds = scenario.bounds;
         let normal_within = scenario.has_good_network().then_some(bounds.agree_within);
+        let tolerated = scenario.has_good_network().then(|| scenario.tolerated_pause());
+        let pauses = tolerated_pause::ToleratedPause::new(tolerated, bounds.calm_for);
+        let agreement = agreement::Agreement::new(bounds.agree_within, scenario.seed_hosts(hosts));
         let all: Vec<(&'static str, Box<dyn Checker>)> = vec![
             ("completeness", Box::new(completeness::Completeness::new(bounds.down_within))),
             ("accuracy", Box::new(accuracy::Accuracy::new(bounds.calm_for))),
+            ("tolerated-pause", Box::new(pauses)),
             ("resurrection", Box::new(resurrection::Resurrection)),
-            ("agreement", Box::new(agreement::Agreement::new(bounds.agree_within))),
+            ("agreement", Box::new(agreement)),
             ("split-brain", Box::new(split_brain::SplitBrain::new(bounds))),
             ("incarnations", Box::new(incarnation::Incarnations::new(hosts))),
             ("records", Box::new(records::Records::new(hosts, normal_within))),
@@ -70,7 +85,8 @@ impl Checkers {
             ("lists", Box::new(lists::Lists::new(normal_within))),
             ("deploys", Box::new(deploys::Deploys::default())),
         ];
-        Self { all, violations: Vec::new() }
+        let in_force = all.iter().map(|(name, _)| (*name, Duration::ZERO)).collect();
+        Self { all, in_force, ..Self::default() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -86,6 +102,16 @@ impl Checkers {
             });
         }
         violations.truncate(VIOLATIONS_MAX);
+        if matches!(observation, Observation::Tick) {
+            let passed = at.saturating_sub(std::mem::replace(&mut self.last_tick, at));
+            for (name, _) in self.all.iter().filter(|(_, checker)| checker.is_in_force(truth)) {
+                *self.in_force.entry(name).or_default() += passed;
+            }
+        }
+    }
+
+    pub(super) fn times_in_force(&self) -> BTreeMap<&'static str, Duration> {
+        self.in_force.clone()
     }
 
     pub(super) fn into_violations(self) -> Vec<Finding> {

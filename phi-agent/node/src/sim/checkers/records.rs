@@ -32,6 +32,10 @@ impl Checker for Records {
             report(format!("n{observer} lacks the current record of n{subject}"));
         }
     }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        self.within.is_some_and(|within| truth.is_quiet(within))
+    }
 }
 
 #[cfg(test)]

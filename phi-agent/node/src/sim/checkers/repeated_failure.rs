@@ -76,6 +76,11 @@ impl Checker for RepeatedFailure {
             report(format!("n{host}/s{number} has one outage, but n{observer} calls it new twice"));
         }
     }
+
+    fn is_in_force(&self, _truth: &Truth) -> bool {
+        let mut outages = self.programs.values().filter(|program| !program.works);
+        outages.any(|program| program.views.values().any(|view| view.is_marked))
+    }
 }
 
 #[cfg(test)]

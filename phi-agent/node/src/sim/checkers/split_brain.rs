@@ -1,15 +1,19 @@
-//! Split brain: two sides of a lasting partition never both hold a majority, also while members
-//! expire. This assumes that membership had converged, and that no member has joined or left since.
+//! Split brain: two sides of a lasting partition never both hold a majority, also while hosts boot
+//! or resume, and while members expire. This assumes that membership had converged, and that no
+//! member has joined, left or was forgotten by force since.
+//!
+//! A host that was suspended or overloaded gets the whole limit again. A pause is no excuse, because
+//! its clock shows the process what it has missed.
 //!
 //! A member that has noticed that it is cut off gets no time for its verdicts: at no step may it
 //! claim the majority again while it can only reach a minority.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::{Checker, Report};
+use super::{Checker, Report, sides};
 use crate::proto::Majority;
 use crate::sim::facts::Phase;
 use crate::sim::history::Observation;
@@ -26,11 +30,24 @@ pub(super) struct SplitBrain {
     converged: Option<u64>,
     /// When each member last held a majority, and when it was last cut off after that.
     held: BTreeMap<usize, (Timestamp, Option<Timestamp>)>,
+    /// The members that held a majority in their last turn, and have not been paused since.
+    holders: BTreeSet<usize>,
+    /// The side of each host, …
+    sides: Vec<usize>,
+    /// … and when that was worked out.
+    sides_at: Timestamp,
 }
 
 impl SplitBrain {
     pub(super) const fn new(bounds: Bounds) -> Self {
-        Self { bounds, converged: None, held: BTreeMap::new() }
+        Self {
+            bounds,
+            converged: None,
+            held: BTreeMap::new(),
+            holders: BTreeSet::new(),
+            sides: Vec::new(),
+            sides_at: Timestamp::ORIGIN,
+        }
     }
 
     fn has_converged(&self, truth: &Truth) -> bool {
@@ -44,14 +61,23 @@ impl SplitBrain {
         members().all(|a| truth.is_calm(a, self.bounds.calm_for) && members().all(|b| knows(a, b)))
     }
 
-    /// Returns the hosts that `first` has had no path to for this long, not even through others.
-    fn beyond(first: usize, length: Duration, truth: &Truth) -> Vec<usize> {
-        let (mut reached, mut rest) = (vec![first], (0..truth.hosts()).collect::<Vec<_>>());
-        while let Some(host) = reached.pop() {
-            let is_near = |other: &mut usize| !truth.is_separated(host, *other, length);
-            reached.extend(rest.extract_if(.., is_near));
+    /// Returns two of `hosts` that are on different sides, and have no excuse.
+    fn opponents(&self, hosts: impl Iterator<Item = usize>, truth: &Truth) -> Option<[usize; 2]> {
+        // If a cut has changed since the last tick, the sides may be one again.
+        if self.converged != Some(truth.turnover) || self.sides_at < truth.cuts_changed {
+            return None;
         }
-        rest
+        let mut hosts = hosts.filter(|host| truth.is_awake(*host, self.bounds.down_within));
+        let first = hosts.next()?;
+        let second = hosts.find(|host| self.sides.get(*host) != self.sides.get(first))?;
+        truth.facts().all(|(_, fact)| !fact.unaccountable).then_some([first, second])
+    }
+
+    fn compare_holders(&mut self, truth: &Truth, report: Report<'_>) {
+        if let Some([first, second]) = self.opponents(self.holders.iter().copied(), truth) {
+            report(format!("n{first} and n{second} both hold a majority across a partition"));
+            self.converged = None;
+        }
     }
 
     /// Records how `host` counts. Returns whether it claims a majority that it cannot have heard.
@@ -64,61 +90,92 @@ impl SplitBrain {
         if !is_connected {
             self.held.entry(host).and_modify(|(_, cut_off)| *cut_off = Some(truth.now));
         }
-        // Until it has its seeds, a new process is a majority of one.
-        let is_held = majority.is_held() && majority.known > 1;
-        let before = is_held.then(|| self.held.insert(host, (truth.now, None)));
+        let before = is_claim(majority).then(|| self.held.insert(host, (truth.now, None)));
         let Some((held, Some(cut_off))) = before.flatten() else { return false };
         let length = IN_FLIGHT + truth.now.saturating_since(cut_off).into();
-        let reached = truth.hosts() - Self::beyond(host, length, truth).len();
+        let reached = sides::side_of(host, length, truth).len();
         // A new process takes its table from others, and cannot know how old that is.
         let is_same_process = truth.fact(host).is_some_and(|fact| fact.since <= held);
         is_same_process && 2 * reached <= majority.known
     }
 }
 
+/// Until it has its seeds, a new process is a majority of one.
+const fn is_claim(majority: Majority) -> bool {
+    majority.is_held() && majority.known > 1
+}
+
 impl Checker for SplitBrain {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
-        if let Observation::Count { host, is_connected, majority } = *observation
-            && self.claims_too_much((host, is_connected), majority, truth)
-        {
-            report(format!("n{host} was cut off, and claims a majority that it cannot reach"));
+        match *observation {
+            Observation::Count { host, is_connected, majority } => {
+                if self.claims_too_much((host, is_connected), majority, truth) {
+                    report(format!("n{host} was cut off, and claims a majority that it cannot reach"));
+                }
+                let is_paused = truth.fact(host).is_some_and(|fact| fact.pauses > 0);
+                if !is_claim(majority) || is_paused {
+                    self.holders.remove(&host);
+                } else if self.holders.insert(host) {
+                    self.compare_holders(truth, report); // it may be over by the next tick
+                }
+            }
+            // No program can ask the process until it has run again.
+            Observation::Pause { host, .. } => _ = self.holders.remove(&host),
+            Observation::Tick => {
+                if self.converged != Some(truth.turnover) {
+                    self.converged = self.has_converged(truth).then_some(truth.turnover);
+                }
+                self.sides = sides::all(self.bounds.down_within, truth);
+                self.sides_at = truth.now;
+                self.compare_holders(truth, report);
+            }
+            _ => {}
         }
-        let Observation::Majorities(holders) = observation else { return };
-        if self.converged != Some(truth.turnover) {
-            self.converged = self.has_converged(truth).then_some(truth.turnover);
-            return;
-        }
-        let mut holders =
-            holders.iter().filter(|host| truth.is_calm(**host, self.bounds.agree_within));
-        let Some(first) = holders.next() else { return };
-        let beyond = Self::beyond(*first, self.bounds.agree_within, truth);
-        if let Some(second) = holders.find(|host| beyond.contains(host))
-            && truth.facts().all(|(_, fact)| !fact.unaccountable)
-        {
-            report(format!("n{first} and n{second} both hold a majority across a partition"));
-            self.converged = None;
-        }
+    }
+
+    fn is_in_force(&self, truth: &Truth) -> bool {
+        self.opponents(0..truth.hosts(), truth).is_some()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::checkers::settled::Stage;
+    use crate::sim::checkers::settled::{FIRST, Stage};
+
+    fn claim(host: usize, present: usize) -> Observation<'static> {
+        Observation::Count { host, is_connected: true, majority: Majority { present, known: 3 } }
+    }
+
+    /// Returns three members that all hold a majority. Host 2 has just become mute.
+    fn one_way_partition() -> Stage<SplitBrain> {
+        let mut stage = Stage::new(3, SplitBrain::new(Bounds::default()));
+        stage.all_meet().wait(40).show(&claim(0, 3)).show(&claim(1, 3)).show(&claim(2, 3));
+        stage.truth.cut(2, 0, true);
+        stage.wait(40).truth.cut(2, 1, true);
+        stage
+    }
 
     #[test]
     fn two_majorities_are_found_once_the_partition_lasts() {
-        let mut stage = Stage::new(3, SplitBrain::new(Bounds::default()));
-        let all = Observation::Majorities(&[0, 1, 2]);
-        stage.all_meet().wait(40).show(&all);
-        for (from, to) in [(0, 2), (2, 0), (1, 2), (2, 1)] {
-            stage.wait(40).show(&all);
-            stage.truth.close(from, to, true);
-            stage.truth.cut(from, to, true);
+        let mut stage = one_way_partition();
+        assert!(stage.wait(14).found.is_empty(), "{:?}", stage.found);
+        assert_eq!(stage.wait(1).found.len(), 1);
+    }
+
+    #[test]
+    fn a_boot_or_a_pause_is_no_excuse_but_a_suspend_or_a_leave_is() {
+        let events: [(fn(&mut Truth), usize); 4] = [
+            (|truth| truth.started(2, FIRST), 1),
+            (|truth| [true, false].into_iter().for_each(|begins| truth.pause(2, begins)), 1),
+            (|truth| [true, false].into_iter().for_each(|begins| truth.disturb(2, begins)), 0),
+            (|truth| truth.leaves(1), 0),
+        ];
+        for (event, violations) in events {
+            let mut stage = one_way_partition();
+            event(&mut stage.show(&claim(2, 1)).wait(20).truth);
+            assert_eq!(stage.show(&claim(2, 2)).show(&claim(2, 1)).found.len(), violations);
         }
-        stage.wait(5).show(&all).wait(40).show(&Observation::Majorities(&[0, 1]));
-        assert!(stage.found.is_empty(), "{:?}", stage.found);
-        assert_eq!(stage.show(&all).found.len(), 1);
     }
 
     #[test]
@@ -138,6 +195,7 @@ mod tests {
             stage.wait(1).show(&count(true, 3)).wait(9).show(&count(false, 1));
             if heals {
                 stage.truth.cut(1, 2, false);
+                stage.truth.cut(2, 1, false);
             }
             assert_eq!(stage.show(&count(true, 2)).found.len(), violations);
         }

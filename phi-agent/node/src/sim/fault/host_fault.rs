@@ -25,6 +25,7 @@ pub(in crate::sim) enum HostFault {
     Restart,
     RestartStorm { every: Duration },
     Move,
+    SwapAddresses,
     Join,
     Leave { back_within: Option<Duration> },
     Forget,
@@ -159,6 +160,13 @@ pub(super) const HOST_FAULTS: &[FaultKind] = &[
         is_instant: true,
         read: |keys| Action::Host(keys.hosts(), HostFault::Move),
         random: Some(|random| Action::Host(random.hosts(), HostFault::Move)),
+    },
+    FaultKind {
+        name: "swap-addresses",
+        meaning: "each host gets the address of another one of them, as from DHCP",
+        is_instant: true,
+        read: |keys| Action::Host(keys.hosts(), HostFault::SwapAddresses),
+        random: None,
     },
     FaultKind {
         name: "join",

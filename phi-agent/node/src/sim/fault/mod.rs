@@ -108,6 +108,15 @@ impl Fault {
             Action::Host(..) | Action::Network(..) => None,
         }
     }
+
+    /// Returns whether it only stops or starts processes. Any other fault can delay a datagram.
+    pub(super) const fn is_clean_stop(&self) -> bool {
+        use HostFault::{Crash, DeathOfRing, HostDeath, Join, Leave, Pause, Restart};
+        matches!(
+            self.action,
+            Action::Host(_, Pause | Crash | HostDeath | DeathOfRing | Restart | Join | Leave { .. })
+        )
+    }
 }
 
 impl fmt::Display for Fault {

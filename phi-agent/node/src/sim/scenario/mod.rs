@@ -5,9 +5,11 @@ mod handover;
 mod mixed;
 mod named;
 mod outages;
+mod partitions;
 mod scenario_error;
 mod scenario_file;
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
@@ -27,6 +29,9 @@ pub use named::{NAMED, Named};
 pub use scenario_error::{SizeError, UnknownSafeguard, UnknownScenario};
 pub use scenario_file::ParseScenarioError;
 pub(super) use scenario_file::read_toml;
+
+/// The number of members that are the seeds of all others.
+pub(super) const SEEDS: usize = 3;
 
 /// The longest simulation: a year.
 const DURATION_MAX: Duration = Duration::from_secs(366 * 86_400);
@@ -87,6 +92,8 @@ pub(super) enum Draw {
     Deploys,
     /// An outage ends while another fault begins.
     Handover,
+    /// Partitions last, while hosts boot, pause, lose power and swap addresses.
+    Partitions,
     /// All hosts run programs, which fail by themselves, with their host, or only seem to.
     Services,
     /// Operators follow the guides. The only fault comes when they are done.
@@ -213,6 +220,25 @@ impl Scenario {
         let config = config.with_labels(self.labels.get(index).cloned().unwrap_or_default());
         let Self { safeguards, forget_after, .. } = *self;
         Some(Config { detection, safeguards, forget_after, ..config })
+    }
+
+    /// Returns the longest pause that the members must tolerate.
+    pub(super) fn tolerated_pause(&self) -> Duration {
+        self.tolerate_pause.unwrap_or_else(|| self.interval * self.profile.tolerated_intervals())
+    }
+
+    /// Returns how many of the first hosts can be seeds.
+    pub(super) fn seed_hosts(&self, hosts: usize) -> usize {
+        if self.has_deploys() { hosts } else { SEEDS.min(self.nodes) }
+    }
+
+    /// Returns this scenario with the number of members that `seed` gives it.
+    pub(super) fn sized_by(&self, seed: u64) -> Cow<'_, Self> {
+        if !matches!(self.faults, Faults::Random(Draw::Partitions)) {
+            return Cow::Borrowed(self);
+        }
+        let nodes = partitions::draw_size(self.nodes, &mut Dice::new(seed, 6));
+        Cow::Owned(Self { nodes, ..self.clone() })
     }
 
     /// Returns whether members rarely need a probe while there is no fault.
@@ -342,6 +368,9 @@ impl Scenario {
             }
             Faults::Random(Draw::Deploys) => self.deploys(seed).partitions,
             Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut dice),
+            Faults::Random(Draw::Partitions) => {
+                partitions::draw(self.nodes, self.duration, self.tolerated_pause(), &mut dice)
+            }
             Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut dice),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife) => Vec::new(),
             Faults::Planned(planned) => {

@@ -40,6 +40,7 @@ shipped!(
     "ordinary-days",
     "overloaded-host",
     "partition-30s",
+    "partitions",
     "power-cut",
     "quiet",
     "rack-power-loss",

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::agenda::{Event, Flight};
-use super::{PAIRS_OFTEN_MAX, SEEDS, World, since_start};
+use super::{PAIRS_OFTEN_MAX, World, since_start};
 use crate::engine::Input;
 use crate::sim::history::{Change, Entry, Moment, Observation};
 use crate::sim::place::{HostId, Place};
@@ -46,7 +46,7 @@ impl World {
         if self.checkers.is_empty() {
             return;
         }
-        let (mut rows, mut holders) = (Vec::new(), Vec::new());
+        let mut rows = Vec::new();
         for observer in 0..self.hosts.len() {
             let host = self.hosts.get(observer);
             let Some(node) = host.and_then(|host| Some(host.process.as_ref()?.node())) else {
@@ -58,13 +58,11 @@ impl World {
                 state: row.state.liveness.into(),
                 incarnation: row.state.incarnation,
             }));
-            holders.extend(node.majority().is_held().then_some(observer));
             let last_event = node.last_event();
             self.check(Observation::Table { observer, rows: &rows, last_event });
         }
         self.compare_records();
         (0..self.hosts.len()).for_each(|observer| self.ask_about_services(observer));
-        self.check(Observation::Majorities(&holders));
         self.check(Observation::Tick);
     }
 
@@ -75,7 +73,7 @@ impl World {
         }
         self.hosts
             .iter()
-            .take(SEEDS.min(self.scenario.nodes))
+            .take(self.scenario.seed_hosts(self.hosts.len()))
             .map(|host| host.place.addr())
             .collect()
     }

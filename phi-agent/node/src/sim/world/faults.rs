@@ -7,6 +7,7 @@ use super::agenda::Event;
 use crate::engine::Input;
 use crate::sim::facts::Phase;
 use crate::sim::fault::{Action, HostFault};
+use crate::sim::history::Observation;
 use crate::sim::host::Lateness;
 use crate::sim::liar::Liar;
 use crate::sim::network::effect::Effect;
@@ -27,8 +28,15 @@ impl World {
         if begins {
             *self.tally.occurred.entry(fault.kind.name).or_default() += 1;
         }
-        if begins && fault.lasts.is_none() && fault.kind.is_instant {
+        let ends_at_once = begins && fault.lasts.is_none() && fault.kind.is_instant;
+        if ends_at_once {
             self.truth.fault(false);
+        }
+        if !fault.is_clean_stop() {
+            self.truth.impair(begins);
+            if ends_at_once {
+                self.truth.impair(false);
+            }
         }
         self.note_fault(|| if begins { fault.to_string() } else { format!("end of {fault}") });
         match fault.action {
@@ -64,18 +72,8 @@ impl World {
     /// Begins (`true`) or ends (`false`) a fault on one host.
     fn switch_host_fault(&mut self, id: HostId, number: usize, fault: HostFault, begins: bool) {
         match (fault, begins) {
-            (HostFault::Pause, true) => self.stop(id, |paused, _| *paused += 1),
-            (HostFault::Pause, false) => {
-                self.go_on(id, |paused, _| *paused = paused.saturating_sub(1));
-            }
-            (HostFault::Suspend, true) => {
-                self.set_clock_stopped(id, true);
-                self.stop(id, |_, suspended| *suspended += 1);
-            }
-            (HostFault::Suspend, false) => {
-                self.go_on(id, |_, suspended| *suspended = suspended.saturating_sub(1));
-                self.tell(id, Input::Resumed);
-            }
+            (HostFault::Pause, _) => self.set_paused(id, begins),
+            (HostFault::Suspend, _) => self.set_suspended(id, begins),
             (HostFault::Slow { late }, true) => self.delay(id, number, Lateness::Slow(late)),
             (HostFault::Starve, true) => self.delay(id, number, Lateness::Starved),
             (HostFault::Slow { .. } | HostFault::Starve, false) => self.end_delay(id, number),
@@ -102,6 +100,7 @@ impl World {
             (HostFault::Forget, true) => self.forget(id),
             (HostFault::Restart, true) => self.restart(id),
             (HostFault::Move, true) => self.change_address(id),
+            (HostFault::SwapAddresses, true) => self.swap_address(id, number),
             (HostFault::Join, true) | (HostFault::Leave { .. }, false) => self.start(id),
             (HostFault::Leave { back_within }, true) => self.leave(id, back_within),
             (HostFault::Join, false) => self.leave(id, None),
@@ -121,6 +120,7 @@ impl World {
             | (
                 HostFault::Restart
                 | HostFault::Move
+                | HostFault::SwapAddresses
                 | HostFault::Forget
                 | HostFault::CopyIdentity
                 | HostFault::Lie { .. }
@@ -193,21 +193,35 @@ impl World {
         }
     }
 
-    fn stop(&mut self, id: HostId, change: impl FnOnce(&mut u32, &mut u32)) {
-        if let Some(host) = self.hosts.get_mut(id.index()) {
-            change(&mut host.paused, &mut host.suspended);
-            self.truth.disturb(id.index(), true);
+    fn set_paused(&mut self, id: HostId, begins: bool) {
+        let Some(host) = self.hosts.get_mut(id.index()) else { return };
+        host.paused = if begins { host.paused + 1 } else { host.paused.saturating_sub(1) };
+        self.check(Observation::Pause { host: id.index(), begins });
+        self.truth.pause(id.index(), begins);
+        if !begins {
+            self.go_on(id);
         }
     }
 
-    fn go_on(&mut self, id: HostId, change: impl FnOnce(&mut u32, &mut u32)) {
+    fn set_suspended(&mut self, id: HostId, begins: bool) {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
-        change(&mut host.paused, &mut host.suspended);
+        host.suspended = if begins { host.suspended + 1 } else { host.suspended.saturating_sub(1) };
+        self.truth.disturb(id.index(), begins);
+        if begins {
+            self.set_clock_stopped(id, true);
+        } else {
+            self.go_on(id);
+            self.tell(id, Input::Resumed);
+        }
+    }
+
+    /// Lets the clock and the process of a host run again, unless another fault still stops them.
+    fn go_on(&mut self, id: HostId) {
+        let Some(host) = self.hosts.get(id.index()) else { return };
         let (runs, clock_runs) = (host.paused == 0 && host.suspended == 0, host.suspended == 0);
         if clock_runs {
             self.set_clock_stopped(id, false);
         }
-        self.truth.disturb(id.index(), false);
         if runs {
             self.plan(id);
         }
@@ -266,8 +280,20 @@ impl World {
 
     fn change_address(&mut self, id: HostId) {
         if let Some(host) = self.hosts.get_mut(id.index()) {
-            host.place.moves = host.place.moves.wrapping_add(1);
+            host.place.move_on();
         }
+        self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
+    }
+
+    /// Swaps the address of `id` with that of the first host of the fault. Once all its hosts have
+    /// done so, each has the address of the one before it.
+    fn swap_address(&mut self, id: HostId, number: usize) {
+        let hosts = self.faults.get(number).and_then(|it| it.hosts_of(HostFault::SwapAddresses));
+        let Some(first) = hosts.and_then(|hosts| hosts.iter().next()) else { return };
+        // That fails for the first host itself, which has nothing to do.
+        let Ok([one, other]) = self.hosts.get_disjoint_mut([first, id.index()]) else { return };
+        std::mem::swap(&mut one.place.address, &mut other.place.address);
+        self.swapped.extend([one.place, other.place].map(|it| (it.address.number, it.host)));
         self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
     }
 

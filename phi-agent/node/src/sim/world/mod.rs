@@ -37,9 +37,6 @@ use crate::ident::NodeId;
 use agenda::{Agenda, Event, Flight};
 use embedded::Embedded;
 
-/// The number of members that are the seeds of all others.
-const SEEDS: usize = 3;
-
 /// All members start within this time.
 const STARTS_WITHIN: Duration = Duration::from_secs(1);
 
@@ -55,6 +52,8 @@ pub(super) struct World {
     scenario: Scenario,
     agenda: Agenda,
     hosts: Vec<Host>,
+    /// The hosts that have got the address of another one, by the number of that address.
+    swapped: BTreeMap<u16, HostId>,
     network: Network,
     faults: Vec<Fault>,
     /// What clogged ways hold, by the number of the fault.
@@ -103,6 +102,7 @@ impl World {
             seed,
             agenda: Agenda::default(),
             network: Network::new(scenario.delay, scenario.loss, Dice::new(seed, 3)),
+            swapped: BTreeMap::new(),
             held: BTreeMap::new(),
             rings: BTreeMap::new(),
             liars: BTreeMap::new(),
@@ -216,6 +216,7 @@ impl World {
         let mut tally = self.tally;
         tally.network = self.network.counts;
         tally.sent_bytes = self.hosts.iter().map(|host| host.sent_bytes).sum();
+        tally.in_force = self.checkers.times_in_force();
         let violations = self.checkers.into_violations();
         let trace = self.trace.value();
         let outcome = Outcome::new(&self.scenario, self.seed, trace, tally, violations);

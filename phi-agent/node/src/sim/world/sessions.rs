@@ -138,6 +138,7 @@ impl World {
                     .is_some_and(|it| it.node().may_forget(subject, false).is_ok())
         });
         if let Some(operator) = operator.map(HostId::new) {
+            self.truth.turnover += 1;
             self.tell(operator, Input::Node(proto::Input::Forget(subject)));
         }
     }

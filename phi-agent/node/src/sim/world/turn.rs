@@ -12,7 +12,7 @@ use crate::sim::facts::Phase;
 use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
-use crate::sim::place::{HostId, Place};
+use crate::sim::place::{Address, HostId, Place};
 use crate::sim::process::{Outputs, Packet, Process, damaged_place, wire_len};
 use crate::sim::workload::{Program, check, is_open};
 
@@ -246,19 +246,25 @@ impl World {
         }
         for (to, bytes) in outputs.datagrams.drain(..) {
             // A lie can make a node send to an address outside of the world.
-            if let Some(to) = Place::of(to) {
+            if let Some(to) = Address::of(to).map(|address| self.place_of(address)) {
                 self.send(Flight { from, to, sent: self.now, packet: Packet::Datagram(bytes) });
             }
         }
         for connect in outputs.connects.drain(..) {
             let (to, packet) = match connect {
-                Connect::Host(addr) => (Place::of(addr), Packet::Connect),
-                Connect::Port(addr) => (Place::of_host(addr), Packet::Dial(addr.port())),
+                Connect::Host(addr) => (Address::of(addr), Packet::Connect),
+                Connect::Port(addr) => (Address::of_host(addr), Packet::Dial(addr.port())),
             };
-            if let Some(to) = to {
+            if let Some(to) = to.map(|address| self.place_of(address)) {
                 self.enter_network(Flight { from, to, sent: self.now, packet });
             }
         }
+    }
+
+    /// Returns where the network takes a packet for `address`. That host may have moved on.
+    fn place_of(&self, address: Address) -> Place {
+        let host = self.swapped.get(&address.number).copied().unwrap_or(HostId(address.number));
+        Place { host, address }
     }
 
     /// Sends a datagram and counts its bytes.

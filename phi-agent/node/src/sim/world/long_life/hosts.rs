@@ -12,7 +12,7 @@ use crate::sim::facts::Phase;
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
 use crate::sim::place::{HostId, Hosts};
-use crate::sim::world::SEEDS;
+use crate::sim::scenario::SEEDS;
 use crate::wire::Labels;
 
 /// The default of `away-on-stop`.
@@ -31,7 +31,7 @@ impl Life {
         let hosts = self.world.hosts.iter_mut();
         let unused =
             hosts.filter(|host| host.process.is_none() && Some(host.place.host) != sleeper);
-        let Some(host) = unused.min_by_key(|host| host.place.moves) else {
+        let Some(host) = unused.min_by_key(|host| host.place.address.moves) else {
             return Err(self.violation("progress", "members that leave do not end".to_owned()));
         };
         self.ledger.installed += 1;
@@ -39,7 +39,7 @@ impl Life {
         self.world.truth.renamed(slot.index(), host.id, id);
         host.id = id;
         host.name = format!("n{}-{}", slot.index(), self.ledger.installed).parse().ok();
-        host.place.moves = host.place.moves.wrapping_add(1);
+        host.place.move_on();
         host.cluster = None;
         host.seeds = Some(seeds);
         host.starts = 0;

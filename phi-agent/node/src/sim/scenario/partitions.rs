@@ -1,0 +1,200 @@
+//! Random scenarios that spend most of their time in lasting partitions.
+//!
+//! Independent faults rarely last until the promise of one majority applies. Here they do, and
+//! hosts stop and start meanwhile. No member joins or leaves, because that would void the promise.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use crate::sim::dice::Dice;
+use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
+use crate::sim::network::effect::Effect;
+use crate::sim::network::rule::Ways;
+use crate::sim::place::Hosts;
+
+/// The smallest cluster in which a side can have a majority.
+const MEMBERS_MIN: usize = 3;
+
+/// Half of the runs have at most so many members, because each one matters more there.
+const SMALL: usize = 7;
+
+/// By then, all members have known each other for a while.
+const FORMED: Duration = Duration::from_secs(13);
+
+/// The first partition begins then. Until then the network is healthy, and short pauses must be
+/// tolerated.
+const FIRST_PARTITION: Duration = Duration::from_secs(22);
+
+/// The time at the end without faults, so that tables can agree.
+const CALM_LAST: Duration = Duration::from_secs(35);
+
+/// Draws the number of members, up to `most`.
+pub(super) fn draw_size(most: usize, dice: &mut Dice) -> usize {
+    let most = if dice.chance(0.5) { most.min(SMALL) } else { most };
+    let least = MEMBERS_MIN.min(most);
+    least + dice.below(most - least + 1)
+}
+
+/// Draws the faults of a run. `tolerated` is the longest pause that is no failure.
+pub(super) fn draw(
+    nodes: usize,
+    duration: Duration,
+    tolerated: Duration,
+    dice: &mut Dice,
+) -> Vec<Fault> {
+    let end = duration.saturating_sub(CALM_LAST);
+    let mut plan = Plan { nodes, end, dice, faults: Vec::new() };
+    plan.pause_during_takeover(tolerated);
+    let mut at = FIRST_PARTITION;
+    while at < end {
+        let lasts = plan.seconds(30..90);
+        plan.partition(at, lasts);
+        // The next partition follows at once, or after a heal that may not be complete.
+        at += lasts + if plan.dice.chance(0.5) { Duration::ZERO } else { plan.seconds(0..10) };
+    }
+    let mut at = FIRST_PARTITION;
+    while at < end {
+        plan.host_fault(at);
+        at += plan.seconds(2..15);
+    }
+    plan.faults
+}
+
+/// The faults of one run, as far as they are drawn.
+struct Plan<'a> {
+    nodes: usize,
+    /// All faults are over by then.
+    end: Duration,
+    dice: &'a mut Dice,
+    faults: Vec<Fault>,
+}
+
+impl Plan<'_> {
+    /// Up to half of the hosts die. Some others pause while new observers take over.
+    fn pause_during_takeover(&mut self, tolerated: Duration) {
+        let dead = self.some_hosts(self.nodes / 2);
+        self.add_host_fault("host-death", HostFault::HostDeath, dead, FORMED, FIRST_PARTITION - FORMED);
+        for host in self.some_hosts(self.nodes / 2).iter() {
+            let at = FORMED + self.seconds(0..5);
+            let lasts = self.dice.between(tolerated / 2, tolerated);
+            self.add_host_fault("pause", HostFault::Pause, Hosts::of([host]), at, lasts);
+        }
+    }
+
+    /// Splits the hosts into two or three groups. Each pair of groups is cut in one direction, or in
+    /// both.
+    fn partition(&mut self, at: Duration, lasts: Duration) {
+        let mut groups = self.split(&Hosts::all(self.nodes)).to_vec();
+        if self.dice.chance(0.25)
+            && let Some(last) = groups.pop_if(|group| group.len() > 1)
+        {
+            groups.extend(self.split(&last));
+        }
+        // The ways to the groups before it are always cut, so no circle can connect the groups.
+        while let Some(later) = groups.pop() {
+            for earlier in &groups {
+                let (from, to) = (later.clone(), earlier.clone());
+                let ways =
+                    if self.dice.chance(0.5) { Ways::OneWay(from, to) } else { Ways::Both(from, to) };
+                self.add("cut", Action::Network(ways, Effect::Cut), at, lasts);
+            }
+        }
+    }
+
+    /// Splits hosts into two groups. Two of nearly the same size are the hardest case.
+    fn split(&mut self, hosts: &Hosts) -> [Hosts; 2] {
+        let count = hosts.len();
+        let size = if self.dice.chance(0.5) {
+            (count + self.dice.below(2)) / 2
+        } else {
+            1 + self.dice.below(count.saturating_sub(1))
+        };
+        let chosen = self.dice.choose(size, count);
+        [true, false].map(|is_chosen| {
+            let numbered = hosts.iter().enumerate();
+            let group = numbered.filter(|(place, _)| chosen.contains(place) == is_chosen);
+            Hosts::of(group.map(|(_, host)| host))
+        })
+    }
+
+    fn host_fault(&mut self, at: Duration) {
+        let hosts = self.some_hosts(self.nodes / 4);
+        // Short stops stretch the timeouts, and long ones let a host miss a whole partition.
+        let lasts = if self.dice.chance(0.5) { self.seconds(0..5) } else { self.seconds(5..30) };
+        let (name, fault) = match self.dice.below(10) {
+            0..=2 => ("pause", HostFault::Pause),
+            3 => ("suspend", HostFault::Suspend),
+            4 | 5 => ("crash", HostFault::Crash),
+            6 | 7 => ("host-death", HostFault::HostDeath),
+            8 => return self.swap_addresses(at),
+            _ => return self.power_cut(at),
+        };
+        self.add_host_fault(name, fault, hosts, at, lasts);
+    }
+
+    /// All hosts lose power, and boot one by one. Some get the address of another one.
+    fn power_cut(&mut self, at: Duration) {
+        for host in 0..self.nodes {
+            let lasts = self.seconds(1..8);
+            self.add_host_fault("host-death", HostFault::HostDeath, Hosts::of([host]), at, lasts);
+        }
+        self.swap_addresses(at);
+    }
+
+    fn swap_addresses(&mut self, at: Duration) {
+        let count = 2 + self.dice.below(self.nodes.saturating_sub(1));
+        let hosts = Hosts::of(self.dice.choose(count, self.nodes));
+        self.add_host_fault("swap-addresses", HostFault::SwapAddresses, hosts, at, Duration::ZERO);
+    }
+
+    /// Draws at least one host, and up to `most`.
+    fn some_hosts(&mut self, most: usize) -> Hosts {
+        let count = 1 + self.dice.below(most);
+        Hosts::of(self.dice.choose(count, self.nodes))
+    }
+
+    fn seconds(&mut self, range: Range<u64>) -> Duration {
+        self.dice.between(Duration::from_secs(range.start), Duration::from_secs(range.end))
+    }
+
+    fn add_host_fault(
+        &mut self,
+        name: &str,
+        fault: HostFault,
+        hosts: Hosts,
+        at: Duration,
+        lasts: Duration,
+    ) {
+        self.add(name, Action::Host(hosts, fault), at, lasts);
+    }
+
+    fn add(&mut self, name: &str, action: Action, at: Duration, lasts: Duration) {
+        let lasts = Some(lasts.min(self.end.saturating_sub(at)));
+        let kind = FaultKind::named(name).ok().filter(|_| at < self.end);
+        self.faults.extend(kind.map(|kind| Fault { kind, at, lasts, action }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn all_sizes_and_faults_occur_and_end_in_time() {
+        let (mut sizes, mut names) = (BTreeSet::new(), BTreeSet::new());
+        for seed in 0..200 {
+            let dice = &mut Dice::new(seed, 1);
+            let nodes = draw_size(16, dice);
+            sizes.insert(nodes);
+            for fault in draw(nodes, Duration::from_secs(180), Duration::from_secs(2), dice) {
+                assert!(fault.at + fault.lasts.unwrap() <= Duration::from_secs(145), "{fault:?}");
+                names.insert(fault.kind.name);
+            }
+        }
+        assert!(sizes.into_iter().eq(3..=16));
+        let expected = ["crash", "cut", "host-death", "pause", "suspend", "swap-addresses"];
+        assert!(names.into_iter().eq(expected));
+    }
+}
