@@ -6,6 +6,7 @@
 use std::io::{Read, Write};
 use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use std::{fs, thread};
 
 use serde_json::{Map, Value, json};
@@ -140,18 +141,20 @@ fn a_host_that_has_left_says_so() {
     assert!(why.contains("left the cluster for good"), "{why}");
 }
 
-/// Starts an agent with the identity, the key and the settings of 349287f, and one state file.
+/// Starts an agent with the identity, the key and the settings of a release, and these state files.
 ///
-/// `checked.toml` is what `phi check-config` printed. `services.d` has one more service.
-fn start_from_349287f(name: &str, text: &str, args: &[&str]) -> Running {
-    let state = include_str!("../released/349287f/state.json");
-    let dir = state_dir("state.json", state);
-    fs::write(dir.path().join(name), text).expect("writable");
+/// `checked.toml` is what `phi check-config` printed. `services.d` may have more services.
+fn start_from(release: &str, names: &[&str], args: &[&str]) -> Running {
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release);
+    let dir = tempfile::tempdir().expect("a directory");
+    for name in names.iter().chain(&["state.json", "test.key"]) {
+        fs::copy(released.join(name), dir.path().join(name)).expect("writable");
+    }
     let key = dir.path().join("test.key");
-    fs::write(&key, include_str!("../released/349287f/test.key")).expect("writable");
     fs::set_permissions(key, fs::Permissions::from_mode(0o600)).expect("its own");
-    let settings = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/349287f/checked.toml");
-    let mut command = program(&["run", "--config", settings, "--forget-after", "100years"]);
+    let state = fs::read_to_string(released.join("state.json")).expect("committed");
+    let mut command = program(&["run", "--forget-after", "100years"]);
+    command.arg("--config").arg(released.join("checked.toml"));
     command.arg("--keys").arg(dir.path()).arg("--state-dir").arg(dir.path());
     command.arg("--socket").arg(dir.path().join("phi.sock"));
     let own = Running::spawn(command, dir, args);
@@ -182,9 +185,8 @@ fn services_of_349287f_keep_their_addresses_and_passes() {
             let _has_left = write!(client, "HTTP/1.1 {status} X\r\n\r\n");
         }
     });
-    let services = include_str!("../released/349287f/services.json");
     // As its own seed, the agent has the majority that `failed` needs.
-    let own = start_from_349287f("services.json", services, &["--seed", "192.0.2.1"]);
+    let own = start_from("349287f", &["services.json"], &["--seed", "192.0.2.1"]);
     let expected = [
         ("backup", "declared", json!(false)),
         ("local", "local_only", json!(true)),
@@ -211,9 +213,26 @@ fn members_of_349287f_open_whole() {
     ip("addr add 192.0.2.1/24 dev lo");
     let not_a_seed = UdpSocket::bind("192.0.2.3:16180").expect("a free port");
     not_a_seed.set_read_timeout(Some(LIMIT)).expect("not zero");
-    let own = start_from_349287f("members", include_str!("../released/349287f/members"), &[]);
+    let own = start_from("349287f", &["members"], &[]);
     assert_eq!(ask(&own, "status")["majority"], json!({"present": 1, "known": 6, "held": false}));
     let left = own.member("left");
     assert_eq!((&left["state"], &left["labels"]), (&json!("left"), &json!({"zone": "a"})));
     not_a_seed.recv(&mut [0; 1_500]).expect("the agent calls the saved addresses");
+}
+
+/// Method: the files have three members that are up, one that is down, one that has left, and three
+/// services. One more service makes the agent write its file again.
+#[test]
+fn members_and_services_of_605e3dd_open_whole() {
+    if !is_in_namespace() {
+        return;
+    }
+    ip("addr add 192.0.2.1/24 dev lo");
+    let _web = TcpListener::bind("192.0.2.1:8080").expect("a free port");
+    let mut own = start_from("605e3dd", &["members", "services.json"], &[]);
+    assert_eq!(ask(&own, "status")["majority"], json!({"present": 1, "known": 5, "held": false}));
+    assert_eq!(own.member("left")["state"], "left");
+    until(&own, |all| all.iter().any(|it| it["service"] == "web" && it["state"] == "up"));
+    assert_eq!(outcome(&["beat", "zone", "--every", "1h", "--socket", &own.socket()]).0, 0);
+    assert_saves_again(&mut own, include_str!("../released/605e3dd/services.json"));
 }
