@@ -101,6 +101,7 @@ impl Runner {
             if suspends.has_resumed() {
                 self.tell(Input::Resumed);
             }
+            self.engine.wake(clock::now());
             match wake {
                 Wake::Other => {}
                 Wake::Command(command) => command(&mut self),

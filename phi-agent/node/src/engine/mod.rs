@@ -81,13 +81,20 @@ impl Engine {
         self.roster = Some(Roster::new(local, has_seeds));
     }
 
+    /// Takes note of a stall that has ended `now`. Each input does that, and so must a driver before
+    /// it answers a question without one.
+    pub(crate) fn wake(&mut self, now: Timestamp) {
+        self.services.registry.freshness.on_wake(self.node.deadline(), now);
+        self.node.wake(now);
+    }
+
     /// Handles one input. All outputs of the last one must have been taken.
     ///
     /// # Errors
     ///
     /// [`ServiceError`] when a request about a service is refused. Other inputs never fail.
     pub(crate) fn handle(&mut self, input: Input<'_>, now: Timestamp) -> Result<(), ServiceError> {
-        self.services.registry.freshness.on_wake(self.node.deadline(), now);
+        self.wake(now);
         let before = std::mem::replace(&mut self.turn, Turn::Open);
         let registry = &mut self.services.registry;
         match input {

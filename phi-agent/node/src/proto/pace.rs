@@ -41,11 +41,6 @@ pub(crate) fn may_again(mark: &mut Timestamp, wait: Duration, now: Timestamp) ->
 /// If longer: `host-death-32` takes 3.9 s.
 pub(crate) const PROBE_SPACING: Permille = Permille(200);
 
-/// Between two probes of a subject that was never heard. Others wait for a second accuser.
-///
-/// If longer: `partition-32` takes 6.4 s.
-pub(crate) const PROBE_SPACING_NEVER: Permille = Permille(150);
-
 /// No doubt arises so soon after a sign of life that was not a heartbeat.
 ///
 /// If longer: in `deaf-32`, healthy members are blamed.
@@ -60,16 +55,6 @@ pub(crate) const HEARD_MAX: Permille = Permille(3_200);
 ///
 /// If shorter: in `deaf-32` and `pause-2600ms`, healthy members are reported.
 pub(crate) const DEAF_EXTRA: Permille = Permille(1_200);
-
-/// How long a subject that was never heard may stay silent before it is accused, …
-///
-/// If longer: `partition-32` takes 6.9 s.
-pub(crate) const NEVER_HEARD: Permille = Permille(1_000);
-
-/// … and how long if others suspect it already.
-///
-/// If longer: `partition-32` takes 6.0 s.
-pub(crate) const NEVER_HEARD_SUSPECT: Permille = Permille(600);
 
 /// The shortest patience after a stall is this and 1.5 times the stall.
 ///
@@ -121,11 +106,6 @@ pub(crate) const AWAY: Permille = Permille(2_000);
 /// If longer: `host-death-32-loss-40` takes 4.2 s.
 pub(crate) const RETURNED: Permille = Permille(3_000);
 
-/// How long a subject is watched in place of its suspected observers.
-///
-/// If shorter: in `partition-32`, some members never notice.
-pub(crate) const TAKEOVER: Permille = Permille(3_000);
-
 /// How long a rumor rides on other messages.
 ///
 /// If shorter: `host-death-32-loss-40` takes 4.1 s, and up to 8.5 s.
@@ -141,6 +121,9 @@ pub(crate) const DOUBT_MIN: Permille = Permille(1_150);
 
 /// … and the latest doubt.
 pub(crate) const DOUBT_MAX: Permille = Permille(2_000);
+
+/// A new neighbour whose first sign takes so long may have been cut off.
+pub(crate) const NEVER_HEARD: Permille = Permille(1_000);
 
 /// How long a new neighbour may take to give its first sign before it is asked.
 pub(crate) const FIRST_SIGN: Permille = Permille(50);

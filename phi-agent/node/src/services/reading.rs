@@ -21,9 +21,9 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     // Why the record cannot be taken at its word. The own one always can.
     let doubt = member.and_then(|member| match member.state.liveness {
         _ if node.standing().0 != Standing::Connected => Some(CutOff),
-        Liveness::Up => {
-            (record.version.incarnation != member.state.incarnation).then_some(Outdated)
-        }
+        // A member that was in doubt or gone may have changed meanwhile. One that has only taken a
+        // higher incarnation, as after a move, has not been out of touch.
+        Liveness::Up => (record.version.incarnation < member.entered_in).then_some(Outdated),
         Liveness::Suspect => Some(Suspect),
         Liveness::Left => Some(AgentLeft),
         Liveness::Away | Liveness::Down => Some(AgentAbsent),

@@ -7,6 +7,7 @@ use crate::ident::Incarnation;
 
 /// The truth about one host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Fact {
     pub(super) phase: Phase,
     /// Since when the host is in this phase.
@@ -40,6 +41,8 @@ pub(super) struct Fact {
     pub(super) unaccountable: bool,
     /// When a member last reported its present process as alive, if one did.
     pub(super) known: Option<Timestamp>,
+    /// Whether a member has ever reported any of its processes as alive.
+    pub(super) has_joined: bool,
 }
 
 impl Fact {

@@ -12,6 +12,7 @@ use super::host_clock::START;
 use super::network::Counts;
 use super::scenario::Scenario;
 use super::truth::Truth;
+use crate::proto::Majority;
 
 /// The outcome of one run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -48,6 +49,9 @@ pub struct Outcome {
     pub socket_drops: u64,
     /// Refusals sent ("port unreachable").
     pub refusals: u64,
+    /// The time from each restart to the first majority of the new process (s).
+    #[serde(skip)]
+    pub(super) majority_after_s: Vec<f64>,
 }
 
 /// A death, and when others noticed it.
@@ -87,6 +91,9 @@ pub(super) struct Tally {
     false_suspects: u64,
     deaths: Vec<Death>,
     open: BTreeMap<usize, OpenDeath>,
+    /// The members that have held no majority since their restart, and when that was.
+    restarted: BTreeMap<usize, Timestamp>,
+    majority_after_s: Vec<f64>,
 }
 
 /// A death that some members have not noticed yet.
@@ -119,6 +126,18 @@ impl Tally {
     /// Records that `subject` runs again.
     pub(super) fn ended(&mut self, subject: usize) {
         self.open.remove(&subject);
+    }
+
+    pub(super) fn restarted(&mut self, host: usize, at: Timestamp) {
+        self.restarted.insert(host, at);
+    }
+
+    pub(super) fn on_count(&mut self, host: usize, majority: Majority, now: Timestamp) {
+        // Until it has read its disk, a new process is a majority of one.
+        let is_held = majority.is_held() && majority.known > 1;
+        if is_held && let Some(at) = self.restarted.remove(&host) {
+            self.majority_after_s.push(Duration::from(now.saturating_since(at)).as_secs_f64());
+        }
     }
 
     pub(super) fn on_change(&mut self, change: &Change, truth: &Truth) {
@@ -177,6 +196,7 @@ impl Outcome {
             network: tally.network,
             socket_drops: tally.socket_drops,
             refusals: tally.refusals,
+            majority_after_s: tally.majority_after_s,
         }
     }
 }

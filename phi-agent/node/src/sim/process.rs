@@ -64,7 +64,8 @@ pub fn safeguard_names() -> impl Iterator<Item = &'static str> {
 }
 
 fn safeguards_by_name() -> impl Iterator<Item = (&'static str, Safeguard)> {
-    Safeguard::ALL.into_iter().chain(Safeguard::OF_SERVICES).chain(Safeguard::OF_HISTORY)
+    let all = Safeguard::ALL.into_iter().chain(Safeguard::OF_SERVICES);
+    all.chain(Safeguard::OF_HISTORY).chain(Safeguard::OF_MAJORITY)
 }
 
 /// Switches one safeguard off. Returns `None` if no safeguard has this name.

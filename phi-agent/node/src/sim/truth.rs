@@ -66,6 +66,7 @@ impl Truth {
             forgot: false,
             unaccountable: false,
             known: None,
+            has_joined: false,
         };
         let mut by_id = BTreeMap::new();
         for (index, id) in ids.iter().enumerate() {
@@ -213,7 +214,9 @@ impl Truth {
     /// Records a state that an observer reports.
     pub(super) fn on_change(&mut self, change: &Change) {
         if change.state.is_present() {
-            self.fact_mut(change.subject, |fact| fact.known = Some(change.at));
+            self.fact_mut(change.subject, |fact| {
+                (fact.known, fact.has_joined) = (Some(change.at), true)
+            });
         }
         let place = change.observer * self.facts.len() + change.subject;
         if let Some(view) = self.views.get_mut(place) {

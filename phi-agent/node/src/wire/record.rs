@@ -3,6 +3,7 @@
 //! A packet and a record are both lists of (type, length, value). Readers skip types that they do
 //! not know, and forward a record as the bytes that its owner wrote.
 
+use std::net::SocketAddr;
 use std::num::NonZeroU16;
 
 use bincode::{Decode, Encode};
@@ -79,6 +80,8 @@ pub(crate) struct Content {
     pub(crate) is_last: bool,
     /// The loss that is normal on its links (ppm), if that is above the default.
     pub(crate) normal_loss_ppm: Option<u32>,
+    /// The address of its host, if NAT makes others see it at another one.
+    pub(crate) local_addr: Option<SocketAddr>,
 }
 
 /// What gives way in a record that would be too long. That takes dozens of services with long names
@@ -87,7 +90,7 @@ pub(crate) struct Content {
 enum Room {
     ForAll,
     NoMessages,
-    /// Neither messages nor the addresses of services.
+    /// Neither messages nor addresses.
     NoAddresses,
 }
 
@@ -154,6 +157,7 @@ impl Content {
             && self.services.is_empty()
             && self.values.is_none()
             && self.normal_loss_ppm.is_none()
+            && self.local_addr.is_none()
             && self.has_no_evidence()
     }
 
@@ -226,6 +230,7 @@ impl Content {
             self.is_last.then_some((15, Vec::new())),
             self.normal_loss_ppm.map(|ppm| (16, bytes(&ppm))),
             list(17, &extras(&self.services, room)),
+            self.local_addr.filter(|_| room != Room::NoAddresses).map(|addr| (18, bytes(&addr))),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -255,6 +260,7 @@ impl Content {
                 15 => content.is_last = true,
                 16 => content.normal_loss_ppm = Some(body::decode(&value)?),
                 17 => extras = body::decode(&value)?,
+                18 => content.local_addr = Some(body::decode(&value)?),
                 _of_a_later_version => {}
             }
         }
@@ -490,6 +496,7 @@ mod tests {
             values: Some(values),
             is_last: true,
             normal_loss_ppm: Some(100_000),
+            local_addr: Some(([u16::MAX; 8], u16::MAX).into()),
         };
         content
             .complain(Complaint::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap());

@@ -61,6 +61,12 @@ pub enum Safeguard {
     Lookups,
     /// An answer to a pull that was cut short goes on where it stopped.
     ResumedPages,
+    /// A node accuses deaf members as long as any member hears it, even if they are the majority.
+    OneWayVerdicts,
+    /// A new member replaces a remembered one only if it has both its address and its name.
+    SameName,
+    /// After a start, a stall or a loss of the majority, a node counts only members that answer it.
+    RollCall,
 }
 
 impl Safeguard {
@@ -103,6 +109,14 @@ impl Safeguard {
         ("inherited-age", Self::InheritedAge),
         ("lookups", Self::Lookups),
         ("resumed-pages", Self::ResumedPages),
+    ];
+
+    /// The safeguards against two majorities, with their names.
+    #[cfg(feature = "sim")]
+    pub(crate) const OF_MAJORITY: [(&'static str, Self); 3] = [
+        ("one-way-verdicts", Self::OneWayVerdicts),
+        ("same-name", Self::SameName),
+        ("roll-call", Self::RollCall),
     ];
 
     #[cfg(feature = "sim")]

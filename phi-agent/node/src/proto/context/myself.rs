@@ -23,6 +23,8 @@ pub(crate) struct Myself {
     pub(super) phase: Phase,
     /// Where other members see this node.
     seen_at: Option<SocketAddr>,
+    /// The address of this host at which the last such word arrived, if the driver has said so.
+    local: Option<SocketAddr>,
     /// The next refutation waits until then, so that no liar makes this node talk all the time.
     refute_from: Timestamp,
     /// The number of this node's last claim about another member.
@@ -47,7 +49,7 @@ pub(crate) enum Answer {
 impl Myself {
     pub(super) const fn new(config: Config, now: Timestamp) -> Self {
         let phase = Phase::Running;
-        Self { config, phase, seen_at: None, refute_from: now, round: 0, beats: 0 }
+        Self { config, phase, seen_at: None, local: None, refute_from: now, round: 0, beats: 0 }
     }
 
     pub(crate) const fn config(&self) -> &Config {
@@ -97,6 +99,15 @@ impl Myself {
     /// Returns where others reach this node, once that is known.
     pub(crate) fn addr(&self) -> Option<SocketAddr> {
         self.config.identity.advertise.or(self.seen_at)
+    }
+
+    /// Returns the address of this host, if NAT makes others see it at another one.
+    pub(crate) fn local_addr(&self) -> Option<SocketAddr> {
+        self.local.filter(|local| Some(*local) != self.addr())
+    }
+
+    pub(crate) const fn set_local_addr(&mut self, local: Option<SocketAddr>) {
+        self.local = local;
     }
 
     /// Returns what this node tells about itself, once it knows its address.

@@ -1,5 +1,5 @@
 //! Which members this node watches: its neighbours on the rings, and for a while those whose
-//! observers are suspected.
+//! observers are suspected or do not answer.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::heartbeat;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::io::Change;
+use crate::proto::io::{Change, Standing};
 use crate::proto::membership::Membership;
 use crate::proto::pace;
 use crate::proto::send::Transport;
@@ -108,7 +108,7 @@ fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
     members.end_watch(id);
 }
 
-/// Looks soon for members whose observers are suspected.
+/// Looks soon for members whose observers seem to be lost.
 pub(crate) fn plan_takeover(cx: &mut Context) {
     // One look covers all suspicions that arise together.
     if !cx.timers.contains(Timer::Takeover) {
@@ -116,15 +116,22 @@ pub(crate) fn plan_takeover(cx: &mut Context) {
     }
 }
 
-/// Watches for a while the members that have too few unsuspected observers.
+/// Watches for a while the members that have too few observers left.
+///
+/// A new observer must wait for `tolerate-pause` like any other. So it begins before the old ones
+/// are accused, or a lost half of the cluster would take one such wait after the other.
 pub(crate) fn take_over(members: &mut Membership, net: &mut Transport) {
-    let until: Timestamp = net.cx.after(pace::TAKEOVER);
+    // No member answers a node that is cut off, so it would take over one after the other.
+    if net.cx.health.standing().0 == Standing::CutOff {
+        return;
+    }
     // If half of a cluster is suspected, no member can watch all that need it.
     let most = 2 * net.cx.me.config().observers.get();
     for id in members.orphans(net.cx.now).into_iter().take(most) {
         begin(id, members, net);
         if let Some(watch) = members.watch_mut(id) {
-            watch.duty.take_over(until);
+            let length = net.cx.patience(watch).length.saturating_add(net.slack());
+            watch.duty.take_over(net.cx.now.saturating_add(length));
         }
         net.cx.timers.set(Timer::Judge(id), net.cx.now);
     }

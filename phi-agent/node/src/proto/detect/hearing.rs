@@ -8,11 +8,12 @@ use super::{accuse, judge};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Timer;
+use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
 use crate::proto::membership::{Membership, claims, hearsay, majority, refute};
 use crate::proto::pace;
 use crate::proto::send::{Transport, join, messages, sync};
-use crate::proto::state::State;
+use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
 use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, Span};
@@ -37,7 +38,9 @@ pub(crate) fn hear(
     if net.cx.health.standing().0 == Standing::CutOff {
         net.stand(Standing::Connected);
     }
-    let known = members.get(id).ok_or(DropReason::Unknown)?.state.incarnation;
+    let member = members.get(id).ok_or(DropReason::Unknown)?;
+    net.refusals.remove(member.source); // it could not send this without accepting this process
+    let State { incarnation: known, liveness, .. } = member.state;
     if incarnation < known {
         claims::on_old_message(id, incarnation, members, net);
         return Err(DropReason::Stale);
@@ -51,6 +54,8 @@ pub(crate) fn hear(
     }
     if incarnation > known {
         members.apply(id, State::up(incarnation), Some(id), net);
+    } else if liveness == Liveness::Down && is_fresh {
+        cause::on_heard_while_down(from, members, &mut net.cx);
     }
     accuse::retract_if_answered(id, members, net);
     Ok(())

@@ -30,7 +30,10 @@ pub(crate) fn is_mute(table: &Table, cx: &Context) -> bool {
 /// random.
 pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
     let mut neighbours = Neighbours::default();
-    for watch in table.neighbours().filter_map(|member| member.active_watch()) {
+    let watches = table.neighbours().filter_map(|member| member.active_watch());
+    // A deaf node takes over for its neighbours. Those watches are too young to be silent, and
+    // would hide its isolation until it has accused healthy members.
+    for watch in watches.filter(|watch| !watch.duty.is_takeover()) {
         let silence = net.cx.since(watch.signs.last());
         // One lost heartbeat is normal, so only longer silence counts.
         let is_silent = silence > pace::ISOLATED_SILENCE.of(watch.interval.get());

@@ -2,7 +2,7 @@
 
 use phi_core::Timestamp;
 
-use super::{accuse, isolation, probe};
+use super::{accuse, duties, isolation, probe};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
@@ -12,7 +12,7 @@ use crate::proto::membership::Membership;
 use crate::proto::pace;
 use crate::proto::send::{Transport, addresses, rush};
 use crate::proto::table::Table;
-use crate::proto::watch::{Case, Schedule};
+use crate::proto::watch::{Case, Schedule, Watch};
 use crate::wire::Grounds;
 
 /// A node that has heard of so many members may be in a large cluster.
@@ -41,7 +41,11 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let mut next = schedule.doubt_at;
     if schedule.doubt_at <= net.cx.now {
         // Before any accusation, ask it, and look whether this node is the one that is cut off.
+        let was_unanswered = watch.is_unanswered();
         next = probe::ask(id, members, net);
+        if !was_unanswered && members.watch(id).is_some_and(Watch::is_unanswered) {
+            duties::plan_takeover(&mut net.cx);
+        }
         // The answer should be there before the verdict.
         let wait = net.answer_wait(members.watch(id));
         if schedule.silent_at <= net.cx.after(pace::HOST_CHECK).saturating_add(wait) {
@@ -140,10 +144,21 @@ fn grounds(
         return Some(accusing.grounds());
     }
     let grounds = schedule.grounds(watch, case, cx.now)?;
-    // If most neighbours do not hear this node, the fault is its own.
     let is_own_fault =
-        grounds == Grounds::Deaf && cx.has(Safeguard::Isolation) && isolation::is_mute(table, cx);
+        grounds == Grounds::Deaf && cx.has(Safeguard::Isolation) && is_unheard(watch, table, cx);
     (!is_own_fault).then_some(grounds)
+}
+
+/// Returns whether no member at all hears this node. It is then about to be `not-heard`.
+///
+/// It is not enough that most neighbours are deaf. A few hosts that only hear each other would
+/// neither accuse the rest nor be `not-heard`, and so keep a majority.
+fn is_unheard(watch: &Watch, table: &Table, cx: &Context) -> bool {
+    if !cx.has(Safeguard::OneWayVerdicts) {
+        return isolation::is_mute(table, cx);
+    }
+    let interval = watch.interval.get().max(cx.me.interval());
+    cx.health.seems_unheard(pace::ONE_SIDED.of(interval), cx.now)
 }
 
 #[cfg(test)]

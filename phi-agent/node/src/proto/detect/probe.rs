@@ -28,7 +28,7 @@ const DEAD_ASKED_BY: u32 = 8;
 /// Asks `id` whether it is there, if a probe is due. Returns when the next one is.
 pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> Timestamp {
     let Some(watch) = members.watch_mut(id) else { return Timestamp::MAX };
-    let (has_no_sign, slack) = (watch.signs.has_no_sign(), net.slack_of(watch));
+    let slack = net.slack_of(watch);
     // If the member is heard, only its deafness is in doubt.
     let is_heard = net.cx.since(watch.signs.last()) < pace::DOUBT_MIN.of(watch.interval.get());
     let backlog = if is_heard { watch.backlog() } else { Duration::ZERO };
@@ -39,7 +39,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     if net.cx.now < due_at {
         return due_at;
     }
-    let spacing = probing.count_probe(has_no_sign);
+    let spacing = probing.count_probe();
     // More probes than two in a round trip would only add to the load that makes it long.
     let interval = net.cx.me.interval();
     let spacing = spacing.of(interval).max(slack / 6).min(interval);

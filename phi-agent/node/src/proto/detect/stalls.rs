@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::Change;
-use crate::proto::membership::Membership;
+use crate::proto::membership::{Membership, majority};
 use crate::proto::pace;
 
 /// Records how late this node handles something that was due at `due`.
@@ -24,8 +24,7 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
 /// What did not arrive meanwhile is not their fault. What did arrive was handled before, with its
 /// true time of arrival.
 pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
-    // A timer that fires late shows that this process did not run.
-    let late = cx.timers.next().map_or(Duration::ZERO, |due| cx.since(due));
+    let late = lateness(cx);
     if late <= pace::CREDIT.of(cx.me.interval()) || !cx.has(Safeguard::PauseCredit) {
         return;
     }
@@ -35,8 +34,7 @@ pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
         late_ms = late.as_secs_f64() * 1e3,
         "This agent was stalled: crediting all members"
     );
-    let config = cx.me.config();
-    if late >= config.detection.patience(config.identity.interval) {
+    if is_long(late, cx) {
         cx.emit_own(Change::Stalled(late));
     }
     cx.health.credit(late, cx.now);
@@ -46,4 +44,23 @@ pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
             cx.timers.set(Timer::Judge(id), cx.now);
         }
     }
+}
+
+/// Withdraws the majority if this node has just come out of a long stall. That cannot wait for the
+/// timers, because a program may ask first.
+pub(crate) fn check_long_stall(members: &mut Membership, cx: &Context) {
+    if is_long(lateness(cx), cx) {
+        majority::on_long_stall(members, cx);
+    }
+}
+
+/// Returns how late the next timer is. That shows for how long this process did not run.
+fn lateness(cx: &Context) -> Duration {
+    cx.timers.next().map_or(Duration::ZERO, |due| cx.since(due))
+}
+
+/// Returns whether the others may have declared this node down during a stall.
+fn is_long(stall: Duration, cx: &Context) -> bool {
+    let config = cx.me.config();
+    stall >= config.detection.patience(config.identity.interval)
 }

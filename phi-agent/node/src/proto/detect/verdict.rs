@@ -29,6 +29,17 @@ use crate::wire::Grounds;
 /// How long a process that one member reports can answer hellos. Seeds get one each 5 s.
 pub(super) const UNMET: Duration = Duration::from_secs(10);
 
+/// Counts again, because an accusation is old. Accusers fall silent once they have their verdict,
+/// so that must not end this node's check of the same verdict. Only a sign of life does.
+pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let claim = members.get(id).and_then(Member::hearsay);
+    if claim.is_some_and(|claim| claim.state.liveness == Liveness::Down) {
+        net.cx.timers.set(Timer::Count(id), net.cx.after(pace::CHALLENGE));
+    } else {
+        count(id, members, net);
+    }
+}
+
 /// Counts the accusations of `id`, and applies what follows from them.
 pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(member) = members.get(id) else { return };

@@ -89,6 +89,20 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
     }
 }
 
+/// Records a datagram of `id` that has not ended its verdict. A member that hears the answer refutes
+/// at once, so one that goes on for an interval is deaf.
+pub(crate) fn on_heard_while_down(from: Sender, members: &mut Membership, cx: &mut Context) {
+    let Some(mut member) = members.get_mut(from.id) else { return };
+    let first = *member.heard_again_mut().get_or_insert(from.arrived);
+    // After a stall of this node, many datagrams are from before any answer.
+    let is_answered = from.arrived >= first.saturating_add(cx.me.interval() + cx.longest_stall());
+    let silent = member.cause_mut().as_mut().filter(|cause| cause.reason == Reason::Silent);
+    if let Some(cause) = silent.filter(|_| is_answered) {
+        cause.reason = Reason::Deaf;
+        tell_reason(&member, cx);
+    }
+}
+
 /// Records why the observers accuse `id` now.
 pub(crate) fn record(id: NodeId, members: &mut Membership, cx: &Context) {
     let found = cause(id, members, cx);

@@ -9,7 +9,8 @@ use phi_core::Timestamp;
 
 use super::absence::{self, Expected, Footing, PossibleMove};
 use super::inquiry::Inquiries;
-use super::quorum::{Quorum, RollCall};
+use super::quorum::Quorum;
+use super::roll_call::RollCall;
 use super::sources::Sources;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
@@ -30,6 +31,7 @@ pub(crate) struct Membership {
     table: Table,
     pub(super) expected: Expected,
     pub(super) quorum: Quorum,
+    /// The roll call, while this node has no majority.
     pub(super) roll_call: Option<RollCall>,
     pub(super) sources: Sources,
     pub(super) inquiries: Inquiries,
@@ -200,7 +202,7 @@ impl Membership {
             if let Some(evicted) = self.table.insert(member)? {
                 cancel_timers(evicted, &mut net.cx);
             }
-            self.expected.on_admitted(presence, now);
+            self.expected.on_admitted(presence, &net.cx);
             self.inquiries.end(id, now);
             self.update_roll_call(id);
             self.is_review_due = true;
@@ -213,7 +215,7 @@ impl Membership {
         Ok(())
     }
 
-    pub(super) fn update_roll_call(&mut self, id: NodeId) {
+    fn update_roll_call(&mut self, id: NodeId) {
         if let Some(call) = &mut self.roll_call {
             call.on_state(id, self.table.is_up(id));
         }

@@ -79,7 +79,9 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
     let Some(mut hearsay) = member.hearsay() else { return };
     let has_answered = member.active_watch().is_some_and(|watch| {
         let hears = net.cx.since(watch.signs.last_heard_us());
-        watch.signs.life().is_some_and(|life| life >= hearsay.since)
+        // The credit for a stall of this node is no answer.
+        let (life, _heard) = watch.signs.to_tell();
+        life.is_some_and(|life| life >= hearsay.since)
             && hears < pace::HEARD_MAX.of(net.cx.me.interval())
     });
     if has_answered {

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 
 use super::commit::Membership;
 use super::inquiry::Inquiry;
-use super::sources::Support;
+use super::sources::{Agreement, Support};
 use super::{absence, claims, evidence, lookup, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
@@ -165,12 +165,10 @@ fn on_new_process(
     let is_accepted = (is_confirmed || is_believed) && !is_taken && !is_far;
     if is_accepted && !inquire(presence, from.id, members, net) {
         members.admit(presence, addr, Some(from.id), net)?;
-        if let Support::Second { first, is_same: true } = support
+        if let Support::Second { first, agreement } = support
             && is_alive
         {
-            members.get_mut(id).into_iter().for_each(|mut it| *it.is_confirmed_mut() = true);
-            net.announce(id, Some(first));
-            net.on_known(id, from.id);
+            on_second_source(id, agreement, [first, from.id], members, net);
         }
     }
     if is_alive {
@@ -190,6 +188,24 @@ fn on_new_process(
         messages::send_query(from.id, id, members, net);
     }
     Err(DropReason::Stale)
+}
+
+/// Records what two sources agree on about the live member `id`, which has just been admitted.
+fn on_second_source(
+    id: NodeId,
+    agreement: Agreement,
+    [first, second]: [NodeId; 2],
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    let Some(mut member) = members.get_mut(id) else { return };
+    // A process that has taken a later start keeps its handshake.
+    *member.is_addr_unverified_mut() = agreement == Agreement::Identity && !member.is_met();
+    if agreement == Agreement::Full {
+        *member.is_confirmed_mut() = true;
+        net.announce(id, Some(first));
+        net.on_known(id, second);
+    }
 }
 
 /// Says hello to an unknown member that `teller` lists as down. Returns whether that verdict waits

@@ -1,16 +1,20 @@
 //! Does this node see a majority of the members? People ask before they promote a replica.
+//!
+//! While it holds one, it counts the members that are up. Otherwise a [`RollCall`] decides.
 
 use phi_core::Timestamp;
 
 use super::commit::Membership;
-use super::quorum::{Basis, RollCall};
+use super::quorum::Basis;
+use super::roll_call::RollCall;
 use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::io::{Change, Majority, Standing};
 use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::Liveness;
-use crate::proto::table::Member;
+use crate::proto::table::{Member, Table};
 
 /// The members that a roll call probes in one beat. It probes for ten beats, so it stays well
 /// below the 1,024 addresses of Linux's neighbour table.
@@ -19,46 +23,101 @@ const CALLS: usize = 64;
 /// Records that `id` has answered what this node sent at `sent`. Any other datagram could be from
 /// before the cut, and so could a late answer.
 pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
+    let is_up = members.is_up(id);
     if let Some(call) = &mut members.roll_call
         && cx.since(sent) <= pace::ROLL_CALL_ANSWER.of(cx.me.interval())
     {
-        call.on_answer(id);
-        members.update_roll_call(id);
+        call.on_answer(id, is_up);
     }
 }
 
-/// Goes on with the roll call, and counts the members. A suspicion of one member that is shorter
-/// than a beat is no reason for an event.
+/// Records that this node runs again after a stall that was long enough to miss a partition.
+pub(crate) fn on_long_stall(members: &mut Membership, cx: &Context) {
+    if cx.has(Safeguard::RollCall) {
+        members.roll_call = Some(RollCall::new([], cx.now));
+    }
+}
+
+/// Goes on with the roll call, and counts the members.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
-    call_roll(members, net);
+    if let Some(mut call) = members.roll_call.take() {
+        call_roll(&mut call, members, net);
+        members.roll_call = Some(call);
+    }
     review(members, &mut net.cx);
 }
 
-fn call_roll(members: &mut Membership, net: &mut Transport) {
-    let (Standing::Connected, since) = net.cx.health.standing() else { return };
-    let Some(mut call) = members.roll_call.take() else { return };
-    if members.neighbours().any(|member| member.state.liveness == Liveness::Suspect) {
-        call.suspected_at = net.cx.now;
+fn call_roll(call: &mut RollCall, table: &Table, net: &mut Transport) {
+    if table.neighbours().any(|member| is_in_doubt(member, &net.cx)) {
+        call.doubted_at = net.cx.now;
     }
-    let settled = pace::SETTLED.of(net.cx.me.interval());
-    if net.cx.since(since) < settled && !net.is_far_behind() {
-        let is_silent = |member: &Member| !call.answered().contains(&member.id);
-        for id in members.draw(CALLS, &mut net.cx.rng, is_silent) {
-            messages::send_probe(id, members, net);
+    call.probes_left = CALLS;
+    let is_complete = call.count() == table.count(Liveness::Up);
+    if is_complete || net.cx.health.standing().0 != Standing::Connected {
+        return;
+    }
+    let settled_from = net.cx.now.saturating_sub(pace::SETTLED.of(net.cx.me.interval()));
+    let is_awaited =
+        |member: &Member| member.state.liveness == Liveness::Up && !call.counts(member.id);
+    let is_new = |member: &Member| member.since.max(call.began) > settled_from;
+    // The others get a hello anyway, and a handshake is an answer.
+    let is_due = |member: &Member| is_awaited(member) && is_new(member) && member.is_met();
+    // A draw that finds no member walks the whole table.
+    let due = table.iter().filter(|member| is_due(member)).take(CALLS).count();
+    let drawn = table.draw(due, &mut net.cx.rng, is_due);
+    // A large cluster has more members than get a probe, and some may be behind broken links. If
+    // the neighbours list the same members, their observers would have accused them by now.
+    if call.doubted_at <= settled_from && net.join.has_agreed_lately(&net.cx) {
+        let settled = table.iter().filter(|member| is_awaited(member) && !is_new(member));
+        for id in settled.map(|member| member.id).collect::<Vec<_>>() {
+            call.on_answer(id, true);
         }
     }
-    // A large cluster has more members than get a probe, and some may be behind broken links.
-    let is_table_current = net.cx.since(since.max(call.suspected_at)) >= settled;
-    members.roll_call = (!is_table_current).then_some(call);
+    probe(drawn, call, table, net);
 }
 
-/// Counts the members at once if a member or this node itself has come or gone since the last time.
-pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
+/// Probes these members, as far as this beat has probes left.
+fn probe(ids: Vec<NodeId>, call: &mut RollCall, table: &Table, net: &mut Transport) {
+    if net.is_far_behind() {
+        return; // the answers would only add to the backlog
+    }
+    let met = ids.into_iter().filter(|id| table.get(*id).is_some_and(Member::is_met));
+    for id in met.take(call.probes_left) {
+        call.probes_left -= 1;
+        messages::send_probe(id, table, net);
+    }
+}
+
+/// Returns whether a neighbour is suspect, or would be if this node had no reason for patience.
+fn is_in_doubt(neighbour: &Member, cx: &Context) -> bool {
+    let is_deaf = neighbour.active_watch().is_some_and(|watch| {
+        let interval = watch.interval.get().max(cx.me.interval());
+        let usual = pace::HEARD_MAX.of(interval).saturating_add(pace::DEAF_EXTRA.of(interval));
+        cx.since(watch.signs.last_heard_us()) > usual
+    });
+    is_deaf || neighbour.state.liveness == Liveness::Suspect
+}
+
+/// Begins or ends the roll call. Counts the members at once if a member or this node itself has come
+/// or gone since the last time.
+pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
+    // When a partition heals, the majority should not wait for the next beat.
+    if let Some(mut call) = members.roll_call.take() {
+        probe(call.take_unasked(), &mut call, members, net);
+        members.roll_call = Some(call);
+    }
+    let cx = &mut net.cx;
     let (standing, _) = cx.health.standing();
     if standing != Standing::Connected {
-        members.roll_call = (members.present_count() > 0).then(RollCall::default);
+        // This node accuses no member, so its table still shows them all as up.
+        members.roll_call = Some(RollCall::new([], cx.now));
+    } else if count(members, cx).is_held() {
+        members.roll_call = None;
+    } else if members.roll_call.is_none() && cx.has(Safeguard::RollCall) {
+        let up = members.iter().filter(|member| member.state.liveness == Liveness::Up);
+        members.roll_call = Some(RollCall::new(up.map(|member| member.id), cx.now));
     }
-    let answered = members.roll_call.as_ref().map_or(0, |call| call.answered().len());
+    let answered = members.roll_call.as_ref().map(RollCall::count);
     let basis = Basis { standing, present: members.present_count(), answered };
     if members.quorum.is_outdated_by(basis) {
         review(members, cx);
@@ -68,9 +127,6 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
 /// Counts the members, and reports when the majority is held or lost.
 fn review(members: &mut Membership, cx: &mut Context) {
     let majority = count(members, cx);
-    if majority.is_held() {
-        members.roll_call = None;
-    }
     if members.quorum.record(majority.is_held(), cx.now) {
         cx.emit_own(Change::Majority(majority));
     }
@@ -83,8 +139,9 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
     let known = 1 + members.len() - members.count(Liveness::Left) + members.unlisted();
     let others = match &members.roll_call {
         _ if !cx.health.is_connected_since(cx.now) => 0,
-        Some(call) => call.up_count(),
+        Some(call) => call.count(),
         None => members.count(Liveness::Up),
     };
+    debug_assert!(others <= members.count(Liveness::Up));
     Majority { present: 1 + others, known }
 }

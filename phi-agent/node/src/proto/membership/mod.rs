@@ -16,6 +16,7 @@ pub(crate) mod majority;
 pub(crate) mod memory;
 mod quorum;
 pub(crate) mod refute;
+mod roll_call;
 mod sources;
 
 #[cfg(feature = "sim")]

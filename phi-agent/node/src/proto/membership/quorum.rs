@@ -1,10 +1,7 @@
-//! Since when this node holds a majority, and who counts towards it after an isolation.
-
-use std::collections::BTreeSet;
+//! Since when this node holds a majority.
 
 use phi_core::Timestamp;
 
-use crate::ident::NodeId;
 use crate::proto::io::Standing;
 
 #[derive(Debug, Default)]
@@ -29,8 +26,8 @@ enum State {
 pub(super) struct Basis {
     pub(super) standing: Standing,
     pub(super) present: usize,
-    /// The members that have answered the roll call.
-    pub(super) answered: usize,
+    /// How many members count in the roll call, if there is one.
+    pub(super) answered: Option<usize>,
 }
 
 impl Quorum {
@@ -57,45 +54,9 @@ impl Quorum {
     }
 }
 
-/// A node that is not connected accuses no member, so its table still shows them all as up. When it
-/// is connected again, it counts only those that answer it, until they are a majority or the table
-/// is up to date.
-#[derive(Debug, Default)]
-pub(super) struct RollCall {
-    answered: BTreeSet<NodeId>,
-    /// Those of them that are up. The majority is counted for each answer, which must be cheap.
-    up: BTreeSet<NodeId>,
-    /// When a neighbour was last suspect. More verdicts may follow.
-    pub(super) suspected_at: Timestamp,
-}
-
-impl RollCall {
-    pub(super) fn on_answer(&mut self, id: NodeId) {
-        self.answered.insert(id);
-    }
-
-    /// Records that `id` has a new state, or has left the table.
-    pub(super) fn on_state(&mut self, id: NodeId, is_up: bool) {
-        if is_up && self.answered.contains(&id) {
-            self.up.insert(id);
-        } else {
-            self.up.remove(&id);
-        }
-    }
-
-    pub(super) const fn answered(&self) -> &BTreeSet<NodeId> {
-        &self.answered
-    }
-
-    pub(super) fn up_count(&self) -> usize {
-        self.up.len()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::fixture::id;
 
     #[test]
     fn the_first_count_is_no_change_and_a_loss_restarts_the_time() {
@@ -105,17 +66,5 @@ mod tests {
         let changes = counts.map(|(is_held, now)| quorum.record(is_held, at(now)));
         assert_eq!(changes, [false, true, false, true, false]);
         assert_eq!(quorum.held_since(), Some(at(4)));
-    }
-
-    #[test]
-    fn a_roll_call_counts_those_that_have_answered_while_they_are_up() {
-        let mut call = RollCall::default();
-        call.on_answer(id(1));
-        call.on_state(id(2), true);
-        assert_eq!(call.up_count(), 0);
-        call.on_state(id(1), true);
-        assert_eq!(call.up_count(), 1);
-        call.on_state(id(1), false);
-        assert_eq!(call.up_count(), 0);
     }
 }

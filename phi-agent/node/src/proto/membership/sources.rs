@@ -1,7 +1,7 @@
 //! Who reported a process that this node has not met.
 //!
 //! One member could have invented it. If a second one says the same, it is there, even if this node
-//! cannot reach it.
+//! cannot reach it. The two need not agree on its address: NAT may give it a port for each of them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -43,8 +43,19 @@ pub(crate) enum Support {
     First,
     /// The same member has.
     Repeated,
-    /// The member `first` has. Only if all details are the same, no liar has chosen any of them.
-    Second { first: NodeId, is_same: bool },
+    /// The member `first` has.
+    Second { first: NodeId, agreement: Agreement },
+}
+
+/// What two sources agree on. A liar may have chosen the rest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Agreement {
+    /// The member and its process.
+    Identity,
+    /// These, and the address.
+    Address,
+    /// All details.
+    Full,
 }
 
 impl Sources {
@@ -59,13 +70,19 @@ impl Sources {
         let presence =
             Box::new(Presence { lasted: Span::default(), cause: None, ..presence.clone() });
         let told = self.by_subject.remove(&id);
-        let same = told.filter(|it| (it.presence.session, it.presence.addr) == (session, addr));
-        let (support, since) = match same {
+        let (support, since) = match told.filter(|told| told.presence.session == session) {
             Some(told) if told.teller != teller => {
-                return Support::Second { first: told.teller, is_same: told.presence == presence };
+                let agreement = if told.presence == presence {
+                    Agreement::Full
+                } else if told.presence.addr == addr {
+                    Agreement::Address
+                } else {
+                    Agreement::Identity
+                };
+                return Support::Second { first: told.teller, agreement };
             }
-            Some(told) => (Support::Repeated, told.since),
-            None => (Support::First, now),
+            Some(told) if told.presence.addr == addr => (Support::Repeated, told.since),
+            Some(_) | None => (Support::First, now),
         };
         // What is true will be told again.
         if self.by_subject.len() >= TOLD_MAX {

@@ -19,7 +19,7 @@ use phi_core::Timestamp;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::context::{Context, Patience, Timer};
-use crate::proto::detect::{Relays, duties, probe};
+use crate::proto::detect::{Relays, duties, probe, stalls};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
@@ -79,8 +79,7 @@ impl Node {
     /// [`NotDrained`] when outputs of the last input are left. This input is ignored then.
     pub fn handle(&mut self, input: Input<'_>, now: Timestamp) -> Result<(), NotDrained> {
         self.net.cx.outbox.begin()?;
-        // Parts subtract times without checks, so time must not go back.
-        self.net.cx.now = self.net.cx.now.max(now);
+        self.wake(now);
         let is_from_network = matches!(input, Input::Datagram { .. } | Input::Unreachable { .. });
         if !self.net.cx.me.has_stopped() {
             self.route(input);
@@ -91,7 +90,7 @@ impl Node {
             leave::start(good_bye, members, net);
         }
         repair::proceed(members, net);
-        majority::keep_up(members, &mut net.cx);
+        majority::keep_up(members, net);
         self.update_records(matches!(input, Input::Timer { .. }));
         let Self { members, net, .. } = self;
         let is_behind = matches!(input, Input::Timer { .. }) && net.cx.timers.contains(Timer::Tell);
@@ -101,6 +100,13 @@ impl Node {
             broadcast::tell_neighbours(members, net);
         }
         Ok(())
+    }
+
+    /// Sets the time, so that [`majority`](Self::majority) is right even before the next input.
+    pub(crate) fn wake(&mut self, now: Timestamp) {
+        // Parts subtract times without checks, so time must not go back.
+        self.net.cx.now = self.net.cx.now.max(now);
+        stalls::check_long_stall(&mut self.members, &self.net.cx);
     }
 
     /// Like [`handle`](Self::handle), for a datagram that was sent to another address than the one

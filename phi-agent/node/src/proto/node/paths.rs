@@ -17,6 +17,10 @@ impl Node {
         let Self { layers: Some(layers), sessions, members, net, .. } = self else { return };
         sessions.reroutes.on_beat(layers.links.unanswered(), &layers.records, members, net);
         sessions.own_address.on_beat(&layers.records, members, net);
+        let local_addr = net.cx.me.local_addr();
+        if layers.records.read(members, &net.cx).draft().local_addr != local_addr {
+            self.edit_record(self.net.cx.now).local_addr = local_addr;
+        }
     }
 
     pub(super) fn on_path_note(&mut self, by: NodeId, note: PathNote) {

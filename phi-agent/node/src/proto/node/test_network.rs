@@ -13,7 +13,7 @@ use crate::proto::membership::{Membership, refute};
 use crate::proto::records::Records;
 use crate::proto::rng::Rng;
 use crate::proto::send::Transport;
-use crate::proto::{Config, Detection, Event, Input, Memory, Node, Output, Setup};
+use crate::proto::{Config, Detection, Event, Input, Memory, Node, Output, SeedState, Setup};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason as Reason};
 
@@ -35,6 +35,12 @@ pub(crate) struct Net {
     pub(crate) refusing: BTreeSet<SocketAddr>,
     /// The pairs (from, address) for which the network translates the address to another one.
     pub(crate) mapped: BTreeMap<(u16, SocketAddr), SocketAddr>,
+    /// The pairs (from, to) for which NAT gives the sender another address.
+    pub(crate) seen_at: BTreeMap<(u16, u16), SocketAddr>,
+    /// What each node has last said about each of its seeds.
+    pub(crate) seeds: BTreeMap<(u16, SocketAddr), SeedState>,
+    /// The sender and the address of each host check.
+    pub(crate) host_checks: Vec<(u16, SocketAddr)>,
     /// The sender and the address of each datagram.
     pub(crate) sent: Vec<(u16, SocketAddr)>,
     pub(crate) events: Vec<(u16, Event)>,
@@ -65,6 +71,9 @@ impl Net {
             dead_networks: BTreeSet::new(),
             refusing: BTreeSet::new(),
             mapped: BTreeMap::new(),
+            seen_at: BTreeMap::new(),
+            seeds: BTreeMap::new(),
+            host_checks: Vec::new(),
             sent: Vec::new(),
             events: Vec::new(),
             disks: BTreeMap::new(),
@@ -140,12 +149,18 @@ impl Net {
                 self.disks.insert(at, (memory, self.nodes[&at].saved_setup()));
             } else if let Output::Event(event) = output {
                 self.events.push((at, *event));
-            } else if let Output::CheckHost(to) = output
-                && !self.blocked.contains(&(at, to.port()))
-            {
-                queue.extend(self.outputs(at, Input::HostAnswers(to)));
+            } else if let Output::Seed { addr, state } = output {
+                self.seeds.insert((at, addr), state);
+            } else if let Output::CheckHost(to) = output {
+                queue.extend(self.check_host(at, to));
             }
         }
+    }
+
+    fn check_host(&mut self, at: u16, to: SocketAddr) -> Vec<(u16, Output)> {
+        self.host_checks.push((at, to));
+        let is_blocked = self.blocked.contains(&(at, to.port()));
+        if is_blocked { Vec::new() } else { self.outputs(at, Input::HostAnswers(to)) }
     }
 
     fn transmit(&mut self, at: u16, to: SocketAddr, bytes: &[u8]) -> Vec<(u16, Output)> {
@@ -161,7 +176,8 @@ impl Net {
         if let Some(node) = self.nodes.get_mut(&to.port()).filter(|_| self.tells_local_addr) {
             node.set_local_addr(to);
         }
-        let from = SocketAddr::new(to.ip(), at);
+        let translated = self.seen_at.get(&(at, to.port())).copied();
+        let from = translated.unwrap_or_else(|| SocketAddr::new(to.ip(), at));
         self.outputs(to.port(), Input::Datagram { from, arrived: self.now, bytes })
     }
 

@@ -49,7 +49,7 @@ impl Node {
             Timer::Beat => self.on_beat(due),
             Timer::Heartbeat(id) => heartbeat::send(id, members, net),
             Timer::Judge(id) => judge::judge(id, members, net),
-            Timer::Count(id) => verdict::count(id, members, net),
+            Timer::Count(id) => verdict::on_due(id, members, net),
             Timer::Answer(id) => hearsay::on_due(id, members, net),
             Timer::Inquiry(id) => learn::on_inquiry_due(id, members, net),
             Timer::Gone(id) if members.is_away(id) => leave::on_return_due(id, members, net),

@@ -230,6 +230,23 @@ impl Contacts {
         self.by_addr.get(&addr).is_some_and(|contact| contact.hellos >= HELLOS_SEVERAL)
     }
 
+    /// Returns whether this address has had all the hellos that it gets without an answer.
+    pub(crate) fn is_given_up(&self, addr: SocketAddr) -> bool {
+        self.by_addr.get(&addr).is_some_and(Contact::is_silent)
+    }
+
+    /// Counts a hello that begins no handshake, at an address that only one member has named.
+    /// Returns whether it may be sent.
+    pub(crate) fn take_unverified(&mut self, addr: SocketAddr, now: Timestamp) -> bool {
+        if !self.by_addr.contains_key(&addr) {
+            self.add(addr, Purpose::Introduced, now);
+        }
+        let contact = self.by_addr.get_mut(&addr).filter(|contact| contact.hellos < HELLOS_MAX);
+        let Some(contact) = contact else { return false };
+        (contact.hellos, contact.last) = (contact.hellos + 1, now);
+        true
+    }
+
     /// Treats former seeds that are not in `seeds` as remembered addresses.
     pub(crate) fn keep_seeds(&mut self, seeds: &[SocketAddr]) {
         let gone = |addr: &SocketAddr, contact: &Contact| {

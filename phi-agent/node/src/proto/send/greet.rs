@@ -146,7 +146,9 @@ pub(crate) fn report(addr: SocketAddr, table: &Table, net: &mut Transport) {
     // The state of a member tells more than its silence: it may only be away.
     let member = table.at(addr).and_then(|id| table.get(id));
     let is_member = member.is_some_and(|member| member.state.liveness != Liveness::Left);
-    if let Some(state) = net.contacts.take_change(addr, is_member) {
+    // A seed at which others reach this node is this node. NAT may not lead its own hellos back.
+    let is_own = net.cx.me.addr() == Some(addr);
+    if let Some(state) = net.contacts.take_change(addr, is_member || is_own) {
         if state != SeedState::Answers {
             net.refusals.remove(addr);
         }

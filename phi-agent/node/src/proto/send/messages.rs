@@ -27,7 +27,8 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
     // Another member that is gone may never have been there.
     let spacing = pace::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
     let is_expected = member.is_present() || member.is_missing();
-    if is_expected && net.contacts.may_greet(member.source, spacing, net.cx.now) {
+    let is_given_up = member.is_addr_unverified && net.contacts.is_given_up(member.source);
+    if is_expected && !is_given_up && net.contacts.may_greet(member.source, spacing, net.cx.now) {
         net.greet(member.source);
     }
 }

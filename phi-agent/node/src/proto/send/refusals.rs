@@ -28,6 +28,10 @@ impl Refusals {
         self.by.remove(&by);
     }
 
+    pub(crate) fn contains(&self, by: SocketAddr) -> bool {
+        self.by.contains_key(&by)
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = (SocketAddr, Refusal)> {
         self.by.iter().map(|(by, reason)| (*by, *reason))
     }

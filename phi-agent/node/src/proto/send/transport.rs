@@ -193,6 +193,12 @@ impl Transport {
         may
     }
 
+    /// Returns whether an address that only one member has named may get one more
+    /// [`knock`](Self::knock), and counts that.
+    pub(crate) fn may_try_unverified(&mut self, addr: SocketAddr) -> bool {
+        self.contacts.take_unverified(addr, self.cx.now)
+    }
+
     /// The padding makes the hello as long as any answer, so an attacker gains nothing.
     fn send_hello(&mut self, addr: SocketAddr, key: KeyId, padding: [u8; 16]) {
         let session = SessionId::from_bits(0); // not known yet

@@ -25,9 +25,9 @@ use super::sessions::Sessions;
 use super::{identity, paths};
 use crate::ident::NodeId;
 use crate::proto::detect::{duties, heartbeat};
-use crate::proto::membership::{Membership, claims, lookup, refute};
+use crate::proto::membership::{Membership, claims, lookup, majority, refute};
 use crate::proto::pace;
-use crate::proto::send::{Limit, Transport, greet, sync};
+use crate::proto::send::{Limit, Transport, greet, messages, sync};
 use crate::proto::state::{State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Passes, Table};
@@ -154,6 +154,10 @@ pub(crate) fn on_join(
     if accepted == Ok(true) {
         lookup::tell_newest(id, members, net);
     }
+    // Its Join does not show that it accepts this node in turn. An answer to a probe does.
+    if net.refusals.contains(from.addr) {
+        messages::send_probe(id, members, net);
+    }
     Ok(())
 }
 
@@ -215,13 +219,17 @@ pub(crate) fn on_welcome(
         && sessions.translations.local.is_some_and(|local| local != welcome.seen_at);
     let counts =
         net.cx.me.addr().is_none() || !is_translated && paths::can_see_move(from, members, &net.cx);
-    if counts && net.cx.me.see_at(welcome.seen_at, net.cx.now) {
-        net.announce_self();
+    if counts {
+        net.cx.me.set_local_addr(sessions.translations.local);
+        if net.cx.me.see_at(welcome.seen_at, net.cx.now) {
+            net.announce_self();
+        }
     }
     // A seed that two members have reported belongs to the part of the cluster that is known here.
     let is_foreign_seed = net.contacts().is_named_by_user(from.addr)
         && members.get(id).is_none_or(|member| !member.is_confirmed);
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
+    net.refusals.remove(from.addr);
     if meet(from, (id, welcome.pass), sessions, members, net) {
         lookup::tell_newest(id, members, net);
         if let Some(sent) = sessions.paths.join_sent(from) {
@@ -298,7 +306,7 @@ fn establish(
             return Err(if is_same_process { DropReason::Overtaken } else { DropReason::Stale });
         }
         let is_placed_later = identity.placed > member.placed;
-        if is_same_process && !is_placed_later && !member.is_met() {
+        if is_same_process && !is_placed_later && !member.is_met() && !member.is_addr_unverified {
             presence.addr = member.addr; // others reach it there, and this node by another path
         }
         is_translated =
@@ -338,13 +346,14 @@ fn meet(
     let expected = sessions.secret.pass(from.addr, from.header.session);
     greet::on_established(from.addr, members, net);
     sessions.denials.remove(from.addr);
-    net.refusals.remove(from.addr);
     net.unknown_keys.on_met(from.addr);
     let was_announced = members.get(id).is_some_and(|member| member.is_confirmed);
     let is_new = members.meet(id, Passes { shown, expected }, net.cx.now);
     if let Some(mut member) = members.get_mut(id) {
         member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }
+    // The cookie shows that it hears this node, unless the datagram has waited through a stall.
+    majority::on_answer(id, net.cx.now.saturating_sub(net.cx.waited), members, &net.cx);
     if is_new {
         members.supersede(id, &mut net.cx);
         if !was_announced {

@@ -8,6 +8,8 @@
 //!     │◀──────────────────────────────── Challenge ────┤  the same process: the handshake goes on
 //! ```
 //!
+//! It also tries the local address of a member behind NAT, because the two may share a LAN.
+//!
 //! Nothing about the member changes until that handshake is complete. So a search delays no
 //! verdict, and a refusal at the other address is not held against the member.
 
@@ -109,8 +111,13 @@ impl Reroutes {
         search.asked.swap_remove(place);
         // The helper may share a host with the member, or have an IP version that this host lacks.
         let is_usable = table.get(helper).is_some_and(|helper| is_like(addr, helper.source));
-        if let Some(member) = table.get(id).filter(|_| is_usable) {
-            search.try_at(addr, member, net);
+        match table.get(id).filter(|_| is_usable) {
+            // Its NAT has a port for each helper, and none of them will ever answer this node.
+            Some(member) if member.is_addr_unverified => {
+                search.try_unverified(addr, member, table, net);
+            }
+            Some(member) => search.try_at(addr, member, net),
+            None => {}
         }
     }
 
@@ -133,6 +140,14 @@ impl Reroutes {
 
     /// Shakes hands on the new paths once more. Only a Welcome says where others see this node.
     fn ask_for_own_address(&mut self, table: &Table, net: &mut Transport) {
+        // A node that others have only joined has had no Welcome. It may be its own silent seed.
+        let has_silent_seed = || net.contacts().seeds().any(|seed| net.contacts().is_silent(seed));
+        if net.cx.me.addr().is_none() && has_silent_seed() {
+            let drawn = table.draw(1, &mut net.cx.rng, is_reached);
+            if let Some(member) = drawn.first().and_then(|id| table.get(*id)) {
+                net.greet(member.source);
+            }
+        }
         self.switched.retain(|id, since| {
             let is_due = net.cx.since(*since) >= SETTLED;
             if let Some(member) = table.get(*id).filter(|it| is_due && it.is_present()) {
@@ -162,10 +177,29 @@ impl Search {
         self.pause = PAUSE_MAX.min(2 * self.pause);
         self.tried.clear();
         self.try_at(member.addr, member, net);
+        let local = records.read(table, &net.cx).current(member.id).and_then(|it| it.local_addr);
+        if let Some(local) = local.filter(|local| is_like(*local, member.source)) {
+            self.try_unverified(local, member, table, net);
+        }
         self.asked = helpers(member.id, records, table, net);
         let question = PathNote::Where { member: member.id, failed: member.source };
         for helper in &self.asked {
             send_note(*helper, question, records, table, net);
+        }
+    }
+
+    /// Tries an address that only one member has named. That may be a lie, and two sites can use the
+    /// same private addresses. So it gets only a few hellos, and none if it is known to be taken.
+    fn try_unverified(
+        &mut self,
+        addr: SocketAddr,
+        member: &Member,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        let is_taken = table.is_met_at(addr) || net.cx.me.local_addr() == Some(addr);
+        if !is_taken && net.may_try_unverified(addr) {
+            self.try_at(addr, member, net);
         }
     }
 

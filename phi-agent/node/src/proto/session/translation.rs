@@ -116,7 +116,7 @@ impl Translations {
             member.host() != addr && (member.source.ip().is_loopback() || !addr.ip().is_loopback())
         });
         // A lie must not make this node greet a silent host again and again.
-        let is_given_up = net.contacts().is_silent(addr) && net.contacts().reason(addr).is_none();
+        let is_given_up = net.contacts().is_given_up(addr);
         if !is_news || is_given_up {
             self.asked.remove(&id);
         } else {

@@ -37,6 +37,8 @@ pub struct Member {
     pub state: State,
     /// When it entered this state, or when this node learned of it.
     pub since: Timestamp,
+    /// Its incarnation at that time.
+    pub(crate) entered_in: Incarnation,
     /// How long it had been gone before that, as others say.
     pub before: Duration,
     /// In which start its process began to run, and when.
@@ -69,6 +71,9 @@ pub struct Member {
     pub(crate) source: SocketAddr,
     /// Whether two members have said the same about its process.
     pub(crate) is_confirmed: bool,
+    /// Whether its two sources gave different addresses, and no handshake has followed. One of them
+    /// may be lying, so its address gets only a few hellos, and no member is told of it.
+    pub(crate) is_addr_unverified: bool,
     /// When another member last showed that it lists this one too.
     pub(crate) shared_at: Option<Timestamp>,
     /// When this node learned of its process at this address, or met it there.
@@ -83,6 +88,8 @@ pub struct Member {
     pub(crate) unrefused: u8,
     /// The next of these questions counts from this time on.
     pub(crate) refusable_from: Timestamp,
+    /// When it was first heard again, since it is down.
+    pub(crate) heard_again: Option<Timestamp>,
     /// Another process wants to take its place.
     pub(super) contest: Option<Contest>,
     /// What the last other member said about it.
@@ -100,6 +107,7 @@ impl Member {
             interval: presence.interval,
             state: State::told(presence.finding, presence.incarnation, now),
             since: now,
+            entered_in: presence.incarnation,
             before: Duration::ZERO,
             launch: None,
             account: Account::Unknown,
@@ -116,6 +124,7 @@ impl Member {
             placed: presence.placed,
             source,
             is_confirmed: false,
+            is_addr_unverified: false,
             shared_at: None,
             introduced: now,
             jury: Jury::default(),
@@ -123,6 +132,7 @@ impl Member {
             told_since: None,
             unrefused: 0,
             refusable_from: now,
+            heard_again: None,
             contest: None,
             word: None,
         }
@@ -194,7 +204,7 @@ impl Member {
     /// Returns whether others are told about it. What one liar says must not come back as a second
     /// word.
     pub(crate) const fn is_reported(&self) -> bool {
-        self.is_met() || self.is_confirmed || !self.is_present()
+        self.is_met() || self.is_confirmed || !self.is_present() && !self.is_addr_unverified
     }
 
     pub(crate) const fn is_present(&self) -> bool {
@@ -221,17 +231,19 @@ impl Member {
     /// no other member is present that could confirm it.
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
-        self.state = new;
+        (self.state, self.heard_again) = (new, None);
         if new.liveness != Liveness::Down || change.is_renewed() {
             self.has_said_good_bye = is_good_bye(new.finding(now), self.session);
         }
         // A refutation in the same state does not change since when it is there.
         if old.liveness != new.liveness || change.has_restarted() {
             let before = self.told_since(new).map(|since| since.at(now));
-            self.told_since = None;
+            // A suspicion leaves an unconfirmed verdict open, and so must keep its age.
+            self.told_since.take_if(|_| change.ends_claims());
             self.account = if before.is_some() { Account::Others } else { Account::Own };
             // After a pause of this process, the news is as old as the datagram that brought it.
             (self.since, self.before) = (now, before.unwrap_or(origin.waited));
+            self.entered_in = new.incarnation;
             self.unconfirmed = new.liveness == Liveness::Down && is_alone;
         }
         if origin.is_reported {

@@ -39,7 +39,9 @@ impl MemberMut<'_> {
     writable! {
         advertises_mut => advertises: bool,
         cause_mut => cause: Option<Cause>,
+        heard_again_mut => heard_again: Option<Timestamp>,
         hearsay_mut => hearsay: Option<Box<Hearsay>>,
+        is_addr_unverified_mut => is_addr_unverified: bool,
         is_confirmed_mut => is_confirmed: bool,
         is_translated_mut => is_translated: bool,
         jury_mut => jury: Jury,

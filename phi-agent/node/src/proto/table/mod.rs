@@ -263,7 +263,7 @@ impl Table {
     pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
         let Some(member) = self.entries.get_mut(id) else { return false };
         let is_new = member.passes.replace(passes).is_none();
-        member.may_have_moved = false;
+        (member.may_have_moved, member.is_addr_unverified) = (false, false);
         if is_new {
             member.introduced = now;
         }
@@ -356,14 +356,17 @@ impl Table {
         self.rings.observers(subject, &|id| self.is_suspected(id, now))
     }
 
-    /// Returns members that this node would watch if suspects were skipped, and does not watch yet.
+    /// Returns members that this node does not watch yet, and would watch without the suspects and
+    /// the neighbours that do not answer.
     pub(crate) fn orphans(&self, now: Timestamp) -> Vec<NodeId> {
         let own = self.own;
+        let is_lost =
+            |id| self.is_suspected(id, now) || self.watch(id).is_some_and(Watch::is_unanswered);
         // Only members near this one on a ring can need it, so not all are checked.
-        let candidates = self.rings.candidates(own, &|id| self.is_suspected(id, now));
+        let candidates = self.rings.candidates(own, &is_lost);
         let orphans = candidates.into_iter().filter(|subject| {
             self.watch(*subject).is_none()
-                && self.unsuspected_observers(*subject, now).contains(&own)
+                && self.rings.observers(*subject, &is_lost).contains(&own)
         });
         orphans.collect()
     }
@@ -445,6 +448,7 @@ impl Table {
         let is_new_process = member.session != presence.session;
         if is_new_process || member.source != source {
             (member.passes, member.is_confirmed, member.introduced) = (None, false, now);
+            member.is_addr_unverified = false;
         }
         member.interval = presence.interval;
         member.placed = presence.placed;

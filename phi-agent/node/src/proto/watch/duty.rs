@@ -38,16 +38,20 @@ impl Duty {
         self.takeover_until = self.takeover_until.max(until);
     }
 
+    /// Returns whether this node watches the member only in place of others.
+    pub(crate) fn is_takeover(&self) -> bool {
+        self.takeover_until > Timestamp::ORIGIN
+    }
+
     /// Returns whether this node watches in place of others and must go on. An accusation that is
     /// still open prolongs the duty.
     pub(crate) fn must_continue(&self, is_accusing: bool, now: Timestamp) -> bool {
-        let is_takeover = self.takeover_until > Timestamp::ORIGIN;
-        self.takeover_until > now || is_takeover && is_accusing
+        self.takeover_until > now || self.is_takeover() && is_accusing
     }
 
     /// Returns whether this node watched in place of others and may stop now.
     pub(crate) fn may_end(&self, is_accusing: bool, now: Timestamp) -> bool {
-        self.takeover_until > Timestamp::ORIGIN && !self.must_continue(is_accusing, now)
+        self.is_takeover() && !self.must_continue(is_accusing, now)
     }
 }
 

@@ -315,6 +315,14 @@ impl Watch {
         self.signs.credit(stall, now);
     }
 
+    /// Returns whether the member has ignored so many probes that others take over its duties.
+    pub(crate) fn is_unanswered(&self) -> bool {
+        // A member that was never heard had no interval of silence before the first probe, but a
+        // takeover has a cause already. Each round of takeovers waits for this.
+        let least = if self.signs.has_no_sign() { PROBES_MIN / 2 } else { PROBES_MIN };
+        self.probing.is_some_and(|probing| probing.since_sign() >= least)
+    }
+
     /// Returns the probes, if there is any doubt.
     pub(crate) const fn probing(&self) -> Option<&Probing> {
         self.probing.as_ref()

@@ -75,13 +75,11 @@ impl Probing {
     }
 
     /// Counts one more probe. Returns how long to wait for the next one.
-    pub(crate) fn count_probe(&mut self, has_no_sign: bool) -> Permille {
+    pub(crate) fn count_probe(&mut self) -> Permille {
         self.since_sign = self.since_sign.saturating_add(1);
         self.since_answer = self.since_answer.saturating_add(1);
         if self.since_sign.min(self.since_answer) > QUICK_MAX {
             pace::PROBE_SPACING_SLOW
-        } else if has_no_sign {
-            pace::PROBE_SPACING_NEVER
         } else {
             pace::PROBE_SPACING
         }
@@ -148,11 +146,11 @@ mod tests {
     fn probes_become_rare() {
         let mut probing = Probing::new(Timestamp::ORIGIN);
         let asked: Vec<_> =
-            (0..20).map(|_| (probing.count_probe(false), probing.needs_help())).collect();
+            (0..20).map(|_| (probing.count_probe(), probing.needs_help())).collect();
         let count = |spacing| asked.iter().filter(|(wait, _)| *wait == spacing).count();
         assert_eq!((count(pace::PROBE_SPACING), count(pace::PROBE_SPACING_SLOW)), (15, 5));
         assert_eq!(asked.iter().filter(|(_, help)| *help).count(), 10);
         probing.note_sign(Timestamp::ORIGIN);
-        assert_eq!(probing.count_probe(false), pace::PROBE_SPACING);
+        assert_eq!(probing.count_probe(), pace::PROBE_SPACING);
     }
 }

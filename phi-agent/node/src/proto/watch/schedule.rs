@@ -65,9 +65,10 @@ impl Schedule {
         let interval = watch.interval.get();
         let (signs, patience) = (&watch.signs, case.patience);
         let silent_at = if signs.has_no_sign() {
-            let never =
-                if case.is_suspected { pace::NEVER_HEARD_SUSPECT } else { pace::NEVER_HEARD };
-            signs.since().saturating_add(never.of(interval)).saturating_add(case.slack)
+            // The member may have begun a tolerated pause just now. The patience also covers the
+            // interval before a heartbeat is missed, but here the probes begin at once.
+            let wait = patience.saturating_sub(interval).saturating_add(case.slack);
+            signs.since().saturating_add(wait)
         } else {
             // φ may hold an accusation back, but not without end.
             let phi_at = watch.detector.deadline(case.threshold);
@@ -169,7 +170,7 @@ mod tests {
         let late = at(60_000);
         assert_eq!(grounds(&watch, &case(), late), None);
         for asked in 1..=4 {
-            watch.doubt(late).count_probe(false);
+            watch.doubt(late).count_probe();
             let expected = (asked == 4).then_some(Grounds::Silent);
             assert_eq!(grounds(&watch, &case(), late), expected, "{asked} probes");
         }

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use std::net::SocketAddr;
 use std::num::NonZeroU16;
 
 use super::ServiceReason::*;
 use super::*;
-use crate::proto::test_network::{Net, id};
+use crate::proto::test_network::{Net, addr, id};
 use crate::proto::{Input, is_check_blocked};
 
 impl Net {
@@ -222,4 +223,22 @@ fn a_member_that_regains_the_majority_catches_up_before_it_says_failed() {
     let caught_up = changes_at(id(1), node, net.now).expect("it catches up");
     let failed = |now| services_of(id(1), node, now)[0].failed;
     assert_eq!([net.now, caught_up].map(failed), [None, Some(true)]);
+}
+
+#[test]
+fn a_service_stays_failed_while_its_host_moves() {
+    let mut net = Net::with_service(5, |it| (it.reason, it.failed) = (Killed, Some(true)));
+    net.assert_verdict(Killed, true);
+    let moved = SocketAddr::from(([127, 0, 9, 1], 1));
+    net.mapped.extend((2..=5).map(|other| ((other, addr(1)), addr(99))));
+    net.mapped.extend((2..=5).map(|other| ((other, moved), addr(1))));
+    net.seen_at.extend((2..=5).map(|other| ((1, other), moved)));
+    // Some records are late with this loss, so the new incarnation is known before them.
+    net.loss_percent = 10;
+    for _ in 0..500 {
+        net.run(10);
+        net.assert_verdict(Killed, true);
+    }
+    let member = net.nodes[&2].member(id(1)).unwrap();
+    assert_eq!((member.addr, member.state.incarnation.refutation), (moved, 1));
 }

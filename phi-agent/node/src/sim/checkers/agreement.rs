@@ -78,7 +78,10 @@ impl Agreement {
             && truth.has_lasted(truth.gone_since(subject), self.within)
             && truth.has_lasted(fact.own_since, self.within);
         let can_have_joined = |host| self.can_have_joined(host, truth);
-        if fact.unaccountable || !is_settled || ![observer, subject].into_iter().all(can_have_joined) {
+        if fact.unaccountable
+            || !is_settled
+            || ![observer, subject].into_iter().all(can_have_joined)
+        {
             return None;
         }
         let view = truth.view(observer, subject);
@@ -112,9 +115,9 @@ impl Agreement {
         }
     }
 
-    /// Returns false for the first process of a member while no seed has been there to let it in.
+    /// Returns false for a member that has never joined, while no seed has been there to let it in.
     fn can_have_joined(&self, host: usize, truth: &Truth) -> bool {
-        let is_new = |it: &Fact| it.phase == Phase::Running && it.sessions == 1 && it.known.is_none();
+        let is_new = |it: &Fact| it.phase == Phase::Running && !it.has_joined;
         let is_usable =
             |seed| truth.is_calm(seed, self.within) && truth.is_connected(host, seed, self.within);
         !truth.fact(host).is_some_and(is_new) || (0..self.seeds).any(is_usable)

@@ -37,8 +37,9 @@ impl Completeness {
 
     fn observers<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = usize> + use<'a> {
         let within = self.within;
-        (0..truth.hosts())
-            .filter(move |host| truth.is_informed(*host, within) && truth.is_in_majority(*host, within))
+        (0..truth.hosts()).filter(move |host| {
+            truth.is_informed(*host, within) && truth.is_in_majority(*host, within)
+        })
     }
 }
 

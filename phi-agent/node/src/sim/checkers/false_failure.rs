@@ -192,7 +192,8 @@ mod tests {
     fn a_silent_host_is_excused_only_if_the_witnesses_that_reach_it_are_lost() {
         for (crashes, violations) in [(0, 1), (1, 0)] {
             let mut stage = Stage::new(7, FalseFailure::new(Duration::from_secs(10)));
-            stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+            stage
+                .show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
             for witness in [1, 2] {
                 stage.truth.close(witness, 0, true);
             }

@@ -110,7 +110,9 @@ impl Checker for SplitBrain {
         match *observation {
             Observation::Count { host, is_connected, majority } => {
                 if self.claims_too_much((host, is_connected), majority, truth) {
-                    report(format!("n{host} was cut off, and claims a majority that it cannot reach"));
+                    report(format!(
+                        "n{host} was cut off, and claims a majority that it cannot reach"
+                    ));
                 }
                 let is_paused = truth.fact(host).is_some_and(|fact| fact.pauses > 0);
                 if !is_claim(majority) || is_paused {
@@ -165,7 +167,8 @@ mod tests {
 
     #[test]
     fn a_boot_or_a_pause_is_no_excuse_but_a_suspend_or_a_leave_is() {
-        let events: [(fn(&mut Truth), usize); 4] = [
+        type Event = fn(&mut Truth);
+        let events: [(Event, usize); 4] = [
             (|truth| truth.started(2, FIRST), 1),
             (|truth| [true, false].into_iter().for_each(|begins| truth.pause(2, begins)), 1),
             (|truth| [true, false].into_iter().for_each(|begins| truth.disturb(2, begins)), 0),

@@ -62,9 +62,14 @@ impl Checker for ToleratedPause {
         match *observation {
             Observation::Pause { host, begins } => self.on_pause(host, begins, truth),
             Observation::Change(Change {
-                observer, subject, state: State::Down, incarnation, ..
+                observer,
+                subject,
+                state: State::Down,
+                incarnation,
+                ..
             }) => {
-                let is_current = truth.fact(subject).is_some_and(|it| !it.has_succeeded(incarnation));
+                let is_current =
+                    truth.fact(subject).is_some_and(|it| !it.has_succeeded(incarnation));
                 if let Some(length) = self.tolerated_length(subject, truth).filter(|_| is_current) {
                     report(format!(
                         "n{observer} reports n{subject} down, but n{subject} has only paused for \

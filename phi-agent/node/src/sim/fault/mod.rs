@@ -114,7 +114,10 @@ impl Fault {
         use HostFault::{Crash, DeathOfRing, HostDeath, Join, Leave, Pause, Restart};
         matches!(
             self.action,
-            Action::Host(_, Pause | Crash | HostDeath | DeathOfRing | Restart | Join | Leave { .. })
+            Action::Host(
+                _,
+                Pause | Crash | HostDeath | DeathOfRing | Restart | Join | Leave { .. }
+            )
         )
     }
 }

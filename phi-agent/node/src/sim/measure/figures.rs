@@ -43,6 +43,9 @@ pub(super) const FIGURES: &[Figure] = &[
     }),
     figure("all see it alive again", Summary::Median, back),
     figure("full view", Summary::Median, full_view),
+    figure("majority after the restart", Summary::Median, |run| {
+        run.outcome.majority_after_s.first().copied()
+    }),
     // For rows in which no member dies: every change to down is wrong.
     figure("reported down", Summary::Sum, |run| Some(count(run.downs()))),
     figure("runs with a false down", Summary::Share, |run| Some(count(run.downs()))),

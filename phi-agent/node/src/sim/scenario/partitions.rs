@@ -72,12 +72,12 @@ struct Plan<'a> {
 impl Plan<'_> {
     /// Up to half of the hosts die. Some others pause while new observers take over.
     fn pause_during_takeover(&mut self, tolerated: Duration) {
-        let dead = self.some_hosts(self.nodes / 2);
-        self.add_host_fault("host-death", HostFault::HostDeath, dead, FORMED, FIRST_PARTITION - FORMED);
+        let dead = Action::Host(self.some_hosts(self.nodes / 2), HostFault::HostDeath);
+        self.add("host-death", dead, FORMED, FIRST_PARTITION.saturating_sub(FORMED));
         for host in self.some_hosts(self.nodes / 2).iter() {
             let at = FORMED + self.seconds(0..5);
             let lasts = self.dice.between(tolerated / 2, tolerated);
-            self.add_host_fault("pause", HostFault::Pause, Hosts::of([host]), at, lasts);
+            self.add("pause", Action::Host(Hosts::of([host]), HostFault::Pause), at, lasts);
         }
     }
 
@@ -93,19 +93,23 @@ impl Plan<'_> {
         // The ways to the groups before it are always cut, so no circle can connect the groups.
         while let Some(later) = groups.pop() {
             for earlier in &groups {
-                let (from, to) = (later.clone(), earlier.clone());
-                let ways =
-                    if self.dice.chance(0.5) { Ways::OneWay(from, to) } else { Ways::Both(from, to) };
-                self.add("cut", Action::Network(ways, Effect::Cut), at, lasts);
+                self.cut(later.clone(), earlier.clone(), at, lasts);
             }
         }
+    }
+
+    /// Cuts the ways from some hosts to others, and perhaps the ways back.
+    fn cut(&mut self, from: Hosts, to: Hosts, at: Duration, lasts: Duration) {
+        let ways =
+            if self.dice.chance(0.5) { Ways::OneWay(from, to) } else { Ways::Both(from, to) };
+        self.add("cut", Action::Network(ways, Effect::Cut), at, lasts);
     }
 
     /// Splits hosts into two groups. Two of nearly the same size are the hardest case.
     fn split(&mut self, hosts: &Hosts) -> [Hosts; 2] {
         let count = hosts.len();
         let size = if self.dice.chance(0.5) {
-            (count + self.dice.below(2)) / 2
+            count.midpoint(self.dice.below(2)) // an odd number is rounded either way
         } else {
             1 + self.dice.below(count.saturating_sub(1))
         };
@@ -129,14 +133,19 @@ impl Plan<'_> {
             8 => return self.swap_addresses(at),
             _ => return self.power_cut(at),
         };
-        self.add_host_fault(name, fault, hosts, at, lasts);
+        self.add(name, Action::Host(hosts, fault), at, lasts);
     }
 
     /// All hosts lose power, and boot one by one. Some get the address of another one.
     fn power_cut(&mut self, at: Duration) {
         for host in 0..self.nodes {
             let lasts = self.seconds(1..8);
-            self.add_host_fault("host-death", HostFault::HostDeath, Hosts::of([host]), at, lasts);
+            self.add(
+                "host-death",
+                Action::Host(Hosts::of([host]), HostFault::HostDeath),
+                at,
+                lasts,
+            );
         }
         self.swap_addresses(at);
     }
@@ -144,7 +153,12 @@ impl Plan<'_> {
     fn swap_addresses(&mut self, at: Duration) {
         let count = 2 + self.dice.below(self.nodes.saturating_sub(1));
         let hosts = Hosts::of(self.dice.choose(count, self.nodes));
-        self.add_host_fault("swap-addresses", HostFault::SwapAddresses, hosts, at, Duration::ZERO);
+        self.add(
+            "swap-addresses",
+            Action::Host(hosts, HostFault::SwapAddresses),
+            at,
+            Duration::ZERO,
+        );
     }
 
     /// Draws at least one host, and up to `most`.
@@ -155,17 +169,6 @@ impl Plan<'_> {
 
     fn seconds(&mut self, range: Range<u64>) -> Duration {
         self.dice.between(Duration::from_secs(range.start), Duration::from_secs(range.end))
-    }
-
-    fn add_host_fault(
-        &mut self,
-        name: &str,
-        fault: HostFault,
-        hosts: Hosts,
-        at: Duration,
-        lasts: Duration,
-    ) {
-        self.add(name, Action::Host(hosts, fault), at, lasts);
     }
 
     fn add(&mut self, name: &str, action: Action, at: Duration, lasts: Duration) {

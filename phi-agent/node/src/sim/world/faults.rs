@@ -180,12 +180,16 @@ impl World {
         }
     }
 
-    fn close(&mut self, ways: &Ways, effect: Effect, begins: bool) {
+    /// Returns the pairs of hosts (from, to) that these ways connect.
+    fn pairs(&self, ways: &Ways) -> Vec<(usize, usize)> {
         let all = || 0..self.hosts.len();
         let pairs = all().flat_map(|from| all().map(move |to| (from, to)));
-        let concerned = pairs
-            .filter(|(from, to)| from != to && ways.contain(HostId::new(*from), HostId::new(*to)));
-        for (from, to) in concerned {
+        let is_way = |from, to| from != to && ways.contain(HostId::new(from), HostId::new(to));
+        pairs.filter(|(from, to)| is_way(*from, *to)).collect()
+    }
+
+    fn close(&mut self, ways: &Ways, effect: Effect, begins: bool) {
+        for (from, to) in self.pairs(ways) {
             self.truth.close(from, to, begins);
             if effect == Effect::Cut {
                 self.truth.cut(from, to, begins);
@@ -294,6 +298,12 @@ impl World {
         let Ok([one, other]) = self.hosts.get_disjoint_mut([first, id.index()]) else { return };
         std::mem::swap(&mut one.place.address, &mut other.place.address);
         self.swapped.extend([one.place, other.place].map(|it| (it.address.number, it.host)));
+        // If both ends of a link move at once, neither can tell the other where it is now.
+        let moved = Ways::Both(Hosts::of([first, id.index()]), Hosts::all(self.hosts.len()));
+        for (from, to) in self.pairs(&moved) {
+            self.truth.close(from, to, true);
+            self.truth.close(from, to, false);
+        }
         self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
     }
 

@@ -43,6 +43,9 @@ impl World {
         });
         self.truth.started(index, start);
         self.tally.ended(index);
+        if host.starts > 1 {
+            self.tally.restarted(index, self.now);
+        }
         let memory = host.memory.clone();
         let all: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
         self.embed(id);

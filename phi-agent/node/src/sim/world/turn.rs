@@ -177,6 +177,7 @@ impl World {
             let is_connected = node.standing().0 == proto::Standing::Connected;
             self.truth.in_incarnation(index, incarnation);
             self.check(Observation::Incarnation { host: index, incarnation });
+            self.tally.on_count(index, majority, self.now);
             self.check(Observation::Count { host: index, is_connected, majority });
         }
         self.report_events(index, &outputs.events);

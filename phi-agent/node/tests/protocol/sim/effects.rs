@@ -76,6 +76,7 @@ const EFFECTS: &[(&str, &str, Shows)] = &[
     ("restart", "nodes = [1]", |_, s| s.len() > 24),
     ("restart-storm", "for = \"10s\"\nnodes = [1]\nevery = \"2s\"", |_, s| processes(s) >= 6),
     ("move", "nodes = [1]", |o, s| o.refusals < 20 && !gone(o, s)),
+    ("swap-addresses", "nodes = [1, 2, 4]", |o, s| o.findings.is_empty() && !gone(o, s)),
     ("join", "nodes = [1]", |_, s| all_report(s, State::Alive)),
     ("leave", "nodes = [1]", |_, s| all_report(s, State::Left)),
     ("away", "nodes = [1]\nwithin = \"20s\"", |o, s| all_report(s, State::Away) && gone(o, s)),

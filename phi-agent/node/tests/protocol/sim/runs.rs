@@ -63,6 +63,7 @@ fn random_scenarios_cover_most_faults() {
             "cut-from-its-ring",
             "cut-from-the-others",
             "firewall",
+            "swap-addresses",
             "forget",
             "copy-identity",
             "lie",

@@ -50,6 +50,9 @@ cases! {
     inherited_age: keeps_long_lives_right("count"),
     lookups: keeps_long_lives_right("count"),
     resumed_pages: keeps_long_lives_right("newcomer"),
+    one_way_verdicts: prevents_two_majorities(),
+    same_name: prevents_two_majorities(),
+    roll_call: prevents_two_majorities(),
 }
 
 /// The seeds of each scenario below.
@@ -179,6 +182,10 @@ fn prevents_finding_in(scenario: &str, safeguard: &str, checker: &str, seeds: u6
     let fires = |seed: &u64| run(&without, *seed).findings.iter().any(|it| it.checker == checker);
     let seed = (0..seeds).find(fires).expect("a seed with a finding");
     assert_eq!(run(&with, seed).findings, [], "seed {seed} with {safeguard}");
+}
+
+fn prevents_two_majorities(safeguard: &str) {
+    prevents_finding_in("partitions", safeguard, "split-brain", 200);
 }
 
 fn keeps_long_lives_right(safeguard: &str, checker: &str) {

@@ -7,6 +7,8 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
+use crate::proto::config::Safeguard;
+use crate::proto::context::Context;
 use crate::proto::farewell::is_own_word;
 use crate::wire::{Cause, Farewell, Finding, Presence, Span};
 
@@ -81,13 +83,18 @@ impl Expected {
     }
 
     /// Records that `member` came into the table.
-    pub(crate) fn on_admitted(&mut self, member: &Presence, now: Timestamp) {
+    pub(crate) fn on_admitted(&mut self, member: &Presence, cx: &Context) {
+        let now = cx.now;
         self.known.get_or_insert(now);
         let before = self.remembered.remove(&member.id);
         if member.finding == Finding::Alive {
             self.met.get_or_insert(now);
-            // A host that was installed again is a new member. It may have a new name.
-            self.remembered.retain(|_, it| it.addr != member.addr);
+            // A host that was installed again is a new member. An address alone does not show that:
+            // two hosts can swap theirs, and the other one may be running behind a partition.
+            let is_replaced = |old: &Presence| {
+                old.addr == member.addr && (old.name == member.name || !cx.has(Safeguard::SameName))
+            };
+            self.remembered.retain(|_, old| !is_replaced(old));
             // A host with an old disk repeats a start, but in another session.
             self.has_survivor |= before.is_some_and(|before| {
                 before.session == member.session
@@ -165,12 +172,17 @@ pub(crate) fn as_missing(mut member: Presence, up_for: Duration) -> Presence {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::proto::fixture::config;
     use crate::wire::member;
 
     const SETTLED: Duration = Duration::from_nanos(10);
 
     fn at(nanos: u64) -> Timestamp {
         Timestamp::from_nanos(nanos)
+    }
+
+    fn context_at(nanos: u64) -> Context {
+        Context::new(config(0), &[0; 32], at(nanos))
     }
 
     fn expected() -> Expected {
@@ -185,19 +197,23 @@ mod tests {
         let mut expected = expected();
         expected.expect_any();
         assert_eq!(expected.unseen(), 4);
-        expected.on_admitted(&member(1, 8), at(50));
+        expected.on_admitted(&member(1, 8), &context_at(50));
         assert_eq!(expected.unseen(), 3);
         expected.trust_table();
         assert_eq!(expected.unseen(), 0);
     }
 
-    /// Goal: a host that was installed again is not missed as its old self.
+    /// Goal: a host that was installed again is not missed as its old self, unless it has a new name.
     #[test]
-    fn a_replaced_host_is_not_missed() {
-        let mut expected = expected();
-        let replaced = Presence { id: NodeId::from_bits(9), ..member(2, 1) };
-        expected.on_admitted(&replaced, at(1));
-        assert_eq!(expected.unseen(), 3);
+    fn only_a_namesake_replaces_the_member_at_its_address() {
+        let old = member(2, 7);
+        for (name, unseen) in [(old.name.clone(), 0), ("other".parse().unwrap(), 1)] {
+            let mut expected = Expected::default();
+            expected.expect([old.clone()]);
+            let new = Presence { id: NodeId::from_bits(9), name, ..member(2, 1) };
+            expected.on_admitted(&new, &context_at(1));
+            assert_eq!(expected.unseen(), unseen);
+        }
     }
 
     /// Goal: who did not come back is missed, but only if no other member knows more.
@@ -207,7 +223,7 @@ mod tests {
             let mut expected = expected();
             let mut missing = |now| expected.take_missing(SETTLED, at(now));
             assert_eq!(missing(99), [], "none has come back yet");
-            expected.on_admitted(&member(1, start), at(100));
+            expected.on_admitted(&member(1, start), &context_at(100));
             let mut missing = |now| expected.take_missing(SETTLED, at(now));
             assert_eq!(missing(109), []);
             assert_eq!(missing(110).len(), missed);

@@ -277,8 +277,12 @@ fn new_members_list_a_dead_host_that_has_had_many_starts() {
 fn a_host_whose_starts_have_jumped_learns_why_it_is_refused() {
     let mut net = cluster(4);
     start(&mut net, 4, 70_000);
-    net.run(15_000);
-    assert_eq!(net.nodes[&4].refusals().next(), Some((addr(1), Refusal::OldIncarnation)));
+    net.run(5_000);
+    // The others keep joining it, which must not hide their refusals.
+    for _ in 0..40 {
+        net.run(250);
+        assert_eq!(net.nodes[&4].refusals().next(), Some((addr(1), Refusal::OldIncarnation)));
+    }
     net.handle(1, Input::Forget(id(4)));
     net.run(15_000);
     assert_all_count(&net, (4, 4));

@@ -2,5 +2,7 @@
 
 mod advertise;
 mod history;
+mod majority;
 mod moves;
+mod nat;
 mod reroute;

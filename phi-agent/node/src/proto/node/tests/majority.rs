@@ -1,0 +1,112 @@
+//! Goal: a node counts no member towards its majority that cannot hear it.
+
+use std::ops::RangeInclusive;
+
+use crate::ident::Incarnation;
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{Input, Liveness};
+use crate::seal::Ring;
+use crate::wire::Reason;
+
+fn cut(net: &mut Net, from: RangeInclusive<u16>, to: &RangeInclusive<u16>) {
+    net.cuts.extend(from.flat_map(|from| to.clone().map(move |to| (from, to))));
+}
+
+fn partition(net: &mut Net, one: RangeInclusive<u16>, other: RangeInclusive<u16>) {
+    cut(net, one.clone(), &other);
+    cut(net, other, &one);
+}
+
+fn holders(net: &Net) -> Vec<u16> {
+    net.nodes.iter().filter(|(_, node)| node.majority().is_held()).map(|(at, _)| *at).collect()
+}
+
+/// Runs for 30 s. Only the `expected` nodes may hold a majority at any moment.
+#[track_caller]
+fn assert_holders_stay(net: &mut Net, expected: &[u16]) {
+    for step in 0..600 {
+        assert_eq!(holders(net), expected, "after {} ms", 50 * step);
+        net.run(50);
+    }
+}
+
+#[test]
+fn hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf() {
+    for (count, heard) in [(5, 3), (7, 4), (7, 5), (12, 7)] {
+        let mut net = Net::new(count, |_| true);
+        cut(&mut net, heard + 1..=count, &(1..=heard));
+        net.run(10_000);
+        assert_holders_stay(&mut net, &(1..=heard).collect::<Vec<_>>());
+        net.run(30_000);
+        for deaf in 1..=heard {
+            let cause = net.nodes[&count].member(id(deaf)).unwrap().known_cause();
+            assert_eq!(cause.map(|it| it.reason), Some(Reason::Deaf), "{deaf} of {count}");
+        }
+    }
+}
+
+/// Method: a member of the other side refutes a verdict, so its datagrams show it as up again.
+#[test]
+fn a_member_that_is_only_heard_again_brings_no_majority_back() {
+    let mut net = Net::new(5, |_| true);
+    cut(&mut net, 4..=5, &(1..=3));
+    net.run(20_000);
+    let paused = net.nodes.remove(&1).unwrap();
+    net.run(8_000);
+    net.nodes.insert(1, paused);
+    net.events.clear();
+    net.run(100);
+    assert_holders_stay(&mut net, &[1, 2, 3]);
+    assert!(
+        net.events.iter().any(|(at, it)| *at > 3 && (it.id, it.liveness) == (id(1), Liveness::Up))
+    );
+}
+
+#[test]
+fn a_node_that_boots_takes_no_majority_from_the_table_of_one_that_was_cut_off() {
+    let mut net = Net::new(5, |_| true);
+    net.nodes.remove(&5);
+    partition(&mut net, 1..=3, 4..=5);
+    net.run(25_000);
+    net.start(5, 2, true);
+    assert_holders_stay(&mut net, &[1, 2, 3]);
+}
+
+#[test]
+fn a_node_that_resumes_counts_only_the_members_that_answer() {
+    for (is_partitioned, expected) in [(true, &[1, 2, 3][..]), (false, &[1, 2, 3, 4, 5])] {
+        let mut net = Net::new(5, |_| true);
+        let mut frozen = net.nodes.remove(&5).unwrap();
+        if is_partitioned {
+            partition(&mut net, 1..=3, 4..=5);
+        }
+        net.run(25_000);
+        frozen.wake(net.now);
+        assert!(!frozen.majority().is_held(), "before any input");
+        net.nodes.insert(5, frozen);
+        net.handle(5, Input::Timer { read_until: net.now });
+        assert_holders_stay(&mut net, expected);
+    }
+}
+
+#[test]
+fn a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
+    let mut net = Net::new(40, |_| true);
+    let mut config = config(7);
+    config.identity.incarnation = Incarnation::of_start(2);
+    net.start_with(config, &Ring::plaintext(), &[addr(2)], true);
+    assert!(net.nodes[&7].majority().is_held());
+}
+
+/// Method: one host connects two sites, and a member that reaches only its own site resumes.
+#[test]
+fn members_behind_broken_links_count_once_the_table_has_settled() {
+    let mut net = Net::new(7, |_| true);
+    partition(&mut net, 1..=2, 4..=7);
+    net.run(15_000);
+    let frozen = net.nodes.remove(&1).unwrap();
+    net.run(3_300);
+    net.nodes.insert(1, frozen);
+    net.run(30_000);
+    assert_eq!(holders(&net), [1, 2, 3, 4, 5, 6, 7]);
+}

@@ -1,0 +1,87 @@
+//! Goal: hard cases lead to the right verdicts, and to at most one majority.
+
+use phi_node::sim::{Change, Moment, Outcome, Scenario, State, run_with_story};
+
+use super::sweep;
+
+/// Runs a scenario with many seeds. No checker may fire. Returns the changes after `from_s`.
+fn runs(text: &str, seeds: u64, from_s: u64) -> impl Iterator<Item = (Outcome, Vec<Change>)> {
+    let scenario = Scenario::parse("x", &format!("title = 'x'\n{text}")).expect("legal");
+    sweep(seeds).map(move |seed| {
+        let (outcome, story) = run_with_story(&scenario, seed);
+        assert_eq!(outcome.findings, [], "seed {seed}");
+        let changes = story.into_iter().filter_map(|moment| match moment {
+            Moment::Change(change) => Some(change),
+            Moment::Fault { .. } => None,
+        });
+        (outcome, changes.filter(|it| it.at.as_nanos() > from_s * 1_000_000_000).collect())
+    })
+}
+
+#[test]
+fn a_one_way_partition_leaves_one_majority() {
+    let text = "nodes = 5\nduration = '60s'
+        fault = [{ at = '15s', fault = 'cut', from = '3..5', to = '0..3' }]";
+    for (outcome, _) in runs(text, 30, 0) {
+        assert!(outcome.in_force_s["split-brain"] >= 30.0, "{:?}", outcome.in_force_s);
+    }
+}
+
+#[test]
+fn halves_that_boot_with_swapped_addresses_hold_no_majority() {
+    let text = "nodes = 4\nduration = '70s'\nfault = [
+        { at = '20s', for = '20s', fault = 'host-death', nodes = 'all' },
+        { at = '21s', fault = 'partition', nodes = [0, 1] },
+        { at = '21s', fault = 'swap-addresses', nodes = [1, 3] }]";
+    for (outcome, _) in runs(text, 30, 0) {
+        assert!(outcome.in_force_s["split-brain"] >= 30.0, "{:?}", outcome.in_force_s);
+    }
+}
+
+/// Method: member 11 is so late that it checks the verdict for longer than accusations last.
+#[test]
+fn an_overloaded_member_does_not_list_a_dead_host_as_up_again() {
+    let text = "nodes = 12\nduration = '60s'\nfault = [
+        { at = '20s', fault = 'slow', nodes = [11], late = '1500ms' },
+        { at = '30s', fault = 'host-death', nodes = [5] }]";
+    for (outcome, changes) in runs(text, 60, 30) {
+        let is_revival = |it: &&Change| (it.subject, it.state) == (5, State::Alive);
+        assert_eq!(changes.iter().find(is_revival), None, "seed {}", outcome.seed);
+    }
+}
+
+#[test]
+fn new_observers_tolerate_a_pause() {
+    let text = "nodes = 32\nduration = '23s'\nfault = [
+        { at = '15s', fault = 'host-death', nodes = '17..32' },
+        { at = '17500ms', for = '1900ms', fault = 'pause', nodes = '13..17' }]";
+    for (outcome, changes) in runs(text, 60, 15) {
+        assert!(outcome.in_force_s["tolerated-pause"] >= 5.0, "{:?}", outcome.in_force_s);
+        assert!(changes.iter().all(|it| it.subject >= 17 || it.state != State::Down));
+    }
+}
+
+#[test]
+fn a_deaf_host_blames_no_healthy_member() {
+    let text = "nodes = 16\nduration = '35s'
+        fault = [{ at = '20s', for = '10s', fault = 'deaf', nodes = [9] }]";
+    for (outcome, changes) in runs(text, 60, 20) {
+        let is_blame = |it: &&Change| it.subject != 9 && it.state != State::Alive;
+        assert_eq!(changes.iter().find(is_blame), None, "seed {}", outcome.seed);
+    }
+}
+
+/// Method: host 0 is cut off while all others die. A new host then believes its old table, and may
+/// take its time to find the dead.
+#[test]
+fn a_newcomer_with_old_news_breaks_no_promise() {
+    let text = "nodes = 5\nduration = '140s'\nfault = [
+        { at = '20s', for = '80s', fault = 'partition', nodes = [0] },
+        { at = '30s', fault = 'host-death', nodes = [2, 3, 4] },
+        { at = '40s', fault = 'join', nodes = [1] }]";
+    for (_, changes) in runs(text, 30, 100) {
+        assert!(
+            changes.iter().any(|it| (it.observer, it.subject, it.state) == (1, 2, State::Down))
+        );
+    }
+}
