@@ -4,7 +4,7 @@ use super::problem::{Kind, Problem};
 use super::words::{JUST_CONNECTED_S, address, few, just_connected};
 use crate::proto::Liveness;
 use crate::views::own::SelfView;
-use crate::views::terms::{SeedFault, Standing};
+use crate::views::terms::{Reason, SeedFault, Standing};
 use crate::views::view::{MemberView, MembersView};
 
 /// Nothing expires without a majority, so only the operator can end the count of retired members.
@@ -64,8 +64,13 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
             format!("this host has just connected, and has heard {heard} of {known} members");
         (what, "ask again in some seconds".to_owned())
     } else if view.members.len() > 1 {
-        let what = format!("this host sees {} of {} members", majority.present, majority.known);
-        let advice = "do not promote a replica before the others are back";
+        let mut what = format!("this host sees {} of {} members", majority.present, majority.known);
+        let mut advice = "do not promote a replica before the others are back".to_owned();
+        if let Some(names) = deaf_members(view) {
+            what = format!("{what}, and is not heard by {names}");
+            advice =
+                format!("let UDP port {} pass from this host to them; {advice}", own.addr.port());
+        }
         // Of two hosts that do not hear each other, each may be the one that is cut off.
         let may_be_cut_off = majority.present == 1
             && view.members.iter().any(|member| member.state == Liveness::Down)
@@ -76,6 +81,16 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
         alone(view, own)
     };
     (!majority.held).then(|| Problem::new(Kind::NoMajority, what, advice))
+}
+
+/// Lists the members whose datagrams arrive here, but that do not hear this host.
+fn deaf_members(view: &MembersView) -> Option<String> {
+    let is_deaf = |member: &&MemberView| {
+        member.why.as_ref().is_some_and(|why| why.reason() == Some(Reason::Deaf))
+    };
+    let deaf = view.members.iter().filter(is_deaf);
+    let names: Vec<String> = deaf.map(|member| member.name.to_string()).collect();
+    (!names.is_empty()).then(|| few(&names))
 }
 
 /// Returns what is wrong with a host that has met no other since its start, and what to do.
