@@ -16,6 +16,8 @@ from failover import FAILOVER
 from failover_guide import FAILOVER_GUIDE
 from gray import GRAY
 from history import HISTORY
+from majority import MAJORITY
+from nat import NAT
 from ordinary import ORDINARY
 from recipes import (
     dnsmasq,
@@ -33,7 +35,7 @@ from services import speed, starved, traffic
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_repairs, haproxy_namesake, haproxy_comma)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS)
-GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE)
+GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}
 RUNS = 3
 LARGE = ("speed", "declared", "real_servers")
