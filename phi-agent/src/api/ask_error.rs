@@ -65,6 +65,12 @@ pub enum AskError {
         /// The socket.
         path: PathBuf,
     },
+    /// The agent runs, but this host does not have the address in `bind` yet.
+    #[error("{detail}")]
+    WaitingForAddress {
+        /// What is missing, and what to do.
+        detail: String,
+    },
     /// The agent rejected the request.
     #[error("{detail}{}", list(members))]
     Refused {
@@ -93,7 +99,10 @@ impl AskError {
     pub(crate) const fn is_absence(&self) -> bool {
         matches!(
             self,
-            Self::NoAgent { .. } | Self::Closed { .. } | Self::Refused { status: 503, .. }
+            Self::NoAgent { .. }
+                | Self::Closed { .. }
+                | Self::WaitingForAddress { .. }
+                | Self::Refused { status: 503, .. }
         )
     }
 

@@ -24,7 +24,7 @@ use super::leave::{LeaveRequest, LeaveResponse};
 use super::line::LineView;
 use super::own::SelfView;
 use super::past::PastView;
-use super::problem::ProblemDocument;
+use super::problem::{ProblemDocument, WAITING_FOR_ADDRESS};
 use super::view::{MemberView, MembersView};
 use crate::driver::clock;
 use crate::proto::{Liveness, MembersMax};
@@ -214,6 +214,9 @@ impl ApiClient {
         let problem = self.read(response.into_body()).await?;
         let problem: ProblemDocument =
             serde_json::from_slice(&problem).map_err(|_no_document| self.garbled(&status))?;
+        if problem.code == WAITING_FOR_ADDRESS {
+            return Err(AskError::WaitingForAddress { detail: problem.detail });
+        }
         let members = problem.observers;
         Err(AskError::Refused { status: status.as_u16(), detail: problem.detail, members })
     }

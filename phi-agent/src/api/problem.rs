@@ -75,7 +75,13 @@ pub(super) enum Problem {
     NotForgotten { name: String, error: ForgetError },
     #[error("this agent is shutting down; start it again, or ask another agent")]
     Stopping,
+    /// With what is missing, and what to do.
+    #[error("{0}")]
+    WaitingForAddress(String),
 }
+
+/// The `code` of [`Problem::WaitingForAddress`].
+pub(super) const WAITING_FOR_ADDRESS: &str = "waiting-for-address";
 
 /// Lists some members, each with the start of its id and its address.
 fn several(ids: &[(String, SocketAddr)]) -> String {
@@ -97,7 +103,7 @@ const fn hint(error: ForgetError) -> &'static str {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct ProblemDocument {
     /// Identifies the kind of problem. It never changes, so that programs can rely on it.
-    code: String,
+    pub(super) code: String,
     title: String,
     status: u16,
     pub(super) detail: String,
@@ -163,6 +169,9 @@ impl Problem {
             }
             Self::NotForgotten { .. } => {
                 (StatusCode::CONFLICT, "not-forgotten", "Member not forgotten")
+            }
+            Self::WaitingForAddress(_) => {
+                (StatusCode::SERVICE_UNAVAILABLE, WAITING_FOR_ADDRESS, "Agent has no address yet")
             }
             Self::Stopping | Self::Service(ServiceError::Stopped | _) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "stopping", "Agent is shutting down")

@@ -67,12 +67,30 @@ pub async fn serve(
 
 /// The part of [`serve`] that cannot fail.
 pub(crate) async fn serve_clients(
-    mut clients: Clients,
+    clients: Clients,
     agent: Handle,
     metrics_port: Option<u16>,
     stop: impl Future<Output = ()>,
 ) {
-    let mut open = Connections::new(routes(agent, metrics_port));
+    serve_routes(clients, routes(agent, metrics_port), stop).await;
+}
+
+/// Serves the socket of an agent that has no address yet. Each request gets the `explanation`.
+pub(crate) async fn serve_waiting(
+    clients: Clients,
+    explanation: impl Fn() -> String + Clone + Send + Sync + 'static,
+) {
+    // A client that is still sending its body would see a broken connection instead of the answer.
+    let refuse = move |_body: Bytes| std::future::ready(Problem::WaitingForAddress(explanation()));
+    let routes = Router::new()
+        .fallback(refuse)
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .layer(map_response(close_connection));
+    serve_routes(clients, routes, std::future::pending()).await;
+}
+
+async fn serve_routes(mut clients: Clients, routes: Router, stop: impl Future<Output = ()>) {
+    let mut open = Connections::new(routes);
     let mut http = http1::Builder::new();
     // `half_close` is for clients that close their side after the request, such as `nc -N`.
     http.half_close(true).max_buf_size(HEAD_BYTES_MAX);

@@ -8,10 +8,13 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::exit::Exit;
+use super::serving::open_socket;
 use super::signal::Signals;
+use super::sources::in_thread;
 use super::systemd;
+use crate::api::server;
 use crate::driver::{Handle, local_addrs};
-use crate::settings::{Bind, Settings, Sources, Surroundings};
+use crate::settings::{Bind, Layer, Settings, Sources, Surroundings};
 
 /// Between two looks at the addresses of this host.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
@@ -21,6 +24,7 @@ const LOOK_AGAIN: Duration = Duration::from_secs(1);
 const INTERFACE_LOOKS: u32 = 15;
 
 /// Returns the settings once this host has the address to listen on, or `None` after a signal.
+/// Meanwhile, systemd sees the agent as ready, and its socket explains the wait.
 pub(super) async fn wait(
     sources: &Sources,
     signals: &mut Signals,
@@ -32,23 +36,69 @@ pub(super) async fn wait(
 }
 
 async fn resolve_when_ready(sources: &Sources) -> Result<Settings, Exit> {
-    let (bind, mut looks) = (sources.layer().bind, 0_u32);
-    loop {
-        let sources = sources.clone();
-        let resolved = spawn_blocking(move || sources.resolve(&Surroundings::here())).await;
-        let resolved = resolved.map_err(|error| Exit::Failed(error.to_string()))?;
-        let may_give_up = looks >= INTERFACE_LOOKS && !systemd::is_service();
-        let awaited = bind.as_ref().filter(|bind| match &resolved {
-            Ok(settings) => is_missing(settings.options.bind),
-            Err(error) => error.lacks_addr() && !(may_give_up && bind.lacks_interface()),
-        });
-        let Some(bind) = awaited else { return Ok(resolved?) };
-        if looks == 0 {
-            tracing::warn!("Waiting until this host has an address for bind = \"{bind}\"");
-        }
-        looks = looks.saturating_add(1);
-        sleep(LOOK_AGAIN).await;
+    let bind = match look(sources, false).await? {
+        Look::Ready(settings) => return Ok(*settings),
+        Look::Lacks(bind) => bind,
+    };
+    let Layer { socket, socket_group, .. } = sources.layer();
+    let clients = in_thread(move || {
+        let socket = socket.unwrap_or_else(|| Surroundings::here().socket);
+        open_socket(&socket, socket_group.as_deref())
+    });
+    let clients = clients.await?;
+    let status = format!("Waiting until this host has an address for bind = \"{bind}\"");
+    tracing::warn!("{status}");
+    let explain = async {
+        let served = server::serve_waiting(clients, move || explanation(&bind));
+        tokio::join!(served, systemd::report_waiting(&status));
+        std::future::pending().await
+    };
+    // This closes the socket again. The agent opens it with all its other resources.
+    tokio::select! {
+        settings = look_until_ready(sources) => settings,
+        never = explain => never,
     }
+}
+
+async fn look_until_ready(sources: &Sources) -> Result<Settings, Exit> {
+    let mut looks = 0_u32;
+    loop {
+        sleep(LOOK_AGAIN).await;
+        looks = looks.saturating_add(1);
+        let may_give_up = looks >= INTERFACE_LOOKS && !systemd::is_service();
+        if let Look::Ready(settings) = look(sources, may_give_up).await? {
+            return Ok(*settings);
+        }
+    }
+}
+
+/// Whether this host has the address to listen on.
+enum Look {
+    Ready(Box<Settings>),
+    Lacks(Bind),
+}
+
+/// Looks once. If it `may_give_up`, an interface that does not exist is an error.
+async fn look(sources: &Sources, may_give_up: bool) -> Result<Look, Exit> {
+    let (bind, sources) = (sources.layer().bind, sources.clone());
+    let resolved = in_thread(move || Ok(sources.resolve(&Surroundings::here()))).await?;
+    let awaited = bind.filter(|bind| match &resolved {
+        Ok(settings) => is_missing(settings.options.bind),
+        Err(error) => error.lacks_addr() && !(may_give_up && bind.lacks_interface()),
+    });
+    match awaited {
+        Some(bind) => Ok(Look::Lacks(bind)),
+        None => Ok(Look::Ready(Box::new(resolved?))),
+    }
+}
+
+/// Says what the agent waits for, and what to do.
+fn explanation(bind: &Bind) -> String {
+    let lack = if bind.lacks_interface() { "no such interface" } else { "no such address" };
+    format!(
+        "the agent runs, but waits for bind = \"{bind}\": this host has {lack} yet, so the other \
+         hosts do not hear it. Start that network, or compare `bind` with `ip address`"
+    )
 }
 
 /// Asks the kernel, because a tentative IPv6 address is listed, but cannot be bound yet.

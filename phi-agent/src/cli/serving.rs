@@ -5,6 +5,7 @@
 use std::fs::File;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
 
@@ -68,12 +69,7 @@ impl Sockets {
     fn open(settings: &Settings, runtime: &Runtime) -> Result<Self, Exit> {
         let Settings { socket, values, .. } = settings;
         let _registers_there = runtime.enter();
-        create_private_dir(socket).map_err(|error| Exit::Failed(error.to_string()))?;
-        let api = ApiListener::bind(socket).map_err(|error| Exit::Failed(error.to_string()))?;
-        if let Some(group) = &values.socket_group {
-            api.share(group).map_err(|error| Exit::BadSettings(error.to_string()))?;
-        }
-        let api = Clients::of(api).map_err(|error| cannot_serve(&error))?;
+        let api = open_socket(socket, values.socket_group.as_deref())?;
         Ok(Self { api, metrics: values.metrics.map(listen_for_metrics).transpose()? })
     }
 
@@ -87,6 +83,16 @@ impl Sockets {
         };
         server::serve_clients(self.api, agent, port, until_stopped).await;
     }
+}
+
+/// Opens the local socket on the current tokio runtime, and gives `group` access to it.
+pub(super) fn open_socket(path: &Path, group: Option<&str>) -> Result<Clients, Exit> {
+    create_private_dir(path).map_err(|error| Exit::Failed(error.to_string()))?;
+    let api = ApiListener::bind(path).map_err(|error| Exit::Failed(error.to_string()))?;
+    if let Some(group) = group {
+        api.share(group).map_err(|error| Exit::BadSettings(error.to_string()))?;
+    }
+    Clients::of(api).map_err(|error| cannot_serve(&error))
 }
 
 fn listen_for_metrics(addr: SocketAddr) -> Result<tokio::net::TcpListener, Exit> {

@@ -11,9 +11,26 @@ use crate::driver::Handle;
 ///
 /// Does nothing if systemd did not start this process.
 pub(super) async fn report(agent: Handle) {
-    tell(&[NotifyState::Ready]);
+    // The empty status replaces that of a wait for the address.
+    tell(&[NotifyState::Ready, NotifyState::Status("")]);
+    feed_watchdog(Some(agent)).await;
+}
+
+/// Reports that the agent is ready although it waits for its address, so that the boot goes on.
+pub(super) async fn report_waiting(status: &str) {
+    tell(&[NotifyState::Ready, NotifyState::Status(status)]);
+    feed_watchdog(None).await;
+}
+
+/// Feeds the watchdog for as long as the `agent` answers, if it has started.
+async fn feed_watchdog(agent: Option<Handle>) {
     let Some(period) = sd_notify::watchdog_enabled() else { return };
-    while agent.observe().await.is_ok() {
+    loop {
+        if let Some(agent) = &agent
+            && agent.observe().await.is_err()
+        {
+            return;
+        }
         tell(&[NotifyState::Watchdog]);
         tokio::time::sleep((period / 2).max(Duration::from_millis(10))).await;
     }

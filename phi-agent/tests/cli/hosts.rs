@@ -1,12 +1,13 @@
 //! Goal: real agents cope with hosts that come, go and move.
 
 use std::os::unix::fs::{MetadataExt, chown, symlink};
+use std::os::unix::net::UnixDatagram;
 use std::process::Command;
 use std::{env, fs, thread};
 
 use nix::sys::signal::Signal;
 
-use super::{Running, outcome, program, send};
+use super::{LIMIT, Running, agent, outcome, program, send};
 
 /// Runs this test again in network and mount namespaces of its own, if the host allows that.
 /// Returns true only in there.
@@ -59,14 +60,46 @@ fn an_agent_waits_for_its_address_and_follows_it() {
     for agent in [&one, &two, &never] {
         agent.logged(&["Waiting until this host has an address"]);
     }
+    for (agent, missing) in [(&two, "10.2.0.0/24"), (&never, "eth9")] {
+        for command in [&["status"][..], &["wait", "one", "up", "--timeout", "0s"], &["leave"]] {
+            let (code, _, text) = outcome(&[command, &["--socket", &agent.socket()]].concat());
+            assert!(code == 69 && text.contains(missing) && !text.contains("systemctl"), "{text}");
+        }
+    }
     send(&never.child, Signal::SIGTERM);
     assert!(never.child.wait().expect("it ends").success());
     ip("addr add 10.1.0.1/32 dev lo");
     ip("addr add 10.2.0.1/32 dev lo");
     assert_eq!(one.until("up", "addr"), "10.2.0.1:16180");
+    two.addr();
+    two.soon_says("2 up", true);
     ip("addr del 10.2.0.1/32 dev lo");
     ip("addr add 10.2.0.2/32 dev lo");
     assert_eq!(one.until("address-changed", "addr"), "10.2.0.2:16180");
+}
+
+#[test]
+fn an_agent_without_its_interface_is_ready_for_systemd_and_feeds_the_watchdog() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("notify");
+    let systemd = UnixDatagram::bind(&path).expect("a free path");
+    systemd.set_read_timeout(Some(LIMIT)).expect("a socket");
+    // The watchdog is only for the process that `WATCHDOG_PID` names.
+    let agent = agent("late", dir.path());
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"WATCHDOG_PID=$$ exec "$0" "$@""#]);
+    command.arg(agent.get_program()).args(agent.get_args());
+    command.envs([("PHI_CONFIG", "/dev/null"), ("PHI_KEYS", "/nonexistent")]);
+    command.env("NOTIFY_SOCKET", path).env("WATCHDOG_USEC", "100000");
+    let _late = Running::spawn(command, dir, &["--bind", "late9"]);
+    let next = || {
+        let mut bytes = [0; 256];
+        let length = systemd.recv(&mut bytes).expect("a notification");
+        String::from_utf8_lossy(&bytes[..length]).into_owned()
+    };
+    let first = next();
+    assert!(first.contains("READY=1") && first.contains("late9"), "{first}");
+    assert_eq!([next(), next()], ["WATCHDOG=1\n"; 2]);
 }
 
 /// Method: one peer has only IPv6. The other has only IPv4, and its seed is a secondary address.
