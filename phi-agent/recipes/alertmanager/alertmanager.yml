@@ -1,4 +1,4 @@
-# Fill in the mail or the webhook, and delete the other one. Use the same file on all hosts.
+# Fill in the mail, Slack or the webhook, and delete the other two. Use the same file on all hosts.
 receivers:
   - name: phi
     email_configs:
@@ -12,14 +12,34 @@ receivers:
         headers:
           Subject: >-
             [{{ .GroupLabels.cluster }}] {{ if eq .Status "resolved" }}Resolved: {{ end }}
-            {{- or .CommonAnnotations.summary (print "several problems on " (or .GroupLabels.member "the network")) }}
+            {{- or (and (eq .Status "resolved") .CommonAnnotations.recovery) .CommonAnnotations.summary
+            (print "several problems on " (or .GroupLabels.member "the network")) }}
         html: ""
         text: |
           {{ range .Alerts.Firing }}{{ .Annotations.summary }}.
 
           {{ .Annotations.description }}
 
-          {{ end }}{{ range .Alerts.Resolved }}phi no longer reports that {{ .Annotations.summary }}.
+          {{ end }}{{ range .Alerts.Resolved }}{{ or .Annotations.recovery (print "phi no longer reports that " .Annotations.summary) }}.
+          {{ end }}
+    slack_configs:
+      - api_url: https://hooks.example.org/slack  # the URL of an incoming webhook
+        send_resolved: true
+        # A check's output is no markup. So the text is not in this list, and &, < and > are escaped.
+        mrkdwn_in: [pretext]
+        title: &title >-
+          {{ $about := or (and (eq .Status "resolved") .CommonAnnotations.recovery) .CommonAnnotations.summary
+          (print "several problems on " (or .GroupLabels.member "the network")) -}}
+          [{{ .GroupLabels.cluster }}] {{ if eq .Status "resolved" }}Resolved: {{ end }}
+          {{- $about | reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;" }}
+        fallback: *title
+        text: |
+          {{ range .Alerts -}}
+          {{ $text := print .Annotations.summary ".\n" .Annotations.description -}}
+          {{ if eq .Status "resolved" -}}
+          {{ $text = print (or .Annotations.recovery (print "phi no longer reports that " .Annotations.summary)) "." -}}
+          {{ end -}}
+          {{ $text | reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;" }}
           {{ end }}
     webhook_configs:
       - url: https://hooks.example.org/phi

@@ -4,6 +4,7 @@ import contextlib
 import email
 import email.policy
 import json
+import platform
 import re
 import signal
 import subprocess
@@ -11,8 +12,9 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
-from testbed import RECIPES, Host, Testbed, happens, network, until
+from testbed import RECIPES, Host, Testbed, happens, network, run, until
 
 RECIPE = RECIPES / "alertmanager"
 SERVICES = {"web": 8001, "pg": 8002, "cache": 8003}
@@ -40,13 +42,26 @@ class Machine:
         tables = [f"[services.{name}]\nport = {port}\n" for name, port in SERVICES.items()]
         settings.write_text("".join(tables))
         host.env["PHI_CONFIG"] = str(settings)
+        # How far the clock of the sender and of the Alertmanager is ahead.
+        self.clock_ahead_s = 0
+        # Docker's bridge has this address on all hosts. Left to itself, Alertmanager would take it:
+        # here for its route, and on a rented server as the only private address.
+        bridge = "link add docker0 up type bridge\naddress add 172.17.0.1/16 dev docker0\n"
+        bridge += "route add default dev docker0\n"
+        run("ip", "-n", host.namespace, "-batch", "-", text=bridge)
 
     def filled_in(self, file: str, pattern: str) -> str:
         """Returns a command line of the recipe with the real hosts, and without spare ones."""
         line: str = re.findall(pattern, (RECIPE / file).read_text())[0]
         for number, peer in enumerate(self.peers, 1):
             line = line.replace(f"host{number}", peer.ip)
-        return re.sub(r"\S*host\d\S*", "", line)
+        return re.sub(r"\S*host\d\S*", "", line).replace("THIS_IP", self.host.ip)
+
+    def with_clock(self, command: str) -> str:
+        if not self.clock_ahead_s:
+            return command
+        library = "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1'"
+        return f"env {library} FAKETIME={self.clock_ahead_s:+} {command}"
 
     def start_agent(self) -> None:
         flags = [f"--seed={peer.ip}" for peer in self.peers[:2]]
@@ -56,7 +71,24 @@ class Machine:
 
     def start_sender(self) -> None:
         line = self.filled_in("phi-alerts.service", "ExecStart=/usr/share/phi/alertmanager/(.*)")
-        self.sender = self.host.start("sender.log", f"{RECIPE}/{line}")
+        self.sender = self.host.start("sender.log", self.with_clock(f"{RECIPE}/{line}"))
+
+    def start_alertmanager(self) -> None:
+        flags = self.filled_in("prometheus-alertmanager", 'ARGS="(.*)"')
+        flags += " --config.file=../alertmanager.yml --storage.path=alertmanager"
+        # Go reads the clock without the C library, so libfaketime needs an emulator in between.
+        emulator = f"qemu-{platform.machine()} " if self.clock_ahead_s else ""
+        command = self.with_clock(f"{emulator}/usr/bin/prometheus-alertmanager {flags}")
+        self.alertmanager = self.host.start("alertmanager.log", command)
+
+    def amtool(self, words: str) -> str:
+        function = 'amtool() { command amtool --alertmanager.url http://127.0.0.1:9093 "$@"; }'
+        return self.host.output(f"{function}; amtool {words}")
+
+    def shut_down(self) -> None:
+        """Stops all processes in good order, so that Alertmanager saves what it has sent."""
+        self.host.signal_all(signal.SIGTERM)
+        until(lambda: not self.host.pids(), f"{self.host.name} has shut down")
 
     def start_server(self, name: str) -> None:
         self.servers[name] = self.host.listen(self.host.ip, SERVICES[name])
@@ -65,9 +97,7 @@ class Machine:
         self.start_agent()
         if self.host in self.peers:
             self.start_sender()
-            flags = self.filled_in("prometheus-alertmanager", 'ARGS="(.*)"')
-            flags += " --config.file=../alertmanager.yml --storage.path=alertmanager"
-            self.host.start("alertmanager.log", f"prometheus-alertmanager {flags}")
+            self.start_alertmanager()
         time.sleep(servers_after_s)
         for name in SERVICES:
             self.start_server(name)
@@ -83,10 +113,10 @@ class Machine:
 
 
 class Site:
-    def __init__(self, bed: Testbed, program: Path) -> None:
+    def __init__(self, bed: Testbed, program: Path, senders: int) -> None:
         *hosts, self.receiver = bed.hosts
         self.bed = bed
-        self.machines = [Machine(host, hosts[:3], program) for host in hosts]
+        self.machines = [Machine(host, hosts[:senders], program) for host in hosts]
         self.messages_read = 0
         # How often the messages were not the expected ones.
         self.wrong = 0
@@ -108,10 +138,17 @@ class Site:
         for port in (25, 8000):
             self.receiver.until_listening("0.0.0.0", port)
 
-    def unread(self) -> list[Message]:
+    def received(self, path: str) -> list[Any]:
         *lines, _incomplete = (self.receiver.folder / "messages").read_text().split("\n")
+        return [body for body in map(json.loads, lines) if body["path"] == path]
+
+    def slack(self) -> list[Any]:
+        """Returns the attachment of each message to Slack, the oldest first."""
+        return [body["attachments"][0] for body in self.received("/slack")]
+
+    def unread(self) -> list[Message]:
         messages = []
-        for body in map(json.loads, lines[self.messages_read :]):
+        for body in self.received("/phi")[self.messages_read :]:
             labels = body["commonLabels"]
             about = labels.get("member") or labels.get("subject")
             heading = f"{body['status']} {labels['alertname']} {about}"
@@ -145,10 +182,10 @@ class Site:
 
 
 @contextlib.contextmanager
-def alert_site(program: Path, count: int = 3) -> Iterator[Site]:
-    """Yields a calm site. The first three hosts send alerts, and all others are in one rack."""
+def alert_site(program: Path, count: int = 3, senders: int = 3) -> Iterator[Site]:
+    """Yields a calm site. The first hosts send alerts, and all after the third are in one rack."""
     with network(count + 1) as bed:
-        site = Site(bed, program.resolve())
+        site = Site(bed, program.resolve(), senders)
         bed.hosts[0].new_key(program)
         site.start_receivers()
         for number, machine in enumerate(site.machines):
@@ -157,5 +194,5 @@ def alert_site(program: Path, count: int = 3) -> Iterator[Site]:
         until(lambda: all(host.present() == count for host in bed.hosts[:-1]), "the agents meet")
         site.expect(quiet_s=20)
         yield site
-        for machine in site.machines[:3]:
+        for machine in site.machines[:senders]:
             assert "Traceback" not in (machine.host.folder / "sender.log").read_text()

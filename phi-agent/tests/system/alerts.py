@@ -1,5 +1,6 @@
 """One outage, one message: counts what the Alertmanager recipe sends for each kind of event."""
 
+import html
 import os
 import random
 import shlex
@@ -10,7 +11,7 @@ from pathlib import Path
 from alert_site import EXPIRY_S, QUIET_S, alert_site
 from testbed import Figures, until
 
-MARKUP = '<b>{{ .Status }}</b> "$(id)" 100%s \\n ü'
+MARKUP = '<b>{{ .Status }}</b> "$(id)" 100%s \\n ü <!channel> &lt; *a*'
 
 
 def alert_dead_host(program: Path) -> Figures:
@@ -29,9 +30,12 @@ def alert_dead_host(program: Path) -> Figures:
         first_mail, last_mail = site.mails()
         print(first_mail, last_mail, sep="", flush=True)
         assert first_mail.startswith(f"[phi] {name} is down\n")
-        assert last_mail.startswith(f"[phi] Resolved: {name} is down\n")
+        assert last_mail.startswith(f"[phi] Resolved: {name} is back\n")
+        first_chat, last_chat = site.slack()
+        assert first_chat["title"] == f"[phi] {name} is down", first_chat
+        assert last_chat["title"] == f"[phi] Resolved: {name} is back", last_chat
         for part in ("host down", f"{name}/cache, {name}/pg, {name}/web", f"ping {victim.host.ip}"):
-            assert part in firing.text and part in first_mail, part
+            assert all(part in text for text in (firing.text, first_mail, first_chat["text"])), part
     return {
         "wrong_messages": (site.wrong, 0),
         "firing_s": (firing.at - died_at, 60),
@@ -52,6 +56,8 @@ def alert_services(program: Path) -> Figures:
         firing = site.expect(*(f"firing PhiServiceDown n{n}" for n in (1, 2, 3)))
         assert any(MARKUP in message.text for message in firing)
         assert any(MARKUP in mail for mail in site.mails())
+        assert any(html.escape(MARKUP, quote=False) in chat["text"] for chat in site.slack())
+        assert not any("text" in chat["mrkdwn_in"] for chat in site.slack())
         # For the others, n1/pg is unknown now. That is no recovery.
         n1.sender.kill()
         n1.host.stop(signal.SIGTERM)
@@ -95,6 +101,7 @@ def alert_lost_rack(program: Path) -> Figures:
         for machine in rack:
             machine.boot()
         site.expect("resolved PhiFinding rack=r3")
+        assert "rack=r3 is back" in site.mails()[-1]
     return {"wrong_messages": (site.wrong, 0), "firing_s": (firing.at - died_at, 60)}
 
 
@@ -160,6 +167,20 @@ def alert_lost_majority(program: Path) -> Figures:
     return {"wrong_messages": (site.wrong, 0), "firing_s": (firing.at - lost_at, 60)}
 
 
+def alert_one_survivor(program: Path) -> Figures:
+    """Two of three hosts die at once, so the survivor cannot tell whose fault it is."""
+    with alert_site(program) as site:
+        survivor, *dead = (machine.host for machine in random.sample(site.machines, 3))
+        site.bed.power_off(*dead)
+        site.expect(f"firing PhiNoMajority {survivor.name}")
+        (mail,) = site.mails()
+        print(mail, flush=True)
+        subject, _, text = mail.partition("\n")
+        assert subject.endswith(", ".join(sorted(host.name for host in dead)))
+        assert "Either they are down, or the network" in text
+    return {"wrong_messages": (site.wrong, 0)}
+
+
 def alert_two_hosts(program: Path) -> Figures:
     """One of two hosts reboots as announced. Later, they lose each other."""
     with alert_site(program, 2) as site:
@@ -200,6 +221,7 @@ ALERTS = (
     alert_planned_work,
     alert_restarts,
     alert_lost_majority,
+    alert_one_survivor,
     alert_two_hosts,
     alert_absent_receiver,
 )

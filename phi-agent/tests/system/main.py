@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from addresses import ADDRESSES
+from alert_faults import ALERT_FAULTS
 from alerts import ALERTS
 from containers import CONTAINERS
 from declared import declared
@@ -34,8 +35,8 @@ from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_repairs, haproxy_namesake, haproxy_comma)
-RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS)
 GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT)
+RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}
 RUNS = 3
 LARGE = ("speed", "declared", "real_servers")
