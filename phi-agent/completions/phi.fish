@@ -97,7 +97,8 @@ complete -c phi -n "__fish_phi_using_subcommand watch" -l count -d 'Stop after t
 complete -c phi -n "__fish_phi_using_subcommand watch" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand watch" -l json -d 'Print each update as JSON on one line'
 complete -c phi -n "__fish_phi_using_subcommand watch" -s h -l help -d 'Print help'
-complete -c phi -n "__fish_phi_using_subcommand web" -l port -d 'TCP port on 127.0.0.1 [default: any free port]' -r
+complete -c phi -n "__fish_phi_using_subcommand web" -l bind -d 'IP address to listen on, such as 0.0.0.0 in a container' -r
+complete -c phi -n "__fish_phi_using_subcommand web" -l port -d 'TCP port [default: any free port]' -r
 complete -c phi -n "__fish_phi_using_subcommand web" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand web" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand leave" -l back-within -d 'Announce that the agent will be back within this time, up to 1day' -r

@@ -21,6 +21,8 @@ mod setup;
 #[cfg(feature = "sim")]
 #[path = "cli/simulate.rs"]
 mod simulate;
+#[path = "cli/web.rs"]
+mod web;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};

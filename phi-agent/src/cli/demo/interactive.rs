@@ -25,7 +25,7 @@ pub(super) async fn run(stage: &mut Stage) -> Result<Infallible, Exit> {
     }
     let (shown, processes) = watch::channel(all.clone());
     let (orders, mut queue) = mpsc::channel(ORDERS_MAX);
-    let page = web::serve(stage.client(0), None, Some(Controls { processes, orders }));
+    let page = web::serve(stage.client(0), web::LOCAL, Some(Controls { processes, orders }));
     let obey = async {
         while let Some((index, action)) = queue.recv().await {
             let Some(process) = all.get_mut(index) else { continue };

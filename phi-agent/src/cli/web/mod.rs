@@ -13,7 +13,7 @@ mod series;
 mod server;
 
 use std::convert::Infallible;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -27,10 +27,17 @@ use controls::Controls;
 use model::Model;
 use server::Site;
 
+/// Any free port that only this host can reach.
+pub(super) const LOCAL: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct WebArgs {
-    /// TCP port on 127.0.0.1 [default: any free port]
+    /// IP address to listen on, such as 0.0.0.0 in a container
+    #[arg(long, value_name = "IP", default_value_t = LOCAL.ip())]
+    bind: IpAddr,
+
+    /// TCP port [default: any free port]
     #[arg(long)]
     port: Option<u16>,
 
@@ -44,14 +51,16 @@ Examples:
   phi web                                                  Print a URL to open in your browser
   ssh -tL 8080:127.0.0.1:8080 db1 phi web --port 8080      View db1's web UI from this machine
 
-The web UI is read-only. Its URL contains a secret token that is valid until the command exits.";
+The web UI is read-only. Its URL contains a secret token that is valid until the command exits.
+With any --bind, the browser must use a loopback address, through a tunnel or a published port.";
 
 pub(super) async fn run(args: &WebArgs) -> Exit {
     let mut signals = match Signals::catch() {
         Ok(signals) => signals,
         Err(exit) => return exit,
     };
-    let served = async { serve(connect::client(&args.socket)?, args.port, None).await };
+    let bind = SocketAddr::new(args.bind, args.port.unwrap_or(0));
+    let served = async { serve(connect::client(&args.socket)?, bind, None).await };
     tokio::select! {
         Err(exit) = served => exit,
         _signal = signals.next() => Exit::Done,
@@ -61,18 +70,22 @@ pub(super) async fn run(args: &WebArgs) -> Exit {
 /// Prints the address of the page about the agent of `client`, and serves it.
 pub(super) async fn serve(
     client: ApiClient,
-    port: Option<u16>,
+    bind: SocketAddr,
     controls: Option<Controls>,
 ) -> Result<Infallible, Exit> {
     crate::system::raise_file_limit();
     let model = watch::Sender::new(Model::new(feed::snapshot(&client, None).await?));
     let token = Token::new().map_err(|error| Exit::Failed(format!("no random bytes: {error}")))?;
-    let port = port.unwrap_or(0);
-    let unbound = |error| Exit::Failed(format!("cannot listen on 127.0.0.1:{port}: {error}"));
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await.map_err(unbound)?;
+    let unbound = |error| Exit::Failed(format!("cannot listen on {bind}: {error}"));
+    let listener = TcpListener::bind(bind).await.map_err(unbound)?;
     let addr = listener.local_addr().map_err(unbound)?;
-    if let failed @ Exit::Failed(_) = exit::print(&format!("http://{addr}/{}/\n", token.as_str())) {
+    let shown = browser_addr(addr);
+    let url = format!("http://{shown}/{}/\n", token.as_str());
+    if let failed @ Exit::Failed(_) = exit::print(&url) {
         return Err(failed);
+    }
+    if shown != addr {
+        exit::warn(&format!("listening on {addr} without encryption; forward {shown} to it"));
     }
     exit::warn("open this address in a browser; Ctrl-C stops the page");
     let site = Site { token, client: client.clone(), model: model.clone(), controls };
@@ -80,4 +93,10 @@ pub(super) async fn serve(
         never = feed::follow(&client, &model) => Ok(never),
         never = server::serve(listener, site) => Ok(never),
     }
+}
+
+/// Returns the address for the URL. The page refuses any `Host` that is not a loopback address.
+fn browser_addr(bound: SocketAddr) -> SocketAddr {
+    let ip = if bound.ip() == Ipv6Addr::LOCALHOST { bound.ip() } else { LOCAL.ip() };
+    SocketAddr::new(ip, bound.port())
 }
