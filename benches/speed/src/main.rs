@@ -2,6 +2,7 @@
 
 mod accuracy;
 mod cost;
+mod scale;
 mod tail;
 
 use anyhow::Result;
@@ -20,6 +21,7 @@ enum Command {
     /// Compare the φ of each detector with the exact value, for a known mean and deviation
     Accuracy,
     Cost(cost::Args),
+    Scale(scale::Args),
     Tail(tail::Args),
 }
 
@@ -27,6 +29,7 @@ fn main() -> Result<()> {
     match Args::parse().command {
         Command::Accuracy => accuracy::run(),
         Command::Cost(args) => cost::run(&args),
+        Command::Scale(args) => scale::run(&args),
         Command::Tail(args) => tail::run(&args),
     }
 }

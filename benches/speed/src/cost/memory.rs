@@ -107,7 +107,7 @@ fn resident_in_peers(count: usize) -> Result<f64> {
 }
 
 /// Returns the resident memory of this process.
-fn resident_bytes() -> Result<u64> {
+pub(crate) fn resident_bytes() -> Result<u64> {
     let status = fs::read_to_string("/proc/self/status")
         .context("cannot read /proc/self/status: memory is measured on Linux only")?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

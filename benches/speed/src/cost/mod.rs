@@ -3,7 +3,7 @@
 //! `cargo bench -p phi-speed` measures times.
 
 mod instructions;
-mod memory;
+pub(crate) mod memory;
 mod peers;
 
 use std::io::{self, Write as _};

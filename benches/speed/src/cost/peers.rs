@@ -17,6 +17,7 @@ pub(super) const TITLE: &str = "heartbeat and poll, 1,000 peers";
 
 pub(super) const NAME: &str = "phi-core Peers";
 const UNNUMBERED: &str = "phi-core Peers, without numbers";
+const POLLED_LATER: &str = "phi-core Peers, poll with another time";
 const CLONED: &str = "phi-core Peers, with a clone of the key";
 
 /// The same for peers with `String` keys.
@@ -32,6 +33,8 @@ pub(super) struct Beat {
     seq: u64,
     at: Timestamp,
     instant: Instant,
+    /// The time of a poll that reads the clock again.
+    later: Instant,
 }
 
 type Run = fn(&[Beat]) -> Result<()>;
@@ -63,7 +66,12 @@ pub(super) fn contenders(row: &str) -> Vec<(&'static str, Run)> {
             (CLONED, in_named_peers::<false>),
         ]
     } else {
-        vec![(EmptyLoop::NAME, empty), (NAME, in_peers::<true>), (UNNUMBERED, in_peers::<false>)]
+        vec![
+            (EmptyLoop::NAME, empty),
+            (NAME, in_peers::<true, false>),
+            (UNNUMBERED, in_peers::<false, false>),
+            (POLLED_LATER, in_peers::<true, true>),
+        ]
     };
     let mut contenders = Contenders { has_names, all };
     visit_linked(&mut contenders);
@@ -77,21 +85,24 @@ pub(super) fn run(row: &str, name: &str, count: usize) -> Result<()> {
     // `Peers` is created later, and all times must be after that.
     let clock = Clock::from_origin(Instant::now() + Duration::from_secs(3_600));
     let beat = |number: u64| {
-        let jitter_ms = (number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32).pow(2) % 121;
-        let at = Timestamp::from_nanos((number * 1_000 / PEERS + jitter_ms) * 1_000_000);
+        // No two times are equal. `Peers` would convert only one of them.
+        let jitter_ns = (number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32).pow(2) % 120_000_007;
+        let at = Timestamp::from_nanos(number * 1_000_000_000 / PEERS + jitter_ns);
         let key = number % PEERS;
-        Beat { key, name: name_of(key), seq: number / PEERS, at, instant: clock.instant(at) }
+        let instant = clock.instant(at);
+        let later = instant + Duration::from_nanos(1);
+        Beat { key, name: name_of(key), seq: number / PEERS, at, instant, later }
     };
     let mut beats: Vec<Beat> = (0..count as u64).map(beat).collect();
     beats.sort_by_key(|beat| beat.at);
     run(&beats)
 }
 
-fn in_peers<const IS_NUMBERED: bool>(beats: &[Beat]) -> Result<()> {
+fn in_peers<const IS_NUMBERED: bool, const POLLS_LATER: bool>(beats: &[Beat]) -> Result<()> {
     let (mut peers, mut changes) = (Peers::responsive(SETUP.interval), 0);
     for beat in beats {
         peers.heartbeat_at(beat.key, IS_NUMBERED.then_some(beat.seq), beat.instant);
-        while peers.poll(beat.instant).is_some() {
+        while peers.poll(if POLLS_LATER { beat.later } else { beat.instant }).is_some() {
             changes += 1;
         }
     }

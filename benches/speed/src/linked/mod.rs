@@ -12,13 +12,14 @@ mod phi_detector;
 pub use self::phi_accrual_failure_detector::{
     PhiAccrualFailureDetector, PhiAccrualFailureDetectors,
 };
+pub use self::phi_detector::PhiDetector;
 
 use crate::interface::Visitor;
 
 /// Calls `visitor` with the detector of each crate, in the order of tables.
 pub fn visit(visitor: &mut impl Visitor) {
     visitor.visit::<PhiAccrualFailureDetector>();
-    visitor.visit::<phi_detector::PhiDetector>();
+    visitor.visit::<PhiDetector>();
     visitor.visit::<phi_accrual::PhiAccrual>();
     visitor.visit::<lazily::Lazily>();
 }

@@ -12,7 +12,7 @@ use phi_detector::PingWindow;
 use crate::interface::{AccrualDetector, Plan, Setup};
 
 /// The detector.
-pub(super) struct PhiDetector {
+pub struct PhiDetector {
     pings: PingWindow,
     last: Option<Timestamp>,
 }
