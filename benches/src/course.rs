@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use phi_core::model::Nanos;
 
-use crate::outages::{Silence, silences};
+use crate::outages::{Silence, limit, silences};
 use crate::recording::{Arrival, Input, Trace};
 use crate::schedule::delays_ns;
 
@@ -93,7 +93,8 @@ impl Course {
     }
 
     /// Prepares a user's file, which can also end in an outage.
-    pub(crate) fn of(input: &Input, outage: Duration) -> Result<Self> {
+    pub(crate) fn of(input: &Input, outage: Option<Duration>) -> Result<Self> {
+        let outage = limit(outage, &input.trace);
         let last_outage = (input.silence_at_end > outage).then(|| input.silence_at_end.into());
         Ok(Self { last_outage, ..Self::new(input.trace.clone(), outage)? })
     }

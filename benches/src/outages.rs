@@ -5,10 +5,14 @@
 
 use std::time::Duration;
 
+use crate::output::six_digits;
 use crate::recording::Trace;
 
-/// The default of `--outage`.
+/// The default of `--outage`, unless the period is long.
 pub(crate) const OUTAGE: Duration = Duration::from_secs(10);
+
+/// The default of `--outage` is at least this many periods. No preset reports a shorter silence.
+const OUTAGE_PERIODS_MIN: u32 = 3;
 
 /// The rate of random losses is estimated for this many arrivals at a time.
 const BLOCK: usize = 100;
@@ -33,6 +37,18 @@ pub(crate) struct Gap {
     pub(crate) loss: f64,
     /// One period, and one for each heartbeat that was lost at random.
     pub(crate) explained: Duration,
+}
+
+/// Returns the length beyond which a blackout is an outage: the `stated` one, or the default.
+pub(crate) fn limit(stated: Option<Duration>, trace: &Trace) -> Duration {
+    stated.unwrap_or_else(|| OUTAGE.max(Duration::from(trace.period) * OUTAGE_PERIODS_MIN))
+}
+
+/// Returns the limits of several recordings in words, such as `10 s` or `10 to 900 s`.
+pub(crate) fn limits_in_words(limits_s: impl IntoIterator<Item = f64> + Clone) -> String {
+    let [low, high] = [f64::min, f64::max]
+        .map(|pick| six_digits(limits_s.clone().into_iter().reduce(pick).unwrap_or_default()));
+    if low == high { format!("{low} s") } else { format!("{low} to {high} s") }
 }
 
 /// Returns the gap after each arrival but the last. Losses in the known `silences` count only if

@@ -15,8 +15,8 @@ pub(super) const NO: &str = "false no";
 const SUCCESS: &str = "ok success up alive pass reachable online";
 
 /// Words that say that a probe was not answered, in any column. Phrases have no blanks here.
-const FAILURE: &str = "fail failed failure timeout timedout lost unreachable down dead offline \
-    error err refused dropped disconnected nok";
+const FAILURE: &str = "fail failed failure timeout timedout lost loss unreachable down dead \
+    offline error err refused dropped disconnected nok";
 const FAILURE_ENDINGS: [&str; 7] =
     ["timedout", "noreply", "noanswer", "noresponse", "notok", "notreachable", "unreachable"];
 
@@ -100,4 +100,10 @@ pub(super) fn is_missing(text: &str) -> bool {
 pub(super) fn is_no_delay(text: &str) -> bool {
     let first = text.split([' ', ':']).next().unwrap_or(text);
     !text.contains(char::is_numeric) || is_failure(first)
+}
+
+/// Returns the value of a cell like `seq=7`, or else the whole cell.
+pub(super) fn without_key(text: &str) -> &str {
+    let is_key = |key: &str| key.chars().all(|sign| sign.is_ascii_alphabetic() || sign == '_');
+    text.split_once('=').filter(|(key, _)| is_key(key)).map_or(text, |(_, value)| value)
 }

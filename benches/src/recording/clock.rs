@@ -119,6 +119,15 @@ impl<'a> Stamp<'a> {
         self.date.contains(char::is_alphanumeric)
     }
 
+    /// Returns the offset or the name of the time zone, or nothing if the stamp has neither.
+    pub(super) fn zone(self) -> &'a str {
+        let is_zone = |word: &&str| {
+            let is_name = word.len() <= 5 && word.bytes().all(|byte| byte.is_ascii_uppercase());
+            word.starts_with(['+', '-']) || (is_name && !is_in("am pm", word))
+        };
+        self.rest.split([' ', ']']).filter(|word| !word.is_empty()).find(is_zone).unwrap_or("")
+    }
+
     /// Returns what follows the whole stamp.
     pub(super) fn message(self) -> &'a str {
         self.zone_and_year().map_or_else(|| self.after_offset(), |end| end.rest)

@@ -5,8 +5,9 @@ use std::ops::Range;
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::cells::{is_missing, is_no_delay, number, values};
+use super::cells::{is_date, is_missing, is_no_delay, number, values, without_key};
 use super::clock::{Clock, Stamp, not_a_time};
+use super::coarse;
 use super::decimal::{self, Mark, Unit, number_ns};
 use super::delays::{self, Times};
 use super::log::Beat;
@@ -14,6 +15,7 @@ use super::names::{self, label, quoted};
 use super::options::Options;
 use super::roles::Roles;
 use super::split_stamp;
+use super::zones::Zones;
 
 /// How Wireshark describes a reply to ping.
 const ECHO_REPLY: &str = "(ping) reply";
@@ -31,6 +33,7 @@ pub(super) struct Columns {
     pub(super) has_delays: bool,
     mark: Option<Mark>,
     clock: Clock,
+    pub(super) zones: Zones,
 }
 
 struct Column {
@@ -59,6 +62,7 @@ impl Columns {
             has_delays: roles.delay.is_some() || (roles.sent.is_some() && roles.arrival.is_some()),
             mark: options.decimal,
             clock: Clock::default(),
+            zones: Zones::default(),
         }
     }
 
@@ -69,10 +73,14 @@ impl Columns {
         self.info = self
             .info
             .filter(|info| values(rows, *info).any(|it| it.to_lowercase().contains("(ping)")));
+        // A date is a whole stamp only if no other cell has its time.
+        let has_time_of_day = rows.iter().take(1).flatten().any(|it| Stamp::find(it).is_some());
         for column in [&mut self.sent, &mut self.arrival].into_iter().flatten() {
             let first = values(rows, column.index).next().map(|text| plain(text, self.mark));
             column.unit = options.unit.or(column.unit).or_else(|| Unit::of_epoch(&first?));
-            column.is_clock = values(rows, column.index).any(|it| it.contains(':'));
+            let cells = || values(rows, column.index);
+            column.is_clock = cells().any(|it| it.contains(':'))
+                || (!has_time_of_day && cells().any(|it| coarse::completed(it).is_some()));
             column.stamp = rows.iter().find_map(|row| split_stamp::cells(row, column.index));
         }
         if let Some(delay) = &mut self.delay {
@@ -102,9 +110,14 @@ impl Columns {
              --delay-unit ms"
         );
         let times = without_unit(self.arrival.as_ref().or(self.sent.as_ref()));
-        if let [first @ 36_000.0..60_000.0, .., last] = times.as_slice() {
+        if let [first @ 36_000.0..60_000.0, later @ ..] = times.as_slice() {
+            // Most steps decide, because one pause can be longer than all the rest.
+            let tiny = times
+                .iter()
+                .zip(later)
+                .filter(|(a, b)| (1e-12..0.000_7).contains(&(*b - *a).abs()));
             ensure!(
-                (last - first).abs() > 0.000_7 * times.len() as f64,
+                tiny.count() * 2 <= later.len(),
                 "{first} looks like a date of a spreadsheet, in days. Format the column as a time \
                  with seconds, or set --unit"
             );
@@ -116,7 +129,7 @@ impl Columns {
     pub(super) fn beat(&mut self, fields: &[&str]) -> Result<Option<Beat>> {
         let field = |index: usize| fields.get(index).copied().with_context(|| missing(index));
         let number = match (&self.sequence, self.info) {
-            (Some(column), _) => field(column.index)?,
+            (Some(column), _) => without_key(field(column.index)?),
             (None, Some(info)) => echo_number(field(info)?).unwrap_or_default(),
             (None, None) => "0",
         };
@@ -130,11 +143,11 @@ impl Columns {
                 let text = field(column.index)?;
                 if text.is_empty() || is_lost(text) {
                     Ok(None)
-                } else if text.contains(':') {
+                } else if text.contains(':') || (column.is_clock && is_date(text)) {
                     let cells = column.stamp.clone().and_then(|cells| fields.get(cells));
                     let joined = cells.map(|cells| cells.join(" "));
-                    let text = joined.as_deref().unwrap_or(text);
-                    self.clock.read(Stamp::find(text).with_context(|| not_a_time(text))?).map(Some)
+                    read_stamp(joined.as_deref().unwrap_or(text), &mut self.clock, &mut self.zones)
+                        .map(Some)
                 } else {
                     let text = text.trim_start_matches('<');
                     number_ns(&plain(text, self.mark), column.unit.unwrap_or(Unit::S)).map(Some)
@@ -193,6 +206,16 @@ impl Columns {
         })
     }
 
+    /// Returns why the time stamps of `beats` are too coarse to be read, if they are.
+    pub(super) fn too_coarse(&self, beats: &[Beat], options: &Options) -> Option<String> {
+        let has_delay = self.delay.is_some();
+        // With delays and a stated period, the probes can be spaced evenly.
+        if has_delay && options.period.is_some() {
+            return None;
+        }
+        coarse::refusal(beats, &self.arrival.as_ref().or(self.sent.as_ref())?.name, has_delay)
+    }
+
     /// Returns a doubt if one of the delays of `beats` may stand for no answer.
     pub(super) fn placeholder(&self, beats: &[Beat]) -> Option<String> {
         let delay =
@@ -244,6 +267,16 @@ impl Columns {
         });
         sequence.into_iter().chain(times).collect::<Vec<_>>().join(", ")
     }
+}
+
+/// Returns the time in a stamp (ns).
+fn read_stamp(text: &str, clock: &mut Clock, zones: &mut Zones) -> Result<i64> {
+    let completed = if Stamp::find(text).is_none() { coarse::completed(text) } else { None };
+    let stamp = Stamp::find(completed.as_deref().unwrap_or(text));
+    let stamp = stamp.with_context(|| not_a_time(text))?;
+    let at_ns = clock.read(stamp)?;
+    zones.add(text, stamp.zone(), at_ns);
+    Ok(at_ns)
 }
 
 fn missing(index: usize) -> String {

@@ -2,11 +2,12 @@
 
 use super::cells::number;
 use super::decimal::is_digits;
+use super::json;
 use super::names::quoted;
 
 /// Returns why the file `source`, which begins with `start`, is refused.
 pub(super) fn refusal(start: &str, source: &str) -> Option<String> {
-    let (start, file) = (start.to_ascii_lowercase(), quoted(source));
+    let (original, start, file) = (start, start.to_ascii_lowercase(), quoted(source));
     let lines = || start.split(['\n', '\r']).map(|it| it.trim_matches([' ', '\t', '\u{feff}']));
     let lines = || lines().filter(|line| !line.is_empty());
     let has = |part: &str| start.contains(part);
@@ -39,10 +40,8 @@ pub(super) fn refusal(start: &str, source: &str) -> Option<String> {
     } else if lines().any(is_fping_summary) {
         let advice = "Record a line for each probe with: fping -D -l HOST > fping.log";
         Some(format!("this is the summary of fping -C, which has no times. {advice}"))
-    } else if lines().next().is_some_and(|line| line == "[" || line.starts_with('{')) {
-        Some("this is JSON. Convert it to a table of times, for example with jq's @csv".into())
     } else {
-        None
+        json::refusal(original, source)
     }
 }
 

@@ -11,6 +11,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
+use super::binary;
 use super::foreign::refusal;
 
 /// The longest line (bytes).
@@ -164,21 +165,13 @@ fn decode<'a>(mut reader: Box<dyn BufRead + 'a>, source: &str) -> Result<Box<dyn
     if reader.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
         reader = Box::new(BufReader::new(MultiGzDecoder::new(reader)));
     }
+    if let Some(refusal) = binary::known_format(reader.fill_buf()?, source) {
+        bail!(refusal);
+    }
     let encoding = match reader.fill_buf()? {
-        [0xd4, 0xc3, 0xb2, 0xa1, ..]
-        | [0x4d, 0x3c, 0xb2, 0xa1, ..]
-        | [0xa1, 0xb2, 0xc3 | 0x3c, ..]
-        | [0x0a, 0x0d, 0x0d, 0x0a, _, _, _, _, 0x4d | 0x1a, ..] => bail!(
-            "this is a packet capture. Convert its ping replies with: tshark -r '{}' \
-             -Y 'icmp.type == 0' -T fields -E header=y -e frame.time_epoch -e icmp.seq -e ip.src \
-             > replies.tsv",
-            source.replace('\'', r"'\''")
-        ),
-        [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] => {
-            bail!("this is a workbook or a zip archive. Save the table as CSV")
-        }
         [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => encoding_rs::UTF_16LE,
         [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => encoding_rs::UTF_16BE,
+        start if binary::is_binary(start) => bail!(binary::unknown_format(source)),
         _ => return Ok(reader),
     };
     let decoder = DecodeReaderBytesBuilder::new().encoding(Some(encoding)).build(reader);

@@ -1,5 +1,7 @@
 //! What a file says about heartbeats, before anything is repaired. All formats produce this.
 
+use std::io::{self, Write as _};
+
 use anyhow::{Context as _, Result, ensure};
 use phi_core::model::Nanos;
 
@@ -8,6 +10,10 @@ use super::lines::{Line, Lines};
 
 /// The most text that is loaded (bytes).
 const BYTES_MAX: usize = 1 << 30;
+
+/// Progress is shown after each so many bytes. A line counts as at least [`LINE_COST`] bytes.
+const PROGRESS_BYTES: usize = 32 << 20;
+const LINE_COST: usize = 128;
 
 /// The most runs in a file.
 const RUNS_MAX: usize = 500_000;
@@ -106,9 +112,10 @@ impl Log {
         lines: &mut Lines<'_>,
         mut parse: impl FnMut(&mut Self, &Line) -> Result<Option<Beat>>,
     ) -> Result<()> {
-        let mut bytes = 0;
+        let (mut bytes, mut work) = (0, 0);
         while let Some(line) = lines.next()? {
             bytes += line.text.len();
+            work += line.text.len().max(LINE_COST);
             let parsed = parse(self, line);
             if is_cut(line, &parsed, self.beats.last()) {
                 self.warnings.cut(line);
@@ -126,8 +133,20 @@ impl Log {
                 "{}: the limit is {BEATS_MAX} heartbeats, {RUNS_MAX} runs or 1 GiB. Split the file",
                 lines.place()
             );
+            if work >= PROGRESS_BYTES {
+                work = 0;
+                self.show_progress(lines.source(), bytes);
+            }
         }
         Ok(())
+    }
+
+    /// Shows how close a large file is to the limits. A compressed one does not show that itself.
+    fn show_progress(&self, source: &str, bytes: usize) {
+        let (beats, mib, mib_max) = (self.beats.len(), bytes >> 20, BYTES_MAX >> 20);
+        let progress = format!("{beats} of at most {BEATS_MAX} heartbeats, {mib} of {mib_max} MiB");
+        // This is only for people who wait. Standard error may be closed.
+        writeln!(io::stderr(), "{source}: still reading: {progress}").ok();
     }
 
     pub(super) const fn is_loop(&self) -> bool {

@@ -2,12 +2,14 @@
 //!
 //! [`reader`] recognises the format. [`native`], [`ping`] and [`table`] parse [`lines`] into a
 //! [`log`]. [`series`] turns that into arrivals, after [`repair`] has undone restarts, wraps and
-//! clock steps, and [`pace`] the pauses of the prober. [`rows`] accounts for every column of a
-//! table.
+//! clock steps, and [`sleep`] and [`pace`] the pauses of the prober. [`rows`] accounts for every
+//! column of a table.
 
 mod arrival;
+mod binary;
 mod cells;
 mod clock;
+mod coarse;
 mod columns;
 pub(crate) mod decimal;
 mod delays;
@@ -15,6 +17,7 @@ pub(crate) mod fields;
 mod foreign;
 mod fractions;
 mod hosts;
+mod json;
 pub(crate) mod lines;
 pub(crate) mod log;
 mod losses;
@@ -33,11 +36,13 @@ mod repair;
 mod roles;
 mod rows;
 pub(crate) mod series;
+mod sleep;
 mod split_stamp;
 pub(crate) mod table;
 mod unused;
 mod windows;
 pub(crate) mod writer;
+mod zones;
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;

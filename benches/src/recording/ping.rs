@@ -47,7 +47,8 @@ pub(super) fn is_log(lines: &Lines<'_>) -> bool {
         !line.contains("(ping)")
             && match classify(line.trim()) {
                 Said::Reply { host, number, .. } => number.is_some() || !host.is_empty(),
-                Said::NoReply { .. } => true,
+                // Other programs write `seq=` too, and only fping names the host.
+                Said::NoReply { host, .. } => host.is_some() || line.contains("icmp_"),
                 // A script's own log can quote a banner in the middle of a line.
                 Said::Banner { .. } => {
                     let end = line.trim_end_matches([' ', '.', ':']);

@@ -29,7 +29,25 @@ pub(super) struct Profile {
     pub(super) series: Series,
     /// The most by which a time has moved further between two rows than the table's own time (s).
     pub(super) lead_s: f64,
+    /// The steps of the numbers that match the rows, and those that skip numbers.
+    even: Rate,
+    skipping: Rate,
     clock: Clock,
+}
+
+/// How far a table has moved from one arrival to the next.
+#[derive(Clone, Copy)]
+pub(super) struct Step {
+    pub(super) seconds: f64,
+    /// The heartbeats, including those that the table shows to be lost.
+    pub(super) beats: f64,
+}
+
+/// How far some steps have moved a number, and how long they took.
+#[derive(Default)]
+struct Rate {
+    count: f64,
+    seconds: f64,
 }
 
 /// The range of some numbers, and the steps from each to the next.
@@ -40,12 +58,13 @@ pub(super) struct Series {
     steps: u64,
     rises: u64,
     falls: u64,
+    last_rose: bool,
     longest_step: f64,
 }
 
 impl Profile {
-    /// Adds a cell. The table's own time has moved by `step_s` since the row before.
-    pub(super) fn add(&mut self, text: &str, step_s: f64) {
+    /// Adds a cell. The table has moved by `step` since the row before.
+    pub(super) fn add(&mut self, text: &str, step: Step) {
         self.cells += 1;
         self.count(text);
         let number = number(text);
@@ -61,15 +80,30 @@ impl Profile {
         };
         if let Some(ns) = time_ns {
             self.times += 1;
-            self.lead_s = self.lead_s.max(self.series.add(ns as f64 / 1e9) - step_s);
+            self.lead_s = self.lead_s.max(self.series.add(ns as f64 / 1e9) - step.seconds);
         } else if let Some((value, unit)) = number {
             self.numbers += 1;
             self.has_fractions |= value.fract() != 0.0;
             self.unit = self.unit.or(unit);
-            self.series.add(value);
+            let count = self.series.add(value);
+            let rate = if count > step.beats { &mut self.skipping } else { &mut self.even };
+            // A counter that wraps or restarts has lost nothing.
+            if self.series.last_rose {
+                (rate.count, rate.seconds) = (rate.count + count, rate.seconds + step.seconds);
+            }
         } else {
             self.dates += u64::from(is_date(text));
         }
+    }
+
+    /// Returns whether this column counts heartbeats that have no row: it skips numbers, and each
+    /// of them takes as long as a heartbeat.
+    pub(super) fn counts_missing_rows(&self) -> bool {
+        let [even, skipping] = [&self.even, &self.skipping].map(|it| it.seconds / it.count);
+        // Without steps of both kinds, the ratio is NaN.
+        !self.has_fractions
+            && self.series.mostly_rises()
+            && (0.75..1.33).contains(&(skipping / even))
     }
 
     /// Returns the values of a column with this many `rows`, the most frequent first.
@@ -104,7 +138,8 @@ impl Series {
         self.range = Some((least.min(value), most.max(value)));
         let Some(last) = self.last.replace(value) else { return 0.0 };
         self.steps += 1;
-        self.rises += u64::from(value > last);
+        self.last_rose = value > last;
+        self.rises += u64::from(self.last_rose);
         self.falls += u64::from(value < last);
         self.longest_step = self.longest_step.max((value - last).abs());
         (value - last).abs()
@@ -113,6 +148,11 @@ impl Series {
     /// Returns whether the numbers rise in each step, or fall in each step.
     pub(super) fn is_counter(&self) -> bool {
         self.rises.max(self.falls) == self.steps
+    }
+
+    /// Returns whether the numbers rise, apart from a few wraps, restarts and duplicates.
+    pub(super) const fn mostly_rises(&self) -> bool {
+        self.rises * 10 >= self.steps * 9
     }
 
     /// Returns the longest step, divided by the mean one.

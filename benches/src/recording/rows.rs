@@ -43,7 +43,7 @@ impl<'a> Rows<'a> {
         Ok(Self {
             hosts: Hosts::find(names, first, &free, options)?,
             losses: Losses::find((names, first), &free, columns.delay().is_some(), options)?,
-            unused: Unused::new(settled, fractions),
+            unused: Unused::new(settled, fractions, columns.is_numbered()),
             names,
             columns,
             count: 0,
@@ -84,6 +84,10 @@ impl<'a> Rows<'a> {
                 quoted(&column)
             );
         }
+        if let Some(refusal) = self.columns.too_coarse(beats, options) {
+            bail!(refusal);
+        }
+        log.doubts.extend(self.columns.zones.doubt.take());
         let is_stated = self.columns.delay().is_some_and(|index| self.losses.is_stated(index));
         log.doubts.extend(self.columns.placeholder(beats).filter(|_| !is_stated));
         let period_s = options.period.map(|period| period.get() as f64 / 1e9);

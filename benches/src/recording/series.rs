@@ -11,6 +11,8 @@ use super::log::{Beat, Kind, Log};
 use super::options::Pauses;
 use super::pace::even_out;
 use super::repair::repair;
+use super::sleep::remove_sleeps;
+use super::zones::warn_of_whole_hours;
 
 /// What is known about a recording, besides its arrivals.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
@@ -95,6 +97,9 @@ pub(super) fn series(
         end - first < BEATS_MAX,
         "there are more than {BEATS_MAX} heartbeats. Import the file in parts"
     );
+    if !on_grid && log.kind != Kind::Published {
+        remove_sleeps(log, period_ns.into(), pauses)?;
+    }
     log.beats.retain(|beat| !beat.is_lost);
     enough(log.beats.len())?;
     let (arrived, last) = (log.beats.len() as u64, highest(&log.beats));
@@ -106,6 +111,9 @@ pub(super) fn series(
         even_out(log, period_ns.into(), shows_losses, pauses)?;
     }
     start_at_zero(log, first, on_grid.then_some(period_ns))?;
+    if log.kind == Kind::Table {
+        warn_of_whole_hours(&log.beats, period_ns.cast_signed(), &mut log.warnings);
+    }
     Ok(Counts { period_ns, arrived, lost, twice, lost_at_end: lost_at_end + (end - last) })
 }
 

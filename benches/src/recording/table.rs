@@ -5,14 +5,15 @@ use std::cmp::Reverse;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 
 use super::cells::{has_figures, is_time, is_units, number};
+use super::coarse;
 use super::columns::Columns;
-use super::decimal::is_digits;
+use super::decimal::{Unit, is_digits};
 use super::fields::{Delimiter, Splitter};
 use super::fractions::{self, AfterComma};
 use super::lines::{Line, Lines};
 use super::log::{Kind, Log};
 use super::mixed;
-use super::names::{ARRIVAL, DELAY, SENT, SEQUENCE, TIME, is_named};
+use super::names::{ARRIVAL, DELAY, SENT, SEQUENCE, TIME, is_in, is_named};
 use super::options::Options;
 use super::roles::Roles;
 use super::rows::Rows;
@@ -41,6 +42,8 @@ struct Fit {
     has_columns: bool,
     /// Whether a real separator gives the next row as many fields.
     is_regular: bool,
+    /// A comment is only the header if nothing else speaks against it.
+    is_no_comment: bool,
 }
 
 /// Adds the heartbeats of a table to `log`.
@@ -65,8 +68,9 @@ pub(crate) fn read(
     (log.kind, log.is_numbered, log.has_sent) = (kind, columns.is_numbered(), columns.has_sent());
     let mut rows = Rows::new(&names, columns, &first, &fractions, options).with_context(place)?;
     let before = log.beats.len();
+    let hint = coarse::hint(lines);
     let mut open_quote = None;
-    log.read(lines, |_, line| {
+    let outcome = log.read(lines, |_, line| {
         if line.number < start || (line.is_comment() && !splitter.is_inside_quotes()) {
             return Ok(None);
         }
@@ -88,7 +92,8 @@ pub(crate) fn read(
         let fields = row.as_ref().map_or(fields, |row| row.iter().map(String::as_str).collect());
         // The recipe of a published data set accounts for its columns.
         if kind == Kind::Published { rows.columns.beat(&fields) } else { rows.beat(&fields) }
-    })?;
+    });
+    outcome.map_err(|error| with_hint(error, hint))?;
     if let Some(line) = open_quote {
         bail!("{}:{line}: a quote is never closed", lines.source());
     }
@@ -119,10 +124,7 @@ impl<'a> Table<'a> {
         }
         let (_, table) =
             best.with_context(|| format!("{}: the file is empty: too few lines", lines.source()))?;
-        table.map_err(|error| match mixed::hint(lines) {
-            Some(hint) => anyhow!("{error:#}\n{hint}"),
-            None => error,
-        })
+        table.map_err(|error| with_hint(error, coarse::hint(lines).or_else(|| mixed::hint(lines))))
     }
 
     /// Tries `line` as the header. Returns `None` if the separator does not occur in it.
@@ -157,14 +159,15 @@ impl<'a> Table<'a> {
         {
             return None;
         }
-        let is_plain_log = is_data && is_plain_log(lines, &sample, splitter);
+        let starts_with_time =
+            is_data && (is_plain_log(lines, &sample, splitter) || is_time_series(&sample, options));
         let table = || -> Result<Self> {
             let header = if is_data { Vec::new() } else { names.clone() };
             let mut roles = Roles::named(&header, options)?;
             if kind != Kind::Published {
                 roles.complete(&header, &sample, options)?;
             }
-            if is_plain_log {
+            if starts_with_time {
                 roles.arrival = roles.arrival.or(Some(0));
             }
             ensure!(
@@ -189,6 +192,7 @@ impl<'a> Table<'a> {
             has_columns: readable.is_ok() && !line.is_comment(),
             is_regular: row.len() == names.len()
                 && ![Delimiter::NONE, Delimiter::Blanks].contains(&delimiter),
+            is_no_comment: !line.is_comment(),
         };
         Some((fit, table().with_context(|| format!("{}:{}", lines.source(), line.number))))
     }
@@ -198,6 +202,13 @@ impl<'a> Table<'a> {
         let fields: Vec<&str> = row.iter().map(String::as_str).collect();
         let is_whole = self.delimiter != Delimiter::Blanks || row.len() >= self.names.len();
         is_whole && self.columns.beat(&fields).is_ok()
+    }
+}
+
+fn with_hint(error: anyhow::Error, hint: Option<String>) -> anyhow::Error {
+    match hint {
+        Some(hint) => anyhow!("{error:#}\n{hint}"),
+        None => error,
     }
 }
 
@@ -215,14 +226,30 @@ fn is_plain_log(lines: &Lines<'_>, sample: &[Vec<String>], splitter: &mut Splitt
             .all(|row| is_plain_entry(&row) || !row.iter().any(|cell| is_time(cell)))
 }
 
+/// Returns whether each row has a Unix time, and then only other numbers.
+fn is_time_series(sample: &[Vec<String>], options: &Options) -> bool {
+    let is_plain = |cell: &String| number(cell).is_some() && !is_time(cell);
+    let is_entry = |row: &Vec<String>| match row.as_slice() {
+        [time, rest @ ..] => Unit::of_epoch(time).is_some() && rest.iter().all(is_plain),
+        [] => false,
+    };
+    // A flag can give the first column another role.
+    !options.names_columns() && options.sent.is_none() && sample.iter().all(is_entry)
+}
+
 /// Says which flags read a table that starts with these `fields`.
 fn hint(fields: &[String], is_data: bool) -> String {
     let numbered = (1..).zip(fields).map(|(number, field)| format!("{number} `{field}`"));
     let columns = numbered.collect::<Vec<_>>().join(", ");
+    let is_sequence = |field: &String| {
+        field.split_once('=').is_some_and(|(key, value)| is_in(SEQUENCE, key) && is_digits(value))
+    };
+    let sequence = fields.iter().position(is_sequence);
+    let sequence = sequence.map(|index| format!(" --sequence {}", index + 1)).unwrap_or_default();
     match fields.iter().position(|field| is_time(field)) {
         Some(index) if is_data => format!(
             "Its columns are: {columns:.200}. Name any delays with --delay, and the times like \
-             this: --no-header --arrival {}",
+             this: --no-header --arrival {}{sequence}",
             index + 1
         ),
         _ => format!(

@@ -7,7 +7,7 @@ use super::decimal::Unit;
 use super::fractions::AfterComma;
 use super::log::Beat;
 use super::names::{self, is_named, label, quoted};
-use super::profile::{Profile, Series};
+use super::profile::{Profile, Series, Step};
 
 /// The names of columns whose positive numbers say nothing about an answer or its time.
 const HARMLESS: &str = "ttl hlim hops bytes size length len no framenumber framelen";
@@ -16,6 +16,7 @@ const HARMLESS: &str = "ttl hlim hops bytes size length len no framenumber frame
 const DOUBTS_MAX: usize = 3;
 
 /// The values of the unused columns.
+#[derive(Default)]
 pub(super) struct Unused {
     /// The columns that are used, or that `--ignore` names.
     settled: Vec<usize>,
@@ -27,13 +28,14 @@ pub(super) struct Unused {
     own: Series,
     /// The times when they were sent. A second clock may follow either.
     sent: Series,
+    /// Their numbers, and whether a column has given them.
+    numbers: Series,
+    is_numbered: bool,
 }
 
 impl Unused {
-    pub(super) fn new(settled: Vec<usize>, fractions: &[AfterComma]) -> Self {
-        let (profiles, own, sent) = (Vec::new(), Series::default(), Series::default());
-        let fractions = fractions.to_vec();
-        Self { settled, fractions, profiles, arrivals: 0, has_times: false, own, sent }
+    pub(super) fn new(settled: Vec<usize>, fractions: &[AfterComma], is_numbered: bool) -> Self {
+        Self { settled, fractions: fractions.to_vec(), is_numbered, ..Self::default() }
     }
 
     /// Adds the row of an arrival. `number` is its sequence number, or else its place in the table.
@@ -41,7 +43,8 @@ impl Unused {
         self.arrivals += 1;
         self.has_times = beat.has_time;
         let step = self.own.add(beat.time_ns().map_or(number as f64, |ns| ns as f64 / 1e9));
-        let step = step.max(self.sent.add(beat.sent_ns().unwrap_or(0) as f64 / 1e9));
+        let seconds = step.max(self.sent.add(beat.sent_ns().unwrap_or(0) as f64 / 1e9));
+        let step = Step { seconds, beats: self.numbers.add(number as f64) };
         self.profiles.resize_with(self.profiles.len().max(fields.len()), Profile::default);
         for (index, (text, profile)) in fields.iter().zip(&mut self.profiles).enumerate() {
             if !text.is_empty() && !self.settled.contains(&index) {
@@ -82,6 +85,10 @@ impl Unused {
         let Some((least, most)) = it.series.range.filter(|_| it.numbers == rows) else {
             return false;
         };
+        // Without its numbers, random losses would look like blackouts.
+        if self.shows_losses(it) && !is_named(HARMLESS, names, index) {
+            return false;
+        }
         if it.series.is_counter() && it.series.longest_gap() <= self.own.longest_gap() + 0.5 {
             return true;
         }
@@ -95,6 +102,10 @@ impl Unused {
         least > 0.0 && (is_steady || is_named(HARMLESS, names, index))
     }
 
+    fn shows_losses(&self, it: &Profile) -> bool {
+        !self.is_numbered && it.numbers == self.arrivals && it.counts_missing_rows()
+    }
+
     fn doubt(&self, it: &Profile, index: usize, label: &str) -> String {
         let (rows, column, has_many) = (self.arrivals, quoted(label), it.has_more_values);
         let values = it.values(rows);
@@ -103,7 +114,10 @@ impl Unused {
         let with = |value: &str| quoted(&format!("{label}={value}"));
         let is_counter = it.numbers == rows && it.series.is_counter();
         let mut lines = Vec::new();
-        if it.times == rows || is_counter {
+        if self.shows_losses(it) {
+            lines.push(format!("column `{label}` is not used, but it skips numbers in the gaps."));
+            lines.push(format!("If it numbers the heartbeats, add --sequence {column}"));
+        } else if it.times == rows || is_counter {
             lines.push(format!("column `{label}` is not used, but it may show longer silences."));
             if is_counter && !it.has_fractions {
                 lines.push(format!("If it numbers the heartbeats, add --sequence {column}"));

@@ -36,7 +36,7 @@ use crate::compare::{compare, promises};
 use crate::course::Course;
 use crate::detectors::{Entry, all};
 use crate::networks::Set;
-use crate::outages::{OUTAGE, parse_time};
+use crate::outages::{limit, limits_in_words, parse_time};
 use crate::output::{keep_inputs, write_file};
 use crate::recording::{Input, Options, Trace};
 use crate::{exec, whatif};
@@ -66,7 +66,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "NAME", num_args = 1..)]
     detector: Vec<String>,
     /// Treat a longer gap as a real outage, so that reporting it is not a false positive [default:
-    /// 10s]
+    /// 10s, and at least three periods]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     outage: Option<Duration>,
     /// Where to write the report
@@ -89,9 +89,11 @@ struct Findings {
     /// The defaults on generated crash loops.
     #[serde(default)]
     restarts: Vec<restarts::Restarts>,
-    /// The value of `--outage` (s).
+    /// The value of `--outage` (s). Its default can be higher for the slower recordings.
     #[serde(default)]
     outage_s: f64,
+    #[serde(skip)]
+    outage_max_s: f64,
     /// The headline if outages count as false alarms. Empty if its recordings have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     without_outage_rule: Vec<Ratios>,
@@ -144,9 +146,9 @@ fn notes(findings: &Findings) -> Vec<String> {
     let count = tables::outages(&results.known) + tables::outages(&results.elsewhere);
     let outages = (count > 0).then(|| {
         format!(
-            "Outages: {count}. A blackout of more than {} s is a real failure, not a false alarm \
+            "Outages: {count}. A blackout of more than {} is a real failure, not a false alarm \
              (see --outage).",
-            findings.outage_s
+            limits_in_words([findings.outage_s, findings.outage_max_s.max(findings.outage_s)])
         )
     });
     let short =
@@ -175,18 +177,24 @@ fn measured(args: &Args) -> Result<(Findings, Words)> {
         }
         entries.insert(entries.len().min(2), entry); // next to phi in the pictures
     }
-    let outage = args.outage.unwrap_or(OUTAGE);
+    let outage = args.outage;
     let set = |inputs: &[Input]| -> Result<Vec<Course>> {
         inputs.iter().map(|input| Course::of(input, outage)).collect()
     };
     let inputs = Input::open_all(&args.trace, &args.options)?;
     let is_own = !inputs.is_empty();
-    let included = || Trace::included()?.into_iter().map(|it| Course::new(it, outage)).collect();
+    let prepare = |trace: Trace| {
+        let limit = limit(outage, &trace);
+        Course::new(trace, limit)
+    };
+    let included = || Trace::included()?.into_iter().map(prepare).collect();
     let known = Set::new(if is_own { set(&inputs) } else { included() }?)?;
     let others = Input::open_all(&args.elsewhere, &args.options)?;
     let elsewhere = Set::new(set(&others)?)?;
     let mut findings = Findings::of(&entries, &known, &elsewhere)?;
-    findings.outage_s = outage.as_secs_f64();
+    let limits = known.courses.iter().chain(&elsewhere.courses).map(|course| course.outage);
+    findings.outage_s = limits.clone().min().unwrap_or_default().as_secs_f64();
+    findings.outage_max_s = limits.max().unwrap_or_default().as_secs_f64();
     findings.report.results.whatif = promises([&known, &elsewhere]);
     findings.report.defaults = defaults::measure(&entries, &known, &elsewhere)?;
     findings.restarts = defaults::in_crash_loops(&entries)?;
@@ -220,6 +228,7 @@ impl Findings {
             kinds,
             restarts: Vec::new(),
             outage_s: 0.0,
+            outage_max_s: 0.0,
             without_outage_rule: Vec::new(),
             is_own: false,
         })

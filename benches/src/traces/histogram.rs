@@ -14,6 +14,8 @@ const OCTAVES: usize = 54;
 pub(super) struct Histogram {
     counts: Vec<u64>,
     total: u64,
+    least: f64,
+    most: f64,
 }
 
 /// One row of a picture: the number of values from `low` to `high`.
@@ -26,7 +28,7 @@ pub(super) struct Row {
 
 impl Histogram {
     pub(super) fn new() -> Self {
-        Self { counts: vec![0; OCTAVES * PARTS], total: 0 }
+        Self { counts: vec![0; OCTAVES * PARTS], total: 0, least: f64::INFINITY, most: 0.0 }
     }
 
     /// Counts `value`.
@@ -37,6 +39,7 @@ impl Histogram {
             *count += 1;
         }
         self.total += 1;
+        (self.least, self.most) = (self.least.min(value), self.most.max(value));
     }
 
     /// Returns the value that this share does not exceed, to 1 %. Returns 0 if there are no values.
@@ -44,7 +47,8 @@ impl Histogram {
         let mut rest = (share * self.total as f64).ceil().max(1.0) as u64;
         for (place, count) in self.counts.iter().enumerate() {
             if rest <= *count {
-                return edge(place).midpoint(edge(place + 1));
+                // The middle of a bucket can lie outside of all values.
+                return edge(place).midpoint(edge(place + 1)).max(self.least).min(self.most);
             }
             rest -= count;
         }

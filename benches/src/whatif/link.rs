@@ -56,6 +56,15 @@ impl Link {
         blackouts.map(|(sample, next)| next.at.saturating_sub(sample.at)).max().unwrap_or_default()
     }
 
+    pub(super) fn longest_delay(&self) -> Duration {
+        self.samples.iter().map(|sample| sample.delay).max().unwrap_or_default()
+    }
+
+    /// Returns the highest rate of random losses, which leaves out blackouts.
+    pub(super) fn highest_loss(&self) -> f64 {
+        self.samples.iter().map(|sample| sample.loss).filter(|loss| *loss < 1.0).fold(0.0, f64::max)
+    }
+
     fn push(&mut self, length: Duration, loss: f64, delay: Duration) {
         self.samples.push(LinkSample::new(self.length, loss, delay));
         self.length += length.min(PART);

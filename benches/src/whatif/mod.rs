@@ -21,7 +21,7 @@ use self::link::Link;
 pub(crate) use self::summary::Summary;
 use self::words::in_words;
 use crate::course::Course;
-use crate::outages::{OUTAGE, parse_time};
+use crate::outages::{limits_in_words, parse_time};
 use crate::output::{print_json, six_digits};
 use crate::recording::{Input, Options};
 
@@ -44,7 +44,8 @@ pub(crate) struct Args {
     /// that the recordings support]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     alarms_per: Option<Duration>,
-    /// Treat a longer gap as a real outage, which should be reported [default: 10s]
+    /// Treat a longer gap as a real outage, which should be reported [default: 10s, and at least
+    /// three periods]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     outage: Option<Duration>,
     /// Print one JSON document
@@ -67,7 +68,13 @@ pub(crate) struct Advice {
     /// The longest silence, and the longest one that is not an outage (s).
     longest_silence_s: f64,
     ordinary_silence_s: f64,
+    /// The longest delay (s) and the highest rate of random losses in the agent's simulation.
+    longest_delay_s: f64,
+    highest_loss: f64,
     outages: Vec<Outage>,
+    /// The length beyond which a blackout is an outage, in words.
+    #[serde(skip)]
+    outage_limit: String,
     /// Lines for the agent's settings file.
     settings: String,
     agent: agent::Advice,
@@ -87,7 +94,7 @@ struct Outage {
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     let inputs = Input::open_all(&[&args.files[..], &args.trace].concat(), &args.options)?;
-    let advice = advice(&inputs, args.alarms_per, args.outage.unwrap_or(OUTAGE))?;
+    let advice = advice(&inputs, args.alarms_per, args.outage)?;
     let mut stdout = io::stdout().lock();
     if args.json {
         return print_json(&mut stdout, &advice);
@@ -98,7 +105,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 pub(crate) fn advice(
     inputs: &[Input],
     alarms_per: Option<Duration>,
-    outage: Duration,
+    outage: Option<Duration>,
 ) -> Result<Advice> {
     let courses = inputs.iter().map(|input| Course::of(input, outage));
     let too_coarse = too_coarse(inputs)?;
@@ -128,7 +135,10 @@ pub(crate) fn advice(
         period_s: six_digits(traces().map(|trace| seconds(trace.period)).fold(0.0, f64::max)),
         longest_silence_s: six_digits(silences().fold(0.0, f64::max)),
         ordinary_silence_s: six_digits(ordinary_silence.as_secs_f64()),
+        longest_delay_s: six_digits(link.longest_delay().as_secs_f64()),
+        highest_loss: six_digits(link.highest_loss()),
         outages,
+        outage_limit: limits_in_words(courses.iter().map(|course| course.outage.as_secs_f64())),
         settings: agent.settings(),
         agent,
         peers,

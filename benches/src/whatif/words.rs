@@ -9,6 +9,10 @@ use crate::output::three_digits;
 /// The most outages that are listed.
 const OUTAGES_MAX: usize = 10;
 
+/// Shorter delays (s) and lower rates of loss explain no false verdict.
+const NOTABLE_DELAY_S: f64 = 0.25;
+const NOTABLE_LOSS: f64 = 0.05;
+
 pub(super) fn in_words(advice: &Advice) -> String {
     let mut parts = advice.doubts.clone();
     if advice.too_coarse.is_some() {
@@ -66,8 +70,9 @@ pub(super) fn answer(advice: &Advice) -> String {
         };
         return format!(
             "{what}{plain}With its defaults, the agent would have declared a live host down\n\
-             {times} in {}{apart}. The longest silence was {silence} s.",
-            span(advice.agent.simulated_s)
+             {times} in {}{apart}. The longest silence was {silence} s.{}",
+            span(advice.agent.simulated_s),
+            other_causes(advice)
         );
     }
     let why = if advice.ordinary_silence_s < patience {
@@ -86,9 +91,26 @@ pub(super) fn answer(advice: &Advice) -> String {
     )
 }
 
+/// Names what takes a live host down besides silences: its probes can be late or lost.
+fn other_causes(advice: &Advice) -> String {
+    let delay = (advice.longest_delay_s >= NOTABLE_DELAY_S).then(|| {
+        format!(
+            "\nMessages were delayed by up to {} s, so answers to probes can come too late.",
+            three_digits(advice.longest_delay_s)
+        )
+    });
+    let loss = (advice.highest_loss >= NOTABLE_LOSS).then(|| {
+        format!("\nUp to {:.0} % of the messages were lost at random.", advice.highest_loss * 100.0)
+    });
+    delay.into_iter().chain(loss).collect()
+}
+
 fn outages(advice: &Advice) -> Option<String> {
     let count = Some(advice.outages.len()).filter(|count| *count > 0)?;
-    let title = format!("Outages: {count}. They count as real failures (see --outage).");
+    let title = format!(
+        "Outages: {count}. Blackouts of more than {} count as real failures (see --outage).",
+        advice.outage_limit
+    );
     let lines = advice.outages.iter().take(OUTAGES_MAX).map(|it| {
         format!("  {} long, {} into {}", span(it.length_s), span(it.start_s), it.recording)
     });

@@ -114,6 +114,7 @@ fn other_files_are_refused_with_the_cause() {
         (b"time,note\n1,a\n2,\"b\n3,c\n", "in:3: a quote is never closed"),
         (b"[x] 64 bytes from a: icmp_seq=7 time=1 ms\n", "in:1: `x`"),
         (b"[1.0] from a: icmp_seq=1 time=1 ms\nfrom a: icmp_seq=2 time=1 ms\n", "some have none"),
+        (b"time\n46000.50000\n46000.50001\n46000.50002\n46000.6\n", "date of a spreadsheet"),
         (b"seq,time\n0,1\n99999999,2\n", "in parts"),
         (b"PING a (192.0.2.1) 56(84) bytes of data.\n", "no reply"),
     ] {
@@ -139,8 +140,15 @@ fn no_output_overwrites_an_input() {
 #[test]
 fn recordings_of_the_first_release_open() {
     for name in ["0.1.0-trace.txt", "0.1.0-import.txt.gz"] {
-        let then: serde_json::Value =
+        let mut then: serde_json::Value =
             serde_json::from_slice(&sample(&format!("{name}.json"))).expect("JSON");
+        // That version could print a quantile above the maximum.
+        let figure = |key: &str| then[0][key].as_f64().expect("a figure");
+        let (longest, period_s) = (figure("longest_silence_periods"), figure("period_s"));
+        then[0]["interval_median_s"] = json!(figure("interval_median_s").min(longest * period_s));
+        for quantile in then[0]["silence"].as_object_mut().expect("quantiles").values_mut() {
+            *quantile = json!(quantile.as_f64().expect("a figure").min(longest));
+        }
         let now = json_of(sample(name), "traces show in");
         for (key, value) in then[0].as_object().expect("figures") {
             assert_eq!(&now[0][key], value, "{name}: {key}");

@@ -24,7 +24,7 @@ pub(crate) fn hint(input: impl AsRef<[u8]>, flags: &str, lead: &str) -> String {
     rest.split(". ").next().expect("flags").to_owned()
 }
 
-fn rounded(mut facts: Value, step_ms: u64) -> Value {
+pub(crate) fn rounded(mut facts: Value, step_ms: u64) -> Value {
     let silence = facts.get_mut(1).expect("a silence");
     *silence = json!((silence.as_u64().expect("a figure") + step_ms / 2) / step_ms * step_ms);
     facts

@@ -6,9 +6,11 @@ mod columns;
 mod files;
 mod forms;
 mod hints;
+mod invented;
 mod logs;
 mod pace;
 mod promises;
+mod refusals;
 mod scripts;
 mod tables;
 
