@@ -8,8 +8,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anyhow::{Context as _, Result};
 use phi_bench::results::{At, Detector, Estimate, Results, Shipped, Taken, WhatIf};
 use rayon::prelude::*;
+use serde::{Deserialize, Serialize};
 
 use crate::detectors::Entry;
+use crate::mistakes::{Quality, accuracy};
 use crate::networks::{ANY_RATE, Set, Weights};
 use crate::output::six_digits;
 use crate::sweep::Sweep;
@@ -18,6 +20,24 @@ use crate::whatif;
 /// How often networks are drawn for an interval, and the seed for that.
 const DRAWS: usize = 1_000;
 const SEED: u64 = 1;
+
+/// The results of detectors on the same recordings.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Comparison {
+    pub(crate) results: Results,
+    /// In the order of the detectors in `results`.
+    pub(crate) judged: Vec<Judged>,
+}
+
+/// More about one detector, on the held-out recordings if there are any, or else on the known ones.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Judged {
+    pub(crate) name: String,
+    /// At the threshold for each rate.
+    pub(crate) accuracy: Vec<Quality>,
+    /// At all thresholds: threshold, detection time (periods) and false alarms per heartbeat.
+    pub(crate) line: Vec<[f64; 3]>,
+}
 
 /// One detector on both sets.
 struct Pair<'a> {
@@ -29,7 +49,12 @@ struct Pair<'a> {
 }
 
 /// Compares `entries` with the first one, the fixed timeout.
-pub(crate) fn compare(entries: &[Entry], known: &Set, elsewhere: &Set) -> Result<Results> {
+pub(crate) fn compare<'a>(
+    entries: impl IntoIterator<Item = &'a Entry>,
+    known: &Set,
+    elsewhere: &Set,
+) -> Result<Comparison> {
+    let entries: Vec<&Entry> = entries.into_iter().collect();
     let done = AtomicUsize::new(0);
     let pairs = entries.par_iter().map(|entry| {
         let pair = Pair::measure(entry, known, elsewhere)?;
@@ -40,13 +65,15 @@ pub(crate) fn compare(entries: &[Entry], known: &Set, elsewhere: &Set) -> Result
     });
     let pairs = pairs.collect::<Result<Vec<_>>>()?;
     let constant = pairs.first().context("there is no detector to compare with")?;
-    let detector = |(entry, pair): (&Entry, &Pair<'_>)| pair.detector(entry, constant);
-    Ok(Results {
+    let detector = |(entry, pair): (&&Entry, &Pair<'_>)| pair.detector(entry, constant);
+    let results = Results {
         known: known.recordings(),
         elsewhere: elsewhere.recordings(),
         detectors: entries.iter().zip(&pairs).map(detector).collect(),
         whatif: None,
-    })
+    };
+    let judged = entries.par_iter().zip(&pairs).map(|(entry, pair)| pair.judged(entry));
+    Ok(Comparison { results, judged: judged.collect::<Result<_>>()? })
 }
 
 /// Tests the advice of `whatif` on all recordings that are long enough.
@@ -73,6 +100,17 @@ impl<'a> Pair<'a> {
         Ok(Self { known, elsewhere, chosen, chosen_elsewhere })
     }
 
+    fn judged(&self, entry: &Entry) -> Result<Judged> {
+        let (sweep, chosen) = if self.elsewhere.set.courses.is_empty() {
+            (&self.known, &self.chosen)
+        } else {
+            (&self.elsewhere, &self.chosen_elsewhere)
+        };
+        let at = |&(rate, threshold): &(f64, f64)| accuracy(entry, sweep.set, rate, threshold);
+        let accuracy = chosen.iter().map(at).collect::<Result<_>>()?;
+        Ok(Judged { name: entry.name.clone(), accuracy, line: line(entry, sweep) })
+    }
+
     fn detector(&self, entry: &Entry, constant: &Self) -> Detector {
         let all = self.known.set.weights(ANY_RATE);
         let shipped = |threshold| {
@@ -83,10 +121,6 @@ impl<'a> Pair<'a> {
                 periods: six_digits(cell.periods),
                 periods_p99: six_digits(cell.periods_p99),
             })
-        };
-        let place = |threshold: &f64| {
-            let cell = self.known.at(*threshold, &all)?;
-            Some([*threshold, cell.periods, cell.rate].map(six_digits))
         };
         let taken = |&(rate, threshold): &(f64, f64)| {
             let weights = self.elsewhere.set.weights(rate);
@@ -114,9 +148,19 @@ impl<'a> Pair<'a> {
             ),
             taken: self.chosen.iter().filter(is_judged).filter_map(taken).collect(),
             shipped: entry.shipped.and_then(shipped),
-            line: entry.thresholds.iter().filter_map(place).collect(),
+            line: line(entry, &self.known),
         }
     }
+}
+
+/// Returns each threshold with its detection time and its rate of false alarms.
+fn line(entry: &Entry, sweep: &Sweep<'_>) -> Vec<[f64; 3]> {
+    let all = sweep.set.weights(ANY_RATE);
+    let place = |threshold: &f64| {
+        let cell = sweep.at(*threshold, &all)?;
+        Some([*threshold, cell.periods, cell.rate].map(six_digits))
+    };
+    entry.thresholds.iter().filter_map(place).collect()
 }
 
 /// Returns the results at each chosen threshold, compared with the fixed timeout.
@@ -185,7 +229,7 @@ mod tests {
     fn the_fixed_timeout_is_the_measure() {
         let entries: Vec<Entry> = all().into_iter().take(3).collect();
         let (known, same) = (set(&["gamma", "lossburst"]), set(&["gamma", "lossburst"]));
-        let results = compare(&entries, &known, &same).expect("legal");
+        let results = compare(&entries, &known, &same).expect("legal").results;
         let [constant, calibrated, akka] = &results.detectors[..] else { panic!("three") };
         let rates: Vec<f64> = constant.known.iter().map(|at| at.rate).collect();
         assert_eq!(rates, [1e-2, 1e-3], "40,000 heartbeats");
@@ -231,7 +275,7 @@ mod tests {
             };
             let [without, with] = [long.to_vec(), [long, &[short]].concat()].map(|traces| {
                 let set = Set::of(traces).expect("legal");
-                compare(&entries, &set, &Set::default()).expect("legal")
+                compare(&entries, &set, &Set::default()).expect("legal").results
             });
             assert_eq!(with.known.last().expect("the short one").rarest_rate, None);
             for (with, without) in with.detectors.iter().zip(&without.detectors) {

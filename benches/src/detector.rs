@@ -17,6 +17,10 @@ pub(crate) trait ThresholdDetector: Sized {
     /// [`heartbeat_after_suspicion`](Self::heartbeat_after_suspicion).
     const LEARNS_FROM_VERDICTS: bool = false;
 
+    /// Whether it assumes that heartbeat i is sent at i·η. It is then compared only on recordings
+    /// that [keep that schedule](crate::schedule::is_kept).
+    const NEEDS_SCHEDULE: bool = false;
+
     /// Returns the thresholds to try, in ascending order. The lowest raise false alarms all the
     /// time. The highest would not even notice the longest outage in the recordings.
     fn thresholds() -> Vec<f64>;

@@ -50,6 +50,7 @@ pub(crate) fn entry(program: &Path) -> Result<Entry> {
         known_as: Some(name),
         shipped: None,
         learns_from_verdicts: false,
+        needs_schedule: false,
         thresholds,
         start: Box::new(move |trace| {
             let known = || printed.lock().unwrap_or_else(PoisonError::into_inner);

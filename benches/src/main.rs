@@ -7,6 +7,7 @@ mod detectors;
 mod exec;
 mod longest;
 mod measure;
+mod mistakes;
 mod networks;
 mod outages;
 mod output;

@@ -97,6 +97,11 @@ impl Set {
         Self { courses, networks: kinds.clone(), kinds, lengths_s }
     }
 
+    /// Returns the recordings that are wanted, in groups of their own.
+    pub(crate) fn filter(&self, is_wanted: impl Fn(&Course) -> bool) -> Result<Self> {
+        Self::new(self.courses.iter().filter(|course| is_wanted(course)).cloned().collect())
+    }
+
     /// Returns what counts at a rate of false alarms.
     ///
     /// Networks that are short among the networks are left out, and so are recordings that are

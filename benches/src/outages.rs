@@ -45,9 +45,10 @@ pub(crate) fn limit(stated: Option<Duration>, trace: &Trace) -> Duration {
 }
 
 /// Returns the limits of several recordings in words, such as `10 s` or `10 to 900 s`.
-pub(crate) fn limits_in_words(limits_s: impl IntoIterator<Item = f64> + Clone) -> String {
-    let [low, high] = [f64::min, f64::max]
-        .map(|pick| six_digits(limits_s.clone().into_iter().reduce(pick).unwrap_or_default()));
+pub(crate) fn limits_in_words(limits_s: impl IntoIterator<Item = f64>) -> String {
+    let limits_s: Vec<f64> = limits_s.into_iter().map(six_digits).collect();
+    let [low, high] =
+        [f64::min, f64::max].map(|pick| limits_s.iter().copied().reduce(pick).unwrap_or_default());
     if low == high { format!("{low} s") } else { format!("{low} to {high} s") }
 }
 

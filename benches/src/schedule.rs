@@ -3,10 +3,36 @@
 //! A recording has only the observer's clock. So a delay here is the part that varies: the time
 //! beyond the fastest transit.
 
-use crate::recording::Trace;
+use crate::recording::{Arrival, Trace};
 
 /// How many arrivals before and after a heartbeat determine the offset of the schedule.
 const NEIGHBOURS: usize = 50;
+
+/// A recording keeps its schedule if it drifts by at most [`DRIFT_MAX`] periods within this many
+/// arrivals. No detector looks further back, so the slow drift of a clock does no harm.
+const WINDOW: usize = 1_000;
+const DRIFT_MAX: f64 = 10.0;
+
+/// Returns whether heartbeat i of `trace` was sent at about i·η, where η is the nominal period.
+///
+/// # Formula
+///
+/// ```text
+/// b_j = min(t_k/η − s_k) over the j-th block of 50 arrivals,   |b_i − b_j| ≤ 10 if |i − j| ≤ 20
+/// where t is the arrival, s the sequence number
+/// ```
+///
+/// The earliest arrival of a block stands for its schedule, so late heartbeats are no drift.
+pub(crate) fn is_kept(trace: &Trace) -> bool {
+    let period_ns = trace.period.get() as f64;
+    let offset = |it: &Arrival| it.at.as_nanos() as f64 / period_ns - it.sequence as f64;
+    let lowest = |block: &[Arrival]| block.iter().map(offset).fold(f64::INFINITY, f64::min);
+    let offsets: Vec<f64> = trace.arrivals.chunks_exact(NEIGHBOURS).map(lowest).collect();
+    offsets.iter().enumerate().all(|(block, first)| {
+        let mut later = offsets.iter().skip(block + 1).take(WINDOW / NEIGHBOURS);
+        later.all(|offset| (offset - first).abs() <= DRIFT_MAX)
+    })
+}
 
 /// Returns how late each arrival is, compared with the sender's schedule (ns, ≥ 0).
 ///
@@ -56,14 +82,30 @@ mod tests {
     use phi_core::model::Nanos;
 
     use super::*;
-    use crate::recording::Arrival;
 
     fn delays_of(sent: impl Iterator<Item = (u64, u64)>) -> Vec<f64> {
+        delays_ns(&trace_of(sent))
+    }
+
+    fn trace_of(sent: impl Iterator<Item = (u64, u64)>) -> Trace {
         let arrivals = sent
             .map(|(sequence, at)| Arrival { sequence, at: Timestamp::from_nanos(at) })
             .collect();
         let (name, kind) = (String::new(), String::new());
-        delays_ns(&Trace { name, kind, period: Nanos::new(1_000), arrivals })
+        Trace { name, kind, period: Nanos::new(1_000), arrivals }
+    }
+
+    /// Goal: only the sender can break its schedule. Losses, a stall and a slow clock do not.
+    #[test]
+    fn drift_and_pauses_break_the_schedule() {
+        let is_kept_by = |at: fn(u64) -> u64| {
+            is_kept(&trace_of((0..50_000).filter(|s| s % 7 != 3).map(|s| (s, at(s)))))
+        };
+        assert!(is_kept_by(|s| s * 1_001));
+        assert!(is_kept_by(|s| if (300..330).contains(&s) { 330_000 } else { s * 1_000 }));
+        assert!(!is_kept_by(|s| s * 1_020));
+        assert!(!is_kept_by(|s| s * 980));
+        assert!(!is_kept_by(|s| s * 1_000 + if s > 30_000 { 11_000 } else { 0 }));
     }
 
     /// Goal: a late heartbeat has exactly its delay, even if the sender's rate is not the nominal

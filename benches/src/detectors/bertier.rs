@@ -55,6 +55,8 @@ impl Bertier {
 impl ThresholdDetector for Bertier {
     const SOURCE: &'static str = "Bertier, Marin, Sens 2002";
 
+    const NEEDS_SCHEDULE: bool = true;
+
     fn thresholds() -> Vec<f64> {
         decades(-2, 5)
     }

@@ -41,6 +41,8 @@ impl<const WINDOW: usize, const ESTIMATED: bool> Chen<WINDOW, ESTIMATED> {
 impl<const WINDOW: usize, const ESTIMATED: bool> ThresholdDetector for Chen<WINDOW, ESTIMATED> {
     const SOURCE: &'static str = "Chen, Toueg, Aguilera 2002";
 
+    const NEEDS_SCHEDULE: bool = true;
+
     fn thresholds() -> Vec<f64> {
         decades(-3, 4)
     }

@@ -96,6 +96,7 @@ pub(crate) struct Entry {
     /// The threshold that its users get if they set none.
     pub(crate) shipped: Option<f64>,
     pub(crate) learns_from_verdicts: bool,
+    pub(crate) needs_schedule: bool,
     /// The thresholds to try, in ascending order.
     pub(crate) thresholds: Vec<f64>,
     pub(crate) start: Start,
@@ -110,6 +111,7 @@ impl Entry {
             known_as: None,
             shipped: None,
             learns_from_verdicts: D::LEARNS_FROM_VERDICTS,
+            needs_schedule: D::NEEDS_SCHEDULE,
             thresholds: D::thresholds(),
             start: Box::new(|trace| Ok(Box::new(D::start(trace.period)?))),
         }

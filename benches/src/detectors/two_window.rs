@@ -39,6 +39,8 @@ impl TwoWindow {
 impl ThresholdDetector for TwoWindow {
     const SOURCE: &'static str = "Tomsic et al. 2015";
 
+    const NEEDS_SCHEDULE: bool = true;
+
     fn thresholds() -> Vec<f64> {
         decades(-3, 4)
     }

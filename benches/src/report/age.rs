@@ -13,14 +13,14 @@ const CLASSES: [&str; 7] = ["c1", "c6", "c0", "c2", "c3", "c4", "c5"];
 pub(super) fn age(defaults: &[Defaults], narrow: bool) -> Chart {
     let shape = Shape {
         width: if narrow { 380.0 } else { 720.0 },
-        height: 440.0,
+        height: 460.0,
         x: 1.0..=AGE_MAX as f64 * 2.5,
         y: 0.9..=50.0,
         x_label: "punctual heartbeats before the crash",
         y_label: "intervals until the crash is noticed",
     };
-    let label = "Detection time against the age of the peer".to_owned();
-    let source = "Generated heartbeats, not the tuning recordings.".to_owned();
+    let label = "Default timeouts for a punctual peer".to_owned();
+    let source = "Generated heartbeats. False alarms are not shown.".to_owned();
     let mut frame = Frame::new(if narrow { "age-narrow" } else { "age" }, label, source, &shape);
     frame.chart.x_ticks = ticks(&frame.x, &decades(&shape.x));
     frame.chart.y_ticks = ticks(&frame.y, &steps(&shape.y));

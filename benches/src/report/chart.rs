@@ -14,7 +14,7 @@ use super::scale::{Scale, decades, plain, power_of_ten, steps};
 pub(super) struct Chart {
     /// Unique in a page.
     pub(super) id: &'static str,
-    /// A description for people who cannot see the picture.
+    /// The title.
     pub(super) label: String,
     /// Where the data come from, and whether phi was tuned on them.
     pub(super) source: String,
@@ -93,7 +93,7 @@ pub(super) struct Shape {
 
 impl Frame {
     pub(super) fn new(id: &'static str, label: String, source: String, shape: &Shape) -> Self {
-        let (left, right, top) = (56.0, shape.width - 14.0, 32.0);
+        let (left, right, top) = (56.0, shape.width - 14.0, 54.0);
         let bottom = shape.height - 46.0;
         let x = Scale::new(&shape.x, left, right);
         let y = Scale::new(&shape.y, bottom, top);

@@ -9,6 +9,7 @@ use std::path::Path;
 use super::bars::two_digits;
 use super::kinds::Kind;
 use super::page::{by_age, chart, headline};
+use super::scatter::panels;
 use super::tables::tables;
 use super::{Findings, committed, wave};
 
@@ -24,7 +25,7 @@ fn documents_show_the_committed_results() {
     let long: Findings = serde_json::from_str(long).expect("valid");
     let mut files = vec![
         ("docs/headline.svg", headline(&findings).expect("drawable")),
-        ("docs/tradeoff.svg", chart(&report.results, false).expect("drawable")),
+        ("docs/tradeoff.svg", tradeoff(&findings)),
         ("docs/age.svg", by_age(report, false).expect("drawable")),
         ("docs/phi.svg", wave::draw().expect("legal")),
     ];
@@ -84,6 +85,22 @@ fn the_presets_beat_the_defaults_of_others() {
         let [ours, theirs] = names.map(cost);
         assert!(ours.periods < theirs.periods && ours.rate < theirs.rate, "{names:?}");
     }
+}
+
+/// Returns the pictures of all thresholds as one, below each other.
+fn tradeoff(findings: &Findings) -> String {
+    let (mut width, mut top, mut parts) = (0.0, 0.0, Vec::new());
+    for panel in panels(findings) {
+        let svg = chart(&panel, false).expect("drawable");
+        parts.push(format!("<g transform=\"translate(0 {top})\">\n{svg}\n</g>\n"));
+        let drawn = panel.draw(false);
+        (width, top) = (drawn.width, top + drawn.height + 10.0);
+    }
+    format!(
+        "<svg viewBox=\"0 0 {width} {top}\" width=\"{width}\" height=\"{top}\" \
+         xmlns=\"http://www.w3.org/2000/svg\">\n{}</svg>",
+        parts.concat()
+    )
 }
 
 /// Returns a document with this table at its place, if it has one.

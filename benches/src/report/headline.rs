@@ -27,6 +27,8 @@ pub(super) struct Headline<'a> {
     pub(super) kinds: Vec<KindTimes>,
     pub(super) recordings: &'a [Recording],
     pub(super) is_elsewhere: bool,
+    /// The less known detectors that are fit for the recordings. Kinds have no figures for them.
+    pub(super) others: Vec<&'a Detector>,
 }
 
 /// For each detector, the rates with their detection times (periods).
@@ -40,6 +42,14 @@ pub(super) struct KindTimes {
 pub(super) struct Ratios {
     name: String,
     ratios: Vec<(f64, f64)>,
+}
+
+/// The share of phi's detection time that a rival needs, on one kind and at one rate.
+struct Lead<'a> {
+    detector: &'a str,
+    kind: &'a str,
+    rate: f64,
+    share: f64,
 }
 
 impl KindTimes {
@@ -75,8 +85,12 @@ impl<'a> Headline<'a> {
             kinds: kinds.collect(),
             recordings,
             is_elsewhere,
+            others: Vec::new(),
         };
         if headline.kinds.is_empty() {
+            let others = results.detectors.iter().filter(|it| it.known_as.is_none());
+            headline.others =
+                others.filter(|it| findings.scheduled.is_fair(it, recordings)).collect();
             let name = match headline.recordings {
                 [only] => &only.name,
                 _ => "all recordings",
@@ -88,7 +102,7 @@ impl<'a> Headline<'a> {
 
     /// Returns the times with one threshold for all recordings.
     fn shared(&self, name: &str) -> KindTimes {
-        let times = self.detectors.iter().map(|one| {
+        let times = self.detectors.iter().chain(&self.others).map(|one| {
             let all: &[At] = if self.is_elsewhere { &one.elsewhere } else { &one.known };
             all.iter().map(|at| (at.rate, at.periods)).collect()
         });
@@ -152,7 +166,7 @@ impl<'a> Headline<'a> {
         Some([format!("{} {verb} a tuned timeout", self.name()), scope.to_owned()])
     }
 
-    /// Returns the answer in one sentence.
+    /// Returns the answer in one sentence, and then the detectors that beat phi.
     pub(super) fn answer(&self) -> String {
         let Some([what, scope]) = self.verdict() else {
             if self.detectors.len() < 2 {
@@ -167,8 +181,41 @@ impl<'a> Headline<'a> {
         let range = if low == high { low } else { format!("{low} to {high}") };
         format!(
             "{what} {scope}: with as many false alarms, it needs {range} times as long to notice \
-             a crash."
+             a crash.{}",
+            self.winners().unwrap_or_default()
         )
+    }
+
+    /// Names the detectors that clearly beat phi, and the greatest lead. The fixed timeout is
+    /// already in the verdict.
+    fn winners(&self) -> Option<String> {
+        let rivals = self.detectors.iter().chain(&self.others).enumerate().skip(1);
+        let leads = rivals.filter_map(|(place, it)| self.lead(place, it.short_name()));
+        let mut leads: Vec<Lead<'_>> = leads.filter(|lead| lead.share < LEAD).collect();
+        leads.sort_by(|a, b| a.share.total_cmp(&b.share));
+        let (Lead { detector, kind, rate, share }, others) = leads.split_first()?;
+        let place = if self.kinds.len() > 1 { format!(" on {kind}") } else { String::new() };
+        let others: Vec<&str> = others.iter().map(|lead| lead.detector).collect();
+        let others = match others.as_slice() {
+            [] => String::new(),
+            _ => format!(" Also clearly faster at some rate: {}.", others.join(", ")),
+        };
+        Some(format!(
+            " {detector} beats {subject}{place}: at a false alarm rate of {}, it needs {share:.2} \
+             of {subject}'s time.{others}",
+            one_in(*rate),
+            subject = self.name(),
+        ))
+    }
+
+    /// Returns where the detector at `place` does best against phi.
+    fn lead<'b>(&'b self, place: usize, detector: &'b str) -> Option<Lead<'b>> {
+        let cells = self.kinds.iter().flat_map(|kind| RATES.map(|rate| (kind, rate)));
+        let leads = cells.filter_map(|(kind, rate)| {
+            let share = kind.periods(place, rate)? / kind.periods(self.subject, rate)?;
+            Some(Lead { detector, kind: &kind.name, rate, share })
+        });
+        leads.min_by(|a, b| a.share.total_cmp(&b.share))
     }
 
     /// Returns the table that has the ratios with the rule for outages, and `without` it.
@@ -217,6 +264,27 @@ mod tests {
     use crate::networks::Set;
     use crate::recording::Trace;
     use crate::worlds::World;
+
+    /// Method: all detectors get the same time, apart from one rival.
+    #[test]
+    fn a_detector_that_clearly_beats_phi_is_named() {
+        let answer = |rival: &str, share: f64| {
+            let mut findings = super::super::committed().expect("valid");
+            findings.kinds.clear();
+            for detector in &mut findings.report.results.detectors {
+                let periods = if detector.name == rival { 2.0 * share } else { 2.0 };
+                detector.elsewhere.iter_mut().for_each(|at| at.periods = periods);
+            }
+            Headline::of(&findings).answer()
+        };
+        for rival in ["chitchat", "satzger"] {
+            let wanted =
+                "beats phi: at a false alarm rate of 1 in 100, it needs 0.83 of phi's time.";
+            assert!(answer(rival, 0.83).ends_with(&format!("a crash. {rival} {wanted}")));
+            assert!(answer(rival, 0.91).ends_with("a crash."));
+        }
+        assert!(answer("bertier", 0.5).ends_with("a crash."), "some recordings drift");
+    }
 
     /// Goal: phi wins on the short recording alone, but next to a long one that changes no word of
     /// the answer.

@@ -147,7 +147,7 @@ mod tests {
         let run = |copies: usize| {
             let copy = |number| trace("gamma", &format!("road_{number}"), "5G cellular, driving");
             let set = Set::of((0..copies).map(copy).chain([ping()]).collect()).expect("legal");
-            let results = compare(&entries, &set, &Set::default()).expect("legal");
+            let results = compare(&entries, &set, &Set::default()).expect("legal").results;
             let kinds = measure(&entries, &results, [&set, &Set::default()]).expect("legal");
             let at = results.detectors[1].known[0].clone();
             (at, defaults::costs(&entries, &set).expect("legal"), kinds)
@@ -159,7 +159,7 @@ mod tests {
         let product: f64 = kinds.iter().map(|kind| kind.detectors[1].shared[0].periods).product();
         assert!((product.sqrt() / many.periods - 1.0).abs() < 1e-4, "{product} {many:?}");
         let alone = Set::of(vec![ping()]).expect("legal");
-        let alone = compare(&entries, &alone, &Set::default()).expect("legal");
+        let alone = compare(&entries, &alone, &Set::default()).expect("legal").results;
         assert_eq!(kinds[1].detectors[1].own[0].periods, alone.detectors[1].known[0].periods);
     }
 
@@ -171,11 +171,12 @@ mod tests {
         let traces = [trace("normal", "calm", ""), trace("gamma", "rough", "")];
         let alone = |trace: &Trace| {
             let set = Set::of(vec![trace.clone()]).expect("legal");
-            compare(&entries, &set, &Set::default()).expect("legal").detectors[0].known[0].periods
+            compare(&entries, &set, &Set::default()).expect("legal").results.detectors[0].known[0]
+                .periods
         };
         let wanted = (alone(&traces[0]) * alone(&traces[1])).sqrt();
         let set = Set::of(traces.into()).expect("legal").part(&("both".to_owned(), vec![0, 1]));
-        let results = compare(&entries, &set, &Set::default()).expect("legal");
+        let results = compare(&entries, &set, &Set::default()).expect("legal").results;
         let found = on_kind(&entries[0], &results.detectors[0], &[], &set).expect("legal");
         assert!((found.each[0].periods / wanted - 1.0).abs() < 1e-3, "{wanted}");
         assert!(found.each[0].periods < found.own[0].periods);

@@ -17,6 +17,7 @@ mod page;
 mod restarts;
 mod scale;
 mod scatter;
+mod scheduled;
 mod table;
 mod tables;
 mod tuning;
@@ -28,11 +29,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use phi_bench::results::Report;
+use phi_bench::results::{Recording, Report, Results};
 use serde::{Deserialize, Serialize};
 
 use self::headline::{Headline, Ratios};
-use crate::compare::{compare, promises};
+use self::scheduled::Scheduled;
+use crate::compare::{Comparison, Judged, compare, promises};
 use crate::course::Course;
 use crate::detectors::{Entry, all};
 use crate::networks::Set;
@@ -86,6 +88,12 @@ struct Findings {
     report: Report,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     kinds: Vec<kinds::Kind>,
+    /// Chen's metrics and the line of each detector.
+    #[serde(default)]
+    judged: Vec<Judged>,
+    /// Which figures of `report` and `judged` are unfair, and the fair ones.
+    #[serde(default)]
+    scheduled: Scheduled,
     /// The defaults on generated crash loops.
     #[serde(default)]
     restarts: Vec<restarts::Restarts>,
@@ -217,15 +225,22 @@ fn measured(args: &Args) -> Result<(Findings, Words)> {
     Ok((Findings { is_own, ..findings }, Words { doubts, advice, ..Words::default() }))
 }
 
+/// Returns the held-out recordings if there are any, or else the known ones.
+fn judged_recordings(results: &Results) -> &[Recording] {
+    if results.elsewhere.is_empty() { &results.known } else { &results.elsewhere }
+}
+
 impl Findings {
     /// Compares the detectors on both sets, and on each kind of network.
     fn of(entries: &[Entry], known: &Set, elsewhere: &Set) -> Result<Self> {
-        let results = compare(entries, known, elsewhere)?;
+        let Comparison { results, judged } = compare(entries, known, elsewhere)?;
         let kinds = kinds::measure(entries, &results, [known, elsewhere])?;
         let report = Report { results, defaults: Vec::new() };
         Ok(Self {
             report,
             kinds,
+            judged,
+            scheduled: Scheduled::measure(entries, known, elsewhere)?,
             restarts: Vec::new(),
             outage_s: 0.0,
             outage_max_s: 0.0,

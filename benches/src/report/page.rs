@@ -3,13 +3,13 @@
 use anyhow::{Context as _, Result};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment};
-use phi_bench::results::{Recording, Report, Results};
+use phi_bench::results::{Recording, Report};
 use serde::Serialize;
 
 use super::age::age;
 use super::bars::bars;
 use super::headline::Headline;
-use super::scatter::{has_dots, scatter};
+use super::scatter::{Panel, panels};
 use super::table::Table;
 use super::tables::tables;
 use super::{Findings, Words};
@@ -25,17 +25,15 @@ const TEMPLATES: [(&str, &str); 5] = [
 
 /// The data for the template `page.html`.
 #[derive(Serialize)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Page<'a> {
     /// Pictures as SVG, the last two for wide and narrow screens.
     bars: String,
     age: String,
     age_narrow: String,
-    wide: String,
-    narrow: String,
-    /// Whether the recordings give the two comparisons anything to show.
+    /// The pictures of all thresholds, each in both forms.
+    panels: Vec<[String; 2]>,
+    /// Whether the recordings give the bars anything to show.
     has_bars: bool,
-    has_dots: bool,
     is_own: bool,
     #[serde(flatten)]
     words: &'a Words,
@@ -47,14 +45,13 @@ struct Page<'a> {
 pub(super) fn page(findings: &Findings, words: &Words) -> Result<String> {
     let report = &findings.report;
     let results = &report.results;
+    let both_forms = |panel: &Panel<'_>| Ok([chart(panel, false)?, chart(panel, true)?]);
     let page = Page {
         bars: headline(findings)?,
         age: by_age(report, false)?,
         age_narrow: by_age(report, true)?,
-        wide: chart(results, false)?,
-        narrow: chart(results, true)?,
+        panels: panels(findings).iter().map(both_forms).collect::<Result<_>>()?,
         has_bars: Headline::of(findings).verdict().is_some(),
-        has_dots: has_dots(results),
         is_own: findings.is_own,
         words,
         tables: tables(findings, false),
@@ -69,8 +66,8 @@ pub(super) fn headline(findings: &Findings) -> Result<String> {
 }
 
 /// Returns the picture of all detectors at all thresholds as SVG.
-pub(crate) fn chart(results: &Results, narrow: bool) -> Result<String> {
-    render("chart.svg", &scatter(results, narrow))
+pub(super) fn chart(panel: &Panel<'_>, narrow: bool) -> Result<String> {
+    render("chart.svg", &panel.draw(narrow))
 }
 
 /// Returns the picture of detection time against the age of a peer as SVG.

@@ -4,8 +4,11 @@ use phi_bench::results::{At, Cost, Defaults, Detector, Estimate, RATES, Recordin
 
 use super::bars::two_digits;
 use super::headline::Headline;
+use super::scheduled::Scheduled;
 use super::table::{Table, one_in};
-use super::{Findings, kind_tables, restarts};
+use super::{Findings, judged_recordings, kind_tables, restarts};
+use crate::compare::{Comparison, Judged};
+use crate::mistakes::Quality;
 
 /// The columns of the table of defaults.
 const SHIPPED: [&str; 5] = [
@@ -19,13 +22,45 @@ const SHIPPED: [&str; 5] = [
 const OVER_CONSTANT: &str = "Divided by that of a fixed timeout with as many false alarms. Both \
     have one threshold for all these networks. In parentheses are 95 % intervals.";
 
+const ACCURACY: &str = "As Chen, Toueg and Aguilera define them: mistakes in 10,000 intervals / \
+    mean duration of a mistake in intervals / query accuracy. The columns are rates of false alarms.";
+
+/// The cell of a detector that needs a schedule, if a recording keeps none.
+const UNFAIR: &str = "†";
+const UNFAIR_NOTE: &str =
+    " † This detector needs a fixed schedule, and a sender in these recordings drifts off its own.";
+
+/// The detectors of some tables, and the recordings behind their figures.
+#[derive(Clone, Copy)]
+struct Scope<'a> {
+    detectors: &'a [&'a Detector],
+    /// The last row counts these.
+    recordings: &'a [Recording],
+    /// These must keep their schedule, if a detector needs one.
+    depends_on: &'a [Recording],
+    scheduled: &'a Scheduled,
+}
+
+impl<'a> Scope<'a> {
+    const fn new(
+        detectors: &'a [&'a Detector],
+        recordings: &'a [Recording],
+        scheduled: &'a Scheduled,
+    ) -> Self {
+        Self { detectors, recordings, depends_on: recordings, scheduled }
+    }
+}
+
 /// Returns all tables. If `known` is set, they only have the detectors that people know.
 pub(super) fn tables(findings: &Findings, known: bool) -> Vec<Table> {
-    let Findings { report, kinds, without_outage_rule, is_own, .. } = findings;
+    let Findings { report, kinds, without_outage_rule, is_own, scheduled, judged, .. } = findings;
     let results = &report.results;
     let detectors = results.detectors.iter().filter(|one| !known || one.known_as.is_some());
     let detectors: Vec<&Detector> = detectors.collect();
+    let on = |recordings| Scope::new(&detectors, recordings, scheduled);
     let first = if *is_own { "your recordings" } else { "the known networks" };
+    let last = if results.elsewhere.is_empty() { first } else { "other networks" };
+    let both = [&results.known[..], &results.elsewhere].concat();
     let all = [
         shipped_table(findings),
         restarts::table(&findings.restarts),
@@ -36,41 +71,80 @@ pub(super) fn tables(findings: &Findings, known: bool) -> Vec<Table> {
                 "False alarms on other networks, divided by the wanted ones. Thresholds were \
                  chosen on {first}. In parentheses are 95 % intervals."
             ),
-            (&detectors, &results.elsewhere),
+            Scope { depends_on: &both, ..on(&results.elsewhere) },
             |one| one.taken.iter().map(|taken| (taken.rate, estimate(taken.times, 1))).collect(),
         ),
         rated(
             "unseen",
             "Detection time on other networks",
             OVER_CONSTANT,
-            (&detectors, &results.elsewhere),
+            on(&results.elsewhere),
             |one| over_constant(&one.elsewhere),
         ),
         rated(
             "known",
             &format!("Detection time on {first}"),
             OVER_CONSTANT,
-            (&detectors, &results.known),
+            on(&results.known),
             |one| over_constant(&one.known),
         ),
         rated(
             "times",
             "Detection time in heartbeat intervals",
             &format!("On {first}: the mean, and the time after which 99 % are noticed."),
-            (&detectors, &results.known),
+            on(&results.known),
             |one| times(&one.known),
+        ),
+        rated(
+            "mistakes",
+            &format!("Mistakes on {last}"),
+            ACCURACY,
+            on(judged_recordings(results)),
+            |one| mistakes(judged, one),
         ),
         rated(
             "missed",
             "Outages missed",
             "Outages that ended before the timeout, with the threshold for each rate.",
-            (&detectors, &[]),
+            Scope { depends_on: &both, ..on(&[]) },
             |one| missed([(&one.known, &results.known), (&one.elsewhere, &results.elsewhere)]),
         ),
     ];
     let headline = Headline::of(findings).table(without_outage_rule);
     let all = [headline].into_iter().chain(kind_tables::tables(kinds, *is_own)).chain(all);
-    all.filter(|table| !table.rows.is_empty()).collect()
+    let on_schedule = if known { Vec::new() } else { scheduled_tables(scheduled, first) };
+    all.chain(on_schedule).filter(|table| !table.rows.is_empty()).collect()
+}
+
+/// Returns the tables for the recordings that keep their schedule.
+fn scheduled_tables(scheduled: &Scheduled, first: &str) -> Vec<Table> {
+    let Some(Comparison { results, judged }) = &scheduled.comparison else { return Vec::new() };
+    let detectors: Vec<&Detector> = results.detectors.iter().collect();
+    let on = |recordings| Scope::new(&detectors, recordings, scheduled);
+    let last = if results.elsewhere.is_empty() { first } else { "other networks" };
+    vec![
+        rated(
+            "scheduled unseen",
+            "Detection time on other networks that keep their schedule",
+            OVER_CONSTANT,
+            on(&results.elsewhere),
+            |one| over_constant(&one.elsewhere),
+        ),
+        rated(
+            "scheduled known",
+            &format!("Detection time on {first} that keep their schedule"),
+            OVER_CONSTANT,
+            on(&results.known),
+            |one| over_constant(&one.known),
+        ),
+        rated(
+            "scheduled mistakes",
+            &format!("Mistakes on {last} that keep their schedule"),
+            ACCURACY,
+            on(judged_recordings(results)),
+            |one| mistakes(judged, one),
+        ),
+    ]
 }
 
 fn shipped_table(findings: &Findings) -> Table {
@@ -105,16 +179,21 @@ fn rated(
     name: &'static str,
     title: &str,
     about: &str,
-    (detectors, recordings): (&[&Detector], &[Recording]),
+    Scope { detectors, recordings, depends_on, scheduled }: Scope<'_>,
     cells: impl Fn(&Detector) -> Vec<(f64, String)>,
 ) -> Table {
     let mut rates: Vec<f64> =
         detectors.iter().flat_map(|one| cells(one)).map(|(rate, _)| rate).collect();
     rates.sort_by(|a, b| b.total_cmp(a));
     rates.dedup();
+    let is_fair = |one: &&Detector| scheduled.is_fair(one, depends_on);
+    let note = if detectors.iter().all(is_fair) { "" } else { UNFAIR_NOTE };
     let row = |one: &&Detector| {
         let cells = cells(one);
         let cell = |rate: &f64| {
+            if !is_fair(one) {
+                return UNFAIR.to_owned();
+            }
             let found = cells.iter().find(|(other, _)| other == rate);
             found.map_or_else(|| "–".to_owned(), |(_, text)| text.clone())
         };
@@ -131,7 +210,7 @@ fn rated(
     Table {
         name,
         title: title.to_owned(),
-        about: about.to_owned(),
+        about: format!("{about}{note}"),
         header: ["detector".to_owned()]
             .into_iter()
             .chain(rates.iter().copied().map(one_in))
@@ -174,6 +253,22 @@ fn over_constant(at: &[At]) -> Vec<(f64, String)> {
 fn times(at: &[At]) -> Vec<(f64, String)> {
     let text = |at: &At| format!("{} / {}", two_digits(at.periods), two_digits(at.periods_p99));
     at.iter().map(|at| (at.rate, text(at))).collect()
+}
+
+fn mistakes(judged: &[Judged], detector: &Detector) -> Vec<(f64, String)> {
+    let text = |at: &Quality| {
+        let rate = two_digits(at.mistake_rate * 1e4);
+        let duration = match at.mistake_periods {
+            None => return "no mistake".to_owned(),
+            Some(..0.01) => "below 0.01".to_owned(),
+            Some(periods) => format!("{periods:.2}"),
+        };
+        // Two digits after the nines, and no more than the recordings can show.
+        let decimals = (-(1.0 - at.query_accuracy).log10().floor() - 1.0).clamp(1.0, 6.0) as usize;
+        format!("{rate} / {duration} / {:.decimals$} %", at.query_accuracy * 100.0)
+    };
+    let own = judged.iter().filter(|it| it.name == detector.name).flat_map(|it| &it.accuracy);
+    own.map(|at| (at.rate, text(at))).collect()
 }
 
 /// Formats a figure with its interval, like `0.74 (0.55 to 0.98)`.
