@@ -271,8 +271,9 @@ mod tests {
         let answer = |rival: &str, share: f64| {
             let mut findings = super::super::committed().expect("valid");
             findings.kinds.clear();
+            let periods_of = |name: &str| if name == rival { 2.0 * share } else { 2.0 };
             for detector in &mut findings.report.results.detectors {
-                let periods = if detector.name == rival { 2.0 * share } else { 2.0 };
+                let periods = periods_of(&detector.name);
                 detector.elsewhere.iter_mut().for_each(|at| at.periods = periods);
             }
             Headline::of(&findings).answer()

@@ -21,6 +21,13 @@ fn table(header: &str, rows: impl Iterator<Item = String>) -> String {
     [header.to_owned()].into_iter().chain(rows).map(|row| row + "\n").collect()
 }
 
+/// Formats a `second` of the recording in the zone that is `hours` ahead of UTC.
+fn local_stamp(second: i64, form: &str, hours: i8) -> String {
+    let at = Timestamp::from_second(START + second + i64::from(hours) * 3_600);
+    let form = form.replace("%:z", &format!("{hours:+03}:00"));
+    at.expect("in range").strftime(&form).to_string()
+}
+
 #[test]
 fn mixed_time_zones_are_named() {
     let (_, advice, _) = run_on(sample("two-zones.csv"), "whatif in");
@@ -31,14 +38,9 @@ fn mixed_time_zones_are_named() {
     for _ in 0..seeds(2, 20) {
         let (hours, change) = (random.choice([-7, -3, 2, 9]).expect("some"), random.i64(10..90));
         let file = |before: &str, after: &str, after_hours: i8| {
-            let row = |second: i64| {
-                let (form, hours) =
-                    if second < change { (before, hours) } else { (after, after_hours) };
-                let at = Timestamp::from_second(START + second + i64::from(hours) * 3_600);
-                let form = form.replace("%:z", &format!("{hours:+03}:00"));
-                at.expect("in range").strftime(&form).to_string()
-            };
-            table("time,host", (0..100).map(|second| row(second) + ",db-2"))
+            let early = (0..change).map(|second| local_stamp(second, before, hours));
+            let late = (change..100).map(|second| local_stamp(second, after, after_hours));
+            table("time,host", early.chain(late).map(|stamp| stamp + ",db-2"))
         };
         for (input, wanted) in [
             (file("%FT%T%:z", "%FT%T", hours), ":00` to none"),
@@ -96,14 +98,12 @@ fn a_prober_that_sleeps_next_to_lost_probes_causes_no_outage() {
     for [header, reply, loss] in (0..seeds(2, 20)).flat_map(|_| forms) {
         let (first, lost) = (random.i64(10..50), random.i64(1..4));
         let wakes = first + random.i64(0..=lost);
-        let file = |sleep: i64| {
-            let row = |number: i64| {
-                let form = if (first..first + lost).contains(&number) { loss } else { reply };
-                let at = START + number + if number >= wakes { sleep } else { 0 };
-                form.replace("{n}", &number.to_string()).replace("{t}", &at.to_string())
-            };
-            table(header, (0..70).map(row))
+        let row = |number: i64, sleep: i64| {
+            let form = if (first..first + lost).contains(&number) { loss } else { reply };
+            let at = START + number + if number >= wakes { sleep } else { 0 };
+            form.replace("{n}", &number.to_string()).replace("{t}", &at.to_string())
         };
+        let file = |sleep: i64| table(header, (0..70).map(|number| row(number, sleep)));
         let awake = json!([70 - lost, (lost + 1) * 1_000, 0]);
         assert_eq!(rounded(read(file(random.i64(1_000..50_000)), ""), 100), awake, "{reply}");
         // This can also be one long wait for a reply.

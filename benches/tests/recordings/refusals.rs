@@ -55,7 +55,7 @@ fn a_comment_is_not_taken_for_the_header() {
 
 #[test]
 fn jq_converts_each_form_of_json() {
-    let list = |record: &dyn Fn(i64) -> Value| Value::from_iter(seconds().map(record));
+    let list = |record: &dyn Fn(i64) -> Value| seconds().map(record).collect::<Value>();
     // The padding makes a file longer than the part that is looked at.
     let padded = list(&|it| json!({"at": stamp(it, "%FT%TZ"), "it's": "a, \"b\" ]".repeat(20)}));
     let nested = list(&|it| json!({"event": {"@timestamp": it * 1_000, "tags": ["a"]}}));
@@ -65,7 +65,8 @@ fn jq_converts_each_form_of_json() {
     };
     let probes = (0..120).map(|it| json!({"ts": it, "ok": !(40..46).contains(&it)}));
     let prometheus = json!({"data": {"result": [{"values": list(&|it| json!([it, "1"]))}]}});
-    let delays = Value::from_iter((0..120).map(|it| (!(40..46).contains(&it)).then_some(20)));
+    let times: Value = (0..120).collect();
+    let delays: Value = (0..120).map(|it| (!(40..46).contains(&it)).then_some(20)).collect();
     for input in [
         String::from_utf8(sample("heartbeats.jsonl")).expect("text"),
         padded.to_string(),
@@ -74,9 +75,9 @@ fn jq_converts_each_form_of_json() {
         lines(&nested),
         json!({"created": 1_790_000_000, "items": padded}).to_string(),
         list(&|it| json!(it)).to_string(),
-        Value::from_iter(probes).to_string(),
+        probes.collect::<Value>().to_string(),
         prometheus.to_string(),
-        json!({"host": "a", "time": Value::from_iter(0..120), "rtt_ms": delays}).to_string(),
+        json!({"host": "a", "time": times, "rtt_ms": delays}).to_string(),
     ] {
         let table = converted(&input, "this is JSON");
         assert_eq!(read(table, ""), json!([114, 7_000, 0]), "{input:.200}");
