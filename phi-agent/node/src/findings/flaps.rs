@@ -48,6 +48,9 @@ impl Flaps {
             let others = self.hosts.iter_mut().filter(|(id, _)| **id != own);
             others.for_each(|(_, it)| it.times.retain(|at| *at < from));
         }
+        if let Change::Stalled(length) = event.change {
+            self.excuse_stall(own, event.at.saturating_sub(length));
+        }
         let start = event.incarnation.start;
         let suspected = if event.liveness == Liveness::Suspect {
             self.suspects.insert(event.id, start)
@@ -65,6 +68,14 @@ impl Flaps {
         if is_up || is_back || event.change == Change::Restarted {
             self.hosts.entry(event.id).and_modify(|it| it.is_failing = false);
         }
+    }
+
+    /// A long stall costs this host its majority for a moment. That is a stall, and no outage. The
+    /// loss can be reported just before the stall or just after it.
+    fn excuse_stall(&mut self, own: NodeId, began: Timestamp) {
+        let failures = self.hosts.entry(own).or_default();
+        failures.times.retain(|at| *at <= began);
+        failures.is_failing = true;
     }
 
     pub(super) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
