@@ -14,11 +14,15 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Redirect;
 use axum::{Router, routing::get};
-use phi_node::Cluster;
+use phi_node::{Cluster, Member};
 use tokio::net::TcpListener;
+use tokio::sync::watch;
+
+/// An instance gets no requests from the first warning on, about a second after it falls silent.
+const SUSPICION_MAX: f64 = 2.0;
 
 struct Instances {
-    cluster: Cluster,
+    available: watch::Receiver<Vec<Member>>,
     turn: AtomicUsize,
 }
 
@@ -44,7 +48,9 @@ async fn main() -> anyhow::Result<()> {
     }
     println!("URL http://{http} seed {}", cluster.local_addr());
 
-    let instances = Instances { cluster: cluster.clone(), turn: AtomicUsize::new(0) };
+    let (list, available) = watch::channel(cluster.members());
+    tokio::spawn(follow(cluster.clone(), list));
+    let instances = Instances { available, turn: AtomicUsize::new(0) };
     let routes = Router::new()
         .route("/", get(route))
         .route("/work", get(async move || format!("done by {name}\n")));
@@ -55,9 +61,18 @@ async fn main() -> anyhow::Result<()> {
     Ok(cluster.leave().await?)
 }
 
+/// Keeps the list current. While this instance is cut off, the list stays as it was.
+async fn follow(cluster: Cluster, list: watch::Sender<Vec<Member>>) {
+    let mut seen = Vec::new();
+    while let Ok(available) = cluster.available_changed(SUSPICION_MAX, &seen).await {
+        list.send_replace(available.clone());
+        seen = available;
+    }
+}
+
 /// Sends the client to each live instance in turn.
 async fn route(State(instances): State<Arc<Instances>>) -> Result<Redirect, StatusCode> {
-    let members = instances.cluster.members();
+    let members = instances.available.borrow();
     let addrs: Vec<SocketAddr> =
         members.iter().filter_map(|member| member.get("http")?.parse().ok()).collect();
     let turn = instances.turn.fetch_add(1, Ordering::Relaxed) % addrs.len().max(1);

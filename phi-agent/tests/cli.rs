@@ -1192,6 +1192,7 @@ fn the_demo_fits_a_screen_and_shows_phi_rising() {
     let readings = before.lines().filter_map(|line| line.split_once("φ = ")?.1.split_once(' '));
     let levels: Vec<f64> = readings.map(|(phi, _bar)| phi.parse().expect("a number")).collect();
     assert!(levels.first() < levels.last(), "{story}");
+    assert!(before.contains("suspicion 0.0"), "{story}");
     assert!(!after.contains('φ'), "an agent that is down has no φ: {story}");
     let subjects = ["agent-4 crashes", "agent-2 stalls", "agent-3/web hangs", "False alarms"];
     let places = subjects.map(|subject| after.find(subject).expect(&story));

@@ -29,6 +29,14 @@ enum Body {
         part: u8,
         damage: Vec<(u8, u8)>,
     },
+    /// A legal packet with a doubt, a warning or an all-clear.
+    Note {
+        subject: u8,
+        kind: u8,
+        round: u32,
+        silence_ms: u32,
+        age_ms: u32,
+    },
 }
 
 /// A cluster, and the datagrams with records that its members have sent.
@@ -44,6 +52,7 @@ pub(crate) fn run(Input(events): Input) {
     }
     scene.world.run(Duration::from_secs(10));
     assert!(scene.has_true_labels());
+    assert!(scene.suspects_no_member());
 }
 
 /// Returns whether the intact record changes what a member knows.
@@ -85,6 +94,11 @@ impl Scene {
         self.world.deliver(*to, *from, &[header, &body.bytes(old), pass].concat());
     }
 
+    fn suspects_no_member(&self) -> bool {
+        let level = |host, other| self.world.host(host).node.suspicion(id(other), self.world.now);
+        MEMBERS.into_iter().all(|host| MEMBERS.into_iter().all(|it| level(host, it).get() < 1.0))
+    }
+
     /// A dead member cannot correct its record.
     fn has_true_labels(&self) -> bool {
         let known = MEMBERS.into_iter().flat_map(|host| self.world.host(host).node.members());
@@ -110,6 +124,13 @@ impl Body {
                 let rest = [6, 0, 7, 1, 5, 8, 0, 9, 3, 1, 7, 99];
                 [&[0, 6, 2, 0, 4, list.len() as u8][..], &list, &rest].concat()
             }
+            Self::Note { subject, kind, round, silence_ms, age_ms } => {
+                let number = |it: u32| [&[252][..], &it.to_le_bytes()].concat();
+                let head = [&[1][..], &encoded_id(1 + subject % 4), &[1]].concat();
+                let times = [number(silence_ms), number(age_ms)].concat();
+                let list = [head, number(round), vec![kind % 3], times].concat();
+                [&[0, 1, 13, list.len() as u8][..], &list].concat()
+            }
         }
     }
 }
@@ -129,6 +150,8 @@ fn record() -> Vec<u8> {
         (10, Vec::new()),
         (11, Vec::new()),
         (12, about_absent(&[2, 200, 30, 20, 1])),
+        (17, vec![1, 16, 0, 0]),
+        (19, Vec::new()),
     ];
     let count = fields.len() as u8;
     let fields = fields.map(|(kind, value)| [vec![kind, value.len() as u8], value].concat());

@@ -52,12 +52,12 @@ pub enum ArrivalView {
     Other,
 }
 
-/// Returns a response with the heartbeats of `member` from `heard`, for the client with `place`.
+/// Returns a response with the heartbeats of `member` from `heard`, for a client with `places`.
 pub(super) fn stream(
     member: &MemberObservation,
     observer: &Name,
     heard: mpsc::Receiver<Heard>,
-    place: OwnedSemaphorePermit,
+    places: [OwnedSemaphorePermit; 2],
 ) -> Response {
     let first = ArrivalView::Listening {
         node: member.name.clone(),
@@ -68,7 +68,7 @@ pub(super) fn stream(
         let heartbeat = heard.recv().await?;
         Some((line(&ArrivalView::from(&heartbeat)), heard))
     });
-    json::stream(line(&first), heartbeats, place)
+    json::stream(line(&first), heartbeats, places)
 }
 
 impl From<&Heard> for ArrivalView {

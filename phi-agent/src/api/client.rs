@@ -305,7 +305,7 @@ fn member_path(name_or_id: &str) -> String {
 }
 
 /// Returns a part of a path or of a query, with all special characters escaped.
-fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let escape = |byte: u8| {
         if byte.is_ascii_alphanumeric() || b"._-".contains(&byte) {
             char::from(byte).to_string()

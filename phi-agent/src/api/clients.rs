@@ -2,7 +2,6 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -105,7 +104,7 @@ impl Client {
     /// Returns the user of the client.
     pub(super) fn peer(&self) -> Peer {
         let pid = self.stream.peer_cred().ok().and_then(|it| it.pid()).filter(|pid| *pid > 0);
-        Peer { uid: self.uid, pid, streams: Arc::clone(&self.place.streams) }
+        Peer { uid: self.uid, pid, streams: self.place.streams.clone() }
     }
 
     /// Returns `result`, or an error if it is pending and the timeout has expired.

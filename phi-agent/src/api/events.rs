@@ -7,26 +7,48 @@
 //! {"event":"snapshot","seq":130,"members":[…]}  so the stream starts again with a snapshot
 //! ```
 
+mod relabelling;
+
 use std::sync::Arc;
 
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Extension, Query, State};
 use axum::response::Response;
 use futures_util::Stream;
-use tokio::sync::{OwnedSemaphorePermit, broadcast};
+use serde::Deserialize;
+use tokio::sync::broadcast;
 
 use super::change::EventView;
 use super::json::{self, Subscribed, line};
 use super::line::SnapshotView;
+use super::peer::Peer;
+use super::problem::Problem;
 use super::view::MembersView;
-use crate::driver::{Handle, Stopped, Subscription};
+use crate::driver::{Handle, Subscription};
 use crate::proto::{Change, Event};
-use crate::views::filter::Filter;
+use crate::views::filter::{Filter, Label, States};
 
-/// Returns a response with the events of `agent` that `filter` admits, for the client with `place`.
-pub(super) async fn stream(
-    agent: Handle,
-    filter: Filter,
-    place: OwnedSemaphorePermit,
-) -> Result<Response, Stopped> {
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct EventsQuery {
+    state: Option<States>,
+    label: Option<Label>,
+    /// Adds the lines about new labels, and about members that enter or leave the filter.
+    labels: bool,
+}
+
+pub(super) async fn get(
+    State(agent): State<Handle>,
+    Extension(peer): Extension<Peer>,
+    query: Result<Query<EventsQuery>, QueryRejection>,
+) -> Result<Response, Problem> {
+    let Query(EventsQuery { state, label, labels }) = query?;
+    let filter = Filter { state, label };
+    let place = peer.place_for_stream()?;
+    if labels {
+        let (first, rest) = relabelling::follow(agent, filter).await?;
+        return Ok(json::stream(first, rest, place));
+    }
     let (first, events) = subscribe(agent.clone(), filter.clone()).await?;
     Ok(json::stream(first, changes(agent, events, filter), place))
 }
@@ -38,13 +60,15 @@ pub(crate) fn changes(
     filter: Filter,
 ) -> impl Stream<Item = Vec<u8>> + Send {
     let again = filter.clone();
-    let show = move |event: &Event| {
-        // A client that names states wants to know when a member enters one of them.
-        let is_other = filter.names_states() && event.change != Change::State;
-        let is_wanted = !is_other && filter.admits(event.liveness, &event.labels);
-        is_wanted.then(|| line(&EventView::from(event)))
-    };
+    let show = move |event: &Event| event_line(event, &filter);
     json::follow(events, move || subscribe(agent.clone(), again.clone()), show)
+}
+
+fn event_line(event: &Event, filter: &Filter) -> Option<Vec<u8>> {
+    // A client that names states wants to know when a member enters one of them.
+    let is_other = filter.names_states() && event.change != Change::State;
+    let is_wanted = !is_other && filter.admits(event.liveness, &event.labels);
+    is_wanted.then(|| line(&EventView::from(event)))
 }
 
 async fn subscribe(agent: Handle, filter: Filter) -> Subscribed<Event> {

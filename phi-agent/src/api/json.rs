@@ -10,7 +10,6 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures_util::{Stream, StreamExt, future, stream};
 use serde::Serialize;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -20,7 +19,7 @@ use crate::driver::Stopped;
 
 /// After this time without another line, the client gets [`KEEP_ALIVE`]. Only a failed write shows
 /// that a client has left after it closed its own side.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 
 const KEEP_ALIVE: &[u8] = b"{\"event\":\"keep-alive\"}\n";
 
@@ -55,7 +54,7 @@ pub(super) fn line(document: &impl Serialize) -> Vec<u8> {
 pub(super) fn stream(
     first: Vec<u8>,
     rest: impl Stream<Item = Vec<u8>> + Send + 'static,
-    place: OwnedSemaphorePermit,
+    place: impl Send + 'static,
 ) -> Response {
     let rest = stream::unfold((Box::pin(rest), place), |(mut rest, place)| async {
         let next = tokio::time::timeout(KEEP_ALIVE_INTERVAL, rest.next()).await;

@@ -3,6 +3,7 @@
 //! The number of series is bounded: members that are up are only counted. Members that are down or
 //! absent get a series each, up to [`DOWN_MAX`]. So do the few members that this agent observes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -50,6 +51,7 @@ impl Collector for Metrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut out = Writer(encoder);
         self.write_cluster(&mut out)?;
+        self.write_levels(&mut out)?;
         self.write_absences(&mut out)?;
         self.write_services(&mut out)?;
         self.write_findings(&mut out)?;
@@ -84,6 +86,19 @@ impl Metrics {
             ([("member", member.name.to_string()), ("addr", addr)], 1.0)
         });
         out.gauges("member_down", "Members that are down, until they return", None, down)
+    }
+
+    fn write_levels(&self, out: &mut Writer<'_>) -> fmt::Result {
+        // Each agent has a series for each member, so a large cluster must leave out the calm ones.
+        let mut members: Vec<_> = self.seen.members.iter().collect();
+        members.sort_by_key(|it| (it.liveness == Liveness::Left, Reverse(it.suspicion)));
+        let series = members.into_iter().take(DOWN_MAX).map(|it| {
+            ([("member", it.name.to_string()), ("addr", it.addr.to_string())], it.suspicion.get())
+        });
+        let help = "Level of suspicion of each other member, from 0 to 10; at most the 256 highest";
+        out.gauges("member_suspicion", help, None, series)?;
+        let help = "Whether those levels may be wrong: the agent is starting, stalled or cut off";
+        out.gauge("suspicion_stale", help, f64::from(self.seen.node.stale.is_some()))
     }
 
     /// Names the agents whose metrics are missing as planned, so that the rules raise no alert.

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | `GET /v1/status` | whether all is well; if not: what, since when, and what to do |
 //! | `GET /v1/self` | identity, settings and counters of this agent |
-//! | `GET /v1/members` | all members, with their current φ |
+//! | `GET /v1/members` | all members, with their levels of suspicion |
+//! | `GET /v1/available` | the members or instances to route to; NDJSON with `?follow=true` |
 //! | `GET /v1/members/{name-or-id}` | one member; 409 if several members have the name |
 //! | `DELETE /v1/members/{name-or-id}` | makes all hosts forget a member that is gone |
 //! | `GET /v1/members/{name-or-id}/arrivals` | NDJSON: the heartbeats of a member as they arrive |
@@ -24,8 +25,9 @@
 //! - Each connection serves one request. The server closes it after the response.
 //! - A request may have 16 KiB of headers and a body of 64 KiB. Longer ones get the status 431 or
 //!   413.
-//! - A user may have 32 connections. 8 of them may be streams. A further one replaces one that
-//!   has sent no request yet. If all have sent one, the server closes the new one at once.
+//! - A user may have 32 connections. 24 of them may be streams, and 8 of those recordings. A
+//!   further one replaces one that has sent no request yet. If all have sent one, the server closes
+//!   the new one at once.
 //! - A stream that has nothing to report for five seconds sends `{"event":"keep-alive"}`.
 //! - Fields that end in `_s` are durations in seconds.
 //! - Fields that end in `_ns` are times: nanoseconds of this host's `CLOCK_MONOTONIC`. They are
@@ -35,6 +37,7 @@
 
 pub mod arrivals;
 pub mod ask_error;
+mod available;
 pub mod client;
 pub(crate) mod clients;
 pub(crate) mod connections;
@@ -53,6 +56,7 @@ mod places;
 mod problem;
 pub mod server;
 mod service_client;
+mod service_events;
 mod services;
 mod targets;
 pub(crate) mod visible;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::places::{STREAMS_MAX, controls};
+use super::places::{RECORDINGS_MAX, STREAMS_MAX, Streams, controls};
 use super::problem::Problem;
 
 /// The user of a client.
@@ -17,7 +17,7 @@ pub(super) struct Peer {
     /// Its process, if the agent can see that.
     pub(super) pid: Option<i32>,
     /// Places for streams of this user.
-    pub(super) streams: Arc<Semaphore>,
+    pub(super) streams: Streams,
 }
 
 impl Peer {
@@ -29,9 +29,22 @@ impl Peer {
 
     /// Returns a place for a stream, or an error if this user has too many.
     pub(super) fn place_for_stream(&self) -> Result<OwnedSemaphorePermit, Problem> {
-        Arc::clone(&self.streams).try_acquire_owned().map_err(|_all_taken| {
-            let uid = self.uid;
-            Problem::TooManyStreams(format!("user {uid} already has {STREAMS_MAX} streams"))
+        self.take(&self.streams.all, STREAMS_MAX, "streams")
+    }
+
+    /// Returns the further place that a stream needs if it is a recording.
+    pub(super) fn place_for_recording(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        self.take(&self.streams.recordings, RECORDINGS_MAX, "recordings")
+    }
+
+    fn take(
+        &self,
+        places: &Arc<Semaphore>,
+        most: usize,
+        what: &str,
+    ) -> Result<OwnedSemaphorePermit, Problem> {
+        Arc::clone(places).try_acquire_owned().map_err(|_all_taken| {
+            Problem::TooManyStreams(format!("user {} already has {most} {what}", self.uid))
         })
     }
 }
@@ -43,10 +56,8 @@ mod tests {
     /// Goal: root and the agent's user may control the agent. Other users may not.
     #[test]
     fn only_root_and_the_agents_user_may_control_it() {
-        let streams = Arc::new(Semaphore::new(0));
-        let permits = |uid| {
-            Peer { uid, pid: None, streams: Arc::clone(&streams) }.check_may_control(990).is_ok()
-        };
+        let permits =
+            |uid| Peer { uid, pid: None, streams: Streams::new() }.check_may_control(990).is_ok();
         assert_eq!([0, 990, 1_000].map(permits), [true, true, false]);
     }
 }

@@ -11,9 +11,12 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// The most connections of one user.
 pub(super) const CONNECTIONS_MAX: usize = 32;
 
-/// The most streams of one user. The other connections are left for short requests. This is half of
-/// the recordings that can run at a time, so that no user can take them all.
-pub(super) const STREAMS_MAX: usize = 8;
+/// The most streams of one user. The other connections are left for short requests.
+pub(super) const STREAMS_MAX: usize = 24;
+
+/// So many of them may be recordings. This is half of those that can run at a time, so that no user
+/// can take them all.
+pub(super) const RECORDINGS_MAX: usize = 8;
 
 /// The most connections of all other users together.
 const OTHERS_MAX: usize = 64;
@@ -30,14 +33,28 @@ pub(super) struct Places {
 #[derive(Debug)]
 struct User {
     connections: Arc<Semaphore>,
-    streams: Arc<Semaphore>,
+    streams: Streams,
+}
+
+/// The places for the streams of one user.
+#[derive(Clone, Debug)]
+pub(super) struct Streams {
+    pub(super) all: Arc<Semaphore>,
+    pub(super) recordings: Arc<Semaphore>,
+}
+
+impl Streams {
+    pub(super) fn new() -> Self {
+        let all = Arc::new(Semaphore::new(STREAMS_MAX));
+        Self { all, recordings: Arc::new(Semaphore::new(RECORDINGS_MAX)) }
+    }
 }
 
 /// The place of one connection. It is free again when this value is dropped.
 #[derive(Debug)]
 pub(super) struct Place {
     /// Places for streams of the same user.
-    pub(super) streams: Arc<Semaphore>,
+    pub(super) streams: Streams,
     _connection: OwnedSemaphorePermit,
 }
 
@@ -56,7 +73,7 @@ impl Places {
         }
         let user = self.users.entry(uid).or_insert_with(User::new);
         let connection = Arc::clone(&user.connections).try_acquire_owned().ok()?;
-        Some(Place { streams: Arc::clone(&user.streams), _connection: connection })
+        Some(Place { streams: user.streams.clone(), _connection: connection })
     }
 
     /// Returns whether user `uid`, who got no place, would get one that `holder` gives up.
@@ -69,9 +86,7 @@ impl Places {
 
 impl User {
     fn new() -> Self {
-        let [connections, streams] =
-            [CONNECTIONS_MAX, STREAMS_MAX].map(|places| Arc::new(Semaphore::new(places)));
-        Self { connections, streams }
+        Self { connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)), streams: Streams::new() }
     }
 
     /// Returns how many connections this user has.

@@ -18,8 +18,8 @@ use crate::services::ServiceError;
 pub(super) enum Problem {
     #[error(
         "unknown path; use /v1/status, /v1/self, /v1/members, /v1/members/{{name-or-id}}, \
-         /v1/members/{{name-or-id}}/arrivals, /v1/events, /v1/history, /v1/services, \
-         /v1/services/{{name}}, /v1/service-events, /v1/verdict or /v1/leave"
+         /v1/members/{{name-or-id}}/arrivals, /v1/available, /v1/events, /v1/history, \
+         /v1/services, /v1/services/{{name}}, /v1/service-events, /v1/verdict or /v1/leave"
     )]
     NoSuchPath,
     #[error("the path is not valid UTF-8; check its % escapes")]
@@ -35,6 +35,9 @@ pub(super) enum Problem {
          not know their services; see `phi status`, or ask another agent"
     )]
     NotCaughtUp,
+    /// With the reason why the agent has no list to route by.
+    #[error("{0}")]
+    Stale(String),
     #[error("invalid query: {0}")]
     BadQuery(String),
     #[error(
@@ -133,6 +136,7 @@ impl Problem {
             Self::NotCaughtUp => {
                 (StatusCode::SERVICE_UNAVAILABLE, "not-caught-up", "Services not known yet")
             }
+            Self::Stale(_) => (StatusCode::SERVICE_UNAVAILABLE, "stale", "No current list"),
             Self::Service(ServiceError::Unknown) => {
                 (StatusCode::NOT_FOUND, "no-such-service", "Service not found")
             }

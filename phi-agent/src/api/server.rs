@@ -37,7 +37,7 @@ use super::past::{PastQuery, PastView};
 use super::peer::Peer;
 use super::problem::Problem;
 use super::view::{MemberView, MembersView};
-use super::{arrivals, events, findings, services, targets};
+use super::{arrivals, available, events, findings, services, targets};
 use crate::diagnosis::Status;
 use crate::driver::{Handle, ListenError, Observation, Stopped};
 use crate::ident::Name;
@@ -121,7 +121,8 @@ fn routes(agent: Handle, metrics_port: Option<u16>) -> Router {
         .route("/v1/members", get(members))
         .route("/v1/members/{name_or_id}", get(member).delete(forget))
         .route("/v1/members/{name_or_id}/arrivals", get(follow_arrivals))
-        .route("/v1/events", get(follow_events))
+        .route("/v1/available", get(available::get))
+        .route("/v1/events", get(events::get))
         .route("/v1/history", get(history))
         .route("/v1/leave", post(leave))
         .route("/v1/targets", targets::route(metrics_port))
@@ -221,29 +222,19 @@ async fn follow_arrivals(
     name_or_id: Result<Path<String>, PathRejection>,
 ) -> Result<Response, Problem> {
     let Path(name_or_id) = name_or_id?;
-    let place = peer.place_for_stream()?;
+    let places = [peer.place_for_stream()?, peer.place_for_recording()?];
     let Observation { as_of, node, mut members, .. } = agent.observe().await?;
     // An agent does not hear itself, but it can name its observers.
     members.push(node.as_member(as_of));
     let member = find(&members, &name_or_id)?;
     match agent.listen(member.id).await? {
-        Ok(heard) => Ok(arrivals::stream(member, &node.config.identity.name, heard, place)),
+        Ok(heard) => Ok(arrivals::stream(member, &node.config.identity.name, heard, places)),
         Err(ListenError::NotObserved { observers }) => Err(Problem::NotObserved {
             name: member.name.to_string(),
             observers: observers.iter().map(Name::to_string).collect(),
         }),
         Err(error) => Err(Problem::TooManyStreams(error.to_string())),
     }
-}
-
-async fn follow_events(
-    State(agent): State<Handle>,
-    Extension(peer): Extension<Peer>,
-    filter: Result<Query<Filter>, QueryRejection>,
-) -> Result<Response, Problem> {
-    let Query(filter) = filter?;
-    let place = peer.place_for_stream()?;
-    Ok(events::stream(agent, filter, place).await?)
 }
 
 #[derive(Debug, Default, Deserialize)]

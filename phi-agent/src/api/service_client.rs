@@ -8,12 +8,23 @@ use super::ask_error::AskError;
 use super::client::{ApiClient, Lines};
 use crate::ident::Name;
 use crate::services::verdict::{Question, Who};
+use crate::views::available::AvailableView;
 use crate::views::findings::{FindingsView, LinksView};
 use crate::views::services::{BeatRequest, ServicesView, VerdictView};
 
 impl ApiClient {
     pub(crate) async fn services(&self, history: bool) -> Result<ServicesView, AskError> {
         self.get_or_none(&format!("/v1/services?history={history}")).await
+    }
+
+    /// Sends `GET /v1/available` with this `query`.
+    pub(crate) async fn available(&self, query: &str) -> Result<AvailableView, AskError> {
+        self.get(&format!("/v1/available?{query}")).await.map_err(too_old)
+    }
+
+    pub(crate) async fn follow_available<T>(&self, query: &str) -> Result<Lines<T>, AskError> {
+        let request = Request::get(format!("/v1/available?follow=true&{query}"));
+        self.lines(request).await.map_err(too_old)
     }
 
     pub(crate) async fn findings(&self, history: bool) -> Result<FindingsView, AskError> {

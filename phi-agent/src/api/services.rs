@@ -7,20 +7,18 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, PathRejection, QueryRejection};
 use axum::extract::{Extension, Path, Query, State};
-use axum::response::Response;
 use axum::routing::{get, put};
 use serde::{Deserialize, Serialize};
 
-use super::json::{self, Json, Subscribed, line};
+use super::json::Json;
 use super::peer::Peer;
 use super::problem::Problem;
+use super::service_events;
 use crate::driver::Handle;
 use crate::ident::Name;
 use crate::services::verdict::Question;
-use crate::services::{
-    Beat, Reporter, ServiceError, ServiceEvent, ServiceReason, Source, TIME_MAX,
-};
-use crate::views::services::{BeatRequest, ServiceEventView, ServicesView, VerdictView};
+use crate::services::{Beat, Reporter, ServiceError, ServiceReason, Source, TIME_MAX};
+use crate::views::services::{BeatRequest, ServicesView, VerdictView};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -37,20 +35,13 @@ struct VerdictQuery {
 }
 
 #[derive(Debug, Serialize)]
-#[serde(tag = "event", rename = "service-snapshot")]
-struct Snapshot {
-    #[serde(flatten)]
-    services: ServicesView,
-}
-
-#[derive(Debug, Serialize)]
 struct Done {}
 
 pub(super) fn routes() -> Router<Handle> {
     Router::new()
         .route("/v1/services", get(list))
         .route("/v1/services/{name}", put(beat).delete(remove))
-        .route("/v1/service-events", get(follow))
+        .route("/v1/service-events", get(service_events::get))
         .route("/v1/verdict", get(verdict))
 }
 
@@ -147,18 +138,4 @@ async fn verdict(
     let question = if failed { Question::Failure } else { Question::State };
     let (verdict, now) = agent.verdict(who, question).await?;
     Ok(Json(VerdictView::new(verdict, question, now)))
-}
-
-async fn follow(
-    State(agent): State<Handle>,
-    Extension(peer): Extension<Peer>,
-) -> Result<Response, Problem> {
-    let (place, (first, events)) = (peer.place_for_stream()?, subscribe(agent.clone()).await?);
-    let show = |event: &_| Some(line(&ServiceEventView::new(event)));
-    Ok(json::stream(first, json::follow(events, move || subscribe(agent.clone()), show), place))
-}
-
-async fn subscribe(agent: Handle) -> Subscribed<ServiceEvent> {
-    let (seen, events) = agent.follow_services().await?;
-    Ok((line(&Snapshot { services: ServicesView::new(&seen, false) }), events))
 }

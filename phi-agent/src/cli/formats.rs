@@ -25,6 +25,17 @@ pub(super) fn hosts(members: &[MemberView]) -> String {
     lines.into_iter().map(|(_, line)| line).collect()
 }
 
+/// Returns a `page` of metrics without the series about other members than these.
+pub(super) fn metrics_of(members: &[MemberView], page: &str) -> String {
+    let names: BTreeSet<&str> = members.iter().map(|member| member.name.as_str()).collect();
+    let is_wanted = |line: &&str| {
+        // A name has no character that would be escaped, and is the first label of its series.
+        let member = line.split_once("{member=\"").and_then(|(_, rest)| rest.split_once('"'));
+        member.is_none_or(|(name, _)| names.contains(name))
+    };
+    page.split_inclusive('\n').filter(is_wanted).collect()
+}
+
 /// Returns lines for a hosts file: the address and the name of each instance of `who` that is up.
 pub(super) fn service_hosts(all: &[ServiceView], who: Option<&Who>) -> String {
     // The DNS ignores case, so `WEB` of another user could stand in for `web`. Only the spelling

@@ -49,7 +49,7 @@ pub(super) struct MembersArgs {
     socket: SocketArg,
 }
 
-fn pair(text: &str) -> Result<String, &'static str> {
+pub(super) fn pair(text: &str) -> Result<String, &'static str> {
     if text.contains('=') { Ok(text.to_owned()) } else { Err("write it as KEY=VALUE") }
 }
 
@@ -69,8 +69,8 @@ Examples:
   phi members --label role=db        List all database hosts
   phi members --down --json          List unhealthy members for a script
 
-φ is shown only for members that this host monitors. For any other member, `phi status NAME` queries
-its observers. Agent versions are shown if they differ.
+SUSPICION is 0 while a member is heard, 2 to 8 while it is silent, and 10 when it is absent. --wide
+adds the raw φ of the members that this host monitors. Agent versions are shown if they differ.
 
 Exit code 3 means that this host is cut off from the cluster, so the list may be stale.";
 
@@ -90,14 +90,15 @@ async fn try_run(args: &MembersArgs) -> Result<(String, bool), Exit> {
     let states = if args.down { &[Liveness::Down, Liveness::Suspect][..] } else { &[] };
     let view = client.members_with(states, args.label.as_deref()).await?;
     let is_connected = view.is_connected();
+    let is_whole = states.is_empty() && args.label.is_none();
     let text = match args.format.or_else(|| args.json.then_some(Format::Json)) {
         Some(Format::Json) => exit::json(&view)?,
-        Some(Format::Prometheus) => client.metrics().await?,
+        Some(Format::Prometheus) if is_whole => client.metrics().await?,
+        Some(Format::Prometheus) => formats::metrics_of(&view.members, &client.metrics().await?),
         Some(Format::Hosts) => formats::hosts(&view.members),
         None => {
             let findings = client.findings(false).await?;
             // A filter may have left out this host, whose labels say on which side of a cut it is.
-            let is_whole = states.is_empty() && args.label.is_none();
             let all = if is_whole { view.clone() } else { client.members().await? };
             let columns = Columns { wide: args.wide, version: args.wide || versions_differ(&all) };
             text(view, Bearing::new(&findings, &all), columns)
@@ -125,8 +126,10 @@ fn versions_differ(view: &MembersView) -> bool {
 
 fn text(mut view: MembersView, bearing: Bearing<'_>, shown: Columns) -> String {
     sort(&mut view.members);
-    // Among those that are up, the ones with a finding come first.
-    let is_plain = |it: &MemberView| it.state == Liveness::Up && bearing.detail(it).is_none();
+    // Among those that are up, the ones with a finding or a warning come first.
+    let is_plain = |it: &MemberView| {
+        it.state == Liveness::Up && bearing.detail(it).is_none() && it.suspicion <= Some(0.0)
+    };
     view.members.sort_by_cached_key(|it| is_plain(it) || it.state == Liveness::Left);
     let is_alone = view.majority.known < 2 || view.members.len() < 2;
     let old = if is_alone { "" } else { ". The list shows what it knew before" };
@@ -195,8 +198,8 @@ fn table(
 ) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
-    let mut header = vec!["NAME", "STATE", "FOR", "φ", "ADDRESS"];
-    let more = ["LAST HEARTBEAT", "COUNTS AFTER", "INTERVAL ± σ", "LOST", "RTT", "AGENT RUNS"];
+    let mut header = vec!["NAME", "STATE", "FOR", "SUSPICION", "ADDRESS"];
+    let more = ["φ", "LAST HEARTBEAT", "COUNTS AFTER", "INTERVAL ± σ", "LOST", "RTT", "AGENT RUNS"];
     if wide {
         header.extend(more);
     }
@@ -209,7 +212,7 @@ fn table(
             name(member),
             state(member, bearing),
             member.state_age_s.map_or_else(String::new, coarse),
-            member.phi.map_or_else(String::new, level),
+            suspicion(member),
             if member.addr.ip().is_unspecified() { String::new() } else { address(member.addr) },
         ];
         if wide {
@@ -219,7 +222,7 @@ fn table(
         row.extend(labelled.then(|| labels(&member.labels)));
         table.add_row(row);
     }
-    for place in if wide { &[2, 3, 5, 6, 8, 9, 10][..] } else { &[2, 3] } {
+    for place in if wide { &[2, 3, 5, 6, 7, 9, 10, 11][..] } else { &[2, 3] } {
         if let Some(column) = table.column_mut(*place) {
             column.set_cell_alignment(CellAlignment::Right);
         }
@@ -227,12 +230,18 @@ fn table(
     table
 }
 
+/// Formats the level of suspicion. An older agent has none.
+pub(super) fn suspicion(member: &MemberView) -> String {
+    member.suspicion.map_or_else(String::new, |level| format!("{level:.1}"))
+}
+
 /// Returns the cells that only `--wide` shows.
-fn details(member: &MemberView) -> [String; 6] {
+fn details(member: &MemberView) -> [String; 7] {
     let spread = format!("{} ± {}", length(member.mean_s), length(member.std_dev_s));
     let age = member.last_heartbeat_age_s.map(|age| format!("{} ago", length(age)));
     let patience = member.patience.as_ref().map(|patience| length(patience.length_s));
     [
+        member.phi.map_or_else(String::new, level),
         age.unwrap_or_default(),
         patience.unwrap_or_default(),
         if member.observed && member.samples > 0 { spread } else { String::new() },

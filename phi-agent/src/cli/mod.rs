@@ -1,6 +1,7 @@
 //! The command line: subcommands, flags and exit codes.
 
 mod address;
+mod available;
 mod beat;
 mod check_config;
 mod connect;
@@ -9,7 +10,9 @@ mod events;
 mod exit;
 mod forget;
 mod formats;
+mod handler;
 mod key;
+mod keyboard;
 mod leave;
 mod limited;
 mod logging;
@@ -76,13 +79,15 @@ enum Command {
     Members(members::MembersArgs),
     /// List the services of all members, unhealthy ones first
     Services(services::ServicesArgs),
+    /// List the members or service instances that clients should use now
+    Available(available::AvailableArgs),
     /// Monitor a local service through its process, a health check or heartbeats
     Beat(beat::BeatArgs),
     /// Wait until a host or service is up, is down or has failed
     Wait(wait::WaitArgs),
     /// Show recent events and their causes, or follow new ones
     Events(events::EventsArgs),
-    /// Show the suspicion level φ of members in real time
+    /// Show the suspicion level of all members in real time
     Watch(watch::WatchArgs),
     /// Serve the web UI
     Web(web::WebArgs),
@@ -172,6 +177,7 @@ async fn run_command(command: Command) -> Exit {
         Command::Status(args) => status::run(&args).await,
         Command::Members(args) => members::run(&args).await,
         Command::Services(args) => services::run(&args).await,
+        Command::Available(args) => Box::pin(available::run(&args)).await,
         Command::Beat(args) => beat::run(&args).await,
         Command::Wait(args) => wait::run(&args).await,
         Command::Events(args) => events::run(&args).await,

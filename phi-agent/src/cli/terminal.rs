@@ -10,7 +10,7 @@ use crossterm::terminal::{Clear, ClearType};
 use crate::api::visible::visible;
 pub(super) use crate::diagnosis::words::{length, level};
 
-/// The width of a bar, from φ = 0 to the threshold.
+/// The width of a full bar.
 const BAR_CELLS: usize = 24;
 
 /// Standard output.
@@ -46,7 +46,8 @@ impl Screen {
         // A frame that wraps or scrolls could not be erased later.
         let (columns, rows) = crossterm::terminal::size().unwrap_or((80, 24));
         let shown = fit(&frame, usize::from(columns), usize::from(rows.saturating_sub(1)));
-        writeln!(out, "{}", shown.join("\n"))?;
+        // A terminal that passes on single keys does not return to the first column by itself.
+        write!(out, "{}\r\n", shown.join("\r\n"))?;
         self.drawn = u16::try_from(shown.len()).unwrap_or(u16::MAX);
         out.flush()
     }

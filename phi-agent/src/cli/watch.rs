@@ -1,15 +1,16 @@
-//! `phi watch`: shows φ of members, live.
+//! `phi watch`: shows the suspicion of members, live.
 
 use std::time::Duration;
 
 use super::exit::Exit;
-use super::members::sort;
+use super::members::{sort, suspicion};
 use super::terminal::{Screen, bar, length, level};
-use super::{SocketArg, connect};
+use super::{SocketArg, connect, keyboard};
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::view::{MemberView, MembersView};
 use crate::diagnosis::words::{self, name, warning};
+use crate::proto::Liveness;
 use crate::settings::HumanDuration;
 
 #[derive(Debug, clap::Args)]
@@ -23,7 +24,7 @@ pub(super) struct WatchArgs {
     #[arg(long, value_name = "TIME", default_value = "200ms")]
     every: HumanDuration,
 
-    /// Stop after this number of updates [default: on Ctrl-C]
+    /// Stop after this number of updates [default: on q or Ctrl-C]
     #[arg(long, value_name = "N")]
     count: Option<u64>,
 
@@ -40,20 +41,22 @@ Example:
 
   phi watch db3 --every 1s
 
-The bar is full when φ reaches the threshold. φ is blank if this host does not monitor the member,
-or if the member has been silent for so long that φ is infinite. If you name a member, the command
-queries its observers.";
+The most suspected members come first. The level is 0 while a member is heard, 2 to 8 while it is
+silent, and 10 when it is absent. φ is the raw level of the link, if this host monitors the member.
+If you name a member, the command queries its observers. Press q to quit.";
+
+/// The level at which the bar is full.
+const ABSENT: f64 = 10.0;
 
 pub(super) async fn run(args: &WatchArgs) -> Exit {
-    match try_run(args).await {
-        Ok(()) => Exit::Done,
-        Err(exit) => exit,
+    tokio::select! {
+        ended = try_run(args) => ended.err().unwrap_or(Exit::Done),
+        exit = keyboard::until_quit(), if !args.json => exit,
     }
 }
 
 async fn try_run(args: &WatchArgs) -> Result<(), Exit> {
     let client = connect::client(&args.socket)?;
-    let threshold = client.own().await?.threshold;
     let mut screen = Screen::new();
     let mut updates = 0;
     let every = args.every.0.max(Duration::from_millis(10));
@@ -67,7 +70,7 @@ async fn try_run(args: &WatchArgs) -> Result<(), Exit> {
             let json = serde_json::to_string(&view);
             screen.print(&json.map_err(|error| Exit::Failed(error.to_string()))?)
         } else {
-            screen.draw(&frame(view, threshold))
+            screen.draw(&frame(view))
         };
         if printed.is_err() {
             return Ok(()); // The reader of standard output is gone.
@@ -85,25 +88,39 @@ async fn members(client: &ApiClient, name: Option<&str>) -> Result<MembersView, 
     Ok(view)
 }
 
-/// Returns one line per member.
-fn frame(mut view: MembersView, threshold: f64) -> String {
+/// Returns a header, and one line per member.
+fn frame(mut view: MembersView) -> String {
     sort(&mut view.members);
+    // A member that has left is absent too, but needs no attention.
+    let urgency = |it: &MemberView| it.suspicion.filter(|_| it.state != Liveness::Left);
+    view.members.sort_by(|a, b| urgency(b).unwrap_or(-1.0).total_cmp(&urgency(a).unwrap_or(-1.0)));
     let width = view.members.iter().map(|member| name(member).chars().count()).max().unwrap_or(0);
-    let line = |member: &MemberView| {
-        let silence = member.last_heartbeat_age_s.map(|age| format!("silent for {}", length(age)));
-        let here = member.is_self.then(|| "this host".to_owned());
+    let lines = view.members.iter().map(|member| line(member, width));
+    std::iter::once(header(&view)).chain(lines).collect::<Vec<_>>().join("\n")
+}
+
+fn header(view: &MembersView) -> String {
+    let (present, known) = (view.majority.present, view.majority.known);
+    let majority = if view.majority.held { "a majority" } else { "NO MAJORITY" };
+    let state = warning(view).unwrap_or_else(|| format!("{present} of {known} up, {majority}"));
+    let stale = view.stale.as_ref().map(|why| format!("; the levels are stale ({why})"));
+    state + &stale.unwrap_or_default()
+}
+
+fn line(member: &MemberView, width: usize) -> String {
+    let here = member.is_self.then(|| "this host".to_owned());
+    let link = member.last_heartbeat_age_s.map(|age| {
         // After a long silence, φ is too high for a number.
-        let is_beyond = member.observed && member.last_heartbeat_age_s.is_some();
-        let beyond = if is_beyond { threshold } else { 0.0 };
-        format!(
-            "{:width$}  {:7}  φ {:>7} {} {}",
-            name(member),
-            words::state_of(member),
-            member.phi.map_or_else(String::new, level),
-            bar(member.phi.unwrap_or(beyond), threshold),
-            silence.or(here).unwrap_or_default(),
-        )
-    };
-    let lines = view.members.iter().map(line);
-    warning(&view).into_iter().chain(lines).collect::<Vec<_>>().join("\n")
+        let phi = member.phi.map_or_else(|| "∞".to_owned(), level);
+        format!("φ {phi}, heard {} ago", length(age))
+    });
+    let text = format!(
+        "{:width$}  {:7} {:>4} {} {}",
+        name(member),
+        words::state_of(member),
+        suspicion(member),
+        bar(member.suspicion.unwrap_or(0.0), ABSENT),
+        here.or(link).unwrap_or_default(),
+    );
+    text.trim_end().to_owned()
 }

@@ -41,7 +41,7 @@ pub struct EventView {
     /// say that it would be.
     #[serde(flatten)]
     pub why: Option<WhyView>,
-    /// Its level of suspicion at that time, if this agent watches it.
+    /// The raw φ of its link at that time, if this agent watches it.
     pub phi: Option<f64>,
     /// When this agent noticed the change.
     pub mono_ns: MonoNs,

@@ -13,17 +13,17 @@ const STATES: [Liveness; 5] =
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Filter {
-    state: Option<States>,
-    label: Option<Label>,
+    pub(crate) state: Option<States>,
+    pub(crate) label: Option<Label>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "String")]
-struct States(Vec<Liveness>);
+pub(crate) struct States(Vec<Liveness>);
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "String")]
-struct Label {
+pub(crate) struct Label {
     key: Name,
     value: String,
 }
@@ -32,13 +32,18 @@ impl Filter {
     /// Returns whether a member with this state and these labels meets all conditions.
     pub(crate) fn admits(&self, state: Liveness, labels: &Labels) -> bool {
         let has_state = self.state.as_ref().is_none_or(|states| states.0.contains(&state));
-        let has = |label: &Label| labels.iter().any(|it| it == (&label.key, label.value.as_str()));
-        has_state && self.label.as_ref().is_none_or(has)
+        has_state && self.label.as_ref().is_none_or(|label| label.is_among(labels))
     }
 
     /// Returns whether there is a condition for the state.
     pub(crate) const fn names_states(&self) -> bool {
         self.state.is_some()
+    }
+}
+
+impl Label {
+    pub(crate) fn is_among(&self, labels: &Labels) -> bool {
+        labels.iter().any(|it| it == (&self.key, self.value.as_str()))
     }
 }
 

@@ -1,5 +1,6 @@
 //! What an agent knows, as the JSON documents of the local API. Their public paths are in `api`.
 
+pub(crate) mod available;
 pub mod change;
 pub(crate) mod filter;
 mod finding_words;

@@ -23,6 +23,9 @@ pub(crate) struct ServicesView {
     /// Whether the agent sees a majority, and has caught up with it. Older agents do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) current: Option<bool>,
+    /// Why the levels of suspicion may be wrong.
+    #[serde(default)]
+    pub(crate) stale: Option<String>,
     /// The copy of a damaged file of services, while it exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) damaged_file: Option<String>,
@@ -53,6 +56,9 @@ pub(crate) struct ServiceView {
     pub(crate) state_age_s: f64,
     pub(crate) host_check: bool,
     pub(crate) phi: Option<f64>,
+    /// Older agents do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) suspicion: Option<f64>,
     #[serde(default)]
     pub(crate) failed: bool,
     #[serde(default)]
@@ -136,6 +142,7 @@ impl ServicesView {
             services: seen.sorted().iter().map(|it| ServiceView::new(it, seen.as_of)).collect(),
             events: events.map(|event| ServiceEventView::new(event)).collect(),
             current: Some(seen.is_current),
+            stale: seen.stale.map(|stale| stale.as_str().to_owned()),
             damaged_file: seen
                 .damaged
                 .as_ref()
@@ -153,6 +160,7 @@ impl Default for ServicesView {
             services: Vec::new(),
             events: Vec::new(),
             current: None,
+            stale: None,
             damaged_file: None,
         }
     }
@@ -176,6 +184,7 @@ impl ServiceView {
             state_age_s: seconds(now.saturating_since(it.since).into()),
             host_check: it.host_check,
             phi: it.phi.and_then(finite),
+            suspicion: Some(it.suspicion.get()),
             failed: it.failed,
             maintenance: it.maintenance,
             message: it.message.clone(),

@@ -31,6 +31,9 @@ pub struct MembersView {
     pub standing_age_s: f64,
     /// Whether this agent sees a majority of the members.
     pub majority: MajorityView,
+    /// Why the levels of suspicion may be wrong: this agent is `starting`, `stalled` or `cut-off`.
+    #[serde(default)]
+    pub stale: Option<String>,
     /// The members, this agent included, sorted by name.
     pub members: Vec<MemberView>,
 }
@@ -50,6 +53,9 @@ pub struct MemberView {
     pub addr: SocketAddr,
     /// Its state, as this agent sees it.
     pub state: Liveness,
+    /// Its level of suspicion, from 0 to 10. Only agents up to version 0.6.0 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suspicion: Option<f64>,
     /// Since when it has been in that state, as wall-clock time for people. Null while it is up,
     /// and if it is away without a word.
     pub since: Option<String>,
@@ -93,7 +99,7 @@ pub struct MemberView {
     /// What its observers answered, if they were asked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub told_by: Vec<TestimonyView>,
-    /// Its current level of suspicion.
+    /// The raw φ of the link to it.
     pub phi: Option<f64>,
     /// The time since its last heartbeat (s). Null before the first one.
     pub last_heartbeat_age_s: Option<f64>,
@@ -152,6 +158,7 @@ impl MembersView {
             standing: Standing::from(seen.node.standing).as_str().to_owned(),
             standing_age_s: seconds(seen.as_of.saturating_since(seen.node.standing_since).into()),
             majority: seen.node.majority.into(),
+            stale: seen.node.stale.map(|stale| stale.as_str().to_owned()),
             members,
         }
     }
@@ -185,7 +192,7 @@ impl MemberView {
     fn of(member: &MemberObservation, as_of: Timestamp, namesakes: &Namesakes<'_>) -> Self {
         let bearers = namesakes.get(&member.name).filter(|_| member.liveness != Liveness::Left);
         let (same_name, same_name_count) = others(member.id, bearers.map_or(&[], Vec::as_slice));
-        let deadline = member.deadline.filter(|_| member.liveness != Liveness::Left);
+        let deadline = member.deadline.filter(|_| member.observed);
         let until = |deadline: Timestamp| {
             seconds(deadline.saturating_since(as_of).into())
                 - seconds(as_of.saturating_since(deadline).into())
@@ -201,6 +208,7 @@ impl MemberView {
             id: member.id.to_string(),
             addr: member.addr,
             state: member.liveness,
+            suspicion: Some(member.suspicion.get()),
             since: lasted.map(|lasted| wall_before(as_of, lasted)),
             state_age_s: lasted.map(seconds),
             agent_since: member.runs_for.map(|age| wall_before(as_of, age)),

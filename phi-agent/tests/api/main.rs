@@ -1,6 +1,7 @@
 //! Tests with agents inside the test process. They share one binary, which saves build time.
 
 mod agents;
+mod available;
 mod clients;
 mod documents;
 mod findings;

@@ -137,3 +137,17 @@ async fn answers_match_the_document() {
     check("Member", &program(socket, &["forget", "late", "--json"]).await);
     check("LeaveResponse", &ask(socket, "POST", "/v1/leave", 1).await[0]);
 }
+
+/// Generators of clients cannot follow a reference into another schema, and need names.
+#[test]
+fn references_name_whole_components_and_operations_have_ids() {
+    let targets = DOCUMENT.split("\"$ref\": \"#/components/schemas/").skip(1);
+    for target in targets.filter_map(|rest| Some(rest.split_once('"')?.0)) {
+        assert!(!target.contains('/'), "{target}");
+    }
+    let document: Value = serde_json::from_str(DOCUMENT).expect("JSON");
+    for (path, item) in document["paths"].as_object().expect("paths") {
+        let operations = item.as_object().expect("a path").iter().filter(|it| it.0 != "parameters");
+        operations.for_each(|(_, it)| assert!(it["operationId"].is_string(), "{path}"));
+    }
+}

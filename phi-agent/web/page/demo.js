@@ -29,7 +29,7 @@ export const demoView = (processes) =>
       "h2",
       {},
       "Break something ",
-      h("small", {}, "These are real processes. Pause one, and watch its φ rise."),
+      h("small", {}, "These are real processes. Pause one, and watch its suspicion rise."),
     ),
     h("ul", {}, processes.map(controls)),
   );

@@ -88,7 +88,7 @@ function directions({ member, link }, { answer: { host }, links }) {
 /** @type {(detail: Detail, threshold: number) => Child[]} */
 const charts = (detail, threshold) => [
   chart(detail, {
-    title: "Suspicion φ",
+    title: "φ of the link",
     value: (it) => it.phi,
     format: level,
     top: 2 * threshold,

@@ -51,20 +51,20 @@ const rank = (tile) => RANK[toneOf(tile)];
 /** @type {(tiles: Tile[]) => number} */
 const troubled = (tiles) => tiles.filter((tile) => rank(tile) < RANK.idle).length;
 
-/** @type {(tile: Tile, phi: number | undefined, threshold: number) => View} */
-const fullTile = (tile, phi, threshold) =>
+/** @type {(tile: Tile, level: number) => View} */
+const fullTile = (tile, level) =>
   h(
     "a",
     { id: tile.id, class: `tile ${toneOf(tile)}`, href: link({ member: tile.id }) },
     h("b", {}, symbol(toneOf(tile)), tile.name),
     h("span", {}, tile.state),
     serviceList(tile),
-    phi !== undefined &&
+    !tile.has_left &&
       h(
         "span",
-        { class: "phi" },
-        `φ ${phi.toFixed(phi < 100 ? 2 : 0)}`,
-        h("progress", { value: Math.min(phi / threshold, 1) || 0, "aria-hidden": "true" }),
+        { class: "phi", title: "0: heard. 2 to 8: silent. 10: absent." },
+        `suspicion ${level.toFixed(1)}`,
+        h("progress", { value: level / 10, "aria-hidden": "true" }),
       ),
   );
 
@@ -77,8 +77,9 @@ let lastDense;
 
 /** @type {(state: State, route: Route) => View} */
 export function tilesView({ tiles, answer }, route) {
-  // The dense form has no φ, so it changes only with the tiles.
-  if (lastDense?.tiles === tiles && lastDense.address === link(route)) return lastDense.view;
+  // The dense form is slow to build, and changes only with the tiles and the levels.
+  const address = `${link(route)} ${answer.suspicion}`;
+  if (lastDense?.tiles === tiles && lastDense.address === address) return lastDense.view;
   const keys = keysOf(tiles);
   const wanted = route.group === undefined ? DOMAINS : [route.group];
   const key = wanted.find((it) => keys.includes(it)) ?? "";
@@ -88,7 +89,7 @@ export function tilesView({ tiles, answer }, route) {
     )
     .sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name));
   const isDense = found.length > ROOMY_MAX;
-  const phi = new Map(isDense ? [] : answer.phi);
+  const levels = new Map(answer.suspicion);
   const groups = groupBy(found, key)
     .map(([value, all]) => ({
       name: !key ? "Members" : value === null ? `without ${key}` : `${key}=${value}`,
@@ -118,7 +119,7 @@ export function tilesView({ tiles, answer }, route) {
           h(
             "div",
             { class: "tiles" },
-            full.map((it) => fullTile(it, phi.get(it.id), answer.threshold)),
+            full.map((it) => fullTile(it, levels.get(it.id) ?? 0)),
           ),
         small &&
           h(
@@ -140,6 +141,6 @@ export function tilesView({ tiles, answer }, route) {
     ),
     groups.length ? groups : h("p", {}, "No member matches."),
   );
-  lastDense = isDense ? { tiles, address: link(route), view } : undefined;
+  lastDense = isDense ? { tiles, address, view } : undefined;
   return view;
 }

@@ -21,7 +21,7 @@ interface Answer {
   problems: Finding[];
   problem_count: number;
   threshold: number;
-  phi: [string, number][];
+  suspicion: [string, number][];
 }
 
 interface Finding {

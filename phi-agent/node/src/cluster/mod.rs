@@ -99,6 +99,53 @@ impl Cluster {
         self.mailbox().members()
     }
 
+    /// Returns how strongly the member `id` is suspected, from 0 to 10.
+    ///
+    /// The level is 0 while the member is heard, and 2 about a second after it has gone silent. It
+    /// then rises, and is 8 for a suspect member. One that is not in [`members`](Self::members) has
+    /// 10. Route by the level, but take over a member's work only after [`Event::Down`]: a pause of
+    /// two seconds also causes a warning.
+    ///
+    /// The levels are stale while [`available`](Self::available) returns `None`.
+    #[must_use]
+    pub fn suspicion(&self, id: NodeId) -> f64 {
+        self.mailbox().suspicion(id).get()
+    }
+
+    /// Returns the members whose [suspicion](Self::suspicion) is less than `below`, sorted by name.
+    /// It includes this member. With `2.0`, a silent member leaves the list at the first warning.
+    ///
+    /// Returns `None` while this member is starting, stalled or cut off, and after its end. Its list
+    /// could be too short then, so keep the last one.
+    #[must_use]
+    pub fn available(&self, below: f64) -> Option<Vec<Member>> {
+        self.mailbox().available(below)
+    }
+
+    /// Waits until [`available`](Self::available) has a list that differs from `seen`, and returns
+    /// it. New values of a member count as a difference. Cancelling the future is safe.
+    ///
+    /// ```no_run,edition2021
+    /// # async fn route(cluster: phi_node::Cluster) -> Result<(), phi_node::Error> {
+    /// let mut servers = Vec::new();
+    /// loop {
+    ///     servers = cluster.available_changed(2.0, &servers).await?;
+    ///     println!("sending requests to {servers:?}");
+    /// }
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Ended`] when the member has ended.
+    pub async fn available_changed(
+        &self,
+        below: f64,
+        seen: &[Member],
+    ) -> Result<Vec<Member>, Error> {
+        self.mailbox().available_changed(below, seen).await
+    }
+
     /// Returns the local member, with its newest values. After its end, it stays as it was last.
     #[must_use]
     pub fn local_member(&self) -> Member {

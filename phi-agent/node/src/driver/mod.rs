@@ -26,6 +26,7 @@
 
 mod agent;
 mod alarm;
+mod available;
 mod bare_connect;
 pub mod clock;
 mod connects;
@@ -40,6 +41,7 @@ mod keys;
 mod lateness;
 mod listeners;
 mod memory_file;
+mod news;
 mod observation;
 mod options;
 mod outputs;
@@ -64,7 +66,12 @@ mod system;
 mod thread;
 mod unsent;
 
+pub use crate::engine::Stale;
+#[doc(hidden)]
+pub use crate::engine::{Relabelled, Target};
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
+#[doc(hidden)]
+pub use available::Availability;
 #[doc(hidden)]
 pub use entropy::bits as random_bits;
 pub use entropy::new_key;
@@ -78,6 +85,8 @@ pub(crate) use join_problem::join_problem;
 pub use keys::KeyObservation;
 pub use lateness::Lateness;
 pub use listeners::ListenError;
+#[doc(hidden)]
+pub use news::News;
 pub use observation::{MemberObservation, Observation, SelfObservation};
 pub use options::{Options, StartError};
 #[doc(hidden)]

@@ -8,11 +8,12 @@ use phi_core::{Detector, Phi, Timestamp};
 use super::keys::KeyObservation;
 use super::lateness::Lateness;
 use super::seed_watch::SeedObservation;
+use crate::engine::Stale;
 use crate::findings::Finding;
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
-    Config, Fault, Liveness, Majority, Member, Node, Patience, Standing, State, Stats, UnknownKey,
-    Watch,
+    Config, Fault, Liveness, Majority, Member, Node, Patience, Standing, State, Stats, Suspicion,
+    UnknownKey, Watch,
 };
 use crate::services::Listing;
 use crate::wire::{Cause, Labels, Refusal, Values};
@@ -67,6 +68,8 @@ pub struct SelfObservation {
     pub standing: Standing,
     /// When this standing began.
     pub standing_since: Timestamp,
+    /// Why its levels of suspicion may be wrong, if that is so.
+    pub stale: Option<Stale>,
     /// How many members it sees.
     pub majority: Majority,
     /// The members from before its start that it has not met since, each with its address.
@@ -119,10 +122,12 @@ pub struct MemberObservation {
     pub cause: Option<Cause>,
     /// How much longer it may be away, if it is.
     pub back_within: Option<Duration>,
+    /// Its level of suspicion at this instant. Every member has one.
+    pub suspicion: Suspicion,
     /// Whether this node is one of its observers. If not, the fields below are empty, or date from
     /// the time when it was.
     pub observed: bool,
-    /// Its level of suspicion at this instant.
+    /// The raw φ of the link to it at this instant.
     pub phi: Option<Phi>,
     /// How long it may be silent now before that counts.
     pub patience: Option<Patience>,
@@ -171,6 +176,7 @@ impl SelfObservation {
             unconfirmed: false,
             cause: None,
             back_within: None,
+            suspicion: Suspicion::NONE,
             observed: false,
             phi: None,
             patience: None,
@@ -219,6 +225,7 @@ impl MemberObservation {
             unconfirmed: member.unconfirmed,
             cause: member.known_cause().cloned(),
             back_within: member.back_within(now),
+            suspicion: node.suspicion(member.id, now),
             observed: member.is_observed(),
             phi: member.phi(now),
             patience: node.patience(member),

@@ -9,6 +9,7 @@ use super::connects::Connects;
 use super::inquiries::{Inquiries, Testimony};
 use super::keeper::Keeper;
 use super::listeners::Listeners;
+use super::news::{News, NewsChannel};
 use super::overflow::Overflow;
 use super::routes::Routes;
 use super::seed_watch::SeedWatch;
@@ -36,6 +37,7 @@ pub(super) struct Outputs {
     pub(super) of_members: Subscribers<Event, 4_096>,
     pub(super) of_services: Subscribers<ServiceEvent, 4_096>,
     pub(super) of_findings: Subscribers<FindingEvent, 256>,
+    pub(super) news: NewsChannel,
     /// It is there if this agent is the node of a `Cluster`.
     pub(super) mailbox: Option<Arc<Mailbox>>,
     routes: Routes,
@@ -57,6 +59,7 @@ impl Outputs {
             of_members: Subscribers::NONE,
             of_services: Subscribers::NONE,
             of_findings: Subscribers::NONE,
+            news: NewsChannel::NONE,
             mailbox: None,
             routes: Routes::default(),
             socket,
@@ -90,12 +93,14 @@ impl Outputs {
                 }
                 Output::Service(event) => {
                     services::log(&event.service, node);
+                    self.news.send(News::Service(Arc::clone(&event)));
                     self.of_services.send(event);
                 }
                 Output::Finding(event) => {
                     findings::log(&event.finding);
                     self.of_findings.send(event);
                 }
+                Output::Relabelled(member) => self.news.send(News::Labels(member)),
                 Output::Roster(update) => self.publish(update),
                 Output::SaveServices(services) => self.keeper.save_services(&services),
                 Output::SaveLeft => self.keeper.save_left(),
@@ -157,7 +162,9 @@ impl Outputs {
             }
             Output::Event(event) => {
                 log(&event, self.mailbox.is_some());
-                self.of_members.send(self.member_log.add(|_numbered_by_the_node| *event));
+                let event = self.member_log.add(|_numbered_by_the_node| *event);
+                self.news.send(News::Member(Arc::clone(&event)));
+                self.of_members.send(event);
             }
             Output::Refused { by, reason } => {
                 let (what, advice) = explain_refusal(reason);

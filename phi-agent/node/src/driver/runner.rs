@@ -1,5 +1,6 @@
 //! The loop of an agent: waits for something to happen, reads the network, and drives the core.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +9,7 @@ use phi_core::Timestamp;
 use tokio::sync::{mpsc, watch};
 
 use super::alarm::Alarm;
+use super::available::Followers;
 use super::inquiries::Testimony;
 use super::join_problem::join_problem;
 use super::keys::KeyObservation;
@@ -49,6 +51,7 @@ pub(super) struct Runner {
     pub(super) needs_restart: Vec<String>,
     /// Where a damaged file of services was set aside.
     pub(super) damaged: Option<PathBuf>,
+    pub(super) followers: Followers,
     live: LiveMembers,
     inbox: Inbox,
     sources: Sources,
@@ -74,6 +77,7 @@ impl Runner {
         Self {
             engine,
             outputs,
+            followers: Followers::default(),
             live: LiveMembers::default(),
             reload_error: None,
             needs_restart: Vec::new(),
@@ -121,6 +125,8 @@ impl Runner {
             let read_until = unread_since.unwrap_or(now);
             self.tell(Input::Proceed { read_until, unix: clock::wall() });
             self.live.update(self.engine.node(), self.inbox.socket().local_addr());
+            self.followers.update(&self.engine);
+            self.outputs.news.update(&self.engine);
             self.report_to_mailbox();
             if unread_since.is_some() {
                 tokio::task::yield_now().await; // other tasks must run even during a flood
@@ -246,6 +252,10 @@ impl Runner {
         }
     }
 
+    pub(super) fn local_addr(&self) -> SocketAddr {
+        self.inbox.socket().local_addr()
+    }
+
     pub(super) fn watch(&mut self) -> watch::Receiver<Vec<LiveMember>> {
         self.live.subscribe(self.engine.node(), self.inbox.socket().local_addr())
     }
@@ -273,6 +283,7 @@ impl Runner {
                 timers_late: self.lateness.clone(),
                 standing,
                 standing_since,
+                stale: self.engine.stale(now),
                 majority: node.majority(),
                 not_met: node.not_met().map(|it| (it.name.clone(), it.addr)).collect(),
                 addr: interfaces::own_addr(node, socket.local_addr()),
@@ -284,7 +295,7 @@ impl Runner {
                 unknown_keys: node.unknown_keys().copied().collect(),
             },
             members: MemberObservation::all(node, now),
-            services: self.engine.services().board.listing().clone(),
+            services: self.engine.services().board.listing().rated(node, now),
             findings: self.engine.findings().findings(),
         }
     }

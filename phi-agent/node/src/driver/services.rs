@@ -9,7 +9,7 @@ use phi_core::{Phi, Timestamp};
 use tokio::sync::{broadcast, watch};
 
 use super::{clock, interfaces};
-use crate::engine::Engine;
+use crate::engine::{Engine, Stale};
 use crate::ident::{Name, NodeId};
 use crate::proto::{Node, Reading};
 use crate::services::{Listing, ServiceEvent, ServiceObservation};
@@ -50,6 +50,9 @@ pub struct ServiceSnapshot {
     /// Whether that was so at any time since its start.
     #[doc(hidden)]
     pub has_been_current: bool,
+    /// Why its levels may be wrong.
+    #[doc(hidden)]
+    pub stale: Option<Stale>,
     listing: Listing,
     own: (NodeId, SocketAddr),
     levels: BTreeMap<Name, Phi>,
@@ -64,7 +67,8 @@ impl ServiceSnapshot {
             damaged,
             is_current: services.is_current(node, as_of),
             has_been_current: services.has_been_current,
-            listing: services.board.listing().clone(),
+            stale: engine.stale(as_of),
+            listing: services.board.listing().rated(node, as_of),
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),
             levels: services.registry.levels(as_of),
         }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::labels::Relabelled;
 use super::roster::Update;
 use crate::findings::FindingEvent;
 use crate::ident::{Name, NodeId};
@@ -99,6 +100,7 @@ pub(crate) enum Output {
     Connect(Connect, Duration),
     Service(Arc<ServiceEvent>),
     Finding(Arc<FindingEvent>),
+    Relabelled(Relabelled),
     /// News for the users of a `Cluster`.
     Roster(Update),
     /// Write these services to the disk.

@@ -8,11 +8,15 @@
 //! 3. After each input, carry out each [`Output`].
 
 mod absent;
+mod available;
 mod good_bye;
 mod headcount;
 mod io;
+mod labels;
+mod levels;
 mod member;
 mod roster;
+mod staleness;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -20,17 +24,23 @@ use std::net::SocketAddr;
 use phi_core::Timestamp;
 
 use crate::findings;
-use crate::ident::NodeId;
+use crate::ident::{Name, NodeId};
 use crate::proto::{self, Node};
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Calendar, Checkpoint, Layer, Registry, Saved, ServiceError};
 pub use absent::{Absence, AbsentMember};
+pub use available::Target;
 use good_bye::GoodBye;
 pub(crate) use headcount::Count;
 pub(crate) use io::{Answer, Connect, Input, Output};
+use labels::LabelWatch;
+pub use labels::Relabelled;
+pub(crate) use levels::Levels;
 pub use member::{Event, Member};
 use roster::Roster;
 pub(crate) use roster::Update;
+pub use staleness::Stale;
+use staleness::Staleness;
 
 /// All that an agent decides.
 #[derive(Debug)]
@@ -39,8 +49,11 @@ pub(crate) struct Engine {
     services: Layer,
     findings: findings::Board,
     good_bye: GoodBye,
+    staleness: Staleness,
     /// Only the node of a `Cluster` has one.
     roster: Option<Roster>,
+    /// It costs a walk through the table after each change, so it begins on request.
+    labels: Option<LabelWatch>,
     checkpoint: Checkpoint,
     checks_hosts: bool,
     turn: Turn,
@@ -67,7 +80,9 @@ impl Engine {
             services: Layer::new(Registry::restore(saved.clone(), at), &node),
             findings: findings::Board::default(),
             good_bye: GoodBye::NotOrdered,
+            staleness: Staleness::new(at.now),
             roster: None,
+            labels: None,
             turn: Turn::Open,
             outputs: VecDeque::new(),
             node,
@@ -79,6 +94,11 @@ impl Engine {
     /// Makes this the core of a `Cluster` that is bound to `local`. [`Input::Values`] must follow.
     pub(crate) fn keep_roster(&mut self, local: SocketAddr, has_seeds: bool) {
         self.roster = Some(Roster::new(local, has_seeds));
+    }
+
+    /// Reports new labels of members from now on, as [`Output::Relabelled`].
+    pub(crate) fn report_labels(&mut self) {
+        self.labels.get_or_insert_with(|| LabelWatch::new(&self.node));
     }
 
     /// Takes note of a stall that has ended `now`. Each input does that, and so must a driver before
@@ -169,6 +189,7 @@ impl Engine {
             if let proto::Output::Event(event) = &output {
                 self.findings.on_event(event, &self.node);
                 self.roster.iter_mut().for_each(|it| it.on_event(event));
+                self.labels.iter_mut().for_each(|it| it.on_event(event));
             }
             match (output, self.turn) {
                 (proto::Output::Timeout(_), Turn::Closing(now)) => self.close_turn(now),
@@ -205,6 +226,30 @@ impl Engine {
     /// Returns the answer of `phi wait` about `who`, or about the majority.
     pub(crate) fn verdict(&self, who: Option<&Who>, question: Question, now: Timestamp) -> Verdict {
         self.services.verdict(who, question, &self.node, now)
+    }
+
+    /// Returns why programs should not route by this agent's levels and lists, if that is so.
+    pub(crate) fn stale(&self, now: Timestamp) -> Option<Stale> {
+        let has_stalled = self.services.registry.freshness.is_catching_up(now);
+        self.staleness.cause(&self.node, now).or_else(|| has_stalled.then_some(Stale::Stalled))
+    }
+
+    /// Returns the usable instances of `service`, or the members that are up. Others reach this
+    /// agent at `own_addr`.
+    pub(crate) fn available(
+        &self,
+        service: Option<&Name>,
+        own_addr: SocketAddr,
+        now: Timestamp,
+    ) -> Result<Vec<Target>, Stale> {
+        if let Some(stale) = self.stale(now) {
+            return Err(stale);
+        }
+        let listing = self.services.board.listing();
+        Ok(match service {
+            Some(service) => available::instances(service, listing, &self.node, own_addr, now),
+            None => available::members(&self.node, own_addr, now),
+        })
     }
 
     pub(crate) const fn findings(&self) -> &findings::Board {
@@ -267,6 +312,9 @@ impl Engine {
             self.outputs.push_back(Output::Connect(Connect::Port(addr), wait));
         }
         self.report_services(now);
+        self.staleness.update(&self.node, now);
+        let relabelled = self.labels.iter_mut().flat_map(|it| it.take_changes(&self.node));
+        self.outputs.extend(relabelled.map(Output::Relabelled));
         self.outputs.extend(self.findings.update(&self.node, now).into_iter().map(Output::Finding));
         self.report_members(now);
         if now < self.good_bye.due_at(&self.node) {
@@ -288,7 +336,8 @@ impl Engine {
     }
 
     fn report_members(&mut self, now: Timestamp) {
-        let update = self.roster.as_mut().and_then(|it| it.update(&self.node, now));
+        let is_current = self.roster.is_some() && self.stale(now).is_none();
+        let update = self.roster.as_mut().and_then(|it| it.update(&self.node, is_current, now));
         self.outputs.extend(update.map(Output::Roster));
     }
 

@@ -11,6 +11,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::headcount::{Count, Headcount};
+use super::levels::{LevelWatch, Levels};
 use super::member::{Details, Event, Member};
 use crate::ident::{Name, NodeId};
 use crate::proto::{self, Liveness, Node, Reading};
@@ -33,6 +34,7 @@ pub(crate) struct Roster {
     /// Whether the users think that the node has joined. `None` if they must be told in any case.
     reported_joined: Option<bool>,
     headcount: Headcount,
+    levels: LevelWatch,
     /// Whether the node has reported a change since the last update.
     has_events: bool,
     /// The generation of the records that the entries show.
@@ -47,6 +49,8 @@ pub(crate) struct Update {
     pub(crate) has_joined: bool,
     /// `None` if the last count still holds.
     pub(crate) count: Option<Count>,
+    /// `None` if the last levels still hold.
+    pub(crate) levels: Option<Levels>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,6 +93,7 @@ impl Roster {
             joining: if has_seeds { Joining::Searching } else { Joining::Done },
             reported_joined: None,
             headcount: Headcount::default(),
+            levels: LevelWatch::new(),
             has_events: false,
             generation: None,
             due_at: Timestamp::MAX,
@@ -130,11 +135,16 @@ impl Roster {
 
     /// Returns when time alone can next change the list.
     pub(super) fn due_at(&self) -> Timestamp {
-        self.due_at.min(self.headcount.due_at())
+        self.due_at.min(self.headcount.due_at()).min(self.levels.due_at())
     }
 
     /// Compares the list with what `node` knows. Returns the differences, if there are any.
-    pub(super) fn update(&mut self, node: &Node, now: Timestamp) -> Option<Update> {
+    pub(super) fn update(
+        &mut self,
+        node: &Node,
+        is_current: bool,
+        now: Timestamp,
+    ) -> Option<Update> {
         let (records, mut events) = (node.records()?, Vec::new());
         let addr = node.addr().unwrap_or(self.local);
         let generation_before = self.generation.replace(records.generation());
@@ -150,8 +160,12 @@ impl Roster {
         let reported_joined = self.reported_joined.replace(has_joined);
         let has_events = std::mem::take(&mut self.has_events);
         let count = self.headcount.update(node, has_events, now);
-        let is_news = !events.is_empty() || count.is_some() || reported_joined != Some(has_joined);
-        is_news.then_some(Update { events, has_joined, count })
+        let levels = self.levels.update(node, is_current && has_joined, now);
+        let is_news = !events.is_empty()
+            || count.is_some()
+            || levels.is_some()
+            || reported_joined != Some(has_joined);
+        is_news.then_some(Update { events, has_joined, count, levels })
     }
 
     fn update_own(&mut self, node: &Node, own: (SocketAddr, &Content), events: &mut Vec<Event>) {

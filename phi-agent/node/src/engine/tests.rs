@@ -119,7 +119,7 @@ fn a_member_without_a_record_is_listed_after_three_intervals() {
     let mut roster = Roster::new(addr(1), true);
     let steps = [0, 2_999, 3_000].map(|millis| {
         let now = net.now.saturating_add(Duration::from_millis(millis));
-        roster.update(&net.nodes[&1], now).map(|it| (it.events.len(), it.has_joined))
+        roster.update(&net.nodes[&1], true, now).map(|it| (it.events.len(), it.has_joined))
     });
     assert_eq!(steps, [Some((2, false)), None, Some((1, true))]);
 }

@@ -13,10 +13,10 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use crate::engine::{AbsentMember, Event, Input, Member, Update};
+use crate::engine::{AbsentMember, Event, Input, Levels, Member, Update};
 use crate::error::{Error, JoinProblem};
 use crate::ident::NodeId;
-use crate::proto::{Majority, Stats};
+use crate::proto::{Majority, Stats, Suspicion};
 use crate::wire::Values;
 use backlog::Backlog;
 pub(crate) use requests::{Requests, Seeds, changed};
@@ -46,6 +46,7 @@ struct State {
     /// `None` once the node has joined.
     problem: Option<JoinProblem>,
     majority: Majority,
+    levels: Levels,
     stats: Stats,
     end: Option<End>,
 }
@@ -69,6 +70,7 @@ impl Mailbox {
             last_reader: 0,
             problem: Some(JoinProblem::too_early()),
             majority: NO_MEMBERS,
+            levels: Levels::default(),
             stats: Stats::default(),
             end: None,
         };
@@ -152,6 +154,28 @@ impl Mailbox {
             _ if it.majority != seen => Some(Ok(it.majority)),
             Some(_) => Some(Err(Error::Ended)),
             None => None,
+        })
+        .await
+    }
+
+    pub(crate) fn suspicion(&self, id: NodeId) -> Suspicion {
+        let state = self.lock();
+        let is_listed = state.members.range((id, 0)..=(id, u64::MAX)).next().is_some();
+        if is_listed { state.level_of(id) } else { Suspicion::ABSENT }
+    }
+
+    pub(crate) fn available(&self, below: f64) -> Option<Vec<Member>> {
+        self.lock().available(below)
+    }
+
+    pub(crate) async fn available_changed(
+        &self,
+        below: f64,
+        seen: &[Member],
+    ) -> Result<Vec<Member>, Error> {
+        self.until(|it| match it.end {
+            Some(_) => Some(Err(Error::Ended)),
+            None => it.available(below).filter(|list| list != seen).map(Ok),
         })
         .await
     }
@@ -258,6 +282,9 @@ impl Mailbox {
             state.majority = count.majority;
             state.absent = count.absent;
         }
+        if let Some(levels) = update.levels {
+            state.levels = levels;
+        }
         drop(state);
         self.changed.notify_waiters();
     }
@@ -286,6 +313,7 @@ impl Mailbox {
         state.members.clear();
         state.absent.clear();
         state.majority = NO_MEMBERS;
+        state.levels = Levels::default();
         drop(state);
         self.changed.notify_waiters();
     }
@@ -297,6 +325,15 @@ impl Mailbox {
 }
 
 impl State {
+    fn level_of(&self, id: NodeId) -> Suspicion {
+        self.levels.raised.get(&id).copied().unwrap_or(Suspicion::NONE)
+    }
+
+    fn available(&self, below: f64) -> Option<Vec<Member>> {
+        let usable = self.members.values().filter(|it| self.level_of(it.id()).get() < below);
+        self.levels.is_current.then(|| by_name(usable.cloned().collect()))
+    }
+
     /// Changes the list, and tells the readers. Returns whether the event was news.
     fn apply(&mut self, mut event: Event) -> bool {
         let key = event.member().key();

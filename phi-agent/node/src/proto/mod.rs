@@ -109,6 +109,7 @@ mod session;
 mod state;
 mod stats;
 mod table;
+mod warnings;
 mod watch;
 
 pub use config::{
@@ -136,6 +137,7 @@ pub use stats::{DropReason, Stats};
 #[cfg(feature = "sim")]
 pub(crate) use table::rings::Rings;
 pub use table::{Member, Seals};
+pub use warnings::Suspicion;
 #[cfg(feature = "sim")]
 pub(crate) use watch::Gauge;
 pub use watch::{Counts, Watch};

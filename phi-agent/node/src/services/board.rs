@@ -10,9 +10,10 @@ use phi_core::{Phi, Timestamp};
 use super::failure;
 use super::reading::{changes_at, services_of};
 use super::removed::{Instance, Removed};
+use super::usability::Usability;
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
-use crate::proto::{Node, is_check_blocked};
+use crate::proto::{Node, Suspicion, is_check_blocked};
 use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
 
 /// A service, as the local agent sees it.
@@ -38,8 +39,10 @@ pub struct ServiceObservation {
     pub since: Timestamp,
     /// False if a neighbour cannot check the host. Its death may then leave the service unknown.
     pub host_check: bool,
-    /// Its level of suspicion, if it runs on this host.
+    /// The raw φ of its heartbeats, if it runs on this host.
     pub phi: Option<Phi>,
+    /// Its level of suspicion, on any host.
+    pub suspicion: Suspicion,
     /// Whether there is evidence that the service itself has failed. It is not fenced.
     pub failed: bool,
     /// Whether it or its host is in maintenance. There is no alarm then, even if it is down.
@@ -58,6 +61,7 @@ pub struct ServiceObservation {
     pub refuses_check: bool,
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
+    usability: Usability,
     /// Whether it has failed at any time since it was last up or ended.
     has_outage_failed: bool,
     /// Whether the members can say if it has failed.
@@ -100,6 +104,22 @@ impl Listing {
         self.0.values().flat_map(|host| host.iter())
     }
 
+    /// Returns a copy with the levels of this moment.
+    pub(crate) fn rated(&self, node: &Node, now: Timestamp) -> Self {
+        let mut copy = self.clone();
+        for (id, instances) in &mut copy.0 {
+            let host = node.suspicion(*id, now);
+            // Most levels are unchanged, and their lists stay shared.
+            if instances.iter().all(|it| it.suspicion == it.level(host)) {
+                continue;
+            }
+            for instance in Arc::make_mut(instances) {
+                instance.rate(host);
+            }
+        }
+        copy
+    }
+
     /// Returns the instances of the service `name`.
     pub(crate) fn named(&self, name: &Name) -> impl Iterator<Item = &ServiceObservation> {
         self.0.values().filter_map(move |host| find(host, name))
@@ -116,6 +136,8 @@ pub(crate) struct Board {
     hosts: BTreeMap<NodeId, (bool, Timestamp)>,
     /// When time alone next changes the services of a member.
     due: BTreeMap<NodeId, Timestamp>,
+    /// Counts the updates. Not every change of a level is an event.
+    pub(crate) generation: u64,
 }
 
 impl Board {
@@ -150,6 +172,7 @@ impl Board {
         node: &Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
+        self.generation += 1;
         self.update_host(id, node, now);
         self.due.remove(&id);
         self.due.extend(changes_at(id, node, now).map(|at| (id, at)));
@@ -159,6 +182,7 @@ impl Board {
             let is_event = new.follow(find(&before, &new.name), now);
             let is_newly_failed = new.failed && !new.has_outage_failed;
             new.has_outage_failed |= new.failed;
+            new.rate(node.suspicion(id, now));
             if is_event || is_newly_failed {
                 events.push(self.emit(new.clone(), is_newly_failed, now));
             }
@@ -167,6 +191,7 @@ impl Board {
             let mut gone = ServiceObservation { since: now, failed: false, ..old.clone() };
             (gone.state, gone.reason) = (ServiceState::Unknown, ServiceReason::Removed);
             (gone.code, gone.message, gone.maintenance) = (None, None, false);
+            gone.suspicion = Suspicion::ABSENT;
             let last_up = if old.state == ServiceState::Up { Some(now) } else { old.last_up };
             let instance = Instance { member: old.member.clone(), id, removed_at: now, last_up };
             self.removed.add(&old.name, instance);
@@ -216,6 +241,24 @@ impl ServiceObservation {
         self.state == ServiceState::Down && !self.maintenance
     }
 
+    /// Sets its level, given that of its member. That one changes with time alone.
+    pub(crate) fn rate(&mut self, host: Suspicion) {
+        self.suspicion = self.level(host);
+    }
+
+    fn level(&self, host: Suspicion) -> Suspicion {
+        // After a failure, only a new sign of life makes it usable. Its host may have rebooted.
+        let usability = if self.has_outage_failed { Usability::Unusable } else { self.usability };
+        usability.suspicion(host)
+    }
+
+    /// Returns whether clients on other hosts should use it.
+    pub(crate) fn is_available(&self) -> bool {
+        let is_suspect =
+            self.reason == ServiceReason::Suspect && self.suspicion >= Suspicion::SUSPECT;
+        self.suspicion < Suspicion::ABSENT && !is_suspect && !self.local_only
+    }
+
     const fn is_lost_to_witnesses(&self) -> bool {
         matches!(self.reason, ServiceReason::HostUnreachable | ServiceReason::PortClosed)
     }
@@ -242,7 +285,8 @@ impl ServiceObservation {
             self.failed_since = old.failed_since;
         }
         // A handler that routes to the service must learn of a new address.
-        let has_moved = old.other_ip != self.other_ip || old.local_only != self.local_only;
+        let has_moved = (old.addr, old.other_ip, old.port, old.local_only)
+            != (self.addr, self.other_ip, self.port, self.local_only);
         has_moved
             || old.reason != self.reason
             || old.code != self.code
@@ -265,7 +309,10 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
     // A restarted member is known before its new record is, and the count belongs to the record.
     let start = records.get(id).map_or(0, |record| record.version.incarnation.start);
     let (host_check, is_away) = (!is_check_blocked(records, id), records.is_in_maintenance(id));
-    let observe = |it: Service| ServiceObservation {
+    let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
+    let observe = |(it, written): (Service, &Service)| ServiceObservation {
+        usability: Usability::of(id, written, it.reason, node),
+        suspicion: Suspicion::ABSENT,
         member: member.clone(),
         id,
         addr,
@@ -290,7 +337,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         last_up: None,
         changes: (start, it.changes),
     };
-    services_of(id, node, since).into_iter().map(observe).collect()
+    services_of(id, node, since).into_iter().zip(written).map(observe).collect()
 }
 
 #[cfg(test)]

@@ -46,7 +46,10 @@ impl Entry {
             uid: saved.uid,
             watch: Watch::restore(saved, calendar)?,
             maintenance: Maintenance::restore(saved, calendar),
-            published: Service::new(saved.name.clone(), AgentRestarted),
+            published: Service {
+                was_up: saved.reason.is_none() && !saved.ended,
+                ..Service::new(saved.name.clone(), AgentRestarted)
+            },
         })
     }
 
@@ -111,7 +114,10 @@ impl Entry {
         let code = self.watch.said().code_of(reason);
         let failed =
             failure::of_service(reason, self.watch.evidence(blames_silence, freshness, now));
+        // A declared service is starting until its first check has ended.
+        let is_unchecked = reason == ServiceReason::Starting && self.is_declared();
         let new = Service {
+            was_up: self.published.was_up && (reason == AgentRestarted || is_unchecked),
             reason,
             code,
             failed,

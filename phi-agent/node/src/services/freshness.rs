@@ -83,6 +83,11 @@ impl Freshness {
         majority_since.saturating_add(CATCH_UP)
     }
 
+    /// Returns whether the node has just come out of a stall or a suspend.
+    pub(crate) fn is_catching_up(&self, now: Timestamp) -> bool {
+        now < self.view_since
+    }
+
     /// Returns the stamp for evidence that is gathered now.
     pub(super) const fn stamp(&self) -> Stamp {
         self.stalls

@@ -24,6 +24,7 @@ mod saved;
 mod sources;
 mod streak;
 #[doc(hidden)]
+mod usability;
 pub mod verdict;
 
 pub use crate::wire::service::{SERVICES_MAX, ServiceReason, ServiceState};

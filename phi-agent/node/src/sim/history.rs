@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::listing::Listing;
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::Majority;
+use crate::proto::{Majority, Suspicion};
 
 /// The state that one member reports for another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -93,12 +93,16 @@ pub(super) enum Observation<'a> {
     Change(Change),
     /// A member does not have the current record of another one that runs.
     WrongRecord { observer: usize, subject: usize },
+    /// The lists of a member differ from what its events add up to.
+    WrongReplica { observer: usize, text: &'a str },
     /// A member sent an event that reports no state.
     OtherEvent { observer: usize, number: u64 },
     /// A member sent an event about a member that does not exist.
     UnknownMember { observer: usize, id: NodeId },
     /// A look at the table of a member, and at the number of its last event.
     Table { observer: usize, rows: &'a [Entry], last_event: u64 },
+    /// The members in that table whose level of suspicion is above 0.
+    Levels { observer: usize, raised: &'a [(usize, Suspicion)] },
     /// The incarnation that a member has.
     Incarnation { host: usize, incarnation: Incarnation },
     /// A process ran: the most outputs for one input, the longest datagram, and all that it sent.

@@ -43,9 +43,11 @@ mod network;
 mod outcome;
 mod place;
 mod process;
+mod replica;
 mod run_hash;
 mod scenario;
 mod truth;
+mod warning_log;
 mod workload;
 mod world;
 

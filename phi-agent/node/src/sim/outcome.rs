@@ -12,6 +12,7 @@ use super::host_clock::START;
 use super::network::Counts;
 use super::scenario::Scenario;
 use super::truth::Truth;
+use super::warning_log::{Warned, WarningLog};
 use crate::proto::Majority;
 
 /// The outcome of one run.
@@ -52,6 +53,9 @@ pub struct Outcome {
     /// The time from each restart to the first majority of the new process (s).
     #[serde(skip)]
     pub(super) majority_after_s: Vec<f64>,
+    /// The warnings, if the run has a story.
+    #[serde(skip)]
+    pub(super) warnings: Vec<Warned>,
 }
 
 /// A death, and when others noticed it.
@@ -87,6 +91,7 @@ pub(super) struct Tally {
     pub(super) sent_bytes: u64,
     pub(super) socket_drops: u64,
     pub(super) refusals: u64,
+    pub(super) warnings: WarningLog,
     false_downs: u64,
     false_suspects: u64,
     deaths: Vec<Death>,
@@ -197,6 +202,7 @@ impl Outcome {
             socket_drops: tally.socket_drops,
             refusals: tally.refusals,
             majority_after_s: tally.majority_after_s,
+            warnings: tally.warnings.all,
         }
     }
 }

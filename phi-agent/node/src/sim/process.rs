@@ -11,6 +11,7 @@ use phi_core::Timestamp;
 use zeroize::Zeroizing;
 
 use super::history::State;
+use super::replica::Replica;
 use crate::engine::{Answer, Connect, Engine, Input, Output, Update};
 use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
@@ -124,7 +125,11 @@ pub(super) struct Outputs {
 
 /// A running agent.
 #[derive(Debug)]
-pub(super) struct Process(Engine);
+pub(super) struct Process {
+    engine: Engine,
+    /// Only small worlds have one, because it copies the whole table.
+    replica: Option<Replica>,
+}
 
 impl Process {
     /// Starts a process at `now`, with the setup and the services that it finds on the disk.
@@ -137,20 +142,34 @@ impl Process {
     ) -> Self {
         let mut node = Node::new(config, seed, now);
         node.set_earlier_setup(setup);
-        Self(Engine::new(node, saved, true, Calendar { now, unix: unix(now) }))
+        let engine = Engine::new(node, saved, true, Calendar { now, unix: unix(now) });
+        Self { engine, replica: None }
+    }
+
+    /// Lets a client follow the streams of this new process.
+    pub(super) fn keep_replica(&mut self) {
+        self.engine.report_labels();
+        self.replica = Some(Replica::default());
+    }
+
+    /// Describes how the lists of that client are wrong, if they are.
+    pub(super) fn replica_difference(&self) -> Option<String> {
+        // Some events wait for the end of the turn.
+        let is_turn_open = self.deadline() == Timestamp::ORIGIN;
+        self.replica.as_ref().filter(|_| !is_turn_open)?.difference(&self.engine)
     }
 
     pub(super) const fn node(&self) -> &Node {
-        self.0.node()
+        self.engine.node()
     }
 
     pub(super) const fn engine(&self) -> &Engine {
-        &self.0
+        &self.engine
     }
 
     /// Returns when the process must run next.
     pub(super) fn deadline(&self) -> Timestamp {
-        self.0.deadline()
+        self.engine.deadline()
     }
 
     /// Hands in one input, and collects all that follows. Returns whether it was accepted.
@@ -161,8 +180,9 @@ impl Process {
         outputs: &mut Outputs,
     ) -> bool {
         let before = outputs.datagrams.len() + outputs.events.len();
-        let is_accepted = self.0.handle(input, now).is_ok();
-        while let Some(output) = self.0.poll_output() {
+        let is_accepted = self.engine.handle(input, now).is_ok();
+        while let Some(output) = self.engine.poll_output() {
+            self.replica.iter_mut().for_each(|replica| replica.apply(&output));
             outputs.add(output);
         }
         outputs.most = outputs.most.max(outputs.datagrams.len() + outputs.events.len() - before);
@@ -171,7 +191,7 @@ impl Process {
 
     /// Makes this the node of a `Cluster` that is bound to `local`, and has seeds.
     pub(super) fn keep_roster(&mut self, local: SocketAddr) {
-        self.0.keep_roster(local, true);
+        self.engine.keep_roster(local, true);
     }
 
     /// Handles one packet from the socket.
@@ -209,7 +229,7 @@ impl Process {
     /// Returns the answer of `phi wait … failed`.
     pub(super) fn has_failed(&mut self, who: &Who, now: Timestamp, outputs: &mut Outputs) -> bool {
         self.handle(Input::Look { has_failed: Some(who) }, now, outputs);
-        self.0.verdict(Some(who), Question::Failure, now).failed() == Some(true)
+        self.engine.verdict(Some(who), Question::Failure, now).failed() == Some(true)
     }
 
     /// Gives the member the services or labels that `roll` stands for. Some fill several datagrams.
@@ -265,7 +285,8 @@ impl Outputs {
             Output::Finding(event) => self.findings.push(event.finding.clone()),
             Output::SaveServices(services) => self.saved = Some(services),
             Output::Roster(update) => self.updates.push(update),
-            Output::Node(_) | Output::SaveLeft => {} // these are for users
+            // These are for users.
+            Output::Node(_) | Output::Relabelled(_) | Output::SaveLeft => {}
         }
     }
 }

@@ -215,7 +215,7 @@ impl Truth {
     pub(super) fn on_change(&mut self, change: &Change) {
         if change.state.is_present() {
             self.fact_mut(change.subject, |fact| {
-                (fact.known, fact.has_joined) = (Some(change.at), true)
+                (fact.known, fact.has_joined) = (Some(change.at), true);
             });
         }
         let place = change.observer * self.facts.len() + change.subject;

@@ -30,6 +30,7 @@ pub(crate) mod service;
 mod service_extra;
 pub(crate) mod trial;
 pub(crate) mod values;
+pub(crate) mod warning;
 
 use thiserror::Error;
 

@@ -18,6 +18,7 @@ use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
 use super::service_extra::Extra;
 use super::trial::{PORTS_MAX, Trial};
 use super::values::Values;
+use super::warning::{NOTES_MAX, Note};
 use crate::ident::{Incarnation, Name, NodeId};
 
 /// The most bytes of a record or a filter in one datagram.
@@ -82,6 +83,8 @@ pub(crate) struct Content {
     pub(crate) normal_loss_ppm: Option<u32>,
     /// The address of its host, if NAT makes others see it at another one.
     pub(crate) local_addr: Option<SocketAddr>,
+    /// Whether it understands warnings, and passes them on.
+    pub(crate) warns: bool,
 }
 
 /// What gives way in a record that would be too long. That takes dozens of services with long names
@@ -132,6 +135,7 @@ pub(crate) struct Packet {
     pub(crate) is_survey: bool,
     pub(crate) round_trips: Option<Vec<RoundTrip>>,
     pub(crate) path: Option<PathNote>,
+    pub(crate) notes: Vec<Note>,
 }
 
 /// A Bloom filter of records.
@@ -231,6 +235,7 @@ impl Content {
             self.normal_loss_ppm.map(|ppm| (16, bytes(&ppm))),
             list(17, &extras(&self.services, room)),
             self.local_addr.filter(|_| room != Room::NoAddresses).map(|addr| (18, bytes(&addr))),
+            self.warns.then_some((19, Vec::new())),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -261,6 +266,7 @@ impl Content {
                 16 => content.normal_loss_ppm = Some(body::decode(&value)?),
                 17 => extras = body::decode(&value)?,
                 18 => content.local_addr = Some(body::decode(&value)?),
+                19 => content.warns = true,
                 _of_a_later_version => {}
             }
         }
@@ -349,6 +355,7 @@ impl Packet {
             self.parts.map(|parts| (10, bytes(&parts))),
             self.digests.map(|digests| (11, bytes(&digests))),
             self.path.map(|note| (12, bytes(&note))),
+            list(13, &self.notes),
         ];
         bytes(&(self.digest, fields.into_iter().flatten().collect::<Fields>()))
     }
@@ -373,6 +380,10 @@ impl Packet {
                 10 => packet.parts = Some(body::decode(&value)?),
                 11 => packet.digests = Some(body::decode(&value)?),
                 12 => packet.path = body::decode(&value).ok(), // a later version may know more
+                13 => {
+                    let list: List<Note, NOTES_MAX> = body::decode(&value)?;
+                    packet.notes = list.as_slice().to_vec();
+                }
                 _of_a_later_version => {}
             }
         }
@@ -407,6 +418,7 @@ mod tests {
     use super::*;
     use crate::wire::service::Place;
     use crate::wire::trial::Outcome;
+    use crate::wire::warning::NoteKind;
 
     #[test]
     fn the_format_is_stable_and_skips_unknown_fields() {
@@ -419,6 +431,17 @@ mod tests {
         let packet = Packet { digest: 7, asks: true, ..Packet::default() };
         assert_eq!(packet.encode(), [7, 1, 1, 0]);
         assert_eq!(Packet::decode(&[7, 2, 99, 1, 0, 1, 0]), Ok(packet));
+    }
+
+    #[test]
+    fn notes_keep_their_format_and_their_limit() {
+        let subject = NodeId::from_bits(1);
+        let kind = NoteKind::AllClear;
+        let note = Note { subject, start: 3, round: 4, kind, silence_ms: 5, age_ms: 6 };
+        let packet = |count| Packet { notes: vec![note; count], ..Packet::default() };
+        assert!(packet(1).encode().ends_with(&[3, 4, 2, 5, 6]));
+        assert_eq!(Packet::decode(&packet(NOTES_MAX).encode()), Ok(packet(NOTES_MAX)));
+        assert!(Packet::decode(&packet(NOTES_MAX + 1).encode()).is_err());
     }
 
     #[test]
@@ -497,6 +520,7 @@ mod tests {
             is_last: true,
             normal_loss_ppm: Some(100_000),
             local_addr: Some(([u16::MAX; 8], u16::MAX).into()),
+            warns: true,
         };
         content
             .complain(Complaint::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap());

@@ -82,6 +82,7 @@ pub enum ServiceReason {
 
 /// A service as its own agent judges it.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Service {
     pub(crate) name: Name,
     pub(crate) reason: ServiceReason,
@@ -99,6 +100,8 @@ pub(crate) struct Service {
     pub(crate) is_declared: bool,
     /// Whether the server has refused its declared check, and so has shown that it runs.
     pub(crate) refuses_check: bool,
+    /// Whether it was up under the last process of its agent, and the new one cannot tell yet.
+    pub(crate) was_up: bool,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
     /// `Ended` or `Overdue`, if that would be its reason without the maintenance. Others need that
@@ -139,6 +142,7 @@ impl Service {
             place: Place::Member,
             is_declared: false,
             refuses_check: false,
+            was_up: false,
             maintenance_s: 0,
             planned: None,
             message: String::new(),

@@ -11,6 +11,7 @@ const DECLARED: u8 = 1;
 const REFUSES_CHECK: u8 = 2;
 const LOOPBACK: u8 = 4;
 const ELSEWHERE: u8 = 8;
+const WAS_UP: u8 = 16;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Extra {
@@ -30,9 +31,10 @@ impl Extra {
         };
         let declared = if service.is_declared { DECLARED } else { 0 };
         let refuses_check = if service.refuses_check { REFUSES_CHECK } else { 0 };
+        let was_up = if service.was_up { WAS_UP } else { 0 };
         let port = service.port.filter(|_| service.place != Place::Member);
         Self {
-            flags: place | declared | refuses_check,
+            flags: place | declared | refuses_check | was_up,
             port: port.map_or(0, NonZeroU16::get),
             ip: service.place.ip(),
         }
@@ -42,6 +44,7 @@ impl Extra {
         let has = |flag: u8| self.flags & flag != 0;
         service.is_declared = has(DECLARED);
         service.refuses_check = has(REFUSES_CHECK);
+        service.was_up = has(WAS_UP);
         if has(LOOPBACK) {
             service.place = Place::Loopback;
         } else if has(ELSEWHERE) {

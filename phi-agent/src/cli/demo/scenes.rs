@@ -8,7 +8,7 @@ use phi_core::Timestamp;
 
 use super::cluster::{Stage, StageError};
 use super::reactions::{self, Marks, Outage, Reports, name};
-use super::story::Story;
+use super::story::{Reading, Story};
 use super::{AGENTS, FROZEN, KILLED, PAUSED, SERVICE};
 use crate::cli::terminal::length;
 use crate::driver::clock;
@@ -63,7 +63,7 @@ async fn freeze(
 ) -> Result<(), StageError> {
     story.say(&format!(
         "\n{} freezes (SIGSTOP). It falls silent, like a host that loses power.\n  \
-         φ is the level of suspicion. At 2, only one heartbeat in 100 comes so late.",
+         Its observers warn all agents early: from suspicion 2, send work elsewhere.",
         name(FROZEN)
     ))?;
     let frozen = *marks.frozen.insert(stage.pause(FROZEN)?);
@@ -71,8 +71,8 @@ async fn freeze(
         // Counted from the freeze, so that slow answers do not push the last reading too far.
         clock::sleep_until(frozen.saturating_add(beat * number / 2)).await;
         // A member that is down has no φ. On a busy machine, the verdict may come first.
-        let Some((silence_s, phi)) = longest_silence(stage).await? else { break };
-        story.suspicion(silence_s, phi)?;
+        let Some(reading) = read_frozen(stage).await? else { break };
+        story.reading(reading)?;
     }
     let down = member_reports(stage, FROZEN, Down, frozen).await;
     story.reports(&down, "it froze")?;
@@ -83,17 +83,20 @@ async fn freeze(
     Ok(story.reports(&up, "it resumed")?)
 }
 
-/// Returns the silence (s) and φ at the observer that has missed the frozen agent for longest.
-async fn longest_silence(stage: &Stage) -> Result<Option<(f64, f64)>, StageError> {
-    let mut readings = Vec::new();
+/// Asks all other agents about the frozen one.
+async fn read_frozen(stage: &Stage) -> Result<Option<Reading>, StageError> {
+    let mut views = Vec::new();
     for index in (0..AGENTS).filter(|index| *index != FROZEN) {
         let Ok(all) = stage.client(index).members().await else {
             return Err(StageError::Gone { name: name(index) });
         };
-        let frozen = all.members.iter().find(|it| it.name.as_str() == name(FROZEN));
-        readings.extend(frozen.and_then(|it| it.last_heartbeat_age_s.zip(it.phi)));
+        views.extend(all.members.into_iter().find(|it| it.name.as_str() == name(FROZEN)));
     }
-    Ok(readings.into_iter().max_by(|a, b| a.0.total_cmp(&b.0)))
+    let suspicion = views.iter().filter_map(|it| it.suspicion).min_by(f64::total_cmp);
+    let links = views.iter().filter_map(|it| it.last_heartbeat_age_s.zip(it.phi));
+    let longest = links.max_by(|a, b| a.0.total_cmp(&b.0));
+    let both = longest.zip(suspicion);
+    Ok(both.map(|((silence_s, phi), suspicion)| Reading { silence_s, phi, suspicion }))
 }
 
 /// Kills an agent, and starts it again.

@@ -5,8 +5,18 @@ use std::io;
 use super::reactions::{Figures, Reports};
 use crate::cli::terminal::{Screen, bar, length, level};
 
-/// The φ at which a bar is full. On loopback, the verdict comes a little below it.
-const PHI_FULL: f64 = 3.0;
+/// The level of suspicion at which a bar is full.
+const ABSENT: f64 = 10.0;
+
+/// What the other agents say about a silent one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reading {
+    /// The silence and φ at the observer that has missed it for longest.
+    pub(super) silence_s: f64,
+    pub(super) phi: f64,
+    /// The level that all agents have reached.
+    pub(super) suspicion: f64,
+}
 
 /// The output.
 #[derive(Debug)]
@@ -24,10 +34,10 @@ impl Story {
         self.screen.as_mut().map_or(Ok(()), |screen| screen.print(text))
     }
 
-    /// Shows the level of suspicion after a silence.
-    pub(super) fn suspicion(&mut self, silence_s: f64, phi: f64) -> io::Result<()> {
-        let (silence, bar) = (length(silence_s), bar(phi, PHI_FULL));
-        self.say(&format!("  silent for {silence:>6}   φ = {} {bar}", level(phi)))
+    pub(super) fn reading(&mut self, reading: Reading) -> io::Result<()> {
+        let Reading { silence_s, phi, suspicion } = reading;
+        let (silence, phi, bar) = (length(silence_s), level(phi), bar(suspicion, ABSENT));
+        self.say(&format!("  silent for {silence:>6}   φ = {phi}   suspicion {suspicion:.1} {bar}"))
     }
 
     /// Says how many agents have reported a change, and how long after its `cause` the last did.

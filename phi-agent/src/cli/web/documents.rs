@@ -47,8 +47,8 @@ struct Answer<'a> {
     problems: Vec<Finding<'a>>,
     problem_count: usize,
     threshold: f64,
-    /// φ of the members that this host observes, by id.
-    phi: Vec<(&'a str, f64)>,
+    /// The levels of suspicion that are above 0, by id.
+    suspicion: Vec<(&'a str, f64)>,
 }
 
 #[derive(Serialize)]
@@ -129,7 +129,7 @@ impl Snapshot {
         }
         let status = status.with_findings(&self.findings, &self.members);
         let status = status.with_neighbour_tables(&self.members).grouped_by_host(&self.members);
-        let members = self.members.members.iter();
+        let raised = self.members.members.iter().filter(|it| it.suspicion > Some(0.0));
         json(&Answer {
             host: &self.own.name,
             cluster: &self.own.cluster,
@@ -140,7 +140,7 @@ impl Snapshot {
             problems: status.problems.iter().take(PROBLEMS_MAX).map(finding).collect(),
             problem_count: status.problems.len(),
             threshold: self.own.threshold,
-            phi: members.filter_map(|it| Some((it.id.as_str(), it.phi?))).collect(),
+            suspicion: raised.filter_map(|it| Some((it.id.as_str(), it.suspicion?))).collect(),
         })
     }
 
@@ -310,8 +310,11 @@ fn tile<'a>(
     services: &[&'a ServiceView],
     bearing: Bearing<'_>,
 ) -> Tile<'a> {
-    let has_fault =
-        member.why.is_some() || member.link_fault.is_some() || bearing.detail(member).is_some();
+    let is_warned = member.state == Liveness::Up && member.suspicion > Some(0.0);
+    let has_fault = is_warned
+        || member.why.is_some()
+        || member.link_fault.is_some()
+        || bearing.detail(member).is_some();
     Tile {
         id: &member.id,
         name: words::name(member),

@@ -79,6 +79,11 @@ impl Health {
         self.heard = self.heard.max(arrived);
     }
 
+    /// Returns whether any member was heard after `then`.
+    pub(crate) fn has_heard_since(&self, then: Timestamp) -> bool {
+        self.heard > then
+    }
+
     /// Records that somebody asked this node who it is. Members do so if they do not hear it.
     pub(crate) const fn record_asked(&mut self, now: Timestamp) {
         self.asked = now;

@@ -38,6 +38,8 @@ pub(crate) enum Timer {
     Repair,
     /// Records or host checks are due.
     Records,
+    /// A doubt or a batch of warnings is due.
+    Warnings,
     /// Repeat the good-bye, or stop waiting for its confirmation.
     Leave,
 }
@@ -93,6 +95,11 @@ impl Timers {
     /// Returns whether `timer` has a deadline.
     pub(crate) fn contains(&self, timer: Timer) -> bool {
         self.deadlines.contains_key(&timer)
+    }
+
+    /// Returns whether the deadline of `timer` has come.
+    pub(crate) fn is_due(&self, timer: Timer, now: Timestamp) -> bool {
+        self.deadlines.get(&timer).is_some_and(|deadline| deadline.at <= now)
     }
 
     /// Removes all deadlines.

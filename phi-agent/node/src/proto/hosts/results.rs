@@ -76,6 +76,11 @@ impl<'a> CheckResults<'a> {
         self.is_heard || answers || self.answers(None)
     }
 
+    /// Returns whether the host answers the host check.
+    pub(crate) fn host_answers(&self) -> bool {
+        self.answers(None)
+    }
+
     fn is_settled(&self, port: Option<NonZeroU16>) -> bool {
         !self.answers(port) && self.have_outsiders(port, Outcome::Exhausted)
     }

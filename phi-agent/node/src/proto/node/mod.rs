@@ -333,6 +333,16 @@ impl Node {
         is_same && self.has_pulled_table() && !learn::awaits_reported(&self.members, &self.net)
     }
 
+    /// Returns whether this node has read the tables that show the absent members, too.
+    pub(crate) const fn is_steady(&self) -> bool {
+        self.net.join.is_steady()
+    }
+
+    /// Returns how many other members are up or suspect.
+    pub(crate) fn present_count(&self) -> usize {
+        self.members.present_count()
+    }
+
     /// Returns the number of the last [`Event`](super::Event), or 0 before the first one.
     #[must_use]
     pub const fn last_event(&self) -> u64 {

@@ -1,5 +1,5 @@
-//! Connects the layers of records, host checks and link probes. All three are off until the driver
-//! writes this node's record.
+//! Connects the layers of records, host checks, link probes and warnings. All are off until the
+//! driver writes this node's record.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -15,17 +15,19 @@ use crate::proto::links::LinkProbes;
 use crate::proto::records::{Reading, Records, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
+use crate::proto::warnings::{Suspicion, Warnings};
 use crate::wire::complaint::RoundTrip;
 use crate::wire::record::{self, Content};
 use crate::wire::service::Service;
 use crate::wire::{Labels, Message};
 
-/// The records, and the two layers that write into the own one.
+/// The records, and the layers that build on them.
 #[derive(Debug)]
 pub(super) struct RecordLayers {
     pub(super) records: Records,
     pub(super) hosts: HostChecks,
     pub(super) links: LinkProbes,
+    warnings: Warnings,
 }
 
 impl Node {
@@ -36,6 +38,32 @@ impl Node {
     pub fn set_labels(&mut self, labels: Labels, now: Timestamp) {
         self.net.cx.me.set_labels(labels.clone());
         self.edit_record(now).labels = Some(labels);
+    }
+
+    /// Returns how strongly the member `id` is suspected. One that is not known counts as absent.
+    ///
+    /// A node gets warnings once it exchanges records; see [`set_labels`](Self::set_labels).
+    #[must_use]
+    pub fn suspicion(&self, id: NodeId, now: Timestamp) -> Suspicion {
+        let none = Warnings::default();
+        let warnings = self.layers.as_ref().map_or(&none, |layers| &layers.warnings);
+        match self.members.get(id) {
+            Some(member) => warnings.suspicion(member, &self.net.cx, now),
+            None if id == self.net.cx.me.id() => Suspicion::NONE,
+            None => Suspicion::ABSENT,
+        }
+    }
+
+    /// Returns the members that are under a warning. Their levels change with time alone.
+    pub(crate) fn warned(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
+        let warned = self.layers.iter().flat_map(move |layers| layers.warnings.warned(now));
+        warned.filter(|id| self.members.is_up(*id))
+    }
+
+    /// Returns a number that changes when a member, a record or a warning does.
+    pub(crate) fn generation(&self) -> u64 {
+        let of_warnings = self.layers.as_ref().map_or(0, |layers| layers.warnings.generation());
+        of_warnings + self.records().map_or(0, Reading::generation)
     }
 
     /// Returns the own record, to change it. The next timer writes it.
@@ -100,6 +128,7 @@ impl Node {
             records: Records::new(cx),
             hosts: HostChecks::default(),
             links: LinkProbes::default(),
+            warnings: Warnings::default(),
         };
         (self.layers.get_or_insert_with(new), cx)
     }
@@ -107,7 +136,7 @@ impl Node {
     /// Passes on the events and the new records of this input. Only a timer lets the layers send.
     pub(super) fn update_records(&mut self, is_timer: bool) {
         let Self { layers: Some(layers), members, net, .. } = self else { return };
-        let RecordLayers { records, hosts, links } = layers;
+        let RecordLayers { records, hosts, links, warnings } = layers;
         for id in net.cx.outbox.subjects() {
             records.on_event(id, members, &net.cx);
             hosts.witness.on_change(id, members);
@@ -115,7 +144,11 @@ impl Node {
         for id in records.take_stored() {
             hosts.witness.on_change(id, members);
         }
-        if !is_timer || !net.cx.me.is_running() {
+        if !net.cx.me.is_running() {
+            return;
+        }
+        warnings.proceed(is_timer, records, members, net);
+        if !is_timer {
             return;
         }
         records.audit(members, &mut net.cx);
@@ -133,6 +166,7 @@ impl Node {
     pub(super) fn beat_layers(&mut self, due: Timestamp) {
         let Self { layers: Some(layers), members, net, .. } = self else { return };
         layers.records.send_to_bridge(members, net);
+        layers.warnings.on_beat(members, net.cx.now);
         if layers.links.on_beat(due, &layers.records, members, net) {
             self.edit_record(self.net.cx.now); // the complaints are filled in when it is written
         }
@@ -146,6 +180,7 @@ impl Node {
             (Body::Records(it), Some((layers, by))) => {
                 layers.records.on_packet(by.id, &it, members, net)?;
                 layers.hosts.on_packet(&it);
+                layers.warnings.on_notes(by.id, &it.notes, members, net);
                 layers.links.on_packet((by.id, &it), &layers.records, members, net);
                 if let Some(note) = it.path {
                     self.on_path_note(by.id, note);

@@ -59,7 +59,8 @@ impl Node {
             Timer::Dead => probe::ask_a_dead(members, net),
             Timer::Contact(addr) => greet::on_due(addr, members, net),
             Timer::Leave => leave::repeat(members, net),
-            Timer::Tell | Timer::Repair | Timer::Records => {} // they run at the end of this input
+            // These run at the end of this input.
+            Timer::Tell | Timer::Repair | Timer::Records | Timer::Warnings => {}
         }
     }
 

@@ -77,6 +77,7 @@ impl Records {
         let (mut author, mut overlay) = (Author::default(), Overlay::default());
         author.edit().agent = env!("CARGO_PKG_VERSION").parse().ok();
         author.edit().measures = true;
+        author.edit().warns = true;
         author.edit().normal_loss_ppm = cx.me.config().detection.raised_normal_loss_ppm();
         overlay.on_change(cx);
         Self {

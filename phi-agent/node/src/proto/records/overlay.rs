@@ -44,6 +44,10 @@ impl Overlay {
         self.exchanges.is_empty() && !self.is_review_due
     }
 
+    pub(super) const fn is_searching(&self) -> bool {
+        self.searches.0 > 0
+    }
+
     pub(super) fn exchange(&mut self, id: NodeId) -> Option<&mut Exchange> {
         self.exchanges.get_mut(&id)
     }

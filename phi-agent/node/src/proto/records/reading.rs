@@ -57,6 +57,11 @@ impl<'a> Reading<'a> {
         self.get(id).is_some_and(|it| it.body.content.measures) && self.agent(id).is_some()
     }
 
+    /// Returns whether `id` understands warnings.
+    pub(crate) fn warns(self, id: NodeId) -> bool {
+        self.get(id).is_some_and(|it| it.body.content.warns) && self.agent(id).is_some()
+    }
+
     /// Returns all complaints with their owners, and with their ages at `now`.
     pub(crate) fn complaints(self, now: Timestamp) -> impl Iterator<Item = (NodeId, Complaint)> {
         let records = self.store.complaining().filter(move |(id, _)| self.is_of_this_start(*id));
@@ -78,6 +83,12 @@ impl<'a> Reading<'a> {
     /// Returns whether this node has caught up, and a neighbour can still bring it news.
     pub(crate) fn is_synced(self) -> bool {
         self.records.overlay.is_empty() || self.records.has_agreed && self.hears_neighbour()
+    }
+
+    /// Returns whether this node still looks for the last record of a member that is away or down.
+    pub(crate) fn seeks_absent(self) -> bool {
+        let is_missing = |it: &Member| it.state.liveness.is_absent() && self.get(it.id).is_none();
+        self.records.overlay.is_searching() && self.table.iter().any(is_missing)
     }
 
     /// Returns whether this node had caught up, but has lost all neighbours that bring it news.

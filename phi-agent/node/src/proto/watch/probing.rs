@@ -9,6 +9,9 @@ use crate::proto::pace::{self, Permille};
 /// Unanswered probes after which they become rare.
 const QUICK_MAX: u32 = 15;
 
+/// So many probes after a sign of life keep their times.
+const TIMED: usize = 8;
+
 /// Probes to one member.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Probing {
@@ -21,6 +24,9 @@ pub(crate) struct Probing {
     refused_at: Timestamp,
     next_at: Timestamp,
     wait: Wait,
+    /// When the first probes since the last sign of life were sent.
+    sent_at: [Timestamp; TIMED],
+    last_sent_at: Timestamp,
     /// Whether the driver was asked if the host answers, and whether it does.
     is_host_checked: bool,
     host_answers: bool,
@@ -44,6 +50,8 @@ impl Probing {
             refused_at: now,
             next_at: now,
             wait: Wait::Fixed,
+            sent_at: [now; TIMED],
+            last_sent_at: now,
             is_host_checked: false,
             host_answers: false,
         }
@@ -91,10 +99,28 @@ impl Probing {
         self.since_answer.is_multiple_of(2)
     }
 
-    /// Puts the next probe off by `length`.
+    /// Records that the probe that was counted last goes out `now`. Puts the next one off by
+    /// `length`.
     pub(crate) fn wait(&mut self, kind: Wait, length: Duration, now: Timestamp) {
         self.next_at = now.saturating_add(length);
         self.wait = kind;
+        self.last_sent_at = now;
+        let place = (self.since_sign as usize).checked_sub(1);
+        if let Some(sent_at) = place.and_then(|place| self.sent_at.get_mut(place)) {
+            *sent_at = now;
+        }
+    }
+
+    /// Returns when the probe with this number was sent, if it was. The first one after a sign of
+    /// life has the number 1.
+    pub(crate) fn sent_at(&self, number: u32) -> Option<Timestamp> {
+        debug_assert!((1..=TIMED).contains(&(number as usize)));
+        let place = (number as usize).checked_sub(1)?;
+        self.sent_at.get(place).copied().filter(|_| number <= self.since_sign)
+    }
+
+    pub(crate) const fn last_sent_at(&self) -> Timestamp {
+        self.last_sent_at
     }
 
     /// Counts a message "port unreachable". The first one is checked with another probe at once.

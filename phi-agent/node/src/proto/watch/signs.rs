@@ -67,6 +67,11 @@ impl Signs {
         self.life.max(self.vouch).unwrap_or(self.since)
     }
 
+    /// Returns the last sign of life of any kind, without credit for this node's stalls.
+    pub(crate) fn true_last(&self) -> Option<Timestamp> {
+        self.true_life.max(self.vouch)
+    }
+
     /// Returns whether there never was a sign of life.
     pub(crate) const fn has_no_sign(&self) -> bool {
         self.life.is_none() && self.vouch.is_none()

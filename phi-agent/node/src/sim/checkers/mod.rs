@@ -22,6 +22,7 @@ mod settled;
 mod sides;
 mod sizes;
 mod split_brain;
+mod suspicion;
 mod tolerated_pause;
 mod traffic;
 
@@ -67,10 +68,12 @@ impl Checkers {
         let tolerated = scenario.has_good_network().then(|| scenario.tolerated_pause());
         let pauses = tolerated_pause::ToleratedPause::new(tolerated, bounds.calm_for);
         let agreement = agreement::Agreement::new(bounds.agree_within, scenario.seed_hosts(hosts));
+        let levels = suspicion::Levels::new(scenario.has_good_network(), bounds.calm_for);
         let all: Vec<(&'static str, Box<dyn Checker>)> = vec![
             ("completeness", Box::new(completeness::Completeness::new(bounds.down_within))),
             ("accuracy", Box::new(accuracy::Accuracy::new(bounds.calm_for))),
             ("tolerated-pause", Box::new(pauses)),
+            ("suspicion", Box::new(levels)),
             ("resurrection", Box::new(resurrection::Resurrection)),
             ("agreement", Box::new(agreement)),
             ("split-brain", Box::new(split_brain::SplitBrain::new(bounds))),

@@ -1,4 +1,5 @@
-//! Events: their numbers start at 1 and have no gaps, and each change of the table has an event.
+//! Events: their numbers start at 1 and have no gaps, and they add up to the lists of members and
+//! services, with each state, address, port and label.
 
 use super::{Checker, Report};
 use crate::sim::history::{Entry, Observation};
@@ -47,6 +48,9 @@ impl Checker for Events {
                 if let Some(last) = self.last(*observer, truth) {
                     *last += 1; // another checker reports the event itself
                 }
+            }
+            Observation::WrongReplica { observer, text } => {
+                report(format!("n{observer} lists {text}"));
             }
             Observation::Table { observer, rows, last_event } => {
                 let Some(last) = self.last(*observer, truth) else { return };

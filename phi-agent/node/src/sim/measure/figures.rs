@@ -28,6 +28,8 @@ const SUBJECT: usize = 1;
 /// All figures, in the order in which a row shows them.
 pub(super) const FIGURES: &[Figure] = &[
     figure("last to notice", Summary::Median, last_to_notice),
+    figure("last to be warned", Summary::Median, last_to_be_warned),
+    figure("all-clear after the pause", Summary::Median, all_clear),
     figure("last cross pair", Summary::Median, last_cross_pair),
     figure("full view after the heal", Summary::Median, healed),
     figure("downs after the heal", Summary::Sum, |run| {
@@ -51,6 +53,7 @@ pub(super) const FIGURES: &[Figure] = &[
     figure("runs with a false down", Summary::Share, |run| Some(count(run.downs()))),
     // Members that ran undisturbed and could be reached.
     figure("false downs", Summary::Sum, |run| Some(whole(run.outcome.false_downs))),
+    figure("warnings per member-hour", Summary::Mean, warnings_per_member_hour),
     figure("suspected", Summary::Sum, |run| Some(whole(run.outcome.false_suspects))),
     figure("suspected while it runs", Summary::Sum, |run| Some(whole(run.outcome.false_suspects))),
     figure("bytes a second", Summary::Mean, |run| Some(run.outcome.bytes_per_node_s)),
@@ -114,6 +117,37 @@ fn last_to_notice(run: &Run<'_>) -> Option<f64> {
     }
     let times = run.outcome.deaths.iter().map(Death::last_s);
     times.collect::<Option<Vec<f64>>>()?.into_iter().max_by(f64::total_cmp)
+}
+
+/// Returns the time from the only death until all others have raised the level of that member, by a
+/// warning or by a change of its state.
+fn last_to_be_warned(run: &Run<'_>) -> Option<f64> {
+    let death = run.outcome.deaths.first()?;
+    let warnings = run.outcome.warnings.iter().filter(|it| it.subject == death.subject);
+    let warnings = warnings.map(|it| (it.observer, it.from.as_secs_f64()));
+    let changes = run.changes().filter(|(_, change)| change.subject == death.subject);
+    let changes = changes.map(|(at, change)| (change.observer, at));
+    let mut first = BTreeMap::new();
+    for (observer, at) in warnings.chain(changes).filter(|(_, at)| *at >= death.at_s) {
+        first.entry(observer).and_modify(|known| *known = at.min(*known)).or_insert(at);
+    }
+    let last = first.values().copied().max_by(f64::total_cmp)?;
+    (first.len() == death.observers).then_some(last - death.at_s)
+}
+
+/// Returns the time from the end of the fault until no member holds a warning about the subject.
+fn all_clear(run: &Run<'_>) -> Option<f64> {
+    let warnings = run.outcome.warnings.iter().filter(|it| it.subject == SUBJECT);
+    let ends: Vec<Duration> = warnings.map(|it| it.until).collect::<Option<_>>()?;
+    Some(ends.into_iter().max()?.as_secs_f64() - run.fault.end)
+}
+
+/// Returns how often in an hour one member sees another one come under a warning.
+fn warnings_per_member_hour(run: &Run<'_>) -> Option<f64> {
+    let nodes = run.outcome.nodes;
+    let pair_hours =
+        whole((nodes * nodes.checked_sub(1)?) as u64) * run.outcome.simulated_s / 3_600.0;
+    Some(count(run.outcome.warnings.iter()) / pair_hours)
 }
 
 /// Returns the time until every member reports down every member of the other half.

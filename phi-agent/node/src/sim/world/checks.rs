@@ -6,8 +6,10 @@ use std::time::Duration;
 use super::agenda::{Event, Flight};
 use super::{PAIRS_OFTEN_MAX, World, since_start};
 use crate::engine::Input;
+use crate::proto::Suspicion;
 use crate::sim::history::{Change, Entry, Moment, Observation};
 use crate::sim::place::{HostId, Place};
+use crate::sim::process::Process;
 
 /// The time between two looks at all tables: in small worlds, and in large ones.
 const TICK: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(20)];
@@ -33,6 +35,16 @@ impl World {
         }
     }
 
+    /// Records the warnings that the member on the host `observer` holds, if the run has a story.
+    pub(super) fn log_warnings(&mut self, observer: usize) {
+        let Some(host) = self.hosts.get(observer).filter(|_| self.story.is_some()) else { return };
+        let now = host.clock.shown(self.now);
+        let warned = host.process.iter().flat_map(|process| process.node().warned(now));
+        let subjects: Vec<usize> = warned.filter_map(|id| self.truth.home(id)).collect();
+        let at = self.elapsed();
+        self.tally.warnings.record(observer, &subjects, at);
+    }
+
     pub(super) fn tick(&mut self) {
         self.change_a_record();
         self.look_at_all();
@@ -48,10 +60,13 @@ impl World {
         }
         let mut rows = Vec::new();
         for observer in 0..self.hosts.len() {
-            let host = self.hosts.get(observer);
-            let Some(node) = host.and_then(|host| Some(host.process.as_ref()?.node())) else {
-                continue;
-            };
+            let Some(host) = self.hosts.get(observer) else { continue };
+            let Some(node) = host.process.as_ref().map(Process::node) else { continue };
+            let now = host.clock.shown(self.now);
+            let levels = node.members().map(|row| (row.id, node.suspicion(row.id, now)));
+            let raised = levels.filter(|(_, level)| *level > Suspicion::NONE);
+            let raised: Vec<_> =
+                raised.filter_map(|(id, level)| Some((self.truth.home(id)?, level))).collect();
             rows.clear();
             rows.extend(node.members().map(|row| Entry {
                 subject: self.truth.home(row.id),
@@ -59,7 +74,11 @@ impl World {
                 incarnation: row.state.incarnation,
             }));
             let last_event = node.last_event();
+            if let Some(text) = host.process.as_ref().and_then(Process::replica_difference) {
+                self.check(Observation::WrongReplica { observer, text: &text });
+            }
             self.check(Observation::Table { observer, rows: &rows, last_event });
+            self.check(Observation::Levels { observer, raised: &raised });
         }
         self.compare_records();
         (0..self.hosts.len()).for_each(|observer| self.ask_about_services(observer));

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::World;
 use super::agenda::Event;
+use super::{PAIRS_OFTEN_MAX, World};
 use crate::engine::Input;
 use crate::ident::Incarnation;
 use crate::proto;
@@ -39,7 +39,12 @@ impl World {
         }
         let seeds = host.seeds.clone().unwrap_or(seeds);
         host.process = config.map(|config| {
-            Process::start(config, &seed, host.setup.clone(), host.saved.clone(), now)
+            let (setup, saved) = (host.setup.clone(), host.saved.clone());
+            let mut process = Process::start(config, &seed, setup, saved, now);
+            if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {
+                process.keep_replica();
+            }
+            process
         });
         self.truth.started(index, start);
         self.tally.ended(index);

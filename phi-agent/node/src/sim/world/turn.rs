@@ -181,6 +181,7 @@ impl World {
             self.check(Observation::Count { host: index, is_connected, majority });
         }
         self.report_events(index, &outputs.events);
+        self.log_warnings(index);
         let longest = outputs.datagrams.iter().map(|(_, bytes)| bytes.len()).max().unwrap_or(0);
         let sent = outputs.datagrams.iter().map(|(_, bytes)| AROUND_BYTES + wire_len(bytes));
         self.check(Observation::Turn {

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a failure must stop the test")]
 
 mod asking;
+mod available;
 mod deploys;
 mod events;
 mod joining;

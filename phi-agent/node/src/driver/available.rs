@@ -1,0 +1,90 @@
+//! What a [`Handle`] gets of the list that programs route by, and how it learns of changes.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use super::agent::{Handle, Stopped};
+use super::runner::Runner;
+use super::{clock, interfaces};
+use crate::engine::{Engine, Input, Stale, Target};
+use crate::ident::Name;
+use crate::proto::Majority;
+
+/// While a level rises, a follower looks so many times in an interval.
+const LOOKS_PER_INTERVAL: u32 = 10;
+
+/// The list at one instant.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Availability {
+    /// In no particular order.
+    #[doc(hidden)]
+    pub targets: Result<Vec<Target>, Stale>,
+    #[doc(hidden)]
+    pub majority: Majority,
+    changes: watch::Receiver<Basis>,
+    /// When to look again without any news, because time alone may change the list.
+    look_after: Option<Duration>,
+}
+
+/// The list can only change together with this, or while a level rises.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Basis {
+    of_node: u64,
+    of_services: u64,
+    majority: Option<Majority>,
+    stale: Option<Stale>,
+}
+
+/// Wakes the tasks that follow the list.
+#[derive(Debug, Default)]
+pub(super) struct Followers(watch::Sender<Basis>);
+
+impl Followers {
+    pub(super) fn update(&self, engine: &Engine) {
+        if self.0.is_closed() {
+            return;
+        }
+        let basis = Basis {
+            of_node: engine.node().generation(),
+            of_services: engine.services().board.generation,
+            majority: Some(engine.node().majority()),
+            stale: engine.stale(clock::now()),
+        };
+        self.0.send_if_modified(|known| std::mem::replace(known, basis) != basis);
+    }
+}
+
+impl Availability {
+    fn of(service: Option<&Name>, runner: &mut Runner) -> Self {
+        runner.tell(Input::Look { has_failed: None });
+        let (engine, bound, now) = (&runner.engine, runner.local_addr(), clock::now());
+        let node = engine.node();
+        let own_addr = interfaces::own_addr(node, bound).unwrap_or(bound);
+        let targets = engine.available(service, own_addr, now);
+        let changes_with_time = targets.is_err() || node.warned(now).next().is_some();
+        let pause = node.config().identity.interval.get() / LOOKS_PER_INTERVAL;
+        Self {
+            targets,
+            majority: node.majority(),
+            changes: runner.followers.0.subscribe(),
+            look_after: changes_with_time.then_some(pause),
+        }
+    }
+
+    /// Waits until the list may have changed, or the agent has ended.
+    #[doc(hidden)]
+    pub async fn outdated(&mut self) {
+        let look_after = self.look_after.unwrap_or(Duration::MAX);
+        let _any_outcome = tokio::time::timeout(look_after, self.changes.changed()).await;
+    }
+}
+
+impl Handle {
+    /// Returns the usable instances of `service`, or the members that are up.
+    #[doc(hidden)]
+    pub async fn availability(&self, service: Option<Name>) -> Result<Availability, Stopped> {
+        self.ask(move |runner| Availability::of(service.as_ref(), runner)).await
+    }
+}

@@ -1,0 +1,66 @@
+//! Follows the levels of suspicion for the users of a `Cluster`.
+
+use std::collections::BTreeMap;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::{Node, Suspicion};
+
+/// While a level rises, it is reported so many times in an interval.
+const REPORTS_PER_INTERVAL: u32 = 10;
+
+/// The levels at one moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Levels {
+    /// The members whose level is above 0, without those that are absent.
+    pub(crate) raised: BTreeMap<NodeId, Suspicion>,
+    /// Whether a program can route by them.
+    pub(crate) is_current: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct LevelWatch {
+    reported: Levels,
+    /// The generation of the node that `reported` shows.
+    generation: Option<u64>,
+    due_at: Timestamp,
+}
+
+impl LevelWatch {
+    pub(super) fn new() -> Self {
+        Self { reported: Levels::default(), generation: None, due_at: Timestamp::MAX }
+    }
+
+    /// Returns when time alone can next change a level.
+    pub(super) const fn due_at(&self) -> Timestamp {
+        self.due_at
+    }
+
+    /// Returns the levels, if they have changed.
+    pub(super) fn update(
+        &mut self,
+        node: &Node,
+        is_current: bool,
+        now: Timestamp,
+    ) -> Option<Levels> {
+        let generation = Some(node.generation());
+        let is_same = self.generation == generation && self.reported.is_current == is_current;
+        if is_same && now < self.due_at {
+            return None;
+        }
+        self.generation = generation;
+        let pause = node.config().identity.interval.get() / REPORTS_PER_INTERVAL;
+        let is_rising = node.warned(now).next().is_some();
+        self.due_at = if is_rising { now.saturating_add(pause) } else { Timestamp::MAX };
+        let present = node.members().filter(|member| member.state.liveness.is_present());
+        let all = present.map(|member| (member.id, node.suspicion(member.id, now)));
+        let raised = all.filter(|(_, level)| *level > Suspicion::NONE).collect();
+        let levels = Levels { raised, is_current };
+        if levels == self.reported {
+            return None;
+        }
+        self.reported = levels.clone();
+        Some(levels)
+    }
+}

@@ -1,0 +1,63 @@
+//! When an observer has enough unanswered probes to say so.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::proto::pace;
+use crate::proto::send::Transport;
+use crate::proto::table::Table;
+use crate::proto::watch::Watch;
+
+/// The unanswered probes before a doubt. The second one also goes through helpers.
+const PROBES: u32 = 3;
+/// The unanswered probes before a warning that no other observer confirms.
+const PROBES_ALONE: u32 = 8;
+/// The least time that the last of these probes gets for its answer.
+const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
+
+/// Returns when this node doubts the member, unless a sign of life comes first.
+pub(super) fn due_at(watch: &Watch, net: &Transport) -> Option<Timestamp> {
+    unanswered_at(PROBES, watch, net)
+}
+
+/// Returns whether this node may warn without a second observer. Those may be dead too, or too old
+/// to know warnings.
+pub(super) fn is_enough_alone(watch: &Watch, table: &Table, net: &Transport) -> bool {
+    let is_unanswered = unanswered_at(PROBES_ALONE, watch, net).is_some_and(|at| at <= net.cx.now);
+    // A node that hears nobody would warn of all. But one of a pair has nobody else to hear.
+    let lately = net.cx.now.saturating_sub(watch.interval.get());
+    let hears = net.cx.health.has_heard_since(lately) || table.present_count() < 2;
+    is_unanswered && hears
+}
+
+/// Returns when so many `probes` count as unanswered.
+fn unanswered_at(probes: u32, watch: &Watch, net: &Transport) -> Option<Timestamp> {
+    let probing = watch.probing()?;
+    let sent_at = probing.sent_at(probes)?;
+    let health = &net.cx.health;
+    let can_judge = health.is_connected_since(net.cx.now)
+        && health.may_accuse(net.cx.now)
+        && !net.is_far_behind();
+    // After "port unreachable", the host works, and the verdict comes sooner than any warning.
+    if !can_judge || watch.may_be_unaware() || probing.refusals() > 0 {
+        return None;
+    }
+    // The usual wait is three round trips, and an answer through a helper takes two.
+    let answer_wait = ANSWER_WAIT_MIN.max(net.answer_wait(Some(watch)) * 2 / 3);
+    let answered_by = sent_at.saturating_add(answer_wait);
+    let silent_from = watch.signs.last().saturating_add(normal_silence(watch, net));
+    Some(answered_by.max(silent_from))
+}
+
+/// Returns the longest silence that is no news. A deaf member answers no probe, but is not silent.
+fn normal_silence(watch: &Watch, net: &Transport) -> Duration {
+    let interval = watch.interval.get();
+    let stall = watch.stall.max(net.cx.longest_stall());
+    if stall < pace::STALL.of(interval) {
+        return pace::DOUBT_MIN.of(interval);
+    }
+    // A host that has stalled lately, on either side, is likely to do so again.
+    let excused = pace::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
+    excused.min(net.cx.patience(watch).length)
+}

@@ -1,0 +1,96 @@
+use super::*;
+use crate::proto::test_network::{Net, id};
+
+/// Returns the level of member 1 on each of the other nodes.
+fn levels(net: &Net) -> Vec<Suspicion> {
+    let others = net.nodes.iter().filter(|(number, _)| **number != 1);
+    others.map(|(_, node)| node.suspicion(id(1), net.now)).collect()
+}
+
+fn cut_off_member_1(net: &mut Net) {
+    let others: Vec<u16> = net.nodes.keys().copied().collect();
+    net.cuts.extend(others.into_iter().flat_map(|other| [(1, other), (other, 1)]));
+}
+
+#[test]
+fn all_members_learn_of_a_silence_early_and_the_level_never_falls() {
+    for (size, phase) in [(3, 0), (5, 300), (12, 600), (20, 900)] {
+        let mut net = Net::new(size, |_| true);
+        net.run(phase);
+        let mut before = levels(&net);
+        assert!(before.iter().all(|level| *level == Suspicion::NONE));
+        net.nodes.remove(&1);
+        for elapsed in (50..=6_000).step_by(50) {
+            net.run(50);
+            let after = levels(&net);
+            assert!(before.iter().zip(&after).all(|(old, new)| old <= new), "{before:?} {after:?}");
+            assert!(elapsed < 1_800 || after.iter().all(|level| *level >= Suspicion::WARNED));
+            before = after;
+        }
+        assert!(before.iter().all(|level| *level == Suspicion::ABSENT));
+    }
+}
+
+#[test]
+fn a_sign_of_life_clears_the_warning_everywhere() {
+    let mut net = Net::new(12, |_| true);
+    cut_off_member_1(&mut net);
+    net.run(1_800);
+    assert!(levels(&net).iter().all(|level| *level >= Suspicion::WARNED));
+    net.cuts.clear();
+    net.run(300);
+    assert_eq!(levels(&net), [Suspicion::NONE; 11]);
+}
+
+#[test]
+fn a_member_that_is_cut_off_warns_of_nobody() {
+    let mut net = Net::new(8, |_| true);
+    cut_off_member_1(&mut net);
+    for _ in 0..100 {
+        net.run(100);
+        assert_eq!(net.nodes[&1].warned(net.now).count(), 0);
+    }
+}
+
+#[test]
+fn a_warning_expires_if_the_all_clear_is_lost() {
+    let mut net = Net::new(12, |_| true);
+    cut_off_member_1(&mut net);
+    net.run(1_800);
+    let observers = net.nodes[&1].observers(id(1));
+    let number = (2..=12).find(|number| !observers.contains(&id(*number))).unwrap();
+    let reader = net.nodes.remove(&number).unwrap();
+    assert!(reader.suspicion(id(1), net.now) >= Suspicion::WARNED);
+    net.run(4_000);
+    assert_eq!(reader.suspicion(id(1), net.now), Suspicion::NONE);
+}
+
+#[test]
+fn new_members_are_warned_among_older_ones() {
+    let mut net = Net::new(12, |number| number % 3 != 0);
+    net.nodes.remove(&1);
+    let mut warned = std::collections::BTreeSet::new();
+    for _ in 0..60 {
+        net.run(50);
+        let is_warned = |node: &crate::proto::Node| node.warned(net.now).eq([id(1)]);
+        warned.extend(net.nodes.iter().filter(|it| is_warned(it.1)).map(|it| *it.0));
+    }
+    assert_eq!(Vec::from_iter(warned), [2, 4, 5, 7, 8, 10, 11]);
+}
+
+#[test]
+fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
+    let net = Net::new(3, |_| true);
+    let member = net.nodes[&2].member(id(1)).unwrap();
+    let mut warnings = Warnings::default();
+    let mut is_stored = |kind, round, millis| {
+        let now = net.now.saturating_add(std::time::Duration::from_millis(millis));
+        warnings.store(member, Notice::issue(member, kind, round, now, now), None, now)
+    };
+    assert!(is_stored(NoteKind::Warning, 1, 0));
+    assert!(is_stored(NoteKind::AllClear, 1, 10));
+    assert!(!is_stored(NoteKind::Warning, 1, 2_000), "a late copy");
+    assert!(!is_stored(NoteKind::Warning, 2, 500), "too soon");
+    assert!(is_stored(NoteKind::Warning, 2, 800));
+    assert!(!is_stored(NoteKind::AllClear, 1, 900), "it ends an earlier round");
+}

@@ -1,0 +1,91 @@
+//! `GET /v1/service-events`: a snapshot of the services, then every change.
+
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Extension, Query, State};
+use axum::response::Response;
+use serde::{Deserialize, Serialize};
+
+use super::json::{self, Subscribed, line};
+use super::peer::Peer;
+use super::problem::Problem;
+use crate::driver::{Handle, News, ServiceSnapshot};
+use crate::ident::Name;
+use crate::services::ServiceEvent;
+use crate::views::services::{ServiceEventView, ServicesView};
+
+/// Unknown parameters are ignored, as they always were on this route.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct StreamQuery {
+    service: Option<Name>,
+    /// Adds a line whenever `current` changes.
+    current: bool,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "event", rename = "service-snapshot")]
+struct Snapshot {
+    #[serde(flatten)]
+    services: ServicesView,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "event", rename = "service-current")]
+struct Current {
+    current: bool,
+}
+
+pub(super) async fn get(
+    State(agent): State<Handle>,
+    Extension(peer): Extension<Peer>,
+    query: Result<Query<StreamQuery>, QueryRejection>,
+) -> Result<Response, Problem> {
+    let Query(query) = query?;
+    let place = peer.place_for_stream()?;
+    let reader = query.clone();
+    // The channel of all news has the events of members too, so its readers fall behind sooner.
+    if query.current {
+        let subscribe = move || query.clone().subscribe_to_news(agent.clone());
+        let (first, news) = subscribe().await?;
+        let show = move |news: &News| reader.news_line(news);
+        return Ok(json::stream(first, json::follow(news, subscribe, show), place));
+    }
+    let subscribe = move || query.clone().subscribe(agent.clone());
+    let (first, events) = subscribe().await?;
+    let show = move |event: &ServiceEvent| reader.event_line(event);
+    Ok(json::stream(first, json::follow(events, subscribe, show), place))
+}
+
+impl StreamQuery {
+    async fn subscribe(self, agent: Handle) -> Subscribed<ServiceEvent> {
+        let (seen, events) = agent.follow_services().await?;
+        Ok((self.snapshot_line(&seen), events))
+    }
+
+    async fn subscribe_to_news(self, agent: Handle) -> Subscribed<News> {
+        let (seen, news) = agent.follow_service_news().await?;
+        Ok((self.snapshot_line(&seen), news))
+    }
+
+    fn snapshot_line(&self, seen: &ServiceSnapshot) -> Vec<u8> {
+        let mut services = ServicesView::new(seen, false);
+        services.services.retain(|it| self.admits(&it.service));
+        line(&Snapshot { services })
+    }
+
+    fn event_line(&self, event: &ServiceEvent) -> Option<Vec<u8>> {
+        self.admits(&event.service.name).then(|| line(&ServiceEventView::new(event)))
+    }
+
+    fn news_line(&self, news: &News) -> Option<Vec<u8>> {
+        match news {
+            News::Service(event) => self.event_line(event),
+            News::Current(current) => Some(line(&Current { current: *current })),
+            News::Member(_) | News::Labels(_) | _ => None,
+        }
+    }
+
+    fn admits(&self, service: &Name) -> bool {
+        self.service.as_ref().is_none_or(|wanted| wanted == service)
+    }
+}

@@ -1,0 +1,217 @@
+//! `phi available`: the members or instances that a program should use now.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use comfy_table::{Table, presets};
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use super::exit::{self, Exit};
+use super::handler::{Call, Handler, open, reopen};
+use super::stderr::warn;
+use super::terminal::Screen;
+use super::{SocketArg, connect, limited, members};
+use crate::api::ask_error::AskError;
+use crate::api::client::{ApiClient, escape};
+use crate::ident::Name;
+use crate::views::available::{AvailableView, StaleView};
+
+/// A handler that has failed runs again after this time. No later list may come to repair it.
+const RETRY: Duration = Duration::from_secs(2);
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(super) struct AvailableArgs {
+    /// List the usable instances of this service [default: the members that are up]
+    #[arg(value_name = "/SERVICE", value_parser = service)]
+    service: Option<Name>,
+
+    /// Leave out those whose suspicion has reached this level; 2 is the first warning
+    #[arg(long, value_name = "LEVEL", value_parser = level)]
+    below: Option<f64>,
+
+    /// Show only those on hosts with this label
+    #[arg(long, value_name = "KEY=VALUE", value_parser = members::pair)]
+    label: Option<String>,
+
+    /// Print the whole list again whenever it changes; continues across agent restarts
+    #[arg(short, long)]
+    follow: bool,
+
+    /// Print the list as JSON; with -f, one list per line
+    #[arg(long)]
+    json: bool,
+
+    /// Run this handler with the list on its standard input, now and after each change
+    #[arg(long, value_name = "PROGRAM", requires = "follow", conflicts_with = "json")]
+    exec: Option<PathBuf>,
+
+    /// Kill a handler that runs longer than this
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = limited::limit,
+        requires = "exec")]
+    limit: Duration,
+
+    #[command(flatten)]
+    socket: SocketArg,
+}
+
+const AFTER_HELP: &str = "\
+Examples:
+
+  phi available /web                                  List the servers to send requests to
+  phi available /web --below 2 -f --exec ./update     Update a proxy at the first warning
+
+A handler receives the list as JSON, and the level of --below in PHI_EVENT_BELOW. It gets only the
+newest list, and runs again after 2 s if it fails.
+
+While the local agent is starting, stalled or cut off, there is no list. The exit code is then 75,
+and -f waits.";
+
+/// A line of the stream.
+#[derive(Debug, Deserialize)]
+#[serde(untagged)]
+enum Line {
+    List(AvailableView),
+    Stale(StaleView),
+    Other(IgnoredAny),
+}
+
+/// The newest list, once there is one.
+type Newest = Option<AvailableView>;
+
+fn service(text: &str) -> Result<Name, String> {
+    let name = text.strip_prefix('/').ok_or_else(|| format!("write a service as /{text}"))?;
+    name.parse::<Name>().map_err(|error| error.to_string())
+}
+
+fn level(text: &str) -> Result<f64, &'static str> {
+    let level = text.parse().ok().filter(|level: &f64| level.is_finite() && *level > 0.0);
+    level.ok_or("the level must be a number above 0, such as 2")
+}
+
+pub(super) async fn run(args: &AvailableArgs) -> Exit {
+    try_run(args).await.err().unwrap_or(Exit::Done)
+}
+
+async fn try_run(args: &AvailableArgs) -> Result<(), Exit> {
+    let client = connect::client(&args.socket)?;
+    if !args.follow {
+        let list = match client.available(&args.query()).await {
+            Err(AskError::Refused { status: 503, detail, .. }) => Err(Exit::CannotTell(detail)),
+            answer => answer.map_err(Exit::from),
+        }?;
+        let text = if args.json { exit::json(&list)? } else { table(&list) + "\n" };
+        return Err(exit::print(&text));
+    }
+    let (sender, lists) = watch::channel(None);
+    let reading = read(&client, args, sender);
+    let Some(program) = &args.exec else {
+        return tokio::try_join!(reading, print_all(lists, args.json)).map(drop);
+    };
+    let handler = Handler::new(program, args.limit);
+    let handling = handle_all(lists, &handler, args.below);
+    handler.until_signal(async { tokio::try_join!(reading, handling).map(drop) }).await
+}
+
+impl AvailableArgs {
+    fn query(&self) -> String {
+        let parts = [
+            self.service.as_ref().map(|service| format!("service={service}")),
+            self.below.map(|below| format!("below={below}")),
+            self.label.as_ref().map(|label| format!("label={}", escape(label))),
+        ];
+        parts.into_iter().flatten().collect::<Vec<_>>().join("&")
+    }
+}
+
+/// Keeps `newest` current, also while a handler runs and across restarts of the agent.
+async fn read(
+    client: &ApiClient,
+    args: &AvailableArgs,
+    newest: watch::Sender<Newest>,
+) -> Result<(), Exit> {
+    let query = args.query();
+    let mut lines = open(|| client.follow_available(&query)).await?;
+    let mut said = None;
+    loop {
+        match lines.next().await {
+            Ok(Some(Line::List(list))) => {
+                said = None;
+                newest.send_if_modified(|known| replace(known, list));
+            }
+            Ok(Some(Line::Stale(stale))) if said.as_ref() != Some(&stale) => {
+                warn(&stale.why);
+                said = Some(stale);
+            }
+            Ok(Some(Line::Stale(_) | Line::Other(IgnoredAny))) => {}
+            Ok(None) | Err(_) => lines = reopen(|| client.follow_available(&query)).await,
+        }
+    }
+}
+
+/// Stores `list`. Returns whether it is news: a proxy need not reload only because the count of the
+/// members has changed.
+fn replace(known: &mut Newest, list: AvailableView) -> bool {
+    let is_same = known.as_ref().is_some_and(|known| {
+        known.available == list.available && known.majority.held == list.majority.held
+    });
+    *known = Some(list);
+    !is_same
+}
+
+async fn print_all(mut lists: watch::Receiver<Newest>, is_json: bool) -> Result<(), Exit> {
+    let mut screen = Screen::new();
+    while lists.changed().await.is_ok() {
+        let Some(list) = lists.borrow_and_update().clone() else { continue };
+        let text = if is_json { one_line(&list) } else { table(&list) + "\n" };
+        screen.print(&text).map_err(|_reader_is_gone| Exit::Done)?;
+    }
+    Ok(())
+}
+
+async fn handle_all(
+    mut lists: watch::Receiver<Newest>,
+    handler: &Handler<'_>,
+    below: Option<f64>,
+) -> Result<(), Exit> {
+    let below = below.map(|below| below.to_string()).unwrap_or_default();
+    let mut has_succeeded = true;
+    loop {
+        let longest = if has_succeeded { Duration::MAX } else { RETRY };
+        if let Ok(Err(_reader_has_ended)) = timeout(longest, lists.changed()).await {
+            return Ok(());
+        }
+        let Some(input) = lists.borrow_and_update().as_ref().map(one_line) else { continue };
+        let variables = vec![("BELOW".to_owned(), below.clone())];
+        has_succeeded = handler.call(&Call { event: "available", variables, input }).await?;
+    }
+}
+
+fn one_line(list: &AvailableView) -> String {
+    serde_json::to_string(list).unwrap_or_default()
+}
+
+fn table(list: &AvailableView) -> String {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).set_header(["NAME", "ADDRESS", "LABELS"]);
+    for target in &list.available {
+        let address = match target.port {
+            Some(port) => SocketAddr::new(target.ip, port).to_string(),
+            None => target.ip.to_string(),
+        };
+        table.add_row([target.name.to_string(), address, members::labels(&target.labels)]);
+    }
+    let mut lines: Vec<String> = table.lines().map(|line| line.trim().to_owned()).collect();
+    if list.available.is_empty() {
+        lines = vec!["None is available.".to_owned()];
+    }
+    if !list.majority.held {
+        let (present, known) = (list.majority.present, list.majority.known);
+        lines.push(format!("\nNO MAJORITY: this host sees only {present} of {known} members"));
+    }
+    lines.join("\n")
+}

@@ -1,0 +1,66 @@
+//! The JSON documents of `GET /v1/available`.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use super::own::MajorityView;
+use super::value::label_table;
+use crate::driver::{Stale, Target};
+use crate::ident::Name;
+
+/// The whole list. It has no times and no levels, so that it is equal as long as it is the same.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AvailableView {
+    /// Sorted by name.
+    pub(crate) available: Vec<TargetView>,
+    pub(crate) majority: MajorityView,
+}
+
+/// A member, or the instance of a service on it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TargetView {
+    pub(crate) name: Name,
+    pub(crate) id: String,
+    /// The address of the member's agent.
+    pub(crate) addr: SocketAddr,
+    /// Where clients connect.
+    pub(crate) ip: IpAddr,
+    pub(crate) port: Option<u16>,
+    pub(crate) labels: BTreeMap<Name, String>,
+}
+
+/// The keep-alive of a stream that has no list to send.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "event", rename = "keep-alive")]
+pub(crate) struct StaleView {
+    pub(crate) stale: String,
+    /// The reason, for people.
+    pub(crate) why: String,
+}
+
+impl From<&Target> for TargetView {
+    fn from(target: &Target) -> Self {
+        Self {
+            name: target.name.clone(),
+            id: target.id.to_string(),
+            addr: target.addr,
+            ip: target.ip,
+            port: target.port,
+            labels: label_table(&target.labels),
+        }
+    }
+}
+
+impl From<Stale> for StaleView {
+    fn from(stale: Stale) -> Self {
+        let cause = match stale {
+            Stale::Starting => "is starting",
+            Stale::Stalled => "has just stalled",
+            Stale::CutOff | _ => "is cut off from the other members, or was a moment ago",
+        };
+        let why = format!("this agent {cause}, so its list may be too short; keep the last one");
+        Self { stale: stale.as_str().to_owned(), why }
+    }
+}

@@ -1,0 +1,183 @@
+//! Goal: a program gets the list to route by, and a snapshot plus its events equals the list.
+#![expect(clippy::expect_used, reason = "the values in these tests are legal")]
+
+use std::num::NonZeroU16;
+use std::path::Path;
+use std::time::Duration;
+
+use phi_agent::driver::{Agent, Handle};
+use phi_agent::proto::Liveness;
+use phi_agent::services::{Beat, ServiceReason};
+use phi_agent::wire::Labels;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
+use tokio::net::UnixStream;
+use tokio::process::Command;
+
+use crate::agents::{LIMIT, options, serve, start, until_up};
+use crate::openapi::{ask, check, until};
+
+struct Stream(Lines<BufReader<UnixStream>>);
+
+impl Stream {
+    async fn open(socket: &Path, target: &str) -> Self {
+        let mut stream = UnixStream::connect(socket).await.expect("it is served");
+        let request = format!("GET {target} HTTP/1.1\r\nhost: x\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.expect("it reads");
+        Self(BufReader::new(stream).lines())
+    }
+
+    /// Returns the next document that is wanted. Between them are the sizes of the chunks.
+    async fn until(&mut self, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        let found = async {
+            loop {
+                let line = self.0.next_line().await.expect("text").expect("a line");
+                let document = serde_json::from_str(&line).unwrap_or(Value::Null);
+                if document.is_object() && is_wanted(&document) {
+                    return document;
+                }
+            }
+        };
+        tokio::time::timeout(LIMIT, found).await.expect("in time")
+    }
+
+    async fn until_ports(&mut self, expected: &[u16]) -> Value {
+        self.until(|list| ports(list) == Some(json!(expected))).await
+    }
+}
+
+fn ports(list: &Value) -> Option<Value> {
+    Some(list.get("available")?.as_array()?.iter().map(|it| it["port"].clone()).collect())
+}
+
+async fn report(agent: &Handle, name: &str, port: u16, reason: ServiceReason) {
+    let mut beat = Beat::own(name.parse().expect("a name"), 0, reason);
+    (beat.every, beat.port) = (Some(Duration::from_secs(600)), NonZeroU16::new(port));
+    agent.report_service(beat).await.expect("it is legal");
+}
+
+async fn set_label(agent: &Handle, pool: &str, rack: &str) {
+    let pairs = [("pool", pool), ("rack", rack)];
+    let pairs = pairs.map(|(key, value)| (key.parse().expect("a name"), value.to_owned()));
+    agent.set_labels(Labels::new(pairs.into()).expect("legal")).await.expect("it runs");
+}
+
+async fn three() -> [Agent; 3] {
+    let first = start("a", None);
+    let seed = Some(first.handle().local_addr());
+    let others = [start("b", seed), start("c", seed)];
+    until_up(&first.handle(), 2).await;
+    let [second, third] = others;
+    [first, second, third]
+}
+
+#[tokio::test]
+async fn the_list_follows_ports_and_failures_but_not_an_absent_agent() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [a, b, c] = three().await;
+    let (socket, _stop) = serve(&a, dir.path());
+    let mut lists = Stream::open(&socket, "/v1/available?service=web&follow=true").await;
+    report(&b.handle(), "web", 81, ServiceReason::Alive).await;
+    report(&c.handle(), "web", 82, ServiceReason::Alive).await;
+    check("Available", &lists.until_ports(&[81, 82]).await);
+    report(&b.handle(), "web", 91, ServiceReason::Alive).await;
+    lists.until_ports(&[91, 82]).await;
+
+    c.handle().leave(Some(Duration::from_secs(300))).await.expect("it runs");
+    until(&a.handle(), "c", Liveness::Away).await;
+    report(&b.handle(), "web", 91, ServiceReason::Failed).await;
+    lists.until_ports(&[82]).await;
+    let services = ask(&socket, "GET", "/v1/services", 1).await.remove(0);
+    let levels = [0, 1].map(|place| services["services"][place]["suspicion"].clone());
+    assert_eq!(levels, [json!(10.0), json!(1.0)]);
+    Stream::open(&socket, "/v1/available?service=web&below=1&follow=true")
+        .await
+        .until_ports(&[])
+        .await;
+
+    for wrong in ["below=0", "below=nan", "services=web", "label=x"] {
+        let problem = ask(&socket, "GET", &format!("/v1/available?{wrong}"), 1).await.remove(0);
+        assert_eq!(problem["code"], "bad-query", "{wrong}");
+    }
+}
+
+#[tokio::test]
+async fn an_agent_that_has_met_nobody_has_no_list_and_says_why() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
+    let agent = Agent::start(options("a", silent.local_addr().ok())).expect("it starts");
+    let (socket, _stop) = serve(&agent, dir.path());
+    let problem = ask(&socket, "GET", "/v1/available", 1).await.remove(0);
+    assert_eq!((&problem["status"], &problem["code"]), (&json!(503), &json!("stale")));
+    let mut lines = Stream::open(&socket, "/v1/available?follow=true").await;
+    let is_cut_off = |line: &Value| {
+        assert_eq!(line["event"], "keep-alive");
+        line["stale"] == "cut-off"
+    };
+    check("KeepAlive", &lines.until(is_cut_off).await);
+    assert_eq!(ask(&socket, "GET", "/v1/members", 1).await[0]["stale"], "cut-off");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+    let output = command.args(["available", "--socket"]).arg(&socket).output().await;
+    assert_eq!(output.expect("it runs").status.code(), Some(75));
+}
+
+#[tokio::test]
+async fn a_stream_tells_on_request_who_enters_or_leaves_its_filter() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [a, b, _c] = three().await;
+    let (socket, _stop) = serve(&a, dir.path());
+    let mut events = Stream::open(&socket, "/v1/events?label=pool=live&labels=true").await;
+    assert_eq!(events.until(|_| true).await["members"], json!([]));
+    for agent in [&b, &a] {
+        for (pool, rack, expected) in [
+            ("live", "1", "filter-entered"),
+            ("live", "2", "labels-changed"),
+            ("spare", "2", "filter-left"),
+        ] {
+            set_label(&agent.handle(), pool, rack).await;
+            let line = events.until(|it| it["seq"].is_null() && it["name"].is_string()).await;
+            check("LabelEvent", &line);
+            assert_eq!((&line["event"], &line["labels"]["rack"]), (&json!(expected), &json!(rack)));
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_stream_of_one_service_has_its_new_port_and_says_whether_it_is_current() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [a, b, c] = three().await;
+    let (socket, _stop) = serve(&a, dir.path());
+    report(&a.handle(), "db", 5432, ServiceReason::Alive).await;
+    let mut events = Stream::open(&socket, "/v1/service-events?service=web&current=true").await;
+    let snapshot = events.until(|_| true).await;
+    assert_eq!(snapshot["services"], json!([]));
+    if snapshot["current"] == false {
+        events.until(|it| it["current"] == true).await;
+    }
+    for port in [81, 91] {
+        report(&a.handle(), "db", port, ServiceReason::Alive).await;
+        report(&b.handle(), "web", port, ServiceReason::Alive).await;
+        let event = events.until(|it| it["port"] == port).await;
+        assert_eq!(event["service"], "web");
+    }
+    for agent in [b, c] {
+        agent.handle().leave(Some(Duration::from_secs(300))).await.expect("it runs");
+    }
+    check("ServiceCurrent", &events.until(|it| it["current"] == false).await);
+}
+
+#[tokio::test]
+async fn a_user_has_24_streams_of_which_8_are_recordings() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [a, _b, _c] = three().await;
+    let (socket, _stop) = serve(&a, dir.path());
+    let mut open = Vec::new();
+    for (target, room) in [("/v1/members/b/arrivals", 8), ("/v1/events", 16)] {
+        for number in 0..=room {
+            let mut stream = Stream::open(&socket, target).await;
+            let is_refused = stream.until(|_| true).await["code"] == "too-many-streams";
+            assert_eq!(is_refused, number == room, "{target} {number}");
+            open.push(stream);
+        }
+    }
+}
