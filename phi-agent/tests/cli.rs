@@ -2,6 +2,8 @@
 //! signals.
 #![expect(clippy::expect_used, clippy::panic, reason = "a test may fail with a panic")]
 
+#[path = "cli/boots.rs"]
+mod boots;
 #[path = "cli/declared.rs"]
 mod declared;
 #[path = "cli/hosts.rs"]

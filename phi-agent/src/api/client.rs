@@ -93,7 +93,7 @@ impl ApiClient {
     pub async fn metrics(&self) -> Result<String, AskError> {
         let body =
             async { self.read(self.send(Request::get("/metrics"), Vec::new()).await?).await };
-        let text = String::from_utf8(self.in_time(body).await?.to_vec());
+        let text = String::from_utf8(self.in_time(RESPONSE_MAX, body).await?.to_vec());
         text.map_err(|error| self.garbled(&error))
     }
 
@@ -146,7 +146,8 @@ impl ApiClient {
     pub async fn leave(&self, back_within: Option<Duration>) -> Result<LeaveResponse, AskError> {
         let body = serde_json::to_vec(&LeaveRequest::new(back_within));
         let body = body.map_err(|error| self.garbled(&error))?;
-        self.fetch(Request::post("/v1/leave"), body).await
+        // The agent responds at its end, for which it may wait for its neighbours and its disk.
+        self.fetch_within(2 * RESPONSE_MAX, Request::post("/v1/leave"), body).await
     }
 
     /// Sends `DELETE /v1/members/{name_or_id}`: all hosts forget a member that is gone.
@@ -166,7 +167,7 @@ impl ApiClient {
     }
 
     pub(crate) async fn lines<T>(&self, request: Builder) -> Result<Lines<T>, AskError> {
-        let body = self.in_time(self.send(request, Vec::new())).await?;
+        let body = self.in_time(RESPONSE_MAX, self.send(request, Vec::new())).await?;
         Ok(Lines { client: self.clone(), body, bytes: Vec::new(), of: PhantomData, silence: None })
     }
 
@@ -180,16 +181,26 @@ impl ApiClient {
         request: Builder,
         body: Vec<u8>,
     ) -> Result<T, AskError> {
+        self.fetch_within(RESPONSE_MAX, request, body).await
+    }
+
+    async fn fetch_within<T: DeserializeOwned>(
+        &self,
+        limit: Duration,
+        request: Builder,
+        body: Vec<u8>,
+    ) -> Result<T, AskError> {
         let response = async { self.read(self.send(request, body).await?).await };
-        let response = self.in_time(response).await?;
+        let response = self.in_time(limit, response).await?;
         serde_json::from_slice(&response).map_err(|error| self.garbled(&error))
     }
 
     async fn in_time<T>(
         &self,
+        limit: Duration,
         response: impl Future<Output = Result<T, AskError>>,
     ) -> Result<T, AskError> {
-        let response = tokio::time::timeout(RESPONSE_MAX, response).await;
+        let response = tokio::time::timeout(limit, response).await;
         response.unwrap_or_else(|_elapsed| Err(AskError::TimedOut { path: self.path.clone() }))
     }
 

@@ -78,6 +78,12 @@ pub(super) enum Problem {
     NotForgotten { name: String, error: ForgetError },
     #[error("this agent is shutting down; start it again, or ask another agent")]
     Stopping,
+    #[error(
+        "the agent has stopped, but neither its disk nor a neighbour has kept the maintenance, so \
+         its services could count as failed after the next start. Do not reboot yet: check the \
+         disk, start the agent, and repeat this"
+    )]
+    MaintenanceLost,
     /// With what is missing, and what to do.
     #[error("{0}")]
     WaitingForAddress(String),
@@ -173,6 +179,9 @@ impl Problem {
             }
             Self::NotForgotten { .. } => {
                 (StatusCode::CONFLICT, "not-forgotten", "Member not forgotten")
+            }
+            Self::MaintenanceLost => {
+                (StatusCode::INSUFFICIENT_STORAGE, "maintenance-lost", "Maintenance not kept")
             }
             Self::WaitingForAddress(_) => {
                 (StatusCode::SERVICE_UNAVAILABLE, WAITING_FOR_ADDRESS, "Agent has no address yet")

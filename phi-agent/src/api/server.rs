@@ -282,9 +282,11 @@ async fn leave(
     peer.check_may_control(nix::unistd::geteuid().as_raw())?;
     let request = LeaveRequest::parse(&body?).map_err(Problem::BadBody)?;
     let back_within = request.back_within().map_err(Problem::BadBody)?;
-    match back_within {
-        Some(time) => agent.leave_for_maintenance(time).await?,
-        None => agent.leave(None).await?,
+    if let Some(time) = back_within {
+        let is_kept = agent.leave_for_maintenance(time).await?;
+        is_kept.then_some(()).ok_or(Problem::MaintenanceLost)?;
+    } else {
+        agent.leave(None).await?;
     }
     Ok(Json(LeaveResponse::new(back_within)))
 }

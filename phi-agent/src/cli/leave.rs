@@ -27,6 +27,9 @@ With --back-within, they show it as `away`, and raise an alert only if it is not
 
   phi leave --back-within 30s && systemctl restart phi
 
+The command fails if neither the disk nor another member has kept the maintenance of this host's
+services. The agent has stopped then too.
+
 Run this command as root or as the agent's user. Other users get exit code 77.";
 
 /// Parses the value of `--back-within`.

@@ -36,7 +36,8 @@ impl Status {
 }
 
 pub(super) fn problem(it: &ServiceView) -> Option<Problem> {
-    let unwatched = (it.reason == ServiceReason::Unreported).then_some(Kind::ServiceUnwatched);
+    let is_unwatched = matches!(it.reason, ServiceReason::Unreported | ServiceReason::DeadlineLost);
+    let unwatched = is_unwatched.then_some(Kind::ServiceUnwatched);
     let kind = it.is_alarm().then_some(Kind::ServiceDown).or(unwatched)?;
     Some(Problem {
         service: Some(it.service.clone()),
@@ -70,6 +71,10 @@ pub(crate) fn advice(it: &ServiceView) -> String {
         }
         (ServiceReason::Detached, _) => "start it with `phi beat --forking`".to_owned(),
         (ServiceReason::Unreported, _) => format!("restart its `phi beat` on {member}"),
+        (ServiceReason::DeadlineLost, _) => format!(
+            "check the disk of {member}; the next heartbeat ends this. If the service is gone for \
+             good, run there: phi beat {name} --forget"
+        ),
         (_, true) => format!("see `phi status {host}`"),
         _ if it.check_refused => format!(
             "the server runs, but refuses the check; correct `http`, `headers` or `status` of \

@@ -11,6 +11,7 @@ from pathlib import Path
 from addresses import ADDRESSES
 from alert_faults import ALERT_FAULTS
 from alerts import ALERTS
+from boots import BOOTS
 from containers import CONTAINERS
 from declared import declared
 from failover import FAILOVER
@@ -35,7 +36,7 @@ from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_repairs, haproxy_namesake, haproxy_comma)
-GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT)
+GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}
 RUNS = 3

@@ -104,7 +104,10 @@ impl Agent {
         node.set_seed_names(seed_names);
         node.set_earlier_setup(remembered.setup);
         let at = Calendar { now, unix: clock::wall() };
-        let engine = Engine::new(node, services.services, options.host_check, at);
+        let mut engine = Engine::new(node, services.services, options.host_check, at);
+        if !state.is_saved {
+            engine.doubt_disk();
+        }
         let outputs = Outputs::new(socket, Keeper::start(state));
         let mut runner = Runner::new(engine, inbox, outputs, Sources { commands, seeds });
         runner.damaged = services.damaged;
@@ -364,14 +367,25 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent had already ended.
     pub async fn leave(&self, back_within: Option<Duration>) -> Result<(), Stopped> {
-        self.end(Input::Leave { back_within, is_maintenance: false }).await
-    }
-
-    /// Orders a good-bye, and waits for the end of the loop.
-    pub(super) async fn end(&self, leave: Input<'static>) -> Result<(), Stopped> {
+        let leave = Input::Leave { back_within, is_maintenance: false };
         self.order(move |it| it.tell(leave)).await?;
         self.commands.closed().await;
         Ok(())
+    }
+
+    /// Leaves for some time, in which the services of this host raise no alarm. Returns whether
+    /// the disk or a neighbour will tell the next process so.
+    #[doc(hidden)]
+    pub async fn leave_for_maintenance(&self, back_within: Duration) -> Result<bool, Stopped> {
+        let order = self.ask(move |it| {
+            // Only the first order counts, and that may have been a signal.
+            let is_first = !it.engine.is_leaving();
+            it.tell(Input::Leave { back_within: Some(back_within), is_maintenance: true });
+            is_first.then(|| it.is_maintenance_kept.subscribe())
+        });
+        let is_kept = order.await?.ok_or(Stopped)?;
+        self.commands.closed().await;
+        Ok(*is_kept.borrow())
     }
 
     /// Lets the loop run `command`, and does not wait for that.
@@ -446,6 +460,6 @@ mod tests {
             let heard = one.handle().listen(up.id).await.expect("it runs").expect("observed");
             timeout(LIMIT, ten_of(heard)).await.expect("in time");
         }
-        assert!(news.try_recv().is_err(), "there is no further event");
+        assert_eq!(news.try_recv().ok(), None, "there is no further event");
     }
 }

@@ -20,6 +20,9 @@ use crate::services::Saved;
 /// The longest wait for the disk when the agent ends.
 const FINISH_MAX: Duration = Duration::from_millis(500);
 
+/// The same if it has announced a maintenance. systemd's watchdog leaves it at least 5 s.
+const MAINTENANCE_MAX: Duration = Duration::from_secs(4);
+
 /// The time between two attempts to write to a disk that fails.
 const RETRY: Duration = Duration::from_secs(60);
 
@@ -36,6 +39,8 @@ struct Writer {
     newest: watch::Sender<Changes>,
     /// Why the disk takes nothing now.
     problem: watch::Receiver<Option<String>>,
+    /// The services that this process has last written.
+    services: watch::Receiver<Option<Arc<[Saved]>>>,
     /// Also keeps the directory locked, until the sender is dropped.
     task: JoinHandle<()>,
 }
@@ -57,8 +62,9 @@ impl Keeper {
         Self(dir.map(|dir| {
             let (newest, changed) = watch::channel(Changes { start, ..Changes::default() });
             let (problem, seen) = watch::channel(None);
-            let task = tokio::spawn(write_newest(Arc::new(dir), changed, problem));
-            Writer { newest, problem: seen, task }
+            let (written, services) = watch::channel(None);
+            let task = tokio::spawn(write_newest(Arc::new(dir), changed, problem, written));
+            Writer { newest, problem: seen, services, task }
         }))
     }
 
@@ -98,19 +104,30 @@ impl Keeper {
         self.0.as_ref()?.problem.borrow().clone()
     }
 
-    /// Waits until everything is written, but not longer than half a second.
-    pub(super) async fn finish(self) {
-        self.finish_within(FINISH_MAX).await;
+    /// Returns whether the disk has refused the newest services.
+    pub(super) fn lacks_services(&self) -> bool {
+        self.0.as_ref().is_some_and(|writer| {
+            writer.problem.borrow().is_some()
+                && writer.newest.borrow().services != *writer.services.borrow()
+        })
     }
 
-    async fn finish_within(self, limit: Duration) {
-        let Some(Writer { newest, task, .. }) = self.0 else { return };
+    /// Waits until everything is written, but not for long. Returns whether the disk has the
+    /// newest services.
+    pub(super) async fn finish(self, has_maintenance: bool) -> bool {
+        self.finish_within(if has_maintenance { MAINTENANCE_MAX } else { FINISH_MAX }).await
+    }
+
+    async fn finish_within(self, limit: Duration) -> bool {
+        let Some(Writer { newest, services, task, .. }) = self.0 else { return false };
+        let wanted = newest.borrow().services.clone();
         drop(newest);
         match tokio::time::timeout(limit, task).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => log!(warn, %error, "Cannot save the state"),
             Err(_elapsed) => log!(warn, "The disk is too slow: the latest state is not saved"),
         }
+        *services.borrow() == wanted
     }
 }
 
@@ -120,13 +137,15 @@ async fn write_newest(
     dir: Arc<StateDir>,
     mut newest: watch::Receiver<Changes>,
     problem: watch::Sender<Option<String>>,
+    services: watch::Sender<Option<Arc<[Saved]>>>,
 ) {
     let mut written = Changes::default();
     let mut is_failing = newest.borrow().start.is_some();
     loop {
         let now = newest.borrow_and_update().clone();
         let (shared, last, wanted) = (Arc::clone(&dir), written.clone(), now.clone());
-        match spawn_blocking(move || write(&shared, wanted, last)).await {
+        let services = services.clone();
+        match spawn_blocking(move || write(&shared, wanted, last, &services)).await {
             Ok((done, Ok(()))) => {
                 if is_failing {
                     log!(info, dir = %dir.path.display(), "The state is saved");
@@ -165,7 +184,15 @@ async fn wait_for_work(
 }
 
 /// Writes the parts of `now` that differ from `last`. Returns what is on the disk then.
-fn write(dir: &StateDir, now: Changes, last: Changes) -> (Changes, io::Result<()>) {
+///
+/// The services come before the members, and are reported as `written` at once: on a slow disk, a
+/// maintenance may depend on them.
+fn write(
+    dir: &StateDir,
+    now: Changes,
+    last: Changes,
+    written: &watch::Sender<Option<Arc<[Saved]>>>,
+) -> (Changes, io::Result<()>) {
     let mut done = last;
     let mut result = Ok(());
     if let Some((id, start)) = now.start.filter(|_| now.start != done.start) {
@@ -174,15 +201,18 @@ fn write(dir: &StateDir, now: Changes, last: Changes) -> (Changes, io::Result<()
             Err(error) => result = Err(error),
         }
     }
-    if let Some(memory) = now.memory.filter(|memory| done.memory.as_ref() != Some(memory)) {
-        match dir.save_memory(&memory) {
-            Ok(()) => done.memory = Some(memory),
+    if let Some(services) = now.services.filter(|it| done.services.as_ref() != Some(it)) {
+        match services_file::save(dir, &services) {
+            Ok(()) => {
+                done.services = Some(services);
+                written.send_replace(done.services.clone());
+            }
             Err(error) => result = Err(error),
         }
     }
-    if let Some(services) = now.services.filter(|it| done.services.as_ref() != Some(it)) {
-        match services_file::save(dir, &services) {
-            Ok(()) => done.services = Some(services),
+    if let Some(memory) = now.memory.filter(|memory| done.memory.as_ref() != Some(memory)) {
+        match dir.save_memory(&memory) {
+            Ok(()) => done.memory = Some(memory),
             Err(error) => result = Err(error),
         }
     }
@@ -252,7 +282,7 @@ mod tests {
             keeper.save_memory(&memory(known), &setup());
             tokio::task::yield_now().await;
         }
-        let finished = tokio::time::timeout(LIMIT, keeper.finish()).await;
+        let finished = tokio::time::timeout(LIMIT, keeper.finish(false)).await;
         let was_hanging = !dir.path().join("members").exists();
         let _unblocks_the_writer = std::fs::read(&pipe);
         assert!(finished.is_ok() && was_hanging);

@@ -52,6 +52,8 @@ pub(super) struct Runner {
     /// Where a damaged file of services was set aside.
     pub(super) damaged: Option<PathBuf>,
     pub(super) followers: Followers,
+    /// Says at the end whether the next process will learn of an announced maintenance.
+    pub(super) is_maintenance_kept: watch::Sender<bool>,
     live: LiveMembers,
     inbox: Inbox,
     sources: Sources,
@@ -82,6 +84,7 @@ impl Runner {
             reload_error: None,
             needs_restart: Vec::new(),
             damaged: None,
+            is_maintenance_kept: watch::Sender::new(false),
             inbox,
             sources,
             alarm: Alarm::default(),
@@ -96,6 +99,7 @@ impl Runner {
         self.tell_node(proto::Input::Keys(&keys));
         self.tell_node(proto::Input::Remembered(&remembered));
         let mut suspends = clock::SuspendWatch::new();
+        let mut is_unsaved = false;
         while !self.outputs.is_stopped() {
             let wake = self.wait().await;
             // Always read the network first. A heartbeat that has arrived must count before the
@@ -118,6 +122,10 @@ impl Runner {
                 }
             }
             self.update_listeners();
+            if is_unsaved != self.outputs.keeper.lacks_services() {
+                is_unsaved = !is_unsaved;
+                self.tell(Input::Unsaved(is_unsaved));
+            }
             let (now, due) = (clock::now(), self.engine.node().deadline());
             if now >= due {
                 self.lateness.record(now.saturating_since(due).into());
@@ -132,7 +140,9 @@ impl Runner {
                 tokio::task::yield_now().await; // other tasks must run even during a flood
             }
         }
-        self.outputs.keeper.finish().await;
+        let has_maintenance = self.engine.services().registry.has_announced();
+        let is_saved = self.outputs.keeper.finish(has_maintenance).await;
+        self.is_maintenance_kept.send_replace(is_saved || !self.engine.needs_disk());
     }
 
     /// Makes this agent the node of a `Cluster`, which lists its own member from now on.

@@ -135,12 +135,6 @@ impl Handle {
         done.await.unwrap_or(Err(ServiceError::Stopped))
     }
 
-    /// Leaves for some time, in which the services of this host raise no alarm.
-    #[doc(hidden)]
-    pub async fn leave_for_maintenance(&self, back_within: Duration) -> Result<(), Stopped> {
-        self.end(Input::Leave { back_within: Some(back_within), is_maintenance: true }).await
-    }
-
     #[doc(hidden)]
     pub async fn service_snapshot(&self) -> Result<ServiceSnapshot, Stopped> {
         self.ask(Runner::services).await

@@ -71,6 +71,8 @@ pub(crate) enum Input<'a> {
     Forget(NodeId),
     /// Forget ephemeral members so long after they are gone.
     ForgetAfter(Duration),
+    /// The disk has begun to refuse the changes of the services, or takes them again.
+    Unsaved(bool),
     /// The host may have been suspended. The monotonic clock does not show that.
     Resumed,
     /// A program is about to read the services, or to ask whether something `has_failed`.
@@ -83,7 +85,7 @@ pub(crate) enum Input<'a> {
         is_maintenance: bool,
     },
     /// Ends a turn: all that arrived before `read_until` was handed in. `unix` is the wall clock,
-    /// which only dates what goes to the disk.
+    /// which only dates what goes to the disk and comes from there.
     Proceed {
         read_until: Timestamp,
         unix: Duration,

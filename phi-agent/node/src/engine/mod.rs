@@ -91,6 +91,11 @@ impl Engine {
         }
     }
 
+    /// Records that the disk took no write at this start, so its services may be out of date.
+    pub(crate) fn doubt_disk(&mut self) {
+        self.services.registry.doubt_disk();
+    }
+
     /// Makes this the core of a `Cluster` that is bound to `local`. [`Input::Values`] must follow.
     pub(crate) fn keep_roster(&mut self, local: SocketAddr, has_seeds: bool) {
         self.roster = Some(Roster::new(local, has_seeds));
@@ -161,6 +166,7 @@ impl Engine {
             }
             Input::Forget(id) => self.forget(id, now),
             Input::ForgetAfter(time) => self.node.forget_ephemeral_after(time),
+            Input::Unsaved(is_unsaved) => self.node.edit_record(now).is_unsaved = is_unsaved,
             Input::Resumed => self.services.on_resume(&mut self.node, now),
             Input::Look { has_failed } => {
                 has_failed.inspect(|who| Layer::ask_for_checks(who, &mut self.node, now));
@@ -170,7 +176,7 @@ impl Engine {
             Input::Leave { back_within, is_maintenance } => {
                 // Only the first order counts.
                 if let Some(time) = back_within.filter(|_| is_maintenance && !self.is_leaving()) {
-                    self.services.announce_reboot(time, &self.node, now);
+                    self.services.announce_reboot(time, &mut self.node, now);
                 }
                 self.good_bye.order(back_within, is_maintenance, &mut self.node, now);
             }
@@ -261,6 +267,12 @@ impl Engine {
         !matches!(self.good_bye, GoodBye::NotOrdered)
     }
 
+    /// Returns whether only the disk can tell the next process of an announced maintenance.
+    pub(crate) fn needs_disk(&self) -> bool {
+        let is_remembered = self.node.records().is_some_and(proto::Reading::is_remembered);
+        self.services.registry.has_announced() && !is_remembered
+    }
+
     fn drive(&mut self, input: proto::Input<'_>, now: Timestamp) {
         let drained = self.node.handle(input, now);
         debug_assert_eq!(drained, Ok(()));
@@ -290,7 +302,10 @@ impl Engine {
         if self.roster.is_some() {
             self.node.take_inherited(); // the services of a `Cluster` end with its process
         }
-        let has_news = self.services.judge(&mut self.node, at.now);
+        if self.checkpoint.is_clock_set(at) {
+            self.services.registry.on_clock_set(at);
+        }
+        let has_news = self.services.judge(&mut self.node, at);
         let to_save = if self.is_leaving() {
             self.checkpoint.finish(&self.services.registry, at)
         } else {

@@ -34,6 +34,11 @@ impl Checkpoint {
         Self { services, calendar }
     }
 
+    /// Returns whether the wall clock has been set since the last write.
+    pub(crate) fn is_clock_set(&self, at: Calendar) -> bool {
+        at.unix.abs_diff(self.calendar.advanced_to(at.now).unix) >= STEP
+    }
+
     /// Returns what to write, if the disk is out of date. Only a registry that `has_news` is read.
     pub(crate) fn update(
         &mut self,
@@ -43,8 +48,8 @@ impl Checkpoint {
     ) -> Option<Vec<Saved>> {
         // Two readings of the clocks never agree exactly, so the comparison uses the old ones.
         let expected = self.calendar.advanced_to(at.now);
-        let is_clock_set = at.unix.abs_diff(expected.unix) >= STEP;
-        let is_outdated = is_clock_set || has_news && !self.covers(&registry.save(expected));
+        let is_outdated =
+            self.is_clock_set(at) || has_news && !self.covers(&registry.save(expected));
         if !is_outdated {
             return None;
         }
@@ -54,7 +59,7 @@ impl Checkpoint {
     /// The same for an agent that is about to stop, and so leaves the exact deadlines.
     pub(crate) fn finish(&mut self, registry: &Registry, at: Calendar) -> Option<Vec<Saved>> {
         let expected = self.calendar.advanced_to(at.now);
-        let at = if at.unix.abs_diff(expected.unix) >= STEP { at } else { expected };
+        let at = if self.is_clock_set(at) { at } else { expected };
         self.replace(registry.save(at), at)
     }
 

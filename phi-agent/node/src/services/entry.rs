@@ -5,15 +5,16 @@ use std::time::Duration;
 use phi_core::{Phi, Timestamp};
 
 use super::check::Declared;
-use super::failure;
+use super::failure::{self, Evidence};
 use super::freshness::Freshness;
-use super::maintenance::Maintenance;
+use super::last_record::may_be_up;
+use super::maintenance::{Maintenance, Remembered};
 use super::report::ServiceError;
 use super::saved::{Calendar, Saved};
 use super::sources::{Reports, Watch};
 use crate::ident::Name;
 use crate::wire::service::ServiceReason::{self, AgentRestarted, Alive, Silent};
-use crate::wire::service::{Service, ServiceState};
+use crate::wire::service::{Awaits, Service, ServiceState};
 
 #[derive(Debug)]
 pub(super) struct Entry {
@@ -35,7 +36,7 @@ impl Entry {
         Ok(Self {
             uid,
             watch,
-            maintenance: Maintenance::default(),
+            maintenance: Maintenance::new(now),
             published: Service::new(name, AgentRestarted),
         })
     }
@@ -61,6 +62,25 @@ impl Entry {
         saved
     }
 
+    /// Converts all deadlines from the disk with this wall clock.
+    pub(super) fn on_clock_set(&mut self, calendar: Calendar) {
+        self.watch.on_clock_set(calendar);
+        self.maintenance.convert(self.watch.grace(), calendar);
+    }
+
+    /// Records what a neighbour remembers. Returns whether that moves the end of a maintenance.
+    pub(super) fn remind(&mut self, remembered: Remembered, calendar: Calendar) -> bool {
+        let before = self.maintenance_ends();
+        self.maintenance.remind(remembered, calendar.now);
+        self.maintenance.convert(self.watch.grace(), calendar);
+        self.maintenance_ends() != before
+    }
+
+    /// Returns whether the next process of the agent must wait for the service.
+    pub(super) fn is_announced(&self) -> bool {
+        self.maintenance.is_announced()
+    }
+
     /// Lets the agent check the service from now on, in the name of the user `uid`.
     pub(super) fn declare(&mut self, declared: &Declared, uid: u32, now: Timestamp) {
         self.watch.declare(declared, now);
@@ -80,10 +100,7 @@ impl Entry {
 
     /// Lets the next process of the agent wait for the service, unless it is down or has ended.
     pub(super) fn announce_reboot(&mut self, back_within: Duration, now: Timestamp) {
-        // A service whose state is unknown may well be up.
-        let may_be_up =
-            matches!(self.watch.reason().state(), ServiceState::Up | ServiceState::Unknown);
-        if may_be_up || self.maintenance.is_awaited() {
+        if may_be_up(self.watch.reason()) || self.maintenance.is_awaited() {
             self.maintenance.announce_reboot(back_within, now);
         }
     }
@@ -112,8 +129,13 @@ impl Entry {
         let reason = if in_maintenance { ServiceReason::Maintenance } else { own };
         let planned = Some(own).filter(|own| in_maintenance && failure::has_ended(*own));
         let code = self.watch.said().code_of(reason);
-        let failed =
-            failure::of_service(reason, self.watch.evidence(blames_silence, freshness, now));
+        // The neighbours may know of a maintenance that the disk has lost.
+        let evidence = if freshness.is_joining {
+            Evidence::Outdated
+        } else {
+            self.watch.evidence(blames_silence, freshness, now)
+        };
+        let failed = failure::of_service(reason, evidence);
         // A declared service is starting until its first check has ended.
         let is_unchecked = reason == ServiceReason::Starting && self.is_declared();
         let new = Service {
@@ -122,6 +144,7 @@ impl Entry {
             code,
             failed,
             planned,
+            awaits: self.awaits(reason),
             port: self.watch.port(),
             place: self.watch.place(),
             is_declared: self.is_declared(),
@@ -150,6 +173,17 @@ impl Entry {
             self.published.message = self.message(self.published.reason).to_owned();
         }
         is_news
+    }
+
+    fn awaits(&self, reason: ServiceReason) -> Awaits {
+        let ordered_until = self.maintenance.ordered_until();
+        if ordered_until.is_some() && ordered_until == self.maintenance_ends() {
+            Awaits::EndOfOrder
+        } else if reason == ServiceReason::Ended && self.watch.grace().is_some() {
+            Awaits::NextRun
+        } else {
+            Awaits::Nothing
+        }
     }
 
     fn has_new_message(&self) -> bool {

@@ -18,6 +18,8 @@ const CATCH_UP: Duration = Duration::from_secs(1);
 /// What this agent may have missed, and when.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Freshness {
+    /// Whether the agent has restarted, and its neighbours may still remind it of a maintenance.
+    pub(super) is_joining: bool,
     stalls: Stamp,
     has_majority: bool,
     /// Since when its view of the cluster can be trusted. That lies in the future after a stall.

@@ -7,9 +7,14 @@ use phi_core::Timestamp;
 
 use super::board::{Board, ServiceEvent};
 use super::freshness::Basis;
+use super::last_record::LastRecord;
 use super::registry::Registry;
+use super::saved::Calendar;
 use super::verdict::{self, Knowledge, Question, Verdict, Who};
 use crate::proto::{Node, Reading, Safeguard};
+
+/// How long after catching up an agent still believes a reminder of its maintenance.
+const REMINDERS_WITHIN: Duration = Duration::from_secs(10);
 
 /// All that an agent decides about services.
 #[derive(Debug)]
@@ -18,6 +23,8 @@ pub(crate) struct Layer {
     pub(crate) board: Board,
     /// Whether the list of all services has been current at any time since the start.
     pub(crate) has_been_current: bool,
+    /// Until when a neighbour can bring back a maintenance of an earlier process.
+    reminders_until: Timestamp,
     /// The start of the node in which the registry counts changes.
     start: u64,
 }
@@ -26,7 +33,14 @@ impl Layer {
     pub(crate) fn new(mut registry: Registry, node: &Node) -> Self {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
         let start = node.incarnation().start;
-        Self { registry, board: Board::default(), has_been_current: false, start }
+        registry.freshness.is_joining = start > 1;
+        Self {
+            registry,
+            board: Board::default(),
+            has_been_current: false,
+            reminders_until: Timestamp::MAX,
+            start,
+        }
     }
 
     /// Returns whether the list of all services is current. The records of the others arrive a
@@ -46,13 +60,21 @@ impl Layer {
 
     /// Judges the services of this host, and passes changes to the node. Returns whether the disk
     /// may have to change.
-    pub(crate) fn judge(&mut self, node: &mut Node, now: Timestamp) -> bool {
+    pub(crate) fn judge(&mut self, node: &mut Node, at: Calendar) -> bool {
+        let now = at.now;
         // A process can take a later start, and readers expect each start to count from 0.
         if self.start != node.incarnation().start {
             self.start = node.incarnation().start;
             self.registry.reset_changes();
         }
-        self.registry.inherit(node.take_inherited(), now);
+        if let Some(reminder) = node.take_inherited() {
+            // A neighbour that comes late has been cut off, and may have missed the end.
+            let age = reminder.age.filter(|_| now < self.reminders_until);
+            self.registry.inherit(&LastRecord::new(reminder.content, age), at);
+        }
+        if self.has_been_current {
+            self.registry.on_caught_up(now);
+        }
         if node.members().next().is_some() {
             self.registry.on_member(now);
         }
@@ -69,9 +91,19 @@ impl Layer {
     }
 
     /// Keeps the services of this host in maintenance after an announced absence of the agent.
-    pub(crate) fn announce_reboot(&mut self, back_within: Duration, node: &Node, now: Timestamp) {
+    pub(crate) fn announce_reboot(
+        &mut self,
+        back_within: Duration,
+        node: &mut Node,
+        now: Timestamp,
+    ) {
         if node.config().safeguards.has(Safeguard::AwaitedServices) {
             self.registry.announce_reboot(back_within, now);
+        }
+        if self.registry.has_announced() {
+            // Rounded up, so that no neighbour ends it before the disk does.
+            let seconds = back_within.as_millis().div_ceil(1_000).try_into().unwrap_or(u32::MAX);
+            node.edit_record(now).back_within_s = Some(seconds);
         }
     }
 
@@ -88,7 +120,10 @@ impl Layer {
         node: &mut Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
-        self.has_been_current = self.has_been_current || self.is_current(node, now);
+        if !self.has_been_current && self.is_current(node, now) {
+            self.has_been_current = true;
+            self.reminders_until = now.saturating_add(REMINDERS_WITHIN);
+        }
         if node.records().is_some_and(Reading::is_cut_from_news) {
             self.registry.freshness.on_cut_from_news(now);
         }
@@ -130,6 +165,10 @@ mod tests {
     use crate::proto::test_network::{Net, config, id};
     use crate::services::Beat;
     use crate::wire::service::{Service, ServiceReason};
+
+    const fn calendar(now: Timestamp) -> Calendar {
+        Calendar { now, unix: Duration::ZERO }
+    }
 
     #[test]
     fn the_list_is_current_again_a_second_after_a_cut_from_all_neighbours() {
@@ -201,7 +240,7 @@ mod tests {
         for _ in 0..3 {
             let promised = net.now.saturating_add(time);
             layer.registry.maintain(&beat.name, 1, time, net.now).unwrap();
-            layer.judge(net.nodes.get_mut(&1).unwrap(), net.now);
+            layer.judge(net.nodes.get_mut(&1).unwrap(), calendar(net.now));
             net.run(20_000);
             let record = net.nodes[&2].records().unwrap().get(id(1)).unwrap();
             assert!(record.maintenance_ends(&record.body.content.services[0]) >= Some(promised));
@@ -218,7 +257,7 @@ mod tests {
             if let Some(reason) = report {
                 let beat = Beat::own("pg".parse().unwrap(), 1, reason);
                 own.registry.beat(&beat, |_| true, net.now).unwrap();
-                own.judge(net.nodes.get_mut(&1).unwrap(), net.now);
+                own.judge(net.nodes.get_mut(&1).unwrap(), calendar(net.now));
             } else {
                 net.step_over(1);
             }

@@ -5,16 +5,42 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::report::TIME_MAX;
-use super::saved::{Calendar, Saved, SavedReboot};
+use super::saved::{Calendar, Saved, SavedReboot, Stored};
 
 /// The time in which a check that has failed is repeated, and its result is reported.
 const NEXT_CHECK: Duration = Duration::from_secs(3);
+/// For so long after the start, a correction of the clock can bring back a user's maintenance that
+/// seems to be over. The disk does not have its length, which would be the natural limit.
+const CORRECTION_MAX: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Maintenance {
     /// When the maintenance ends that a user has begun for this service.
     back_by: Option<Timestamp>,
     wait: Option<Wait>,
+    /// The source of `back_by`, until a user gives this process an order.
+    earlier_order: Option<Earlier>,
+    /// The source of `wait`, until there is an order or the service is up.
+    earlier_reboot: Option<Earlier>,
+}
+
+/// What the disk and the neighbours say about the end of a maintenance of an earlier process.
+#[derive(Clone, Copy, Debug)]
+struct Earlier {
+    /// When this process first knew the service.
+    since: Timestamp,
+    stored: Option<Stored>,
+    /// The neighbours need neither a disk nor a wall clock for this.
+    remembered: Option<Timestamp>,
+}
+
+/// For how much longer a neighbour expects the service to be in maintenance.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Remembered {
+    /// A user has begun it for this service.
+    Order(Duration),
+    /// It ends as soon as the service is up.
+    Reboot(Duration),
 }
 
 /// A maintenance that ends as soon as the service is up. After an announced reboot, the service may
@@ -31,38 +57,91 @@ struct Wait {
 }
 
 impl Maintenance {
+    pub(super) fn new(now: Timestamp) -> Self {
+        let earlier = Some(Earlier::new(None, now));
+        Self { earlier_order: earlier, earlier_reboot: earlier, ..Self::default() }
+    }
+
     pub(super) fn restore(saved: &Saved, calendar: Calendar) -> Self {
-        let wait = saved.reboot.map(|it| {
-            let announced = Duration::from_millis(it.announced_ms).min(TIME_MAX);
-            let back_by = calendar.at(it.back_by_ms, announced);
-            Wait { back_by, announced, since: Some(calendar.now), is_ahead: false }
+        let now = calendar.now;
+        let order = saved.back_by_ms.map(|unix_ms| Stored::new(unix_ms, TIME_MAX, now));
+        let reboot = saved.reboot.map(|reboot| {
+            let announced = Duration::from_millis(reboot.announced_ms).min(TIME_MAX);
+            Stored::new(reboot.back_by_ms, announced, now)
         });
-        let back_by = saved.back_by_ms.map(|ms| calendar.at(ms, TIME_MAX));
-        let mut it = Self { back_by, wait };
-        it.expire(None, calendar.now);
+        let mut it = Self {
+            earlier_order: Some(Earlier::new(order, now)),
+            earlier_reboot: Some(Earlier::new(reboot, now)),
+            ..Self::default()
+        };
+        it.convert(None, calendar);
         it
     }
 
+    /// Converts the deadlines from the disk with this wall clock.
+    pub(super) fn convert(&mut self, grace: Option<Duration>, calendar: Calendar) {
+        let stored = self.stored_order(calendar.now);
+        if let Some(earlier) = &mut self.earlier_order {
+            earlier.stored = stored;
+            self.back_by = earlier.ends_at(calendar);
+        }
+        if let Some(earlier) = self.earlier_reboot {
+            self.wait = earlier.ends_at(calendar).map(|back_by| Wait {
+                back_by,
+                announced: back_by.saturating_since(earlier.since).into(),
+                since: Some(earlier.since),
+                is_ahead: false,
+            });
+        }
+        self.expire(grace, calendar.now);
+    }
+
+    /// Records what a neighbour remembers. Call [`convert`](Self::convert) next.
+    pub(super) fn remind(&mut self, remembered: Remembered, now: Timestamp) {
+        let (earlier, left) = match remembered {
+            Remembered::Order(left) => (&mut self.earlier_order, left),
+            Remembered::Reboot(left) => (&mut self.earlier_reboot, left),
+        };
+        if let Some(earlier) = earlier {
+            // Each neighbour counts from when it learned of the maintenance, so none is early.
+            let at = now.saturating_add(left.min(TIME_MAX));
+            earlier.remembered = Some(earlier.remembered.map_or(at, |other| other.min(at)));
+        }
+    }
+
+    /// What came from the disk goes back unchanged, because the clock may still be wrong.
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
-        saved.back_by_ms = self.back_by.map(|at| calendar.unix_ms(at));
-        saved.reboot = self.wait.map(|it| SavedReboot {
-            back_by_ms: calendar.unix_ms(it.back_by),
-            announced_ms: it.announced.as_millis().try_into().unwrap_or(u64::MAX),
+        let stored = self.stored_order(calendar.now).map(|stored| stored.unix_ms);
+        saved.back_by_ms = stored.or_else(|| Some(calendar.unix_ms(self.back_by?)));
+
+        let stored = self.earlier_reboot.and_then(|earlier| earlier.stored);
+        let stored = stored.filter(|stored| stored.may_be_ahead(calendar.now));
+        let stored = stored.map(|stored| (stored.unix_ms, stored.longest));
+        let converted = self.wait.map(|wait| (calendar.unix_ms(wait.back_by), wait.announced));
+        saved.reboot = stored.or(converted).map(|(back_by_ms, announced)| SavedReboot {
+            back_by_ms,
+            announced_ms: announced.as_millis().try_into().unwrap_or(u64::MAX),
         });
+    }
+
+    /// Returns the user's maintenance from the disk, unless it is certainly over.
+    fn stored_order(&self, now: Timestamp) -> Option<Stored> {
+        let earlier = self.earlier_order?;
+        let may_return = now < earlier.since.saturating_add(CORRECTION_MAX);
+        earlier.stored.filter(|_| self.back_by.is_some() || may_return)
     }
 
     /// Replaces any maintenance with one of this length. A length of zero ends it.
     pub(super) fn begin(&mut self, back_within: Duration, now: Timestamp) {
-        self.back_by = (!back_within.is_zero()).then(|| now.saturating_add(back_within));
-        self.wait = None;
+        let back_by = (!back_within.is_zero()).then(|| now.saturating_add(back_within));
+        *self = Self { back_by, ..Self::default() };
     }
 
     /// Ends the maintenance with the next check that passes, or when one has had its time.
     pub(super) fn end_after_next_check(&mut self, now: Timestamp) {
         let back_by = now.saturating_add(NEXT_CHECK);
-        self.back_by = None;
-        self.wait =
-            Some(Wait { back_by, announced: NEXT_CHECK, since: Some(now), is_ahead: false });
+        let wait = Wait { back_by, announced: NEXT_CHECK, since: Some(now), is_ahead: false };
+        *self = Self { wait: Some(wait), ..Self::default() };
     }
 
     /// Records that the agent leaves, and that its next process must wait for the service.
@@ -71,6 +150,12 @@ impl Maintenance {
         let since = self.is_awaited().then_some(now);
         let back_by = now.saturating_add(announced);
         self.wait = Some(Wait { back_by, announced, since, is_ahead: true });
+        self.earlier_reboot = None;
+    }
+
+    /// Returns whether the next process must wait for the service.
+    pub(super) fn is_announced(&self) -> bool {
+        self.wait.is_some_and(|it| it.is_ahead)
     }
 
     /// Returns whether this process waits for the service to come back.
@@ -78,9 +163,10 @@ impl Maintenance {
         self.wait.is_some_and(|it| it.since.is_some())
     }
 
-    /// Records that the service has shown itself to be up. Returns whether that ends a wait.
+    /// Records that the service has shown itself to be up. Returns whether the disk must learn so.
     pub(super) fn on_up(&mut self) -> bool {
-        self.wait.take_if(|it| !it.is_ahead).is_some()
+        let was_stored = self.earlier_reboot.take().is_some_and(|it| it.stored.is_some());
+        self.wait.take_if(|it| !it.is_ahead).is_some() || was_stored
     }
 
     /// Ends what is over. `grace` is the grace time of the service.
@@ -96,9 +182,25 @@ impl Maintenance {
         self.back_by.max(wait.map(|it| it.ends_at(grace)))
     }
 
+    /// Returns when the maintenance ends that a user has begun for this service.
+    pub(super) const fn ordered_until(&self) -> Option<Timestamp> {
+        self.back_by
+    }
+
     /// Returns whether any time is running.
     pub(super) fn is_pending(&self) -> bool {
         self.back_by.is_some() || self.is_awaited()
+    }
+}
+
+impl Earlier {
+    const fn new(stored: Option<Stored>, now: Timestamp) -> Self {
+        Self { since: now, stored, remembered: None }
+    }
+
+    /// Returns the later of the two ends, because a failover is worse than a late alarm.
+    fn ends_at(self, calendar: Calendar) -> Option<Timestamp> {
+        self.stored.map(|stored| stored.at(calendar)).max(self.remembered)
     }
 }
 

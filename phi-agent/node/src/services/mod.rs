@@ -12,6 +12,7 @@ mod entry;
 mod failure;
 mod freshness;
 mod http;
+mod last_record;
 mod layer;
 mod listeners;
 mod maintenance;

@@ -9,10 +9,11 @@ use phi_core::{Phi, Timestamp};
 use super::check::{CheckId, Checked, Declared, OwnCheck};
 use super::entry::Entry;
 use super::freshness::Freshness;
+use super::last_record::{self, LastRecord};
 use super::report::{Beat, EVERY_USUAL, Reporter, ServiceError, Source};
 use super::saved::{Calendar, Saved};
 use crate::ident::Name;
-use crate::wire::service::{SERVICES_MAX, Service, ServiceReason};
+use crate::wire::service::{SERVICES_MAX, Service, ServiceReason, ServiceState};
 
 /// Between two looks at the services. A late look shows that this process did not run.
 const LOOK: Duration = Duration::from_millis(250);
@@ -64,18 +65,46 @@ impl Registry {
         registry
     }
 
-    /// Adds the services of an earlier process that other members knew, and the disk did not.
-    pub(super) fn inherit(&mut self, services: Vec<Service>, now: Timestamp) {
-        if services.is_empty() || self.is_settled {
-            return;
+    /// Corrects what the disk has said with what a neighbour remembers.
+    pub(super) fn inherit(&mut self, last: &LastRecord, calendar: Calendar) {
+        if !last.services.is_empty() && !std::mem::replace(&mut self.is_settled, true) {
+            let saved = last.services.iter().map(|it| last_record::as_saved(it, NOBODY));
+            self.add(saved.collect(), calendar);
         }
-        self.is_settled = true;
-        let saved = |it: Service| Saved {
-            port: it.port,
-            ended: it.reason == ServiceReason::Ended,
-            ..Saved::new(it.name, NOBODY)
-        };
-        self.add(services.into_iter().map(saved).collect(), Calendar { now, unix: Duration::ZERO });
+        for service in &last.services {
+            let Some(entry) = self.entries.get_mut(&service.name) else { continue };
+            for remembered in last.maintenance(service) {
+                self.has_news |= entry.remind(remembered, calendar);
+            }
+            if last.is_unsaved && service.reason.state() != ServiceState::Down {
+                entry.watch.doubt_disk(service.reason != ServiceReason::Maintenance);
+                self.has_news = true;
+            }
+        }
+        self.publish(calendar.now);
+    }
+
+    /// Records that the disk takes no writes at the start, and so may have missed runs of jobs.
+    pub(crate) fn doubt_disk(&mut self) {
+        for entry in self.entries.values_mut() {
+            entry.watch.doubt_disk(false);
+        }
+    }
+
+    /// Converts the deadlines from the disk again, because the wall clock has been set.
+    pub(crate) fn on_clock_set(&mut self, calendar: Calendar) {
+        for entry in self.entries.values_mut() {
+            entry.on_clock_set(calendar);
+        }
+        self.has_news = true;
+        self.publish(calendar.now);
+    }
+
+    /// Records that no reminder of the neighbours is on its way any more.
+    pub(super) fn on_caught_up(&mut self, now: Timestamp) {
+        if std::mem::take(&mut self.freshness.is_joining) {
+            self.publish(now);
+        }
     }
 
     /// Records a report. The first one registers the service.
@@ -165,6 +194,11 @@ impl Registry {
             entry.announce_reboot(back_within, now);
         }
         self.has_news = true;
+    }
+
+    /// Returns whether the next process must wait for any service.
+    pub(crate) fn has_announced(&self) -> bool {
+        self.entries.values().any(Entry::is_announced)
     }
 
     pub(crate) fn remove(&mut self, name: &Name, uid: u32) -> Result<(), ServiceError> {

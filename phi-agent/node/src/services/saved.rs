@@ -38,6 +38,9 @@ pub(crate) struct Saved {
     /// When it is down without a new report, as Unix time (ms).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deadline_ms: Option<u64>,
+    /// What an earlier process has lost of the deadline, if the service has not reported since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) lost: Option<Lost>,
     /// By how much the deadline on the disk may be later than that.
     #[serde(skip)]
     pub(super) slack: Duration,
@@ -56,6 +59,16 @@ pub(crate) struct Saved {
     pub(super) reboot: Option<SavedReboot>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) passed: Option<SavedPass>,
+}
+
+/// Why a missing report proves nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Lost {
+    /// The disk may have missed later runs, so its deadline can be too early.
+    LastRun,
+    /// Only the neighbours knew the service, and they do not know its interval.
+    Schedule,
 }
 
 /// That a declared check has passed at least once.
@@ -82,6 +95,35 @@ pub(crate) struct Calendar {
     pub(crate) unix: Duration,
 }
 
+/// A deadline from the disk. The wall clock is least reliable at a boot, so the deadline keeps its
+/// Unix time, and is converted again whenever the clock is set.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stored {
+    pub(super) unix_ms: u64,
+    /// The deadline is at most so long after the start, whatever the wall clock says.
+    pub(super) longest: Duration,
+    started: Timestamp,
+}
+
+impl Stored {
+    pub(super) const fn new(unix_ms: u64, longest: Duration, now: Timestamp) -> Self {
+        Self { unix_ms, longest, started: now }
+    }
+
+    pub(super) fn at(self, calendar: Calendar) -> Timestamp {
+        calendar.at(self.unix_ms, Duration::MAX).min(self.latest())
+    }
+
+    /// Returns whether a correction of the clock could still put it into the future.
+    pub(super) fn may_be_ahead(self, now: Timestamp) -> bool {
+        now < self.latest()
+    }
+
+    fn latest(self) -> Timestamp {
+        self.started.saturating_add(self.longest)
+    }
+}
+
 impl Saved {
     pub(super) const fn new(name: Name, uid: u32) -> Self {
         Self {
@@ -96,6 +138,7 @@ impl Saved {
             code: None,
             message: None,
             deadline_ms: None,
+            lost: None,
             slack: Duration::ZERO,
             back_by_ms: None,
             reporter: None,

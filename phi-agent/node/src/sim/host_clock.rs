@@ -1,7 +1,7 @@
 //! The monotonic clock of a host.
 //!
 //! It starts anywhere, runs a little fast or slow, and stands still while the host is suspended.
-//! There are no wall clocks, because nodes read none.
+//! Nodes read no wall clock. That of the services is in [`super::boot`].
 
 use std::time::Duration;
 

@@ -28,6 +28,7 @@
 //! 6. `world`
 //! 7. `measure`
 
+mod boot;
 mod checkers;
 mod dice;
 mod embedder;

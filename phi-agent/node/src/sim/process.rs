@@ -10,6 +10,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 use zeroize::Zeroizing;
 
+use super::boot::Boot;
 use super::history::State;
 use super::replica::Replica;
 use crate::engine::{Answer, Connect, Engine, Input, Output, Update};
@@ -129,6 +130,9 @@ pub(super) struct Process {
     engine: Engine,
     /// Only small worlds have one, because it copies the whole table.
     replica: Option<Replica>,
+    boot: Boot,
+    /// Whether it knows that its disk is full.
+    is_unsaved: bool,
 }
 
 impl Process {
@@ -136,14 +140,14 @@ impl Process {
     pub(super) fn start(
         config: Config,
         seed: &[u8; 32],
-        setup: Option<Setup>,
-        saved: Vec<Saved>,
+        (setup, saved): (Option<Setup>, Vec<Saved>),
+        boot: Boot,
         now: Timestamp,
     ) -> Self {
         let mut node = Node::new(config, seed, now);
         node.set_earlier_setup(setup);
-        let engine = Engine::new(node, saved, true, Calendar { now, unix: unix(now) });
-        Self { engine, replica: None }
+        let engine = Engine::new(node, saved, true, Calendar { now, unix: boot.unix(now) });
+        Self { engine, replica: None, boot, is_unsaved: false }
     }
 
     /// Lets a client follow the streams of this new process.
@@ -223,7 +227,12 @@ impl Process {
 
     /// Ends a turn. All that arrived before `read_until` was read.
     pub(super) fn proceed(&mut self, read_until: Timestamp, now: Timestamp, outputs: &mut Outputs) {
-        self.handle(Input::Proceed { read_until, unix: unix(now) }, now, outputs);
+        self.handle(Input::Proceed { read_until, unix: self.boot.unix(now) }, now, outputs);
+        let lost = outputs.saved.take_if(|_| self.boot.loses_write(self.engine.is_leaving(), now));
+        if lost.is_some() && self.boot.is_disk_full(now) && !self.is_unsaved {
+            self.is_unsaved = true;
+            self.handle(Input::Unsaved(true), now, outputs);
+        }
     }
 
     /// Returns the answer of `phi wait … failed`.
@@ -289,11 +298,6 @@ impl Outputs {
             Output::Node(_) | Output::Relabelled(_) | Output::SaveLeft => {}
         }
     }
-}
-
-/// Nothing sets the clock of a host, so it serves as its wall clock too.
-const fn unix(now: Timestamp) -> Duration {
-    Duration::from_nanos(now.as_nanos())
 }
 
 impl From<Liveness> for State {

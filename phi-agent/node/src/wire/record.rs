@@ -81,6 +81,10 @@ pub(crate) struct Content {
     pub(crate) is_last: bool,
     /// The loss that is normal on its links (ppm), if that is above the default.
     pub(crate) normal_loss_ppm: Option<u32>,
+    /// How long the maintenance of its host lasts from the writing of the record on (s).
+    pub(crate) back_within_s: Option<u32>,
+    /// Whether its disk refuses the changes of its services.
+    pub(crate) is_unsaved: bool,
     /// The address of its host, if NAT makes others see it at another one.
     pub(crate) local_addr: Option<SocketAddr>,
     /// Whether it understands warnings, and passes them on.
@@ -136,6 +140,10 @@ pub(crate) struct Packet {
     pub(crate) round_trips: Option<Vec<RoundTrip>>,
     pub(crate) path: Option<PathNote>,
     pub(crate) notes: Vec<Note>,
+    /// How long the sender has held the record of the receiver's earlier process in `chunks` (ms).
+    pub(crate) reminder_age_ms: Option<u64>,
+    /// Says that the sender will remind the receiver's next process of its maintenance.
+    pub(crate) will_remind: bool,
 }
 
 /// A Bloom filter of records.
@@ -161,6 +169,7 @@ impl Content {
             && self.services.is_empty()
             && self.values.is_none()
             && self.normal_loss_ppm.is_none()
+            && !self.is_unsaved
             && self.local_addr.is_none()
             && self.has_no_evidence()
     }
@@ -235,7 +244,9 @@ impl Content {
             self.normal_loss_ppm.map(|ppm| (16, bytes(&ppm))),
             list(17, &extras(&self.services, room)),
             self.local_addr.filter(|_| room != Room::NoAddresses).map(|addr| (18, bytes(&addr))),
-            self.warns.then_some((19, Vec::new())),
+            self.back_within_s.map(|seconds| (19, bytes(&seconds))),
+            self.is_unsaved.then_some((20, Vec::new())),
+            self.warns.then_some((21, Vec::new())),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -266,7 +277,9 @@ impl Content {
                 16 => content.normal_loss_ppm = Some(body::decode(&value)?),
                 17 => extras = body::decode(&value)?,
                 18 => content.local_addr = Some(body::decode(&value)?),
-                19 => content.warns = true,
+                19 => content.back_within_s = Some(body::decode(&value)?),
+                20 => content.is_unsaved = true,
+                21 => content.warns = true,
                 _of_a_later_version => {}
             }
         }
@@ -355,7 +368,9 @@ impl Packet {
             self.parts.map(|parts| (10, bytes(&parts))),
             self.digests.map(|digests| (11, bytes(&digests))),
             self.path.map(|note| (12, bytes(&note))),
-            list(13, &self.notes),
+            self.reminder_age_ms.map(|age| (13, bytes(&age))),
+            self.will_remind.then_some((14, Vec::new())),
+            list(15, &self.notes),
         ];
         bytes(&(self.digest, fields.into_iter().flatten().collect::<Fields>()))
     }
@@ -380,7 +395,9 @@ impl Packet {
                 10 => packet.parts = Some(body::decode(&value)?),
                 11 => packet.digests = Some(body::decode(&value)?),
                 12 => packet.path = body::decode(&value).ok(), // a later version may know more
-                13 => {
+                13 => packet.reminder_age_ms = Some(body::decode(&value)?),
+                14 => packet.will_remind = true,
+                15 => {
                     let list: List<Note, NOTES_MAX> = body::decode(&value)?;
                     packet.notes = list.as_slice().to_vec();
                 }
@@ -514,6 +531,8 @@ mod tests {
             is_witness: true,
             is_reached: true,
             in_maintenance: true,
+            back_within_s: Some(u32::MAX),
+            is_unsaved: true,
             measures: true,
             complaints: Vec::new(),
             values: Some(values),

@@ -75,6 +75,8 @@ pub enum ServiceReason {
     Overdue,
     /// Its agent is absent, and its port takes no connections although it did before.
     PortClosed,
+    /// Its agent has restarted without knowing when its next heartbeat is due.
+    DeadlineLost,
     /// The local agent has no current record that it understands.
     #[serde(other)]
     Outdated = 16,
@@ -104,11 +106,23 @@ pub(crate) struct Service {
     pub(crate) was_up: bool,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
+    /// What it waits for, as far as its reason does not say. Only its own next agent needs that.
+    pub(crate) awaits: Awaits,
     /// `Ended` or `Overdue`, if that would be its reason without the maintenance. Others need that
     /// if the maintenance ends while its agent is absent.
     pub(crate) planned: Option<ServiceReason>,
     /// What it or its check said last, as [`plain_text`].
     pub(crate) message: String,
+}
+
+/// What a restarted agent must know about a service, next to its reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Awaits {
+    Nothing,
+    /// It has ended, and has a deadline for its next run.
+    NextRun,
+    /// A user has begun its maintenance, which so goes on even if the service is up.
+    EndOfOrder,
 }
 
 /// Where on its host a service listens.
@@ -144,6 +158,7 @@ impl Service {
             refuses_check: false,
             was_up: false,
             maintenance_s: 0,
+            awaits: Awaits::Nothing,
             planned: None,
             message: String::new(),
         }
@@ -222,6 +237,7 @@ impl ServiceReason {
             Self::Unreported => "its `phi beat` is silent, but its port may still answer",
             Self::Overdue => "it has not been up within its interval and grace time",
             Self::PortClosed => "its agent is absent, and its port has closed",
+            Self::DeadlineLost => "its agent's disk has lost when its next heartbeat is due",
             Self::Outdated => "its agent has not confirmed its state yet",
         };
         let unit = if self == Self::Killed { "by signal" } else { "with status" };
@@ -244,11 +260,12 @@ impl ServiceReason {
 
     /// The later reasons in records, each with the nearest numbered one for older agents. The
     /// index plus one is the number on the wire, so only append.
-    pub(super) const FINER: [(Self, Self); 4] = [
+    pub(super) const FINER: [(Self, Self); 5] = [
         (Self::Maintenance, Self::Starting),
         (Self::Detached, Self::Starting),
         (Self::Unreported, Self::Starting),
         (Self::Overdue, Self::Silent),
+        (Self::DeadlineLost, Self::AgentRestarted),
     ];
 
     /// The values of [`Service::planned`]. The index is the number on the wire, so only append.
@@ -279,6 +296,7 @@ impl ServiceReason {
             | Self::Maintenance
             | Self::Detached
             | Self::Unreported
+            | Self::DeadlineLost
             | Self::Outdated => ServiceState::Unknown,
         }
     }

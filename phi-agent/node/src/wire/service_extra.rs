@@ -5,13 +5,15 @@ use std::num::NonZeroU16;
 
 use bincode::{Decode, Encode};
 
-use super::service::{Place, Service};
+use super::service::{Awaits, Place, Service};
 
 const DECLARED: u8 = 1;
 const REFUSES_CHECK: u8 = 2;
 const LOOPBACK: u8 = 4;
 const ELSEWHERE: u8 = 8;
-const WAS_UP: u8 = 16;
+const NEXT_RUN: u8 = 16;
+const END_OF_ORDER: u8 = 32;
+const WAS_UP: u8 = 64;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Extra {
@@ -32,9 +34,14 @@ impl Extra {
         let declared = if service.is_declared { DECLARED } else { 0 };
         let refuses_check = if service.refuses_check { REFUSES_CHECK } else { 0 };
         let was_up = if service.was_up { WAS_UP } else { 0 };
+        let awaits = match service.awaits {
+            Awaits::Nothing => 0,
+            Awaits::NextRun => NEXT_RUN,
+            Awaits::EndOfOrder => END_OF_ORDER,
+        };
         let port = service.port.filter(|_| service.place != Place::Member);
         Self {
-            flags: place | declared | refuses_check | was_up,
+            flags: place | declared | refuses_check | awaits | was_up,
             port: port.map_or(0, NonZeroU16::get),
             ip: service.place.ip(),
         }
@@ -45,6 +52,11 @@ impl Extra {
         service.is_declared = has(DECLARED);
         service.refuses_check = has(REFUSES_CHECK);
         service.was_up = has(WAS_UP);
+        if has(NEXT_RUN) {
+            service.awaits = Awaits::NextRun;
+        } else if has(END_OF_ORDER) {
+            service.awaits = Awaits::EndOfOrder;
+        }
         if has(LOOPBACK) {
             service.place = Place::Loopback;
         } else if has(ELSEWHERE) {

@@ -12,13 +12,12 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::host_check;
 use crate::proto::hosts::HostChecks;
 use crate::proto::links::LinkProbes;
-use crate::proto::records::{Reading, Records, wake};
+use crate::proto::records::{Reading, Records, Reminder, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::proto::warnings::{Suspicion, Warnings};
 use crate::wire::complaint::RoundTrip;
 use crate::wire::record::{self, Content};
-use crate::wire::service::Service;
 use crate::wire::{Labels, Message};
 
 /// The records, and the layers that build on them.
@@ -104,9 +103,9 @@ impl Node {
         }
     }
 
-    /// Returns the services that others knew of an earlier process, if they have just said so.
-    pub(crate) fn take_inherited(&mut self) -> Vec<Service> {
-        self.layers.as_mut().map(|it| it.records.take_inherited()).unwrap_or_default()
+    /// Returns what others knew of an earlier process, if they have just said so.
+    pub(crate) fn take_inherited(&mut self) -> Option<Reminder> {
+        self.layers.as_mut()?.records.take_inherited()
     }
 
     /// Returns the members whose services may have changed since the last call.

@@ -19,10 +19,10 @@ pub(crate) mod mock;
 mod news;
 mod overlay;
 mod reading;
+mod reminders;
 mod store;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -34,13 +34,13 @@ use crate::proto::send::{Transport, records};
 use crate::proto::stats::DropReason;
 use crate::proto::table::Table;
 use crate::wire::record::{Chunk, Content, Packet, Version};
-use crate::wire::service::Service;
 use author::Author;
 use chunks::Incomplete;
 use exchange::{long_summary, pull, summary};
 use overlay::Overlay;
 pub(crate) use reading::Reading;
-use store::Body;
+pub(crate) use reminders::Reminder;
+use reminders::{Earlier, Reminders};
 pub(crate) use store::Store;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
@@ -50,6 +50,7 @@ const ACKS_MAX: usize = 30;
 
 /// The state of this layer.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Records {
     store: Store,
     author: Author,
@@ -68,8 +69,11 @@ pub(crate) struct Records {
     audit_at: Timestamp,
     /// The owners of the records that were stored since the host checks last looked.
     stored: Vec<NodeId>,
-    /// The services that others knew of an earlier process of this member.
-    inherited: Vec<Service>,
+    /// What others knew of an earlier process of this member.
+    inherited: Option<Box<Reminder>>,
+    reminders: Reminders,
+    /// Whether a neighbour will remind the next process of the announced maintenance.
+    is_remembered: bool,
 }
 
 impl Records {
@@ -92,7 +96,9 @@ impl Records {
             generation: 0,
             audit_at: cx.now.saturating_add(cx.me.interval() * AUDIT),
             stored: Vec::new(),
-            inherited: Vec::new(),
+            inherited: None,
+            reminders: Reminders::default(),
+            is_remembered: false,
         }
     }
 
@@ -129,9 +135,9 @@ impl Records {
         self.overlay.review(table);
     }
 
-    /// Returns the services that others knew of an earlier process, if they have just said so.
-    pub(crate) fn take_inherited(&mut self) -> Vec<Service> {
-        std::mem::take(&mut self.inherited)
+    /// Returns what others knew of an earlier process, if they have just said so.
+    pub(crate) fn take_inherited(&mut self) -> Option<Reminder> {
+        self.inherited.take().map(|reminder| *reminder)
     }
 
     /// Returns the owners of the records that were stored since the last call.
@@ -209,12 +215,15 @@ impl Records {
         records::end_pull(from, net);
         self.confirm(from, members);
         wake(&mut net.cx);
+        // Before any digest, so that the member has its reminder when it has caught up.
+        self.reminders.send(from, &self.store, members, net);
+        self.is_remembered |= packet.will_remind;
         let mut acks = Vec::new();
         // Older agents pass on no ages. Their news is fresh, and the rest may be old.
         let unknown = std::iter::repeat(if packet.is_news { 0 } else { u8::MAX });
         for (chunk, age) in packet.chunks.iter().zip(packet.ages.iter().copied().chain(unknown)) {
             let age = Duration::from_secs(age.into());
-            acks.extend(self.on_chunk(chunk, (packet.is_news, age), members, net)?);
+            acks.extend(self.on_chunk(chunk, (packet, age), members, net)?);
         }
         if let Some(own) = self.store.get(self.own)
             && packet.acks.contains(&(self.own, own.version))
@@ -241,7 +250,13 @@ impl Records {
         if packet.asks || !acks.is_empty() {
             // Acknowledgements are frequent, and may leave no room for the parts.
             let summary = if acks.is_empty() { long_summary } else { summary };
-            records::send(from, &Packet { acks, ..summary(&self.store) }, members, net);
+            let will_remind = reminders::will_remind(from, &self.store, members, net);
+            records::send(
+                from,
+                &Packet { acks, will_remind, ..summary(&self.store) },
+                members,
+                net,
+            );
         }
         if packet.pull.is_some() { self.on_pull(from, packet, members, net) } else { Ok(()) }
     }
@@ -253,6 +268,7 @@ impl Records {
             // A full table drops absent members without an event.
             self.store.retain(|id| id == self.own || table.get(id).is_some());
             self.store.expire_complaints(cx.now);
+            self.reminders.expire(table);
             self.overlay.audit(table, cx);
         }
     }
@@ -305,7 +321,7 @@ impl Records {
     fn on_chunk(
         &mut self,
         chunk: &Chunk,
-        (is_news, age): (bool, Duration),
+        (packet, age): (&Packet, Duration),
         members: &mut Membership,
         net: &mut Transport,
     ) -> Result<Vec<(NodeId, Version)>, DropReason> {
@@ -321,42 +337,37 @@ impl Records {
             let is_newer = self.store.is_newer(id, version, &bytes);
             // A neighbour reminds this node of what its last process has reported.
             if own.is_some_and(|own| version.incarnation.start < own.start) {
-                self.inherited = Content::decode(&bytes)?.services;
+                self.on_reminder(Content::decode(&bytes)?, packet);
             }
             // Others hold a record in the name of this node that it must overwrite.
             if is_newer && own.is_some() && bytes != self.author.draft().encode() {
                 self.author.on_rival(version, &net.cx.me.config().identity);
                 continue;
             }
-            let before = self.store.get(id).map(|it| (it.version, Arc::clone(&it.body)));
+            let held = self.store.get(id);
+            let earlier =
+                held.filter(|it| it.version.incarnation.start < version.incarnation.start);
+            let earlier = earlier.map(Earlier::of);
             if !self.put((id, version), &bytes, members, net.cx.now)? {
                 continue;
             }
             self.store.date(id, age);
-            if is_news {
+            if packet.is_news {
                 self.overlay.flood(id);
             }
-            if let Some((old, body)) =
-                before.filter(|it| it.0.incarnation.start < version.incarnation.start)
-            {
-                self.remind((id, old), &body, members, net);
+            if let Some(earlier) = earlier {
+                self.reminders.begin((id, earlier), &self.store, members, net);
             }
         }
         Ok(done)
     }
 
-    /// Sends a restarted neighbour its last record, if it has lost services with its disk.
-    fn remind(&self, owner: (NodeId, Version), last: &Body, table: &Table, net: &mut Transport) {
-        let is_kept =
-            |old: &Service| self.store.services(owner.0).iter().any(|it| it.name == old.name);
-        if last.content.services.iter().all(is_kept)
-            || !table.observers(owner.0).contains(&self.own)
-        {
-            return;
-        }
-        for chunk in chunks::split(owner, &last.bytes) {
-            let packet = Packet { chunks: vec![chunk], ..summary(&self.store) };
-            records::send_within_budget(owner.0, &packet, table, net);
+    /// Keeps a record of an earlier process, until the services take it.
+    fn on_reminder(&mut self, content: Content, packet: &Packet) {
+        let age = packet.reminder_age_ms.map(Duration::from_millis);
+        // The neighbour that has held it longest has counted the time best.
+        if self.inherited.as_ref().is_none_or(|other| other.age <= age) {
+            self.inherited = Some(Box::new(Reminder { content, age }));
         }
     }
 

@@ -117,6 +117,11 @@ impl<'a> Reading<'a> {
         self.records.author.is_done() && self.records.overlay.has_delivered(self.records.own)
     }
 
+    /// Returns whether a neighbour will remind the next process of the announced maintenance.
+    pub(crate) const fn is_remembered(self) -> bool {
+        self.records.is_remembered
+    }
+
     /// Returns a number that changes when a member or a record does.
     pub(crate) const fn generation(self) -> u64 {
         self.records.generation

@@ -154,8 +154,24 @@ fn neighbours_remind_an_agent_of_the_services_that_its_disk_has_lost() {
         net.start(1, 2, true);
         net.report(kept, AgentRestarted);
         net.run(10_000);
-        assert_eq!(net.nodes.get_mut(&1).unwrap().take_inherited()[0].name.as_str(), "a");
+        let reminder = net.nodes.get_mut(&1).unwrap().take_inherited().unwrap();
+        assert_eq!(reminder.content.services[0].name.as_str(), "a");
     }
+}
+
+#[test]
+fn neighbours_promise_to_keep_an_announced_maintenance_and_count_its_time() {
+    let mut net = Net::with_service(8, |_| {});
+    assert!(!net.nodes[&1].records().unwrap().is_remembered());
+    net.nodes.get_mut(&1).unwrap().edit_record(net.now).back_within_s = Some(600);
+    net.run(300_000);
+    assert!(net.nodes[&1].records().unwrap().is_remembered());
+    net.start(1, 2, true);
+    net.report(1, AgentRestarted);
+    net.run(10_000);
+    let reminder = net.nodes.get_mut(&1).unwrap().take_inherited().unwrap();
+    assert_eq!(reminder.content.back_within_s, Some(600));
+    assert!((299..=310).contains(&reminder.age.unwrap().as_secs()), "{reminder:?}");
 }
 
 #[test]

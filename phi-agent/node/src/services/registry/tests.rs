@@ -8,6 +8,8 @@ use super::*;
 use crate::services::{AgentAddress, CheckResult, HostAddresses, Knock};
 use crate::wire::service::Place;
 
+mod boots;
+
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 const DAY: u64 = 86_400;
 const PORT: NonZeroU16 = NonZeroU16::new(80).unwrap();
@@ -310,10 +312,12 @@ fn the_longest_interval_is_saved_so_that_version_0_2_0_keeps_the_service() {
 }
 
 #[test]
-fn a_service_that_only_the_others_knew_raises_an_alarm_and_belongs_to_anyone() {
+fn a_service_that_only_the_others_knew_is_unmonitored_and_belongs_to_anyone() {
     let mut host = Host::default();
-    host.registry.inherit(vec![Service::new("a".parse().unwrap(), Alive)], host.now);
-    host.wait(14).is(Silent, false).beat(own("a", 2, Alive));
+    let services = vec![Service::new("a".parse().unwrap(), Alive)];
+    host.registry.inherit(&LastRecord { services, ..LastRecord::default() }, host.calendar());
+    host.wait(14).is(DeadlineLost, false).reboot(0).wait(DAY).is(DeadlineLost, false);
+    host.beat(own("a", 2, Alive)).is(Alive, false);
     assert_eq!(host.try_beat(own("a", 1, Alive)), Err(ServiceError::NotOwner(2)));
 }
 

@@ -6,6 +6,7 @@
 //! reporter     a `phi beat` reports for the service, and can fail while the service works
 //! heartbeats   the service reports for itself, so silence is evidence about it
 //! reports      what the last two share: the last report, its rhythm, and the port
+//! restored     how long those two wait after a restart of the agent
 //! ```
 
 mod declared;
@@ -13,6 +14,7 @@ mod heartbeats;
 mod port;
 mod reporter;
 mod reports;
+mod restored;
 mod said;
 
 use std::num::NonZeroU16;
@@ -65,6 +67,21 @@ impl Watch {
             Self::Heartbeats(it) => it.save(saved, calendar),
         }
         self.said().save(self.reason(), saved);
+    }
+
+    /// Converts a deadline from the disk with this wall clock.
+    pub(super) fn on_clock_set(&mut self, calendar: Calendar) {
+        if let Some(reports) = self.reports_mut() {
+            reports.on_clock_set(calendar);
+        }
+    }
+
+    /// Records that the disk may have missed runs of a job. `has_recovered` says that an alarm on
+    /// the disk is outdated too. Checks and reporters need no disk: they tell this process.
+    pub(super) fn doubt_disk(&mut self, has_recovered: bool) {
+        if let Self::Heartbeats(it) = self {
+            it.reports.doubt_disk(has_recovered);
+        }
     }
 
     /// Lets the agent check the service from now on. It keeps its state until the first result.

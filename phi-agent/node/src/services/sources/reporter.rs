@@ -6,7 +6,8 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::port::Port;
-use super::reports::{RECONNECT, Reports, Terms};
+use super::reports::{Reports, Terms};
+use super::restored::RECONNECT;
 use crate::services::check::{CheckId, OwnCheck};
 use crate::services::failure::{self, Evidence};
 use crate::services::report::{Beat, Reporter, ServiceError};

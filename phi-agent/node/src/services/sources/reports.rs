@@ -6,14 +6,15 @@ use std::time::Duration;
 use phi_core::{Calibrated, Detector, Phi, Threshold, Timestamp};
 
 use super::port::Port;
+use super::restored::{RECONNECT, Restored};
 use super::said::Said;
 use crate::services::check::{CheckId, Checked, OwnCheck};
 use crate::services::failure::Evidence;
 use crate::services::freshness::{Basis, Freshness, Stamp};
 use crate::services::report::{Beat, EVERY, ServiceError, TIME_MAX};
-use crate::services::saved::{Calendar, Saved};
+use crate::services::saved::{Calendar, Lost, Saved, Stored};
 use crate::wire::service::ServiceReason::{
-    self, AgentRestarted, Alive, Detached, Ended, Overdue, Silent, Starting,
+    self, AgentRestarted, Alive, DeadlineLost, Detached, Ended, Overdue, Silent, Starting,
 };
 use crate::wire::service::ServiceState;
 
@@ -23,8 +24,6 @@ const THRESHOLD: f64 = 2.5;
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// The longest interval whose rhythm is learnt.
 const LEARNT_MAX: Duration = Duration::from_secs(13 * 86_400);
-/// The extra time for a service to find its restarted agent.
-pub(super) const RECONNECT: Duration = Duration::from_secs(10);
 /// The most by which a crash of the agent may delay the alarm for an overdue job.
 const CRASH_DELAY_MAX: Duration = Duration::from_secs(60);
 /// How long a port may take to accept.
@@ -63,15 +62,6 @@ enum Comeback {
     NotExpected,
     Due(Timestamp),
     Overdue,
-}
-
-/// A service that has not reported to this process.
-#[derive(Clone, Copy, Debug)]
-struct Restored {
-    /// Nothing changes before then.
-    waits_until: Timestamp,
-    /// Whether its state is unknown until then.
-    is_in_doubt: bool,
 }
 
 /// What a report means in the light of its source.
@@ -118,7 +108,8 @@ impl Reports {
         it.schedule.warms_up = saved.warms_up_ms.map(|ms| calendar.at(ms, grace));
 
         let word = it.said.word;
-        let deadline = saved.deadline_ms.map(|ms| calendar.at(ms, it.longest_wait()));
+        let stored = saved.deadline_ms.map(|ms| Stored::new(ms, it.limit(), now));
+        let deadline = stored.map(|stored| stored.at(calendar));
         it.schedule.comeback = match deadline {
             _ if is_overdue => Comeback::Overdue,
             Some(at) if word != Alive => Comeback::Due(at),
@@ -136,13 +127,55 @@ impl Reports {
         let soonest = now.saturating_add(RECONNECT);
         let job_deadline = deadline.filter(|_| word == Alive);
         let waits_until = match job_deadline {
+            _ if it.has_stopped || is_overdue => now,
             Some(at) => at.max(soonest),
-            None if it.has_stopped || is_overdue => now,
+            None if saved.lost.is_some() => soonest,
             None => soonest.saturating_add(wait),
         };
         let is_in_doubt = word != Detached && job_deadline.is_none_or(|at| at <= now);
-        it.restored = Some(Restored { waits_until, is_in_doubt });
+        it.restored = Some(Restored {
+            since: now,
+            waits_until,
+            is_in_doubt,
+            deadline: stored,
+            lost: saved.lost,
+            is_unmonitored: false,
+        });
         Some(it)
+    }
+
+    /// Converts the deadline from the disk again. That takes back an alarm of a wrong clock.
+    pub(super) fn on_clock_set(&mut self, calendar: Calendar) {
+        let Some(restored) = &mut self.restored else { return };
+        let Some(at) = restored.deadline.map(|stored| stored.at(calendar)) else { return };
+        let is_ahead = at > calendar.now;
+        restored.is_unmonitored &= !is_ahead;
+        if self.said.word == Alive {
+            restored.waits_until = at.max(restored.soonest());
+            restored.is_in_doubt &= !is_ahead;
+            self.has_stopped &= !is_ahead;
+        } else if is_ahead || self.schedule.comeback != Comeback::Overdue {
+            self.schedule.comeback = Comeback::Due(at);
+        }
+    }
+
+    /// Records that the disk may have missed runs of this job. An alarm stays, unless the job is
+    /// known to have recovered.
+    pub(super) fn doubt_disk(&mut self, has_recovered: bool) {
+        let is_down = self.reason().state() == ServiceState::Down;
+        let is_job = self.is_rare();
+        let Some(restored) = &mut self.restored else { return };
+        if !is_job && restored.deadline.is_none() || is_down && !has_recovered {
+            return;
+        }
+        restored.lost.get_or_insert(Lost::LastRun);
+        if is_down {
+            self.said = Said::new(Alive, "", false);
+            self.has_stopped = false;
+            self.schedule.comeback = Comeback::NotExpected;
+            restored.is_in_doubt = true;
+            restored.waits_until = restored.soonest();
+        }
     }
 
     /// Writes what the next process needs. `reason` is the present reason of the service.
@@ -166,9 +199,22 @@ impl Reports {
         saved.set_every(self.schedule.every);
         saved.grace = self.schedule.grace;
         saved.port = self.port_number();
-        saved.deadline_ms = deadline.map(|at| calendar.unix_ms(at));
+        let converted = deadline.map(|at| calendar.unix_ms(at));
+        saved.deadline_ms = self.stored_ms(calendar.now).or(converted);
+        saved.lost = self.restored.and_then(|it| it.lost).filter(|_| !self.is_overdue());
         saved.slack = deadline.map_or(Duration::ZERO, |_| self.slack());
         saved.warms_up_ms = self.schedule.warms_up.map(|at| calendar.unix_ms(at));
+    }
+
+    /// Returns the deadline from the disk. It goes back unchanged, because the clock may be wrong.
+    fn stored_ms(&self, now: Timestamp) -> Option<u64> {
+        // That of a frequent job has extra slack, which a second crash must not grant again.
+        let stored = self.restored?.deadline.filter(|_| self.limit() > CRASH_DELAY_MAX)?;
+        stored.may_be_ahead(now).then_some(stored.unix_ms)
+    }
+
+    fn is_overdue(&self) -> bool {
+        self.has_stopped || self.schedule.comeback == Comeback::Overdue
     }
 
     /// Returns by how much the saved deadline may be late, so that it covers further heartbeats.
@@ -177,17 +223,12 @@ impl Reports {
         // A deadline from the disk has had its slack. The next run of a rare job is beyond any.
         if self.restored.is_some() || every > CRASH_DELAY_MAX {
             Duration::ZERO
-        } else if self.longest_wait() <= CRASH_DELAY_MAX {
+        } else if self.limit() <= CRASH_DELAY_MAX {
             // The next process limits the delay itself. The last heartbeat may be an interval old.
             CRASH_DELAY_MAX + every
         } else {
             CRASH_DELAY_MAX
         }
-    }
-
-    /// Returns how far ahead a deadline can be when the agent starts.
-    fn longest_wait(&self) -> Duration {
-        self.limit().max(self.silence())
     }
 
     /// Records a report. Returns whether the schedule has changed. An error changes nothing.
@@ -284,14 +325,19 @@ impl Reports {
         if self.has_extra_time(then) {
             return;
         }
+        let is_due = matches!(self.schedule.comeback, Comeback::Due(at) if then >= at);
+        let is_expected = matches!(self.said.reason(), Alive | Starting);
         if let Some(restored) = &mut self.restored {
             restored.is_in_doubt = false;
+            restored.is_unmonitored = (is_due || is_expected) && restored.may_have_run(limit, then);
+            if restored.is_unmonitored {
+                return;
+            }
         }
-        if matches!(self.schedule.comeback, Comeback::Due(at) if then >= at) {
+        if is_due {
             self.schedule.comeback = Comeback::Overdue;
         }
         // A restored service has had its time. Its new detector knows nothing of that.
-        let is_expected = matches!(self.said.reason(), Alive | Starting);
         if is_expected && (self.restored.is_some() || self.is_late(limit, then)) {
             self.has_stopped = true;
         }
@@ -318,6 +364,7 @@ impl Reports {
             ServiceState::Down => said,
             _ if self.has_stopped => Silent,
             _ if self.schedule.comeback == Comeback::Overdue => Overdue,
+            _ if self.restored.is_some_and(|it| it.is_unmonitored) => DeadlineLost,
             _ if self.restored.is_some_and(|it| it.is_in_doubt) => AgentRestarted,
             ServiceState::Up | ServiceState::Ended | ServiceState::Unknown => said,
         }
@@ -359,6 +406,7 @@ impl Reports {
         self.schedule.warms_up.is_some()
             || matches!(self.schedule.comeback, Comeback::Due(_))
             || matches!(self.reason(), Alive | Starting | AgentRestarted)
+            || self.restored.is_some_and(|it| it.is_unmonitored && it.lost == Some(Lost::LastRun))
     }
 
     /// Returns whether the port can show that a crashed program is back, or that its rest works.

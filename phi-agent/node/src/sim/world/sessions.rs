@@ -7,6 +7,7 @@ use super::{PAIRS_OFTEN_MAX, World};
 use crate::engine::Input;
 use crate::ident::Incarnation;
 use crate::proto;
+use crate::sim::boot::Boot;
 use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
 use crate::sim::place::HostId;
@@ -38,9 +39,10 @@ impl World {
             config.cluster = cluster;
         }
         let seeds = host.seeds.clone().unwrap_or(seeds);
+        let boot = if host.programs.is_empty() { Boot::default() } else { Boot::draw(&seed, now) };
         host.process = config.map(|config| {
-            let (setup, saved) = (host.setup.clone(), host.saved.clone());
-            let mut process = Process::start(config, &seed, setup, saved, now);
+            let disk = (host.setup.clone(), host.saved.clone());
+            let mut process = Process::start(config, &seed, disk, boot, now);
             if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {
                 process.keep_replica();
             }
@@ -53,6 +55,9 @@ impl World {
         }
         let memory = host.memory.clone();
         let all: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
+        if boot != Boot::default() {
+            self.note_fault(|| format!("n{index} starts with {boot}"));
+        }
         self.embed(id);
         self.tell(id, Input::Declare { all: &all, uid: USER });
         self.read_keys(id);

@@ -138,7 +138,9 @@ fn service_alarm(service: &ServiceObservation) -> Option<String> {
     let state = match service {
         _ if service.failed => "has failed",
         _ if service.is_alarm() => "is down",
-        _ if *reason == ServiceReason::Unreported => "is not watched",
+        _ if matches!(reason, ServiceReason::Unreported | ServiceReason::DeadlineLost) => {
+            "is not watched"
+        }
         _ => return None,
     };
     Some(format!("says that {member}/{name} {state}: {reason:?}"))

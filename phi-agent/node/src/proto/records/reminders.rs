@@ -1,0 +1,109 @@
+//! Reminds a restarted neighbour of its last record. Its disk may have lost a write, and its wall
+//! clock may be wrong, but this node has counted the time of its maintenance.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::chunks;
+use super::exchange::summary;
+use super::store::{Body, Record, Store};
+use crate::ident::NodeId;
+use crate::proto::send::{Transport, records};
+use crate::proto::table::Table;
+use crate::wire::record::{Content, Packet, Version};
+use crate::wire::service::Service;
+
+/// A reminder gets no acknowledgement, so it goes with the answers to the first few packets too.
+const SENDS: u8 = 4;
+
+/// A record of an earlier process of this node, as a neighbour has sent it.
+#[derive(Debug)]
+pub(crate) struct Reminder {
+    pub(crate) content: Content,
+    /// How long the neighbour has held it. Agents up to version 0.6.0 do not say.
+    pub(crate) age: Option<Duration>,
+}
+
+/// The last record of a member's earlier process.
+#[derive(Debug)]
+pub(super) struct Earlier {
+    version: Version,
+    body: Arc<Body>,
+    received: Timestamp,
+    sends_left: u8,
+}
+
+/// The reminders that this node still repeats, by their receivers.
+#[derive(Debug, Default)]
+pub(super) struct Reminders(BTreeMap<NodeId, Earlier>);
+
+impl Earlier {
+    pub(super) fn of(record: &Record) -> Self {
+        let body = Arc::clone(&record.body);
+        Self { version: record.version, body, received: record.received, sends_left: SENDS }
+    }
+
+    /// Returns whether it says anything that the process with the `new` services may lack.
+    fn matters(&self, new: &[Service]) -> bool {
+        let content = &self.body.content;
+        let is_lost = |old: &Service| new.iter().all(|service| service.name != old.name);
+        content.back_within_s.is_some()
+            || content.is_unsaved
+            || content.services.iter().any(|old| old.maintenance_s > 0 || is_lost(old))
+    }
+}
+
+impl Reminders {
+    /// Begins to remind `owner`, whose new process has replaced the record `earlier`.
+    pub(super) fn begin(
+        &mut self,
+        (owner, earlier): (NodeId, Earlier),
+        store: &Store,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        if earlier.matters(store.services(owner)) && is_observer(owner, table, net) {
+            self.0.insert(owner, earlier);
+            self.send(owner, store, table, net);
+        }
+    }
+
+    /// Sends the reminder for `owner`, if there is one.
+    pub(super) fn send(
+        &mut self,
+        owner: NodeId,
+        store: &Store,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        let Some(earlier) = self.0.get_mut(&owner) else { return };
+        let age = Duration::from(net.cx.now.saturating_since(earlier.received));
+        let reminder_age_ms = age.as_millis().try_into().ok();
+        for chunk in chunks::split((owner, earlier.version), &earlier.body.bytes) {
+            let packet = Packet { chunks: vec![chunk], reminder_age_ms, ..summary(store) };
+            records::send_within_budget(owner, &packet, table, net);
+        }
+        earlier.sends_left -= 1;
+        if earlier.sends_left == 0 {
+            self.0.remove(&owner);
+        }
+    }
+
+    /// Drops the reminders for members that are not present any more.
+    pub(super) fn expire(&mut self, table: &Table) {
+        self.0.retain(|owner, _| table.is_present(*owner));
+    }
+}
+
+/// Returns whether this node holds a maintenance of `owner` that it would remind it of.
+pub(super) fn will_remind(owner: NodeId, store: &Store, table: &Table, net: &Transport) -> bool {
+    store.get(owner).is_some_and(|record| record.body.content.back_within_s.is_some())
+        && is_observer(owner, table, net)
+}
+
+fn is_observer(owner: NodeId, table: &Table, net: &Transport) -> bool {
+    table.observers(owner).contains(&net.cx.me.id())
+}
