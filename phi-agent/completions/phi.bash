@@ -16,6 +16,9 @@ _phi() {
             ",$1")
                 cmd="phi"
                 ;;
+            phi,available)
+                cmd="phi__subcmd__available"
+                ;;
             phi,beat)
                 cmd="phi__subcmd__beat"
                 ;;
@@ -66,6 +69,9 @@ _phi() {
                 ;;
             phi,web)
                 cmd="phi__subcmd__web"
+                ;;
+            phi__subcmd__help,available)
+                cmd="phi__subcmd__help__subcmd__available"
                 ;;
             phi__subcmd__help,beat)
                 cmd="phi__subcmd__help__subcmd__beat"
@@ -140,12 +146,46 @@ _phi() {
 
     case "${cmd}" in
         phi)
-            opts="-h -V --json --socket --help --version status members services beat wait events watch web leave forget key run check-config trace demo simulate help"
+            opts="-h -V --json --socket --help --version status members services available beat wait events watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__available)
+            opts="-f -h --below --label --follow --json --exec --limit --socket --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --below)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --label)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --exec)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --limit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --socket)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -428,8 +468,22 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help)
-            opts="status members services beat wait events watch web leave forget key run check-config trace demo simulate help"
+            opts="status members services available beat wait events watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__help__subcmd__available)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi

@@ -31,10 +31,11 @@ complete -c phi -n "__fish_phi_needs_command" -s V -l version -d 'Print version'
 complete -c phi -n "__fish_phi_needs_command" -f -a "status" -d 'Show the health of the cluster, a member or a service'
 complete -c phi -n "__fish_phi_needs_command" -f -a "members" -d 'List all members, unhealthy ones first'
 complete -c phi -n "__fish_phi_needs_command" -f -a "services" -d 'List the services of all members, unhealthy ones first'
+complete -c phi -n "__fish_phi_needs_command" -f -a "available" -d 'List the members or service instances that clients should use now'
 complete -c phi -n "__fish_phi_needs_command" -f -a "beat" -d 'Monitor a local service through its process, a health check or heartbeats'
 complete -c phi -n "__fish_phi_needs_command" -f -a "wait" -d 'Wait until a host or service is up, is down or has failed'
 complete -c phi -n "__fish_phi_needs_command" -f -a "events" -d 'Show recent events and their causes, or follow new ones'
-complete -c phi -n "__fish_phi_needs_command" -f -a "watch" -d 'Show the suspicion level φ of members in real time'
+complete -c phi -n "__fish_phi_needs_command" -f -a "watch" -d 'Show the suspicion level of all members in real time'
 complete -c phi -n "__fish_phi_needs_command" -f -a "web" -d 'Serve the web UI'
 complete -c phi -n "__fish_phi_needs_command" -f -a "leave" -d 'Leave the cluster gracefully and stop the local agent'
 complete -c phi -n "__fish_phi_needs_command" -f -a "forget" -d 'Remove a departed member from the member list on all hosts'
@@ -62,6 +63,14 @@ hosts\t'Lines for a hosts file: each instance that is up, as SERVICE.phi.interna
 complete -c phi -n "__fish_phi_using_subcommand services" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand services" -l json -d 'Same as --format json'
 complete -c phi -n "__fish_phi_using_subcommand services" -s h -l help -d 'Print help'
+complete -c phi -n "__fish_phi_using_subcommand available" -l below -d 'Leave out those whose suspicion has reached this level; 2 is the first warning' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l label -d 'Show only those on hosts with this label' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l exec -d 'Run this handler with the list on its standard input, now and after each change' -r -F
+complete -c phi -n "__fish_phi_using_subcommand available" -l limit -d 'Kill a handler that runs longer than this' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand available" -s f -l follow -d 'Print the whole list again whenever it changes; continues across agent restarts'
+complete -c phi -n "__fish_phi_using_subcommand available" -l json -d 'Print the list as JSON; with -f, one list per line'
+complete -c phi -n "__fish_phi_using_subcommand available" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand beat" -l while -d 'Health check: the service is up while this shell command succeeds' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l every -d 'Interval between heartbeats or health checks [default: 1s]' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l grace -d 'Grace period: a service that is still starting, ended or late after its interval plus this time is down' -r
@@ -93,7 +102,7 @@ complete -c phi -n "__fish_phi_using_subcommand events" -l services -d 'Include 
 complete -c phi -n "__fish_phi_using_subcommand events" -l findings -d 'With --json or --exec: include an event when a finding starts and when it clears'
 complete -c phi -n "__fish_phi_using_subcommand events" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand watch" -l every -d 'Refresh interval' -r
-complete -c phi -n "__fish_phi_using_subcommand watch" -l count -d 'Stop after this number of updates [default: on Ctrl-C]' -r
+complete -c phi -n "__fish_phi_using_subcommand watch" -l count -d 'Stop after this number of updates [default: on q or Ctrl-C]' -r
 complete -c phi -n "__fish_phi_using_subcommand watch" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand watch" -l json -d 'Print each update as JSON on one line'
 complete -c phi -n "__fish_phi_using_subcommand watch" -s h -l help -d 'Print help'
@@ -237,21 +246,22 @@ complete -c phi -n "__fish_phi_using_subcommand simulate" -l quick -d 'With --ta
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l coverage -d 'Also fail if any type of random fault or network effect was never exercised'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l list -d 'List the built-in scenarios, the faults for scenario files, and the safeguards'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -s h -l help -d 'Print help'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "status" -d 'Show the health of the cluster, a member or a service'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, unhealthy ones first'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "services" -d 'List the services of all members, unhealthy ones first'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "beat" -d 'Monitor a local service through its process, a health check or heartbeats'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "wait" -d 'Wait until a host or service is up, is down or has failed'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Show recent events and their causes, or follow new ones'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show the suspicion level φ of members in real time'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "web" -d 'Serve the web UI'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "leave" -d 'Leave the cluster gracefully and stop the local agent'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "forget" -d 'Remove a departed member from the member list on all hosts'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "key" -d 'Show which encryption keys are in use, or generate a new one'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "run" -d 'Run an agent in the foreground'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "check-config" -d 'Validate the configuration, and print each setting with its source'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "trace" -d 'Record a member\'s heartbeat arrival times for `phi-bench`'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "demo" -d 'Run five agents on this machine, inject faults, and show how they are detected'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "simulate" -d 'Simulate a cluster under faults, and check the protocol\'s guarantees'
-complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "status" -d 'Show the health of the cluster, a member or a service'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "members" -d 'List all members, unhealthy ones first'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "services" -d 'List the services of all members, unhealthy ones first'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "available" -d 'List the members or service instances that clients should use now'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "beat" -d 'Monitor a local service through its process, a health check or heartbeats'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "wait" -d 'Wait until a host or service is up, is down or has failed'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "events" -d 'Show recent events and their causes, or follow new ones'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "watch" -d 'Show the suspicion level of all members in real time'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "web" -d 'Serve the web UI'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "leave" -d 'Leave the cluster gracefully and stop the local agent'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "forget" -d 'Remove a departed member from the member list on all hosts'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "key" -d 'Show which encryption keys are in use, or generate a new one'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "run" -d 'Run an agent in the foreground'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "check-config" -d 'Validate the configuration, and print each setting with its source'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "trace" -d 'Record a member\'s heartbeat arrival times for `phi-bench`'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "demo" -d 'Run five agents on this machine, inject faults, and show how they are detected'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "simulate" -d 'Simulate a cluster under faults, and check the protocol\'s guarantees'
+complete -c phi -n "__fish_phi_using_subcommand help; and not __fish_seen_subcommand_from status members services available beat wait events watch web leave forget key run check-config trace demo simulate help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c phi -n "__fish_phi_using_subcommand help; and __fish_seen_subcommand_from key" -f -a "new" -d 'Generate a key, write it to the key directory, and print its path'

@@ -89,8 +89,8 @@
 //!
 //! Your program *listens* while it calls [`poll`](Peers::poll), [`heartbeat`](Peers::heartbeat) or
 //! [`heartbeat_seq`](Peers::heartbeat_seq) at least once per interval, or has no peer to watch.
-//! Waiting for [`changed`](Peers::changed) is enough. A longer gap between these calls is a *pause*,
-//! and so is the time from a change to the next call.
+//! Waiting for [`changed`](Peers::changed) is enough. A longer gap between these calls is a
+//! *pause*, and so is the time from a change to the next call.
 //!
 //! **A pause counts as silence only after your program has listened for 3 more intervals. Once a
 //! peer is overdue, `poll` reports it within 3.1 intervals of listening.**

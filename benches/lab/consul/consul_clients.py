@@ -104,6 +104,21 @@ class PhiClient(Client):
                     self._learn({**self.states, event["member"]: event["state"]})
 
 
+class AvailableClient(Client):
+    """Follows the list of `/v1/available`. An instance that has left the list counts as down."""
+
+    def __init__(self, socket_path: Path, query: str) -> None:
+        super().__init__(socket_path)
+        self._path = f"/v1/available?service=web&follow=true{query}"
+
+    def follow(self) -> None:
+        with self._request(self._path) as response:
+            for line in map(json.loads, response):
+                if "available" in line:  # a keep-alive has no list
+                    listed = {it["name"]: "up" for it in line["available"]}
+                    self._learn(dict.fromkeys(self.states, "down") | listed)
+
+
 class ConsulClient(Client):
     """Follows with blocking queries, in the read mode `default`, `stale` or `cached`."""
 

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from consul_clients import Client
 from consul_contenders import MODES, PORT, SERVERS, Contender
 from testbed import Host, Testbed, happens, network, until
 
@@ -34,6 +35,7 @@ class Cluster:
     def __init__(self, bed: Testbed, contender: Contender) -> None:
         self.bed = bed
         self.clients = contender.clients(bed.hosts[-len(MODES) :])
+        self.routers = contender.routers(bed.hosts[-len(MODES) :])
         self.servers = bed.hosts[:SERVERS]
         # Single faults spare the clients' hosts, and the servers, so that Consul needs no election.
         self.victims = bed.hosts[SERVERS : -len(MODES)]
@@ -74,11 +76,15 @@ class Cluster:
     def until_all_listed(self) -> None:
         until(lambda: all(map(self.is_listed, self.bed.hosts)), "the clients list all instances")
 
-    def delay(self, death: Death, states: set[str]) -> float | None:
+    def _readers(self, router: str | None) -> list[Client]:
+        """Returns that router, or else the clients of all read modes."""
+        return [self.routers[router]] if router in self.routers else [*self.clients.values()]
+
+    def delay(self, death: Death, states: set[str], router: str | None = None) -> float | None:
         """Returns the time from the death until a client saw one of these states, if one has."""
         delays = [
             change.at - death.at
-            for client in self.clients.values()
+            for client in self._readers(router)
             for change in client.changes
             if change.host == death.host and change.state in states and change.at >= death.at
         ]
@@ -89,10 +95,10 @@ class Cluster:
         happens(lambda: self.delay(death, {"down"}) is not None, limit_s)
         return self.delay(death, {"down"})
 
-    def false_alarms(self, since: float, states: set[str]) -> int:
+    def false_alarms(self, since: float, states: set[str], router: str | None = None) -> int:
         """Returns how often an instance that served went from `up` into one of these states."""
         counts = []
-        for client in self.clients.values():
+        for client in self._readers(router):
             count = 0
             # An alarm lasts until the instance is up again, whatever states it goes through.
             alarmed: set[str] = set()
@@ -116,7 +122,7 @@ def new_cluster(contender: Contender, hosts: int) -> Iterator[Cluster]:
         for host in bed.hosts:
             cluster.start_nginx(host)
         contender.start_agents(bed)
-        for client in cluster.clients.values():
+        for client in (*cluster.clients.values(), *cluster.routers.values()):
             client.start()
             cleanup.callback(client.stop)
         cluster.until_all_listed()

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
 
-from consul_clients import Client, ConsulClient, PhiClient
+from consul_clients import AvailableClient, Client, ConsulClient, PhiClient
 from testbed import Host, Testbed, run
 
 PORT = 8080
@@ -30,6 +30,9 @@ class Contender(Protocol):
 
     def clients(self, hosts: list[Host]) -> dict[str, Client]:
         """Returns a client for each read mode, each on another of these hosts."""
+
+    def routers(self, hosts: list[Host]) -> dict[str, Client]:
+        """Returns clients that follow a list to route by, if the read modes give none."""
 
 
 @dataclass(frozen=True)
@@ -54,6 +57,12 @@ class Phi:
 
     def clients(self, hosts: list[Host]) -> dict[str, Client]:
         return {"default": PhiClient(hosts[0].folder / "sock")}
+
+    def routers(self, hosts: list[Host]) -> dict[str, Client]:
+        return {
+            "plain": AvailableClient(hosts[1].folder / "sock", ""),
+            "early": AvailableClient(hosts[2].folder / "sock", "&below=2"),
+        }
 
 
 @dataclass(frozen=True)
@@ -82,6 +91,10 @@ class Consul:
     def clients(self, hosts: list[Host]) -> dict[str, Client]:
         pairs = zip(MODES, hosts, strict=True)
         return {mode: ConsulClient(host.folder / "sock", mode) for mode, host in pairs}
+
+    def routers(self, hosts: list[Host]) -> dict[str, Client]:
+        """A client of Consul routes by the health checks, and there is no earlier signal."""
+        return {}
 
     def _settings(self, host: Host, servers: list[Host], key: str) -> dict[str, object]:
         check = {"http": f"http://{host.ip}:{PORT}/healthz", "interval": "1s"}

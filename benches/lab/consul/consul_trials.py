@@ -75,14 +75,17 @@ def kills(cluster: Cluster, trials: int) -> Figures:
 
 def dead_hosts(cluster: Cluster, trials: int) -> Figures:
     """Lets one host after the other fall silent. They stay dead."""
-    until_down = []
-    until_not_up = []
+    deaths = []
     for host in random.sample(cluster.victims, trials):
         wait_for_random_moment()
-        death = cluster.power_off(host)
-        until_down.append(cluster.wait_for_down(death, LIMIT_S))
-        until_not_up.append(cluster.delay(death, NOT_UP))
-    return {"host_down_s": until_down, "host_not_up_s": until_not_up}
+        deaths.append(cluster.power_off(host))
+        cluster.wait_for_down(deaths[-1], LIMIT_S)
+    return {
+        "host_down_s": [cluster.delay(death, DOWN) for death in deaths],
+        "host_not_up_s": [cluster.delay(death, NOT_UP) for death in deaths],
+        "host_unused_s": [cluster.delay(death, NOT_UP, "plain") for death in deaths],
+        "host_unused_early_s": [cluster.delay(death, NOT_UP, "early") for death in deaths],
+    }
 
 
 def lost_servers(cluster: Cluster) -> Figures:
@@ -141,6 +144,7 @@ def loss(cluster: Cluster, seconds: float, trials: int) -> Figures:
     return {
         "loss_false_downs": cluster.false_alarms(start, DOWN),
         "loss_false_not_ups": cluster.false_alarms(start, NOT_UP),
+        "loss_false_warnings": cluster.false_alarms(start, NOT_UP, "early"),
         "loss_kill_s": [cluster.delay(death, DOWN) for death in deaths],
     }
 

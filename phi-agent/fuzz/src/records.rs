@@ -129,7 +129,7 @@ impl Body {
                 let head = [&[1][..], &encoded_id(1 + subject % 4), &[1]].concat();
                 let times = [number(silence_ms), number(age_ms)].concat();
                 let list = [head, number(round), vec![kind % 3], times].concat();
-                [&[0, 1, 13, list.len() as u8][..], &list].concat()
+                [&[0, 1, 15, list.len() as u8][..], &list].concat()
             }
         }
     }
@@ -150,8 +150,10 @@ fn record() -> Vec<u8> {
         (10, Vec::new()),
         (11, Vec::new()),
         (12, about_absent(&[2, 200, 30, 20, 1])),
-        (17, vec![1, 16, 0, 0]),
-        (19, Vec::new()),
+        (17, vec![1, 64 | 16, 0, 0]),
+        (19, vec![60]),
+        (20, Vec::new()),
+        (21, Vec::new()),
     ];
     let count = fields.len() as u8;
     let fields = fields.map(|(kind, value)| [vec![kind, value.len() as u8], value].concat());

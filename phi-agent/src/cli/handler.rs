@@ -51,8 +51,8 @@ impl<'a> Handler<'a> {
         }
     }
 
-    /// Does `work`, which calls this handler. A first signal lets a running handler finish; a second
-    /// kills it.
+    /// Does `work`, which calls this handler. A first signal lets a running handler finish; a
+    /// second kills it.
     pub(super) async fn until_signal(
         &self,
         work: impl Future<Output = Result<(), Exit>>,
@@ -131,8 +131,8 @@ async fn until_stop(signals: &mut Signals) {
     while signals.next().await == Signal::SIGHUP {}
 }
 
-/// Opens a stream for the first time. It waits for an agent that may just not be ready; other errors
-/// need the user.
+/// Opens a stream for the first time. It waits for an agent that may just not be ready; other
+/// errors need the user.
 pub(super) async fn open<T>(open: impl AsyncFn() -> Result<T, AskError>) -> Result<T, AskError> {
     match open().await {
         Err(error) if error.is_absence() || matches!(error, AskError::TimedOut { .. }) => {

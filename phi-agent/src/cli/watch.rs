@@ -70,7 +70,7 @@ async fn try_run(args: &WatchArgs) -> Result<(), Exit> {
             let json = serde_json::to_string(&view);
             screen.print(&json.map_err(|error| Exit::Failed(error.to_string()))?)
         } else {
-            screen.draw(&frame(view))
+            screen.draw(&frame(view, args.name.is_none()))
         };
         if printed.is_err() {
             return Ok(()); // The reader of standard output is gone.
@@ -88,15 +88,16 @@ async fn members(client: &ApiClient, name: Option<&str>) -> Result<MembersView, 
     Ok(view)
 }
 
-/// Returns a header, and one line per member.
-fn frame(mut view: MembersView) -> String {
+/// Returns one line per member. The view of the whole cluster has a header.
+fn frame(mut view: MembersView, is_whole: bool) -> String {
     sort(&mut view.members);
     // A member that has left is absent too, but needs no attention.
     let urgency = |it: &MemberView| it.suspicion.filter(|_| it.state != Liveness::Left);
     view.members.sort_by(|a, b| urgency(b).unwrap_or(-1.0).total_cmp(&urgency(a).unwrap_or(-1.0)));
     let width = view.members.iter().map(|member| name(member).chars().count()).max().unwrap_or(0);
     let lines = view.members.iter().map(|member| line(member, width));
-    std::iter::once(header(&view)).chain(lines).collect::<Vec<_>>().join("\n")
+    let header = if is_whole { Some(header(&view)) } else { warning(&view) };
+    header.into_iter().chain(lines).collect::<Vec<_>>().join("\n")
 }
 
 fn header(view: &MembersView) -> String {

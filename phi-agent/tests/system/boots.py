@@ -107,7 +107,8 @@ def full_disk(program: Path) -> Figures:
             for file, content in files.items():
                 file.write_bytes(content)
             host.start_agent()
-            host.output("phi beat old --every 60s --grace 1s")
+            # A more frequent job would have up to a minute of slack in its saved deadline.
+            host.output("phi beat old --every 61s --grace 1s")
             time.sleep(40)
             assert "No space" in host.output("cat /dev/zero >state/filler")
             host.output("phi beat old; phi beat new --every 1day")

@@ -26,21 +26,23 @@ from recipes import (
     failsafe,
     haproxy,
     haproxy_comma,
+    haproxy_early,
     haproxy_namesake,
     haproxy_repairs,
     keepalived,
     patroni,
 )
+from routing import ROUTING
 from servers import real_servers, slow_restart
 from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
-HAPROXY = (haproxy, haproxy_repairs, haproxy_namesake, haproxy_comma)
-GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS)
+HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_namesake, haproxy_comma)
+GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *ROUTING)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}
 RUNS = 3
-LARGE = ("speed", "declared", "real_servers")
+LARGE = ("speed", "declared", "real_servers", "early_warning")
 
 
 def main() -> None:

@@ -173,8 +173,8 @@ def keepalived(program: Path) -> Figures:
 class Proxy:
     """HAProxy with one server and the recipe's handler."""
 
-    def __init__(self, host: Host, web: Host, options: str = "") -> None:
-        self.host, self.server = host, f"web/{web.name}"
+    def __init__(self, host: Host, web: Host, options: str = "", source: str = "events") -> None:
+        self.host, self.server, self.source = host, f"web/{web.name}", source
         admin = host.env["HAPROXY_SOCKET"] = f"{host.folder}/admin"
         readme = (RECIPES / "haproxy/README.md").read_text()
         defaults = re.findall(r"(?m)^ +default-server .*\n", readme)[0]
@@ -190,7 +190,7 @@ class Proxy:
         until(self.status, "HAProxy answers")
 
     def follow(self) -> None:
-        command = f"phi events /web -f --exec {RECIPES}/haproxy/follow"
+        command = f"phi {self.source} /web -f --exec {RECIPES}/haproxy/follow"
         self.events = self.host.start("follow.log", command)
 
     def unfollow(self) -> None:
@@ -253,6 +253,30 @@ def haproxy(program: Path) -> Figures:
         "overruled": (overruled, 0),
         "taken_out_s": (taken_out, 1),
     }
+
+
+def haproxy_early(program: Path) -> Figures:
+    """With a level, a warning takes the server out. An absent agent still does not."""
+    with testbed(program, 5) as bed:
+        own, web = bed.hosts[:2]
+        web.start_server("web", 80)
+        proxy = Proxy(own, web, source="available --below 2")
+        bed.until_all("/web", "up")
+        time.sleep(10)  # the host check must have worked
+        needless = 0
+        for host, how in ((web, signal.SIGTERM), (web, signal.SIGKILL), (own, signal.SIGTERM)):
+            host.stop(how)
+            needless += proxy.leaves("UP", 6)
+            host.start_agent()
+            needless += proxy.leaves("UP", 6)
+        # Only the agents lose contact, so HAProxy's own check still passes.
+        bed.drop(f'iifname "{web.name}" udp dport 16180')
+        since = time.monotonic()
+        proxy.until("DOWN", "a warning takes the server out")
+        taken_out = time.monotonic() - since
+        bed.drop()
+        proxy.until("UP", "the all-clear brings it back")
+    return {"needless_removals": (needless, 0), "taken_out_s": (taken_out, 2.5)}
 
 
 def haproxy_repairs(program: Path) -> Figures:

@@ -115,8 +115,8 @@ impl Cluster {
     /// Returns the members whose [suspicion](Self::suspicion) is less than `below`, sorted by name.
     /// It includes this member. With `2.0`, a silent member leaves the list at the first warning.
     ///
-    /// Returns `None` while this member is starting, stalled or cut off, and after its end. Its list
-    /// could be too short then, so keep the last one.
+    /// Returns `None` while this member is starting, stalled or cut off, and after its end. Its
+    /// list could be too short then, so keep the last one.
     #[must_use]
     pub fn available(&self, below: f64) -> Option<Vec<Member>> {
         self.mailbox().available(below)

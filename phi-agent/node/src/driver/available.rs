@@ -5,9 +5,10 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::agent::{Handle, Stopped};
+use super::followers::Basis;
 use super::runner::Runner;
 use super::{clock, interfaces};
-use crate::engine::{Engine, Input, Stale, Target};
+use crate::engine::{Input, Stale, Target};
 use crate::ident::Name;
 use crate::proto::Majority;
 
@@ -28,34 +29,6 @@ pub struct Availability {
     look_after: Option<Duration>,
 }
 
-/// The list can only change together with this, or while a level rises.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Basis {
-    of_node: u64,
-    of_services: u64,
-    majority: Option<Majority>,
-    stale: Option<Stale>,
-}
-
-/// Wakes the tasks that follow the list.
-#[derive(Debug, Default)]
-pub(super) struct Followers(watch::Sender<Basis>);
-
-impl Followers {
-    pub(super) fn update(&self, engine: &Engine) {
-        if self.0.is_closed() {
-            return;
-        }
-        let basis = Basis {
-            of_node: engine.node().generation(),
-            of_services: engine.services().board.generation,
-            majority: Some(engine.node().majority()),
-            stale: engine.stale(clock::now()),
-        };
-        self.0.send_if_modified(|known| std::mem::replace(known, basis) != basis);
-    }
-}
-
 impl Availability {
     fn of(service: Option<&Name>, runner: &mut Runner) -> Self {
         runner.tell(Input::Look { has_failed: None });
@@ -68,7 +41,7 @@ impl Availability {
         Self {
             targets,
             majority: node.majority(),
-            changes: runner.followers.0.subscribe(),
+            changes: runner.followers.add(),
             look_after: changes_with_time.then_some(pause),
         }
     }

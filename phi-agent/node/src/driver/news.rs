@@ -5,10 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::broadcast;
 
-use super::agent::{Handle, Stopped};
 use super::clock;
-use super::observation::Observation;
-use super::services::ServiceSnapshot;
 use super::subscribers::Subscribers;
 use crate::engine::{Engine, Relabelled};
 use crate::proto::Event;
@@ -40,6 +37,11 @@ pub(super) struct NewsChannel {
 impl NewsChannel {
     pub(super) const NONE: Self = Self { subscribers: Subscribers::NONE, is_current: None };
 
+    pub(super) fn subscribe(&mut self) -> broadcast::Receiver<Arc<News>> {
+        self.is_current.get_or_insert(false);
+        self.subscribers.add()
+    }
+
     pub(super) fn send(&self, news: News) {
         if self.is_current.is_some() {
             self.subscribers.send(Arc::new(news));
@@ -53,40 +55,9 @@ impl NewsChannel {
         }
     }
 
-    fn set_current(&mut self, is_current: bool) {
+    pub(super) fn set_current(&mut self, is_current: bool) {
         if self.is_current.replace(is_current) == Some(!is_current) {
             self.send(News::Current(is_current));
         }
-    }
-}
-
-impl Handle {
-    /// Returns all members, and all news from then on.
-    #[doc(hidden)]
-    pub async fn follow_member_news(
-        &self,
-    ) -> Result<(Observation, broadcast::Receiver<Arc<News>>), Stopped> {
-        let subscribed = self.ask(|runner| {
-            runner.engine.report_labels();
-            let channel = &mut runner.outputs.news;
-            channel.is_current.get_or_insert(false);
-            let news = channel.subscribers.add();
-            (runner.observe(), news)
-        });
-        let (snapshot, news) = subscribed.await?;
-        Ok((snapshot.sorted(), news))
-    }
-
-    /// Returns all services, and all news from then on.
-    #[doc(hidden)]
-    pub async fn follow_service_news(
-        &self,
-    ) -> Result<(ServiceSnapshot, broadcast::Receiver<Arc<News>>), Stopped> {
-        self.ask(|runner| {
-            let snapshot = runner.services();
-            runner.outputs.news.set_current(snapshot.is_current);
-            (snapshot, runner.outputs.news.subscribers.add())
-        })
-        .await
     }
 }

@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use tokio::sync::{mpsc, watch};
 
 use super::alarm::Alarm;
-use super::available::Followers;
+use super::followers::Followers;
 use super::inquiries::Testimony;
 use super::join_problem::join_problem;
 use super::keys::KeyObservation;

@@ -106,8 +106,8 @@ impl Engine {
         self.labels.get_or_insert_with(|| LabelWatch::new(&self.node));
     }
 
-    /// Takes note of a stall that has ended `now`. Each input does that, and so must a driver before
-    /// it answers a question without one.
+    /// Takes note of a stall that has ended `now`. Each input does that, and so must a driver
+    /// before it answers a question without one.
     pub(crate) fn wake(&mut self, now: Timestamp) {
         self.services.registry.freshness.on_wake(self.node.deadline(), now);
         self.node.wake(now);

@@ -74,8 +74,8 @@ fn is_cut_off(node: &Node, now: Timestamp) -> bool {
     if node.standing().0 != Standing::Connected {
         return true;
     }
-    // The protocol lets the last two members judge each other, because neither can tell which one is
-    // cut off. Only for a pair is that as good as any answer.
+    // The protocol lets the last two members judge each other, because neither can tell which one
+    // is cut off. Only for a pair is that as good as any answer.
     node.present_count() < 2 && node.majority().known > 2 && {
         let mut levels = node.members().map(|member| node.suspicion(member.id, now));
         levels.all(|level| level > Suspicion::NONE)

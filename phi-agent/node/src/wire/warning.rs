@@ -1,4 +1,4 @@
-//! Field 13 of a packet of records: early news about members that are silent.
+//! Field 15 of a packet of records: early news about members that are silent.
 
 use bincode::{Decode, Encode};
 

@@ -89,8 +89,8 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
     }
 }
 
-/// Records a datagram of `id` that has not ended its verdict. A member that hears the answer refutes
-/// at once, so one that goes on for an interval is deaf.
+/// Records a datagram of `id` that has not ended its verdict. A member that hears the answer
+/// refutes at once, so one that goes on for an interval is deaf.
 pub(crate) fn on_heard_while_down(from: Sender, members: &mut Membership, cx: &mut Context) {
     let Some(mut member) = members.get_mut(from.id) else { return };
     let first = *member.heard_again_mut().get_or_insert(from.arrived);

@@ -98,8 +98,8 @@ fn is_in_doubt(neighbour: &Member, cx: &Context) -> bool {
     is_deaf || neighbour.state.liveness == Liveness::Suspect
 }
 
-/// Begins or ends the roll call. Counts the members at once if a member or this node itself has come
-/// or gone since the last time.
+/// Begins or ends the roll call. Counts the members at once if a member or this node itself has
+/// come or gone since the last time.
 pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
     // When a partition heals, the majority should not wait for the next beat.
     if let Some(mut call) = members.roll_call.take() {

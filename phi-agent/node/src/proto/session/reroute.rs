@@ -188,8 +188,9 @@ impl Search {
         }
     }
 
-    /// Tries an address that only one member has named. That may be a lie, and two sites can use the
-    /// same private addresses. So it gets only a few hellos, and none if it is known to be taken.
+    /// Tries an address that only one member has named. That may be a lie, and two sites can use
+    /// the same private addresses. So it gets only a few hellos, and none if it is known to be
+    /// taken.
     fn try_unverified(
         &mut self,
         addr: SocketAddr,

@@ -1,3 +1,5 @@
+//! Warnings among the nodes of a small network.
+
 use super::*;
 use crate::proto::test_network::{Net, id};
 

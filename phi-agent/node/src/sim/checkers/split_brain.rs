@@ -2,8 +2,8 @@
 //! or resume, and while members expire. This assumes that membership had converged, and that no
 //! member has joined, left or was forgotten by force since.
 //!
-//! A host that was suspended or overloaded gets the whole limit again. A pause is no excuse, because
-//! its clock shows the process what it has missed.
+//! A host that was suspended or overloaded gets the whole limit again. A pause is no excuse,
+//! because its clock shows the process what it has missed.
 //!
 //! A member that has noticed that it is cut off gets no time for its verdicts: at no step may it
 //! claim the majority again while it can only reach a minority.

@@ -43,7 +43,8 @@ impl ToleratedPause {
         }
     }
 
-    /// Returns how long `host` has paused, if that is all that has happened to it, and is tolerated.
+    /// Returns how long `host` has paused, if that is all that has happened to it, and is
+    /// tolerated.
     fn tolerated_length(&self, host: usize, truth: &Truth) -> Option<Duration> {
         let (pause, fact) = (self.pauses.get(&host)?, truth.fact(host)?);
         let end = pause.ended.unwrap_or(truth.now);

@@ -81,8 +81,8 @@ impl Plan<'_> {
         }
     }
 
-    /// Splits the hosts into two or three groups. Each pair of groups is cut in one direction, or in
-    /// both.
+    /// Splits the hosts into two or three groups. Each pair of groups is cut in one direction, or
+    /// in both.
     fn partition(&mut self, at: Duration, lasts: Duration) {
         let mut groups = self.split(&Hosts::all(self.nodes)).to_vec();
         if self.dice.chance(0.25)

@@ -35,9 +35,9 @@ impl World {
         }
     }
 
-    /// Records the warnings that the member on the host `observer` holds, if the run has a story.
+    /// Records the warnings that the member on the host `observer` holds.
     pub(super) fn log_warnings(&mut self, observer: usize) {
-        let Some(host) = self.hosts.get(observer).filter(|_| self.story.is_some()) else { return };
+        let Some(host) = self.hosts.get(observer) else { return };
         let now = host.clock.shown(self.now);
         let warned = host.process.iter().flat_map(|process| process.node().warned(now));
         let subjects: Vec<usize> = warned.filter_map(|id| self.truth.home(id)).collect();

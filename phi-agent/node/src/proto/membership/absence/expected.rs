@@ -203,7 +203,8 @@ mod tests {
         assert_eq!(expected.unseen(), 0);
     }
 
-    /// Goal: a host that was installed again is not missed as its old self, unless it has a new name.
+    /// Goal: a host that was installed again is not missed as its old self, unless it has a new
+    /// name.
     #[test]
     fn only_a_namesake_replaces_the_member_at_its_address() {
         let old = member(2, 7);

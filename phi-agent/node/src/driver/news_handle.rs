@@ -1,0 +1,39 @@
+//! How a [`Handle`] subscribes to the news.
+
+use std::sync::Arc;
+
+use tokio::sync::broadcast;
+
+use super::agent::{Handle, Stopped};
+use super::news::News;
+use super::observation::Observation;
+use super::services::ServiceSnapshot;
+
+impl Handle {
+    /// Returns all members, and all news from then on.
+    #[doc(hidden)]
+    pub async fn follow_member_news(
+        &self,
+    ) -> Result<(Observation, broadcast::Receiver<Arc<News>>), Stopped> {
+        let subscribed = self.ask(|runner| {
+            runner.engine.report_labels();
+            let news = runner.outputs.news.subscribe();
+            (runner.observe(), news)
+        });
+        let (snapshot, news) = subscribed.await?;
+        Ok((snapshot.sorted(), news))
+    }
+
+    /// Returns all services, and all news from then on.
+    #[doc(hidden)]
+    pub async fn follow_service_news(
+        &self,
+    ) -> Result<(ServiceSnapshot, broadcast::Receiver<Arc<News>>), Stopped> {
+        self.ask(|runner| {
+            let snapshot = runner.services();
+            runner.outputs.news.set_current(snapshot.is_current);
+            (snapshot, runner.outputs.news.subscribe())
+        })
+        .await
+    }
+}

@@ -1,0 +1,200 @@
+"""The early warning with real agents, and the guide to routing with a real nginx."""
+
+import contextlib
+import http.client
+import json
+import random
+import re
+import signal
+import socket
+import statistics
+import textwrap
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from failover import LEARN_S
+from testbed import RECIPES, Figures, Host, Testbed, happens, testbed, until
+
+GUIDE = RECIPES.parent / "docs/guides/route.md"
+SCHEDULER = RECIPES.parents[1] / "examples/scheduler.py"
+NGINX = "daemon off; pid nginx.pid; error_log stderr; events {} http { access_log off; %s }"
+WEB_SERVERS = 6
+REQUESTS_PER_S = 60
+# A stall delays the warnings about a host for a minute, and a start on a busy machine can stall.
+CALM_S = 65
+
+
+def start_nginx(host: Host, folder: Path, settings: str) -> None:
+    (folder / "nginx.conf").write_text(NGINX % settings)
+    host.start("nginx.log", f"nginx -e stderr -p {folder} -c nginx.conf")
+    until((folder / "nginx.pid").exists, "nginx runs")
+
+
+def connect(path: Path, limit_s: float | None) -> http.client.HTTPConnection:
+    connection = http.client.HTTPConnection("localhost")
+    connection.sock = socket.socket(socket.AF_UNIX)
+    connection.sock.settimeout(limit_s)
+    connection.sock.connect(str(path))
+    return connection
+
+
+class Proxy:
+    """An nginx with the handler and the command of the guide. It keeps each list that it loads."""
+
+    def __init__(self, host: Host, *, is_early: bool) -> None:
+        self.folder = host.folder / ("early" if is_early else "plain")
+        self.folder.mkdir()
+        upstream = self.folder / "web.conf"
+        upstream.write_text("upstream web { server 127.0.0.1:1; }")
+        server = f"listen unix:{self.folder}/sock; location / {{ proxy_pass http://web; }}"
+        start_nginx(host, self.folder, f"include {upstream}; server {{ {server} }}")
+
+        script, command = map(textwrap.dedent, re.findall(r"```sh\n([^`]*)", GUIDE.read_text()))
+        script = script.replace("/etc/nginx/conf.d/web.conf", str(upstream))
+        script = script.replace("nginx -s", f"nginx -e stderr -p {self.folder} -c nginx.conf -s")
+        handler = self.folder / "update-upstream"
+        handler.write_text(f"{script}grep -c server {upstream} >>{self.folder}/sizes\n")
+        handler.chmod(0o755)
+        (self.folder / "sizes").touch()
+        command = command.replace("./update-upstream", str(handler))
+        host.start("available.log", command if is_early else command.replace("--below 2", ""))
+
+    def sizes(self) -> list[int]:
+        return [int(line) for line in (self.folder / "sizes").read_text().split()]
+
+    def lists_all(self) -> bool:
+        return self.sizes()[-1:] == [WEB_SERVERS]
+
+    def fails_request(self) -> bool:
+        try:
+            with contextlib.closing(connect(self.folder / "sock", 1)) as connection:
+                connection.request("GET", "/")
+                return connection.getresponse().status != http.HTTPStatus.OK
+        except (OSError, http.client.HTTPException):
+            return True
+
+    def failed_requests(self, seconds: float) -> int:
+        """Sends requests at a steady rate, however long each one takes."""
+        with ThreadPoolExecutor(REQUESTS_PER_S) as pool:
+            requests = []
+            for _ in range(round(seconds * REQUESTS_PER_S)):
+                requests.append(pool.submit(self.fails_request))
+                time.sleep(1 / REQUESTS_PER_S)
+            return sum(request.result() for request in requests)
+
+
+def disturb_agents(bed: Testbed) -> None:
+    """Cuts off the proxy's agent, and restarts all agents in turn. All servers keep serving."""
+    proxy = bed.hosts[-1]
+    bed.drop(*(f'{way} "{proxy.name}" udp dport 16180' for way in ("iifname", "oifname")))
+    time.sleep(15)
+    assert proxy.ask("GET /v1/available")["code"] == "stale"
+    bed.drop()
+    until(lambda: "available" in proxy.ask("GET /v1/available"), "the proxy has a list again")
+    time.sleep(5)
+    for how in (signal.SIGTERM, signal.SIGKILL):
+        for host in bed.hosts:
+            host.stop(how)
+            time.sleep(random.uniform(0, 3))
+            host.start_agent()
+            until(lambda: all(it.present() == len(bed.hosts) for it in bed.hosts), "all are up")
+            time.sleep(2)
+
+
+def route(program: Path) -> Figures:
+    with testbed(program, WEB_SERVERS + 1) as bed:
+        *webs, proxy_host = bed.hosts
+        for web in webs:
+            start_nginx(web, web.folder, 'server { listen 80; return 200 "served"; }')
+            web.declare('[services.web]\nport = 80\nhttp = "/"\n')
+        early, plain = Proxy(proxy_host, is_early=True), Proxy(proxy_host, is_early=False)
+        until(lambda: early.lists_all() and plain.lists_all(), "the proxies list all servers")
+        time.sleep(LEARN_S)
+
+        loaded = {proxy: len(proxy.sizes()) for proxy in (early, plain)}
+        disturb_agents(bed)
+        sizes = [size for proxy, count in loaded.items() for size in proxy.sizes()[count - 1 :]]
+
+        time.sleep(CALM_S)
+        with ThreadPoolExecutor() as pool:
+            counts = [pool.submit(proxy.failed_requests, 8) for proxy in (early, plain)]
+            time.sleep(1 + random.random())
+            bed.power_off(random.choice(webs))
+            failed_early, failed_plain = (count.result() for count in counts)
+    dead_share = REQUESTS_PER_S / WEB_SERVERS
+    return {
+        "lost_servers": (WEB_SERVERS - min(sizes), 0),
+        "failed_requests_below_2": (failed_early, 2 * dead_share),
+        "failed_requests": (failed_plain, 5 * dead_share),
+    }
+
+
+class Follower:
+    """Follows the members below suspicion 2, and notes when each was first left out."""
+
+    def __init__(self, host: Host) -> None:
+        self.dropped_at: dict[str, float] = {}
+        self._connection = connect(host.folder / "sock", None)
+        self._connection.request("GET", "/v1/available?below=2&follow=true")
+        threading.Thread(target=self._follow, daemon=True).start()
+
+    def _follow(self) -> None:
+        seen: set[str] = set()
+        # The stream ends with its agent.
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            for line in map(json.loads, self._connection.getresponse()):
+                if "available" not in line:
+                    continue
+                listed = {it["name"] for it in line["available"]}
+                for name in seen - listed:
+                    self.dropped_at.setdefault(name, time.monotonic())
+                seen |= listed
+
+
+def early_warning(program: Path) -> Figures:
+    """One host of 32 after the other goes silent. Measures until all others know."""
+    with testbed(program, 32) as bed:
+        time.sleep(CALM_S)
+        followers = {host: Follower(host) for host in bed.hosts}
+        dead: list[Host] = []
+        delays = []
+        for victim in random.sample(bed.hosts, 7):
+            time.sleep(4 + random.random())
+            del followers[victim]
+            dead.append(victim)
+            bed.cut_off(*dead)
+            died_at = time.monotonic()
+            victim.signal_all(signal.SIGKILL)
+            time.sleep(4)
+            delays.append(max(it.dropped_at[victim.name] for it in followers.values()) - died_at)
+        dropped = {name for it in followers.values() for name in it.dropped_at}
+    return {
+        "median_s": (statistics.median(delays), 1.2),
+        "longest_s": (max(delays), 3),
+        "false_warnings": (len(dropped) - len(dead), 0),
+    }
+
+
+def scheduler(program: Path) -> Figures:
+    """The example pauses a worker that stalls, and reassigns the jobs only of one that dies."""
+    with testbed(program, 5) as bed:
+        own, stalling, dying = bed.hosts[:3]
+        time.sleep(LEARN_S)
+        own.start("jobs", f"python3 {SCHEDULER} sock")
+
+        def says(text: str) -> bool:
+            return happens(lambda: text in (own.folder / "jobs").read_text(), 8)
+
+        assert says("n2 gets job")
+        stalling.process.send_signal(signal.SIGSTOP)
+        time.sleep(1.9)
+        stalling.process.send_signal(signal.SIGCONT)
+        bed.power_off(dying)
+        is_right = says("n2 is paused") and says("n3 is down") and not says("n2 is down")
+        later = (own.folder / "jobs").read_text().partition("n3 is down")[2]
+    return {"wrong": (not is_right or "n3 gets" in later or "n2 gets" not in later, 0)}
+
+
+ROUTING = (route, early_warning, scheduler)
