@@ -131,7 +131,7 @@
 //!
 //! | what | limit |
 //! |---|---|
-//! | time | 584 years from the origin of your clock, in ns; [widen a 32-bit tick](Timestamp#ticks-that-wrap) |
+//! | time | 584 years from your origin, in ns; [widen a 32-bit tick](Timestamp#ticks-that-wrap) |
 //! | heartbeat interval | 1 ns to 13 days |
 //! | threshold | above 0, at most 10⁶ |
 //! | sequence numbers | any `u64`; widen smaller counters before they wrap |

@@ -10,7 +10,8 @@
 //! A suspected silence of more than 10 η is not learnt, unless it directly follows another silence
 //! of that length.
 //!
-//! `Peers` needs the clock of `std` and regular polls, so this uses a `Detector`. A test compares both.
+//! `Peers` needs the clock of `std` and regular polls, so this uses a `Detector`. A test compares
+//! both.
 
 use std::time::Duration;
 

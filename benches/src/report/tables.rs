@@ -23,7 +23,8 @@ const OVER_CONSTANT: &str = "Divided by that of a fixed timeout with as many fal
     have one threshold for all these networks. In parentheses are 95 % intervals.";
 
 const ACCURACY: &str = "As Chen, Toueg and Aguilera define them: mistakes in 10,000 intervals / \
-    mean duration of a mistake in intervals / query accuracy. The columns are rates of false alarms.";
+    mean duration of a mistake in intervals / query accuracy. The columns are rates of false \
+    alarms.";
 
 /// The cell of a detector that needs a schedule, if a recording keeps none.
 const UNFAIR: &str = "†";

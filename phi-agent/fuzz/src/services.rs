@@ -52,7 +52,7 @@ const MESSAGES: &[&str] = &[r#""""#, r#""a\nb\u0000""#, r#""\u001b[31mred\u001b[
 /// Any field may get one of these.
 const WRONG: [&str; 5] = ["null", "-1", "1.5", "\"\"", "[]"];
 
-const SAVED: [Field; 12] = [
+const SAVED: [Field; 14] = [
     ("uid", &["0", "1000", "4294967295"]),
     ("every", LENGTHS),
     ("ended", FLAGS),
@@ -64,6 +64,8 @@ const SAVED: [Field; 12] = [
     ("message", MESSAGES),
     ("deadline_ms", MOMENTS),
     ("back_by_ms", MOMENTS),
+    ("back_within_s", &["0", "60", "4294967295"]),
+    ("lost", &[r#""last-run""#, r#""schedule""#]),
     ("reporter", &[r#"{"token":1}"#, r#"{"token":2,"pid":-1}"#, r#"{"token":2,"pid":2147483647}"#]),
 ];
 

@@ -29,16 +29,17 @@ impl Stream {
 
     /// Returns the next document that is wanted. Between them are the sizes of the chunks.
     async fn until(&mut self, is_wanted: impl Fn(&Value) -> bool) -> Value {
-        let found = async {
-            loop {
-                let line = self.0.next_line().await.expect("text").expect("a line");
-                let document = serde_json::from_str(&line).unwrap_or(Value::Null);
-                if document.is_object() && is_wanted(&document) {
-                    return document;
-                }
+        tokio::time::timeout(LIMIT, self.find(is_wanted)).await.expect("in time")
+    }
+
+    async fn find(&mut self, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        loop {
+            let line = self.0.next_line().await.expect("text").expect("a line");
+            let document = serde_json::from_str(&line).unwrap_or(Value::Null);
+            if document.is_object() && is_wanted(&document) {
+                return document;
             }
-        };
-        tokio::time::timeout(LIMIT, found).await.expect("in time")
+        }
     }
 
     async fn until_ports(&mut self, expected: &[u16]) -> Value {

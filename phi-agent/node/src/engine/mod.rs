@@ -76,8 +76,11 @@ impl Engine {
     /// Wraps a new node. `saved` are the services that the last process has left on the disk.
     pub(crate) fn new(mut node: Node, saved: Vec<Saved>, checks_hosts: bool, at: Calendar) -> Self {
         node.edit_record(at.now).is_witness = checks_hosts;
+        let is_restart = node.incarnation().start > 1;
+        let restore = if is_restart { Registry::rejoin } else { Registry::restore };
+        let registry = restore(saved.clone(), at);
         Self {
-            services: Layer::new(Registry::restore(saved.clone(), at), &node),
+            services: Layer::new(registry, &node),
             findings: findings::Board::default(),
             good_bye: GoodBye::NotOrdered,
             staleness: Staleness::new(at.now),

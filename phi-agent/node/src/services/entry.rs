@@ -23,6 +23,30 @@ pub(super) struct Entry {
     maintenance: Maintenance,
     /// What the members know.
     published: Service,
+    first_alarm: FirstAlarm,
+}
+
+/// After a boot, a service may be in a maintenance that only the neighbours know of. Its first
+/// check can fail before their reminder arrives, so that result must wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FirstAlarm {
+    /// Nothing is known about the service since the start.
+    MayCome,
+    /// The service is down, and is published as unknown.
+    HeldBack,
+    /// Its state is published as it is.
+    Past,
+}
+
+impl FirstAlarm {
+    fn next(self, reason: ServiceReason, awaits_reminder: bool) -> Self {
+        match reason.state() {
+            _ if self == Self::Past || !awaits_reminder => Self::Past,
+            ServiceState::Down => Self::HeldBack,
+            ServiceState::Unknown => Self::MayCome,
+            ServiceState::Up | ServiceState::Ended => Self::Past,
+        }
+    }
 }
 
 impl Entry {
@@ -38,12 +62,16 @@ impl Entry {
             watch,
             maintenance: Maintenance::new(now),
             published: Service::new(name, AgentRestarted),
+            first_alarm: FirstAlarm::MayCome,
         })
     }
 
     /// Restores a service of an earlier process, unless its interval is illegal.
     pub(super) fn restore(saved: &Saved, calendar: Calendar) -> Option<Self> {
+        let had_maintenance = saved.back_by_ms.is_some() || saved.reboot.is_some();
+        let had_alarm = saved.reason.is_some() && !had_maintenance;
         Some(Self {
+            first_alarm: if had_alarm { FirstAlarm::Past } else { FirstAlarm::MayCome },
             uid: saved.uid,
             watch: Watch::restore(saved, calendar)?,
             maintenance: Maintenance::restore(saved, calendar),
@@ -126,20 +154,26 @@ impl Entry {
         if !in_maintenance && self.published.reason == ServiceReason::Maintenance {
             self.watch.on_maintenance_end(now);
         }
-        let reason = if in_maintenance { ServiceReason::Maintenance } else { own };
+        self.first_alarm = self.first_alarm.next(own, freshness.awaits_reminder(now));
+        let reason = match self.first_alarm {
+            _ if in_maintenance => ServiceReason::Maintenance,
+            FirstAlarm::HeldBack => AgentRestarted,
+            FirstAlarm::MayCome | FirstAlarm::Past => own,
+        };
         let planned = Some(own).filter(|own| in_maintenance && failure::has_ended(*own));
         let code = self.watch.said().code_of(reason);
         // The neighbours may know of a maintenance that the disk has lost.
-        let evidence = if freshness.is_joining {
+        let evidence = if freshness.joining_since.is_some() {
             Evidence::Outdated
         } else {
             self.watch.evidence(blames_silence, freshness, now)
         };
         let failed = failure::of_service(reason, evidence);
         // A declared service is starting until its first check has ended.
-        let is_unchecked = reason == ServiceReason::Starting && self.is_declared();
+        let is_unchecked = own == ServiceReason::Starting && self.is_declared();
+        let has_no_news = !in_maintenance && (own == AgentRestarted || is_unchecked);
         let new = Service {
-            was_up: self.published.was_up && (reason == AgentRestarted || is_unchecked),
+            was_up: self.published.was_up && has_no_news,
             reason,
             code,
             failed,
@@ -216,7 +250,10 @@ impl Entry {
 
     /// Returns whether time alone can change anything.
     pub(super) fn is_waiting(&self) -> bool {
-        self.maintenance.is_pending() || self.has_new_message() || self.watch.is_waiting()
+        self.first_alarm == FirstAlarm::HeldBack
+            || self.maintenance.is_pending()
+            || self.has_new_message()
+            || self.watch.is_waiting()
     }
 
     pub(super) const fn is_declared(&self) -> bool {

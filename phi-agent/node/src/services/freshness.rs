@@ -14,12 +14,14 @@ const STALL_SHORT: Duration = Duration::from_millis(50);
 const STALL_LONG: Duration = Duration::from_secs(1);
 /// How long an agent needs to learn what it has missed in a stall, or without a majority.
 const CATCH_UP: Duration = Duration::from_secs(1);
+/// How long a restarted agent that does not catch up keeps a service from going down.
+const REMINDER_WAIT: Duration = Duration::from_secs(5);
 
 /// What this agent may have missed, and when.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Freshness {
-    /// Whether the agent has restarted, and its neighbours may still remind it of a maintenance.
-    pub(super) is_joining: bool,
+    /// When the agent has restarted, if its neighbours may still remind it of a maintenance.
+    pub(super) joining_since: Option<Timestamp>,
     stalls: Stamp,
     has_majority: bool,
     /// Since when its view of the cluster can be trusted. That lies in the future after a stall.
@@ -88,6 +90,11 @@ impl Freshness {
     /// Returns whether the node has just come out of a stall or a suspend.
     pub(crate) fn is_catching_up(&self, now: Timestamp) -> bool {
         now < self.view_since
+    }
+
+    /// Returns whether a reminder of a maintenance is still likely to come.
+    pub(super) fn awaits_reminder(&self, now: Timestamp) -> bool {
+        self.joining_since.is_some_and(|since| now < since.saturating_add(REMINDER_WAIT))
     }
 
     /// Returns the stamp for evidence that is gathered now.

@@ -33,7 +33,6 @@ impl Layer {
     pub(crate) fn new(mut registry: Registry, node: &Node) -> Self {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
         let start = node.incarnation().start;
-        registry.freshness.is_joining = start > 1;
         Self {
             registry,
             board: Board::default(),

@@ -9,14 +9,13 @@ use super::saved::{Calendar, Saved, SavedReboot, Stored};
 
 /// The time in which a check that has failed is repeated, and its result is reported.
 const NEXT_CHECK: Duration = Duration::from_secs(3);
-/// For so long after the start, a correction of the clock can bring back a user's maintenance that
-/// seems to be over. The disk does not have its length, which would be the natural limit.
-const CORRECTION_MAX: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Maintenance {
     /// When the maintenance ends that a user has begun for this service.
     back_by: Option<Timestamp>,
+    /// Its whole length, as far as this process knows.
+    back_within: Duration,
     wait: Option<Wait>,
     /// The source of `back_by`, until a user gives this process an order.
     earlier_order: Option<Earlier>,
@@ -64,7 +63,10 @@ impl Maintenance {
 
     pub(super) fn restore(saved: &Saved, calendar: Calendar) -> Self {
         let now = calendar.now;
-        let order = saved.back_by_ms.map(|unix_ms| Stored::new(unix_ms, TIME_MAX, now));
+        // Versions up to 0.6.0 saved no length.
+        let seconds = saved.back_within_s.unwrap_or(u32::MAX);
+        let back_within = Duration::from_secs(seconds.into()).min(TIME_MAX);
+        let order = saved.back_by_ms.map(|unix_ms| Stored::new(unix_ms, back_within, now));
         let reboot = saved.reboot.map(|reboot| {
             let announced = Duration::from_millis(reboot.announced_ms).min(TIME_MAX);
             Stored::new(reboot.back_by_ms, announced, now)
@@ -84,6 +86,8 @@ impl Maintenance {
         if let Some(earlier) = &mut self.earlier_order {
             earlier.stored = stored;
             self.back_by = earlier.ends_at(calendar);
+            let end = self.back_by.unwrap_or(earlier.since);
+            self.back_within = end.saturating_since(earlier.since).into();
         }
         if let Some(earlier) = self.earlier_reboot {
             self.wait = earlier.ends_at(calendar).map(|back_by| Wait {
@@ -111,9 +115,12 @@ impl Maintenance {
 
     /// What came from the disk goes back unchanged, because the clock may still be wrong.
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
-        let stored = self.stored_order(calendar.now).map(|stored| stored.unix_ms);
-        saved.back_by_ms = stored.or_else(|| Some(calendar.unix_ms(self.back_by?)));
-
+        let stored = self.stored_order(calendar.now).map(|stored| (stored.unix_ms, stored.longest));
+        let converted = self.back_by.map(|at| (calendar.unix_ms(at), self.back_within));
+        let (back_by_ms, back_within) = stored.or(converted).unzip();
+        let seconds = back_within.map(|length| length.as_millis().div_ceil(1_000));
+        saved.back_by_ms = back_by_ms;
+        saved.back_within_s = seconds.and_then(|seconds| seconds.try_into().ok());
         let stored = self.earlier_reboot.and_then(|earlier| earlier.stored);
         let stored = stored.filter(|stored| stored.may_be_ahead(calendar.now));
         let stored = stored.map(|stored| (stored.unix_ms, stored.longest));
@@ -126,15 +133,13 @@ impl Maintenance {
 
     /// Returns the user's maintenance from the disk, unless it is certainly over.
     fn stored_order(&self, now: Timestamp) -> Option<Stored> {
-        let earlier = self.earlier_order?;
-        let may_return = now < earlier.since.saturating_add(CORRECTION_MAX);
-        earlier.stored.filter(|_| self.back_by.is_some() || may_return)
+        self.earlier_order?.stored.filter(|stored| stored.may_be_ahead(now))
     }
 
     /// Replaces any maintenance with one of this length. A length of zero ends it.
     pub(super) fn begin(&mut self, back_within: Duration, now: Timestamp) {
         let back_by = (!back_within.is_zero()).then(|| now.saturating_add(back_within));
-        *self = Self { back_by, ..Self::default() };
+        *self = Self { back_by, back_within, ..Self::default() };
     }
 
     /// Ends the maintenance with the next check that passes, or when one has had its time.

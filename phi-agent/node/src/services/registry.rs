@@ -65,6 +65,14 @@ impl Registry {
         registry
     }
 
+    /// The same for an agent that has had neighbours, which may know better than the disk.
+    pub(crate) fn rejoin(saved: Vec<Saved>, calendar: Calendar) -> Self {
+        let mut registry = Self::default();
+        registry.freshness.joining_since = Some(calendar.now);
+        registry.add(saved, calendar);
+        registry
+    }
+
     /// Corrects what the disk has said with what a neighbour remembers.
     pub(super) fn inherit(&mut self, last: &LastRecord, calendar: Calendar) {
         if !last.services.is_empty() && !std::mem::replace(&mut self.is_settled, true) {
@@ -102,7 +110,7 @@ impl Registry {
 
     /// Records that no reminder of the neighbours is on its way any more.
     pub(super) fn on_caught_up(&mut self, now: Timestamp) {
-        if std::mem::take(&mut self.freshness.is_joining) {
+        if self.freshness.joining_since.take().is_some() {
             self.publish(now);
         }
     }

@@ -47,6 +47,9 @@ pub(crate) struct Saved {
     /// When its maintenance ends, as Unix time (ms).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) back_by_ms: Option<u64>,
+    /// The whole length of that (s). The rest is never longer, whatever happens to the clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) back_within_s: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reporter: Option<Reporter>,
     /// Until when its failed checks are no evidence, as Unix time (ms).
@@ -141,6 +144,7 @@ impl Saved {
             lost: None,
             slack: Duration::ZERO,
             back_by_ms: None,
+            back_within_s: None,
             reporter: None,
             warms_up_ms: None,
             declared: false,

@@ -47,6 +47,7 @@ mod process;
 mod replica;
 mod run_hash;
 mod scenario;
+mod spelling;
 mod truth;
 mod warning_log;
 mod workload;

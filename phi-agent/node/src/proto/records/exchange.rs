@@ -141,9 +141,9 @@ impl Exchange {
         if self.unsent.iter().any(|id| store.get(*id).is_none_or(is_due)) {
             (due, self.batch_at) = (std::mem::take(&mut self.unsent), now.saturating_add(BATCH));
         }
-        // A node that hears no member gets no acknowledgement, however often it repeats the news.
+        // A node that is deaf or mute gets no acknowledgement, however often it repeats the news.
         let (standing, _since) = net.cx.health.standing();
-        let sends_max = if standing == Standing::CutOff { 1 } else { SENDS_MAX };
+        let sends_max = if standing == Standing::Connected { SENDS_MAX } else { 1 };
         if now >= self.sends.1 && self.sends.0 >= sends_max {
             self.unacked.clear(); // repair takes over
         }

@@ -636,6 +636,7 @@ fn the_longest_file_is_one_that_released_agents_read() {
         it.message = Some("\"".repeat(120));
         it.back_by_ms = Some(100_000 * DAY * 1_000);
         it.warms_up_ms = it.back_by_ms;
+        it.back_within_s = Some(32 * 86_400);
     }
     let len = serde_json::to_vec(&saved).unwrap().len();
     assert!(len < 64 << 10, "{len}");

@@ -105,7 +105,9 @@ mod tests {
     fn violations(dies: &[usize], levels: [Suspicion; 2]) -> usize {
         let mut stage = Stage::new(5, Levels::new(true, Duration::from_secs(10)));
         stage.all_meet().wait(20);
-        dies.iter().for_each(|host| stage.truth.ended(*host, Phase::Dead));
+        for host in dies {
+            stage.truth.ended(*host, Phase::Dead);
+        }
         for level in levels {
             let raised = Vec::from_iter((level > Suspicion::NONE).then_some((1, level)));
             stage.wait(1).show(&Observation::Levels { observer: 0, raised: &raised });

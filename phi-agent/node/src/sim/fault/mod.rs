@@ -19,6 +19,7 @@ use std::time::Duration;
 use super::network::effect::Effect;
 use super::network::rule::Ways;
 use super::place::Hosts;
+use crate::sim::spelling::nearest;
 pub(super) use host_fault::{HostFault, KEY_MAX, KeyChange};
 pub(super) use keys::{Keys, Length, Problem};
 pub(super) use random::Random;
@@ -70,10 +71,8 @@ impl FaultKind {
     ///
     /// Returns the most similar name if no fault has this one.
     pub fn named(name: &str) -> Result<&'static Self, &'static str> {
-        faults().find(|kind| kind.name == name).ok_or_else(|| {
-            let nearest = faults().min_by_key(|kind| strsim::levenshtein(kind.name, name));
-            nearest.map_or("", |kind| kind.name)
-        })
+        let found = faults().find(|kind| kind.name == name);
+        found.ok_or_else(|| nearest(name, faults().map(|kind| kind.name)))
     }
 }
 
@@ -138,9 +137,8 @@ mod tests {
     /// Goal: an unknown name suggests the name that was probably meant.
     #[test]
     fn unknown_names_suggest_the_nearest_fault() {
-        for (wrong, meant) in
-            [("pauze", "pause"), ("partiton", "partition"), ("host_death", "host-death")]
-        {
+        let slips = [("pauze", "pause"), ("partiton", "partition"), ("host_death", "host-death")];
+        for (wrong, meant) in slips.into_iter().chain([("CRASH", "crash"), ("Loss", "loss")]) {
             assert_eq!(FaultKind::named(wrong).err(), Some(meant));
         }
         assert_eq!(FaultKind::named("crash").map(|kind| kind.name), Ok("crash"));

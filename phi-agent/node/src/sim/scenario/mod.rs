@@ -22,6 +22,7 @@ use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::{Config, Detection, FORGET_AFTER, Profile};
+use crate::sim::spelling::nearest;
 use crate::wire::Labels;
 pub(super) use deploys::{Deploys, Step, Stop};
 pub use mixed::random_faults;
@@ -308,9 +309,8 @@ impl Scenario {
     /// [`UnknownSafeguard`] suggests the most similar name.
     pub fn without(self, name: &str) -> Result<Self, UnknownSafeguard> {
         let safeguards = process::without(self.safeguards, name).ok_or_else(|| {
-            let nearest =
-                process::safeguard_names().min_by_key(|known| strsim::levenshtein(known, name));
-            UnknownSafeguard { name: name.to_owned(), nearest: nearest.unwrap_or_default() }
+            let nearest = nearest(name, process::safeguard_names());
+            UnknownSafeguard { name: name.to_owned(), nearest }
         })?;
         Ok(Self { safeguards, ..self })
     }

@@ -2,6 +2,7 @@
 
 use super::Scenario;
 use super::scenario_error::UnknownScenario;
+use crate::sim::spelling::nearest;
 
 /// A scenario that ships with the program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,8 +56,7 @@ pub(super) fn find(name: &str) -> Result<Scenario, UnknownScenario> {
     let found = NAMED.iter().find(|named| named.name == name);
     let parsed = found.and_then(|named| Scenario::parse(named.name, named.text).ok());
     parsed.ok_or_else(|| {
-        let nearest = NAMED.iter().min_by_key(|named| strsim::levenshtein(named.name, name));
-        let nearest = nearest.map_or("", |named| named.name);
+        let nearest = nearest(name, NAMED.iter().map(|named| named.name));
         UnknownScenario { name: name.to_owned(), nearest }
     })
 }

@@ -40,6 +40,8 @@ impl World {
         }
         let seeds = host.seeds.clone().unwrap_or(seeds);
         let boot = if host.programs.is_empty() { Boot::default() } else { Boot::draw(&seed, now) };
+        // A disk that loses writes is a fault, and may rightly cause an alert.
+        let boot = if self.scenario.is_ordinary() { boot.with_good_disk() } else { boot };
         host.process = config.map(|config| {
             let disk = (host.setup.clone(), host.saved.clone());
             let mut process = Process::start(config, &seed, disk, boot, now);

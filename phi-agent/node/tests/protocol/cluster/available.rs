@@ -1,9 +1,11 @@
 //! The levels of suspicion, and the list that a program routes by.
 
+use std::time::Duration;
+
 use futures_util::FutureExt;
 use phi_node::Cluster;
 use phi_node::testing::Network;
-use tokio::time::Instant;
+use tokio::time::timeout;
 
 use super::{member, pass, start};
 
@@ -26,11 +28,11 @@ async fn a_silent_member_leaves_the_list_before_it_is_down() {
     assert_eq!(whole.len(), 12);
     assert!(all[0].available_changed(2.0, &whole).now_or_never().is_none());
 
-    let began = Instant::now();
     network.cut([&all[5]]);
-    let shorter = all[0].available_changed(2.0, &whole).await.unwrap();
+    let warned = timeout(Duration::from_millis(1_800), all[0].available_changed(2.0, &whole));
+    let shorter = warned.await.unwrap().unwrap();
     assert!(shorter.len() == 11 && shorter.iter().all(|it| it.id() != silent));
-    assert!(began.elapsed().as_millis() < 1_800 && all[0].members().len() == 12);
+    assert_eq!(all[0].members().len(), 12);
     // A program that waits for a higher level learns of it without any further datagram.
     assert_eq!(all[0].available_changed(5.0, &whole).await.unwrap(), shorter);
     assert!((5.0..6.0).contains(&all[0].suspicion(silent)));

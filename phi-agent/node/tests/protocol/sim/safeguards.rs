@@ -38,7 +38,7 @@ cases! {
     returned_abstain: meets_goals("partition-4s", 20),
     turns: meets_goals("pause-2600ms", 20),
     hello_pull: saves_time("join-61", 9, 8.0),
-    flood: saves_time("partition-32", 21, 1.02),
+    flood: saves_time("two-thirds-die-32", 61, 1.02),
     own_stalls: spares_member_1(STALLS_IN_TURN),
     pause_credit: spares_member_1(ALL_FROZEN),
     notices: keeps_accuracy(SLOW_HEAL),

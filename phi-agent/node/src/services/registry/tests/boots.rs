@@ -92,6 +92,14 @@ fn a_clock_that_stays_behind_delays_no_job_beyond_its_interval_and_grace() {
 }
 
 #[test]
+fn a_clock_that_stays_behind_prolongs_no_maintenance_beyond_its_length() {
+    let mut host = Host::in_2020();
+    let disk = host.beat(own("a", 1, Failed)).maintain(600).disk();
+    host.boot_from(disk, 0, -400_000).wait(599).is(Maintenance, false);
+    assert_ne!(host.wait(2).services()[0].reason, Maintenance);
+}
+
+#[test]
 fn a_step_of_the_clock_revives_no_maintenance_that_this_process_has_ended() {
     let pg = [declared(1, None)];
     let mut host = Host::in_2020();
@@ -110,8 +118,9 @@ fn the_neighbours_replace_a_lost_write_and_a_clock_that_is_ahead() {
         let back_within = Some(Duration::from_secs(600));
         let record = LastRecord { back_within, ..host.leave(600).record() };
         let disk = if is_lost { old } else { host.disk() };
-        host.port(false).boot_from(disk, 100, ahead).registry.freshness.is_joining = true;
-        host.declare(&pg).wait(20).is(CheckFailed, false);
+        host.port(false).boot_from(disk.clone(), 100, ahead);
+        host.registry = Registry::rejoin(disk, host.calendar());
+        host.declare(&pg).wait(4).is(AgentRestarted, false).wait(16).is(CheckFailed, false);
         // The first neighbour has learned of the absence late.
         host.remind(&record, 30).remind(&record, 120);
         host.registry.on_caught_up(host.now);
