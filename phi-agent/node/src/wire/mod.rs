@@ -13,6 +13,189 @@
 //! open it.
 //!
 //! The protocol decides what the messages mean, and whether to believe them.
+//!
+//! # The format
+//!
+//! Version 1 is frozen. `tests/protocol/wire.rs` and `seal/sealer.rs` have sample bytes.
+//!
+//! The header is big-endian and never encrypted. The sequence counts all datagrams of a session.
+//! Key id 0 means plaintext: there is no tag, and from kind 6 on the session token (8 bytes)
+//! follows the body. Otherwise a tag of 16 bytes follows it.
+//!
+//! ## Encryption
+//!
+//! The cipher is AES-256-GCM-SIV (RFC 8452), and HMAC uses SHA-256.
+//!
+//! ```text
+//! key              32 random bytes, the same on all hosts
+//! key id           first 4 bytes of HMAC(key, "phi-agent key id"); never 0
+//! session key      HMAC(key, "phi-agent session 1" ‖ session of the sender)
+//! nonce            4 zero bytes ‖ sequence
+//! associated data  header ‖ session of the receiver, or 16 zeros in a Hello
+//! ```
+//!
+//! A receiver accepts each sequence number once, in a replay window of 1,024 that begins at the
+//! handshake.
+//!
+//! A node's keyring holds up to eight keys, and it encrypts with the last. If plaintext is allowed,
+//! it counts as the first key. Hellos try all keys, and replies use the key of the request. A node
+//! that lacks a member's key sends `Refused` with reason 5, under a key that it has. That message's
+//! cookie is the session token and 8 zeros. The member falls back to that key, and periodically
+//! retries its newest one. After a reload, it tests a new key with a probe first, so that key
+//! rotation loses no heartbeats.
+//!
+//! ## Bodies
+//!
+//! Bodies use bincode 2's "standard" format. Decoding may use 16 KiB, and trailing bytes are an
+//! error. Integers are little-endian: one byte below 251, otherwise a marker 251 to 254 and 2, 4, 8
+//! or 16 bytes. Lists and strings begin with their length, options with 0 or 1, and variants with
+//! their number. Times are in µs.
+//!
+//! ```text
+//! kind           fields
+//!  1 Hello       cluster (name), 16 zeros
+//!  2 Challenge   cookie (16 bytes)
+//!  3 Join        cookie, own cookie, token (8 bytes), cluster, identity, running for
+//!  4 Welcome     cookie, token, identity, running for, accused, seen at (address),
+//!                table (digest; zeros since 0.3.0)
+//!  5 Refused     cookie, reason, known incarnation or none
+//!  6 Heartbeat   incarnation, number, sent, interval, echo, accused, stall, hello (0 or 1),
+//!                table (32 bits), rumors
+//!  7 Leave       incarnation, back within or none, leave token (16 bytes)
+//!  8 LeaveAck    incarnation
+//!  9 Gossip      incarnation, rumors
+//! 10 Probe       subject (id), incarnation, sent, accused, rumors
+//! 11 Ack         incarnation, "sent" of the probe, stall, accused, rumors
+//! 12 Relay       incarnation, subject (id)
+//! 13 Pull        incarnation, table (digest)
+//! 14 Page        incarnation, up to 20 presences
+//! 15 Query       incarnation, subject, padding
+//! 16 Report      incarnation, subject, what the sender knows about it
+//!
+//! field          content
+//! id             128 random bits
+//! incarnation    start (64 bits, from 1), refutation (32 bits); the sender's, except in LeaveAck
+//! name           1 to 64 ASCII letters, digits, ".", "_" and "-"
+//! address        0, 4 bytes, port; or 1, 16 bytes, port
+//! identity       id, name, advertised address or none, incarnation, interval, labels, placed
+//! labels         up to 8 pairs of name and UTF-8 text, 256 bytes in all
+//! placed         the incarnation since which the member has its address
+//! accused        the receiver's incarnation, if the sender lists it as suspect or gone
+//! sent           the age of the sender's session
+//! echo           "sent" of the receiver's newest heartbeat, and its age; or none
+//! digest         16 integers of 32 bits, without a length
+//! presence       id, name, address, session, incarnation, interval, labels, placed, finding,
+//!                uptime or time gone, cause
+//! finding        the member's state: 0 alive, 1 down, 2 left (leave token),
+//!                3 away (time left, leave token)
+//! round          the accuser's start in the upper 32 bits, and a counter
+//! reason         of Refused: 0 another cluster, 1 table full, 2 same identity, 3 old incarnation,
+//!                4 same identity, but the receiver has the lower session, 5 unknown key
+//! ```
+//!
+//! A datagram has up to 40 rumors. Piggybacked ones take up to 900 bytes.
+//!
+//! ```text
+//! rumor          fields
+//! 0 Presence     presence
+//! 1 Found        id, incarnation, finding
+//! 2 Accusation   subject, incarnation, round,
+//!                grounds (0 silent, 1 deaf, 2 refused, 3 silent but its host answers)
+//! 3 Retraction   subject, round
+//! 4 Vouch        subject, incarnation, age of its last sign of life, age of its last echo or none
+//! 5 Notice       id, incarnation
+//! 6 Cause        subject, incarnation, reason (0 silent, 1 deaf, 2 refused, 3 did not return),
+//!                up to 8 accusers' names, number of observers, whether the host answers,
+//!                silence or none
+//! 7 Forget       id, incarnation
+//! ```
+//!
+//! ## Extensions
+//!
+//! A `Query` asks an observer what it sees, for `phi status`, or asks about a member that may have
+//! no observer. Its padding makes it as long as the `Report`, so it cannot amplify a flood. The
+//! padding also carries extensions, which an older agent answers with an ordinary `Report`:
+//!
+//! - `records`, in a query about the receiver, offers records. An agent that does not accept never
+//!   gets kind 17.
+//! - `address`, in a query about id 0, starts a note about a member's address.
+//! - `greet`, in a query about id 2⁶⁴, introduces a joining node by its address. The node asks for
+//!   that with the word `newcomer` in the padding of its `Hello`.
+//!
+//! A lookup of absent members is a `Forget` rumor with start 0. With refutation 0, it asks about
+//! the member with that id. Any other refutation is the number of the sender's tombstones, and asks
+//! for the receiver's if those are more.
+//!
+//! ## Records
+//!
+//! Kind 17 and the records in it are lists of (type, length, value), and readers skip unknown
+//! types. `record.rs` has all fields. A record has at most 8,000 bytes, and travels in chunks of
+//! 1,000. Agents forward it unchanged, including fields that they do not know.
+//!
+//! ```text
+//! record field
+//! 3, 5  Services. Field 3 is frozen at ten reasons, and has the closest one. Field 5 has the
+//!       exact reason, the evidence and the port.
+//! 13    Which services in maintenance have ended as planned.
+//! 14    The member's values: up to 64 pairs of UTF-8 strings, 2,048 bytes in total. A Cluster
+//!       always writes it.
+//! 15    Empty. It marks the last record before a graceful leave.
+//! 16    normal-loss in millionths, if it is above the default.
+//! 17    For each service: whether it is declared, whether it rejects its check, and where it
+//!       listens. If that is not the member's address, field 5 has port 0, so that older agents
+//!       do not use it. Also whether it was up before its agent restarted, whether it is due again
+//!       after its end, and whether a user has begun its maintenance.
+//! 18    The local address of a member behind NAT.
+//! 19    The seconds of "phi leave --back-within".
+//! 20    Empty. It says that the member's disk refuses the changes of its services.
+//! 21    Empty. The member understands warnings, and passes them on.
+//!
+//! packet field
+//! 10    Limits a pull to some parts of the digest. Only members that send field 11 get it.
+//! 11    The digest of the records in 16 parts, by the first four bits of the owners' ids. It is
+//!       used above 1,000 records.
+//! 12    A note about an address, to find another path or to test the setting "advertise".
+//! 13    With a reminder of the receiver's last record: how long the sender has held that record,
+//!       in milliseconds.
+//! 14    Empty. The sender has the receiver's field 19, and will send that reminder.
+//! 15    Doubts, warnings and all-clears.
+//! ```
+//!
+//! Without values, 64 services always fit. With 2 KiB of values, they fit if their names have at
+//! most 22 bytes. If a record would be too long, it omits the services' messages first, and then
+//! all addresses.
+//!
+//! Packets also carry the age of each record with link reports, because the reports' ages are
+//! relative to when it was written.
+//!
+//! ## Hashes
+//!
+//! ```text
+//! cookie  = first 16 bytes of HMAC(secret, address as IPv6 ‖ port ‖ session ‖ minute);
+//!           also valid in the next minute
+//! session = h(h(leave token));  h = first 16 bytes of SHA-256;
+//!           left reveals the leave token, away only h(leave token)
+//!
+//! mix     = one step of SplitMix64;  hi, lo = the halves of the id
+//! ring r  = order by mix(mix((r · 0x9e3779b97f4a7c15) ^ hi) ^ lo), then by id
+//! mark    = upper 32 bits of mix(mix(mix(mix(hi) ^ lo) ^ start) ^ refutation)
+//! part    = XOR of the marks of the present members with one first hexadecimal digit of the id
+//! table   = fold of the 16 parts, from 0: rotate_left(table, 5) ^ part
+//! ```
+//!
+//! A `Pull` is answered with all members of the parts that differ. No hash covers the members that
+//! are gone. To request those, a node sends the bitwise complement of its part. If the receiver has
+//! the same part, it returns only them. A part of 0 always counts as different.
+//!
+//! ## Adding something
+//!
+//! Do not add a message: `Message` and `Kind` are released enums, and released agents drop what
+//! they do not know. Add a field to a record or to its packet, under a new number.
+//!
+//! Records flow only after a handshake, and never to agents of 0.1.0. Something that is needed
+//! earlier, or that must get an answer from every version, can go into the padding of a `Hello` or
+//! a `Query`. It must fit that padding, and begin with a tag of its own. The ordinary answer of an
+//! older agent must do no harm.
 
 pub(crate) mod address;
 mod body;
