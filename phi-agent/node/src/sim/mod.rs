@@ -16,6 +16,134 @@
 //! assert_eq!(outcome, run(&scenario, 7), "the same seed gives the same run");
 //! ```
 //!
+//! # Random scenarios
+//!
+//! These scenarios generate their faults from the seed. `known-seeds.txt`, in this directory, lists
+//! seeds on which a checker has fired.
+//!
+//! - The default: a fault begins every 3 to 15 s, and hits up to a third of the members. The last
+//!   minute has no faults. Key changes, `forget`, `swap-addresses`, `copy-identity`, `lie`,
+//!   `late-copies`, `firewall` and ring faults are left out.
+//! - `handover`: an outage ends just as another fault begins. Use it with 40 to 150 members.
+//! - `partitions`: partitions last for up to 90 s, in one direction or both, among 3 to 16 members.
+//!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses.
+//! - `services`: programs, their `phi beat`, hosts and whole zones die, only seem to, or go into
+//!   maintenance. `phi beat` is modelled.
+//! - `embedded`: the default faults, with most members embedded in programs that read events and
+//!   change values.
+//! - `deploys`: an orchestrator replaces ephemeral pods in batches. They leave, are killed or
+//!   vanish, sometimes during a partition.
+//!
+//! `ordinary-days` checks that following the guides triggers no alert. Operators run overlapping
+//! tasks on 3 to 30 hosts: restarts, reboots, maintenance, deploys, key rotations, and adding or
+//! retiring hosts. They keep more than half of the hosts up, and finish within the times that they
+//! announce. No member may report a suspect, an outage or a finding, or lose its majority. All
+//! views must converge within 30 s after the work. Finally, a program, an agent or a host really
+//! dies, and all members must detect that in time. The exit code of `phi` and the alert rules are
+//! not simulated; `.ci/full guides` tests them with real agents.
+//!
+//! `long-life` checks that an old cluster behaves like a new one. It shortens `forget-after` to one
+//! minute, and runs random episodes for 30 minutes on about 3 to 12 members. They include deploys,
+//! deaths, short-lived workers, partitions, power cuts, and hosts that return from old disks.
+//! Except in power cuts, fewer than half of the members are absent. No history exceeds the limit on
+//! saved tombstones. After each episode, all members must count the right members, and a new one
+//! must be able to join. At the end, only tombstones may remain of the past. Idle traffic may be at
+//! most 25 % higher than at the start, and detection at most one interval slower.
+//!
+//! # Checkers
+//!
+//! A scenario sets the limits `down-within` (15 s by default), `calm-for` (10 s) and `agree-within`
+//! (30 s). Except for `split-brain`, they restart when a process starts, or receives datagrams that
+//! are more than 1 s old.
+//!
+//! - `completeness`: all members report a dead member as down (`down-within`).
+//! - `accuracy`: the majority never declares an undisturbed member down (`calm-for`).
+//! - `tolerated-pause`: on a healthy network, a pause that is shorter than `tolerate-pause` never
+//!   leads to down, even while other hosts die.
+//! - `suspicion`: on a healthy network, the level of a silent member never falls, and that of an
+//!   undisturbed one is 0 (`calm-for`).
+//! - `resurrection`: a member that was down or has left returns only with a higher incarnation.
+//! - `agreement`: undisturbed members that reach each other report each other as up, and no dead
+//!   member (`agree-within`).
+//! - `split-brain`: two sides of a partition never both hold a majority, under the assumptions in
+//!   `docs/design/protocol.md` (`down-within`).
+//! - `incarnations`: incarnations never decrease unless a disk was restored. No incarnation or
+//!   member is invented.
+//! - `records`: all members learn each other's services, labels and version (`agree-within`,
+//!   tripled above 250 members).
+//! - `false-failure`: a healthy service or host is not reported as failed, with the exceptions in
+//!   `docs/reference/services.md` (`calm-for`).
+//! - `missed-failure`: all members report a dead service as failed, if there can be evidence. The
+//!   limit is `down-within` without other faults, plus any grace period, check interval and
+//!   maintenance.
+//! - `repeated-failure`: each process marks only one event per outage as `newly_failed`.
+//! - `lists`: an embedded member's events match its list, which converges to the running members
+//!   and their latest values (`agree-within`).
+//! - `deploys`: without a partition, a deploy keeps the majority if pods leave, or are killed at
+//!   the pace in `docs/guides/embed.md`. Otherwise, forgetting the dead pods restores it within
+//!   20 s.
+//! - `sizes`: a datagram has at most 1,200 bytes, a table 10,000 members, and one input causes at
+//!   most 64 + 4n outputs.
+//! - `traffic`: over 10 s, a member sends at most (50 + n) kB/s, and 2 kB/s once it has recovered
+//!   from the last fault.
+//! - `events`: each change of the table emits an event, numbered without gaps. A snapshot plus its
+//!   events equals the list: the state, address, port and labels of members and services.
+//! - `determinism`: the same scenario and seed give the same trace.
+//!
+//! A member is *undisturbed* if it ran for the whole limit and never stalled for 1 s. It is in the
+//! *majority* if it also reaches more than half of the running members. A link counts as broken if
+//! it is cut, congested or throttled. So does one with over 35 % loss or corruption, a median delay
+//! above 0.5 s, or reordering by more than 1 s.
+//!
+//! The checkers promise nothing for minorities, leaving members, unresolved clones and malicious
+//! members. Each checker has a test in which it rejects a faulty history. The summary of a run says
+//! how long each checker was *in force*: it had something to check, and no fault excused the
+//! members.
+//!
+//! ## The checker of findings
+//!
+//! `phi simulate --findings` injects one fault into a cluster with three zones, and compares each
+//! member's findings with it. A run is *missed* if a connected member reports the fault too late,
+//! and *wrong* if any member reports another cause. With up to 40 members, it is also wrong if a
+//! finding outlasts the fault by 65 s, or by 180 s for 5 % loss.
+//!
+//! `--row worlds` also randomises the cluster: 3 to 40 members in uneven zones and racks, with
+//! 0.1 % background loss. Sometimes an equally small fault would affect the same monitored links.
+//! The two are then indistinguishable, and a run passes if nothing healthy is blamed.
+//!
+//! - `worlds-one`, 1,000 runs: one of 14 faults, each with its own time limit.
+//! - `worlds-two`, 200 runs: a host with 20 % loss, and any second fault. Both must be reported
+//!   within 180 s.
+//! - `worlds-steady`, 50 runs: a host, a group or the network has 1 to 20 % loss for an hour.
+//! - `worlds-calm`, 100 days: the loss test alone runs on synthetic heartbeats of ten members, to
+//!   count false positives.
+//!
+//! # The model
+//!
+//! - A process wakes 20 to 100 µs late, drains its socket, and then fires its timers. A socket
+//!   holds 250 datagrams, like Linux's default.
+//! - A clock is monotonic, with up to 50 ppm of drift. It stops while the host is suspended. In
+//!   `services`, one process in four starts with a wall clock that is up to two hours off, for up
+//!   to a minute.
+//! - A disk holds the start counter, the saved members with their setup, and the services. In
+//!   `services`, one process in four loses the changes of its services while it leaves, and one in
+//!   four from a random moment on.
+//! - A host has one address at a time, so rerouting over a second path needs separate tests.
+//! - Delays are lognormal, with a median of 0.3 ms. One datagram in 5,000 takes 10 to 300 ms.
+//! - Traffic is the payload and 58 bytes: Ethernet, IPv4, UDP and the tag.
+//! - A host sends six ICMP refusals at once and then one a second, like Linux.
+//! - The seeds are the first three members. A new address is resolved after 10 s.
+//! - Bursts of loss follow the Gilbert–Elliott model, in time instead of packets.
+//! - Lies are well-formed claims from the liar's own session. They go only to members that its
+//!   agent has sent a message to.
+//!
+//! # Adding a fault
+//!
+//! 1. Add a row to `fault/host_fault.rs` or `fault/network.rs`. The compiler then asks for its
+//!    effect.
+//! 2. Say in `tests/protocol/sim/effects.rs` what a run with it must show.
+//! 3. If it occurs in random scenarios, record their digests again with `PHI_ACCEPT_BEHAVIOUR=1`.
+//!
 //! # Order of the modules
 //!
 //! A module imports only from its own line and the lines above:
