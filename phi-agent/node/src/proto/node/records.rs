@@ -62,7 +62,8 @@ impl Node {
     /// Returns a number that changes when a member, a record or a warning does.
     pub(crate) fn generation(&self) -> u64 {
         let of_warnings = self.layers.as_ref().map_or(0, |layers| layers.warnings.generation());
-        of_warnings + self.records().map_or(0, Reading::generation)
+        let of_records = self.records().map_or(0, Reading::generation);
+        of_warnings + of_records + self.members.restarts()
     }
 
     /// Returns the own record, to change it. The next timer writes it.

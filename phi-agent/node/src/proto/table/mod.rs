@@ -61,6 +61,8 @@ pub(crate) struct Table {
     /// Those of them that had left the rings. The others were only silent, or sent an old message.
     rejoined: Deadlines<NodeId>,
     tombstones: Tombstones,
+    /// Counts the new processes of known members. One that is already down causes no event.
+    restarts: u64,
 }
 
 impl Table {
@@ -79,7 +81,12 @@ impl Table {
             returned: Deadlines::default(),
             rejoined: Deadlines::default(),
             tombstones: Tombstones::default(),
+            restarts: 0,
         }
+    }
+
+    pub(crate) const fn restarts(&self) -> u64 {
+        self.restarts
     }
 
     pub(crate) fn get(&self, id: NodeId) -> Option<&Member> {
@@ -455,6 +462,7 @@ impl Table {
         if is_new_process {
             member.watch.iter_mut().for_each(|watch| watch.restart(now));
             member.contest = None;
+            self.restarts += 1;
             member.labels = presence.labels.clone(); // from now on, only its record changes them
             self.entries.set_session(id, presence.session);
         }
