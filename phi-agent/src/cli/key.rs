@@ -76,6 +76,9 @@ fn make(folder: Option<&PathBuf>) -> Result<String, Exit> {
 async fn show(args: &KeyArgs) -> Result<String, Exit> {
     let client = connect::client(&args.socket)?;
     let own = client.own().await?;
+    if let Some(warning) = plaintext_warning(&own) {
+        exit::warn(warning);
+    }
     if args.json {
         return Ok(format!("{}\n", json!({ "keys": own.keys, "unknown_keys": own.unknown_keys })));
     }
@@ -86,14 +89,31 @@ async fn show(args: &KeyArgs) -> Result<String, Exit> {
     Ok(table(&own) + &warning.unwrap_or_default())
 }
 
+/// Returns a warning if the agent sends or accepts unencrypted messages.
+fn plaintext_warning(own: &SelfView) -> Option<&'static str> {
+    if own.insecure_plaintext {
+        return Some(
+            "INSECURE: this agent accepts plaintext, so anyone on the network can forge messages; \
+             give all hosts a key, and then turn off `insecure-plaintext`",
+        );
+    }
+    // Without `insecure-plaintext`, an agent that has no key listens only on loopback.
+    own.keys.iter().any(|key| key.seals && key.is_plaintext()).then_some(
+        "this agent has no key, so it sends plaintext and listens only on loopback; to create a \
+         key: phi key new",
+    )
+}
+
 fn table(own: &SelfView) -> String {
     let mut text = format!("{:<10} {:<6} {:<10} USED BY\n", "KEY", "SEALS", "LAST USED");
-    for KeyView { id, seals, used_age_s, used_by, .. } in &own.keys {
-        let seals = if *seals { "yes" } else { "no" };
+    for key in &own.keys {
+        let KeyView { id, used_age_s, used_by, .. } = key;
+        // The API marks the entry that the agent sends with, even if that entry encrypts nothing.
+        let seals = if key.seals && !key.is_plaintext() { "yes" } else { "no" };
         let used = used_age_s.map_or_else(|| "–".to_owned(), ago);
         // Old members of a host may have its name, too.
         let names: BTreeSet<&str> = used_by.iter().map(Name::as_str).collect();
-        let own = (seals == "yes").then_some("this host");
+        let own = key.seals.then_some("this host");
         let names: Vec<&str> = own.into_iter().chain(names).collect();
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{id:<10} {seals:<6} {used:<10} {}", few(&names));
@@ -112,4 +132,24 @@ fn table(own: &SelfView) -> String {
 fn ago(seconds: f64) -> String {
     let time = Duration::try_from_secs_f64(seconds.max(0.0)).unwrap_or(Duration::MAX);
     HumanDuration(Duration::from_secs(time.as_secs())).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::from_value;
+
+    use super::*;
+    use crate::diagnosis::cluster;
+
+    #[tokio::test]
+    async fn a_key_causes_a_warning_only_while_the_agent_also_accepts_plaintext() {
+        let (_, mut own) = cluster(0).await;
+        let key = json!({ "id": "50201d52", "seals": true, "used_by": [] });
+        own.keys = vec![from_value(key).unwrap()];
+        assert!(table(&own).contains("50201d52   yes "), "{}", table(&own));
+        assert_eq!(plaintext_warning(&own), None);
+
+        own.insecure_plaintext = true;
+        assert!(plaintext_warning(&own).unwrap().starts_with("INSECURE"));
+    }
 }

@@ -71,7 +71,7 @@ impl Status {
 /// Explains how to connect an agent that has no others to look for.
 fn alone(own: &SelfView) -> String {
     let name = &own.name;
-    let has_key = own.keys.iter().any(|key| key.id != "plaintext");
+    let has_key = own.keys.iter().any(|key| !key.is_plaintext());
     let (why, key) = if has_key {
         ("it has a key, but no seeds", "")
     } else {

@@ -25,6 +25,13 @@ pub struct KeyView {
     pub used_by: Vec<Name>,
 }
 
+impl KeyView {
+    /// Returns whether this entry stands for messages without encryption.
+    pub(crate) fn is_plaintext(&self) -> bool {
+        self.id == "plaintext"
+    }
+}
+
 impl From<&KeyObservation> for KeyView {
     fn from(key: &KeyObservation) -> Self {
         let id = if key.id.is_key() { key.id.to_string() } else { "plaintext".to_owned() };

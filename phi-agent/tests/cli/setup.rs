@@ -75,6 +75,21 @@ fn an_agent_with_seeds_and_no_key_names_the_key() {
 }
 
 #[test]
+fn the_list_of_keys_does_not_show_plaintext_as_encrypted() {
+    let agent = Running::start("one", &[]);
+    agent.addr();
+    let (code, table, warning) = ask(&agent, "key");
+    assert!(code == 0 && table.contains("plaintext  no "), "{code} {table}");
+    assert!(table.contains("this host"), "{table}");
+    assert!(warning.contains("it sends plaintext"), "{warning}");
+
+    let (_, json, warning) = ask(&agent, "key --json");
+    let json: Value = serde_json::from_str(&json).expect("JSON");
+    assert_eq!(json.pointer("/keys/0/seals"), Some(&Value::Bool(true)), "{json}");
+    assert!(warning.contains("it sends plaintext"), "{warning}");
+}
+
+#[test]
 fn a_seed_that_a_new_bind_would_reach_asks_for_the_restart() {
     let dir = tempfile::tempdir().expect("a directory");
     let keys = new_key(&dir, "a");
