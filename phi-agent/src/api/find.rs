@@ -41,6 +41,13 @@ pub(super) fn explain(problem: Problem, agent: &SelfObservation) -> Problem {
     before.unwrap_or(problem)
 }
 
+/// The same for a request to forget a member. The answer names the flag that makes it succeed.
+pub(super) fn explain_not_forgotten(problem: Problem, agent: &SelfObservation) -> Problem {
+    let problem = explain(problem, agent);
+    let Problem::NotMet { name, addr } = problem else { return problem };
+    Problem::OnlyRemembered { name, addr }
+}
+
 /// Returns a name that differs from `wanted` only in letter case or domain.
 fn similar(members: &[MemberObservation], wanted: &str) -> Option<Name> {
     let host = |name: &str| name.split('.').next().map(str::to_ascii_lowercase);

@@ -54,6 +54,12 @@ pub(super) enum Problem {
     NoSuchMember { name: String, similar: Option<Name> },
     #[error("this agent has not met \"{name}\" since its start; before, it was at {addr}")]
     NotMet { name: Name, addr: SocketAddr },
+    /// The same for a request to forget that member.
+    #[error(
+        "cannot forget \"{name}\": this agent remembers it at {addr}, but has not met it since its \
+         start; run this on another host, or add --without-majority if the member will never return"
+    )]
+    OnlyRemembered { name: Name, addr: SocketAddr },
     /// With the ids and addresses of all members that have the name.
     #[error("several members are called {name:?}; use an id: {}", several(ids))]
     AmbiguousName { name: String, ids: Vec<(String, SocketAddr)> },
@@ -156,7 +162,7 @@ impl Problem {
             Self::NoSuchMember { .. } => {
                 (StatusCode::NOT_FOUND, "no-such-member", "Member not found")
             }
-            Self::NotMet { .. } => {
+            Self::NotMet { .. } | Self::OnlyRemembered { .. } => {
                 (StatusCode::NOT_FOUND, "not-met", "Member not met since the start")
             }
             Self::AmbiguousName { .. } => {

@@ -26,7 +26,7 @@ use tokio::task::spawn_blocking;
 use super::clients::Clients;
 use super::connections::Connections;
 use super::exposition::Format;
-use super::find::{explain, find, find_gone};
+use super::find::{explain, explain_not_forgotten, find, find_gone};
 use super::findings::receive_drops;
 use super::json::Json;
 use super::leave::{LeaveRequest, LeaveResponse};
@@ -265,6 +265,9 @@ async fn forget(
             if query.without_majority && agent.forget_missing(name.clone()).await? =>
         {
             return Ok(Json(None));
+        }
+        Err(problem) if !query.without_majority => {
+            return Err(explain_not_forgotten(problem, &seen.node));
         }
         found => found?,
     };

@@ -65,6 +65,26 @@ fn a_host_that_moves_leaves_its_old_cluster_behind() {
     }
 }
 
+/// Method: both agents stop, and only one of them starts again.
+#[test]
+fn forget_names_the_flag_that_removes_a_remembered_member() {
+    let one = Running::start("one", &[]);
+    let two = Running::start("two", &["--seed", &one.addr()]);
+    assert_eq!(one.next_event()["event"], "up");
+    wait_for("the saved members", || one.dir.path().join("members").exists());
+    drop(two);
+    send(&one.child, Signal::SIGKILL);
+    let one = Running::start_in(folder_of(one), "one", &[]);
+    one.addr();
+
+    let (code, _, why) = ask(&one, "forget two");
+    assert!(code == 1 && why.contains("this agent remembers it at 127.0.0.1:"), "{code} {why}");
+    assert!(why.contains("--without-majority"), "{why}");
+    assert_eq!(ask(&one, "forget two --without-majority").0, 0);
+    let (code, _, why) = ask(&one, "forget two");
+    assert!(code == 1 && why.contains("no member has the name"), "{code} {why}");
+}
+
 #[test]
 fn an_agent_with_seeds_and_no_key_names_the_key() {
     // An address would stop the start. This counts as a name, and means 192.0.2.1 without a DNS.
