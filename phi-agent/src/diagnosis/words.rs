@@ -199,7 +199,8 @@ fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
             format!("has moved from {before}{}", address(event.addr))
         }
         EventKind::Forgotten => "forgotten, because it was gone".to_owned(),
-        EventKind::Replaced => "the old one is forgotten: its host was installed again".to_owned(),
+        // The event does not show the cause: a reinstalled host, or a restart without saved state.
+        EventKind::Replaced => "replaced by a new member with the same name".to_owned(),
         EventKind::CutOff => format!("CUT OFF{age}: this host hears no other member"),
         EventKind::NotHeard => "CUT OFF: the others do not hear this host".to_owned(),
         EventKind::Connected => "connected".to_owned(),

@@ -65,6 +65,24 @@ fn a_host_that_moves_leaves_its_old_cluster_behind() {
     }
 }
 
+/// Method: the member returns at its address without its state, as a restarted container does.
+#[test]
+fn a_restarted_ephemeral_member_is_not_called_reinstalled() {
+    let one = Running::start("one", &[]);
+    let seed = one.addr();
+    let mut first = Running::start("pod", &["--ephemeral", "--seed", &seed]);
+    let addr = first.addr();
+    says(&one, "2 up");
+    says(&first, "2 up");
+    send(&first.child, Signal::SIGTERM);
+    first.child.wait().expect("it ends");
+    says(&one, "1 left");
+
+    let _second = Running::start("pod", &["--ephemeral", "--seed", &seed, "--bind", &addr]);
+    wait_for("the event", || ask(&one, "events").1.contains("replaced by a new member"));
+    assert!(!ask(&one, "events").1.contains("installed"));
+}
+
 /// Method: both agents stop, and only one of them starts again.
 #[test]
 fn forget_names_the_flag_that_removes_a_remembered_member() {
