@@ -25,7 +25,9 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
     let mut problems: Vec<Problem> = about_self.into_iter().collect();
     let is_alone = view.members.len() < 2;
     let has_silent_seed = is_alone && seeds::has_silent(view, own);
-    if has_silent_seed || !keys.is_empty() && (!is_connected || is_alone) {
+    let is_shut_out = !keys.is_empty() || is_refused_for_start_count(own);
+    if has_silent_seed || is_shut_out && (!is_connected || is_alone) {
+        // A later problem has the cause, so advice about the network would mislead.
         for explained in &mut problems {
             "see below".clone_into(&mut explained.advice);
         }
@@ -36,6 +38,9 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
     }));
     if !is_connected && !is_alone {
         problems.extend(keys);
+        if is_refused_for_start_count(own) {
+            problems.extend(refusals(own));
+        }
         return problems; // what this host knows about the others is old
     }
     problems.extend(not_met_yet(own, view));
@@ -54,6 +59,12 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
         Problem::new(Kind::Disk, what, "check the free space and the permissions there")
     }));
     problems
+}
+
+/// Returns whether a member rejects the start count of this agent. All members that know the agent
+/// do the same, so this explains why it is cut off. Other refusals can come from a single seed.
+fn is_refused_for_start_count(own: &SelfView) -> bool {
+    own.refused_by.iter().any(|refusal| refusal.reason == Refusal::OldIncarnation.as_str())
 }
 
 /// Returns the refusals of other agents, once for each reason.
@@ -221,4 +232,43 @@ fn same_name(member: &MemberView, view: &MembersView) -> Option<Problem> {
 fn is_silent(member: &MemberView) -> bool {
     let patience = member.patience.as_ref().map(|patience| patience.length_s);
     patience.is_some_and(|patience| member.last_heartbeat_age_s > Some(patience))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+    use crate::diagnosis::size::tests::cluster;
+    use crate::driver::explain_refusal;
+
+    /// Returns the problems of an agent that is cut off, lists `others`, and was refused.
+    async fn problems_after(refusal: Refusal, others: usize) -> Vec<Problem> {
+        let (mut view, mut own) = cluster(others).await;
+        "cut-off".clone_into(&mut view.standing);
+        "cut-off".clone_into(&mut own.standing);
+        let (detail, advice) = explain_refusal(refusal);
+        let refusal = json!({
+            "addr": "192.0.2.1:1", "reason": refusal.as_str(), "detail": detail, "advice": advice,
+        });
+        own.refused_by = vec![from_value(refusal).unwrap()];
+        all(&view, &own, &[])
+    }
+
+    #[tokio::test]
+    async fn a_refused_start_count_gets_its_cure_instead_of_advice_about_the_network() {
+        for others in [0, 2] {
+            let problems = problems_after(Refusal::OldIncarnation, others).await;
+            let kinds: Vec<Kind> = problems.iter().map(|problem| problem.kind).collect();
+            assert_eq!(kinds, [Kind::CutOff, Kind::Refused], "{others} other members");
+            assert_eq!(problems[0].advice, "see below");
+            assert!(problems[1].advice.starts_with("remove the state directory"), "{problems:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_seed_of_another_cluster_does_not_explain_why_a_member_is_cut_off() {
+        let problems = problems_after(Refusal::ForeignCluster, 2).await;
+        assert!(problems[0].advice.starts_with("check the network"), "{problems:?}");
+    }
 }
