@@ -165,7 +165,8 @@ layer! {
         #[arg(long, value_name = "TIME")]
         pub away_on_stop: Option<HumanDuration>,
 
-        /// How long to keep listing a member that is down or has left [default: 3days]
+        /// How long to keep listing a member that is down or has left. The shortest value of any
+        /// member applies to the whole cluster, and ends the alarm for a dead host [default: 3days]
         #[arg(long, value_name = "TIME")]
         pub forget_after: Option<HumanDuration>,
 

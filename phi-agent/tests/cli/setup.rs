@@ -104,6 +104,16 @@ fn forget_names_the_flag_that_removes_a_remembered_member() {
 }
 
 #[test]
+fn the_help_warns_that_forget_after_affects_the_whole_cluster() {
+    let (_, help, _) = outcome(&["run", "--help"]);
+    // The help is wrapped to the width of the terminal.
+    let help = help.split_whitespace().collect::<Vec<_>>().join(" ");
+    let warning = "The shortest value of any member applies to the whole cluster, and ends the \
+                   alarm for a dead host";
+    assert!(help.contains(warning), "{help}");
+}
+
+#[test]
 fn an_agent_with_seeds_and_no_key_names_the_key() {
     // An address would stop the start. This counts as a name, and means 192.0.2.1 without a DNS.
     // The agent is bound to loopback, so it sends nothing there.
