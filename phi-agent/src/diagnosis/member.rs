@@ -128,7 +128,7 @@ fn runs(member: &MemberView) -> Option<String> {
 fn why(member: &MemberView, all: &MembersView) -> Vec<String> {
     let words = |why| match member.state {
         Liveness::Away => words::MISSING.to_owned(),
-        Liveness::Suspect => words::doubt(why),
+        Liveness::Suspect => words::doubt(why).to_owned(),
         Liveness::Up | Liveness::Down | Liveness::Left => why_gone(member, why, all),
     };
     let mut lines: Vec<String> = member.why.iter().map(words).collect();

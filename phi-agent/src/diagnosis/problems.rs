@@ -10,7 +10,7 @@ use super::words::{
 use super::{keys, seeds, setup, size};
 use crate::proto::Liveness;
 use crate::views::change::{EventName, EventView, WhyView};
-use crate::views::own::SelfView;
+use crate::views::own::{RefusalView, SelfView};
 use crate::views::terms::{EventKind, LinkFault};
 use crate::views::value::short_id;
 use crate::views::view::{MemberView, MembersView};
@@ -69,19 +69,19 @@ fn is_refused_for_start_count(own: &SelfView) -> bool {
 
 /// Returns the refusals of other agents, once for each reason.
 fn refusals(own: &SelfView) -> Vec<Problem> {
-    let mut by_reason: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
-    // What is wrong with keys is a problem of its own.
-    for refusal in
-        own.refused_by.iter().filter(|refusal| refusal.reason != Refusal::UnknownKey.as_str())
-    {
-        let words = (refusal.detail.as_str(), refusal.advice.as_str());
-        by_reason.entry(words).or_default().push(address(refusal.addr));
+    let mut by_reason: BTreeMap<&str, Vec<&RefusalView>> = BTreeMap::new();
+    for refusal in &own.refused_by {
+        by_reason.entry(&refusal.reason).or_default().push(refusal);
     }
-    let problem = |((what, advice), addrs): ((&str, &str), Vec<String>)| {
-        let what = format!("the agent at {} refuses this one: {what}", few(&addrs));
-        Problem::new(Kind::Refused, what, advice)
+    // What is wrong with keys is a problem of its own.
+    by_reason.remove(Refusal::UnknownKey.as_str());
+    let problem = |alike: Vec<&RefusalView>| {
+        let RefusalView { detail, advice, .. } = alike.first()?;
+        let addrs: Vec<String> = alike.iter().map(|refusal| address(refusal.addr)).collect();
+        let what = format!("the agent at {} refuses this one: {detail}", few(&addrs));
+        Some(Problem::new(Kind::Refused, what, advice))
     };
-    by_reason.into_iter().map(problem).collect()
+    by_reason.into_values().filter_map(problem).collect()
 }
 
 /// Returns the problem of a member that is down, suspect or missing.

@@ -1,12 +1,12 @@
 //! What is wrong with services, and what to do.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
 use super::problem::{Kind, Problem};
 use super::status::Status;
 use super::words::few;
-use crate::services::{CANNOT_CHECK, LISTENS_AT, ServiceReason, ServiceState};
+use crate::services::{ServiceReason, ServiceState};
+use crate::views::check_hint::CheckHint;
 use crate::views::services::{ServiceView, ServicesView};
 
 impl Status {
@@ -80,15 +80,12 @@ pub(crate) fn advice(it: &ServiceView) -> String {
             "the server runs, but refuses the check; correct `http`, `headers` or `status` of \
              this service in the settings on {member}, and reload there"
         ),
-        // Only the message carries this to other hosts. In a declared service, the agent writes it.
-        _ if it.declared && it.message.as_ref().is_some_and(|it| it.starts_with(CANNOT_CHECK)) => {
-            format!(
+        _ if it.declared => match it.message.as_deref().and_then(CheckHint::parse) {
+            Some(CheckHint::CannotCheck) => format!(
                 "the server may well work; on {member}, compare `ip address` with its settings, \
                  and see whether the agent has run out of open files"
-            )
-        }
-        _ if it.declared => match other_listener(it) {
-            Some(ip) => format!(
+            ),
+            Some(CheckHint::OtherListener(ip)) => format!(
                 "restart it on {member}; if the socket at {ip} is the server itself, and not the \
                  proxy of a container, add `address = \"{ip}\"` to its settings there, and reload"
             ),
@@ -106,11 +103,6 @@ pub(crate) fn advice(it: &ServiceView) -> String {
             "restart it on {member}; if it is gone for good, run there: phi beat {name} --forget"
         ),
     }
-}
-
-/// Returns the address at which the agent has seen a listener that its check does not count.
-fn other_listener(service: &ServiceView) -> Option<IpAddr> {
-    service.message.as_ref()?.rsplit_once(LISTENS_AT)?.1.parse().ok()
 }
 
 /// Returns a note that names the services in maintenance, because nothing raises an alarm for them.

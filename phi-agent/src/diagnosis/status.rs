@@ -10,7 +10,7 @@ use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::views::change::EventView;
 use crate::views::own::{MajorityView, SelfView};
-use crate::views::view::{MemberView, MembersView};
+use crate::views::view::MembersView;
 
 /// The diagnosis of the cluster, as one host sees it.
 #[derive(Clone, Debug, Serialize)]
@@ -27,7 +27,10 @@ pub(crate) struct Status {
     pub(crate) notes: Vec<String>,
     /// How many members there are in each state, and who says so.
     #[serde(skip)]
-    pub(crate) summary: String,
+    counts: String,
+    /// Whether the view of this host is current, and it has had time to hear of problems.
+    #[serde(skip)]
+    is_informed: bool,
     /// How to connect other hosts, if this agent has none to look for.
     #[serde(skip)]
     pub(crate) setup: Option<String>,
@@ -47,7 +50,8 @@ impl Status {
             majority: own.majority,
             problems,
             notes: notes(members, own),
-            summary: summary(well && !is_new(own), members, own),
+            counts: counts(members, own),
+            is_informed: is_current(members, own) && !is_new(own),
             // The steps would hide the note about the restart, which is the next of them.
             setup: (is_alone && !needs_restart).then(|| alone(own)),
         }
@@ -57,8 +61,14 @@ impl Status {
     pub(super) fn review(&mut self) {
         self.well = self.problems.is_empty();
         if !self.well {
-            (self.summary, self.setup) = (self.summary.replacen("All is well: ", "", 1), None);
+            self.setup = None;
         }
+    }
+
+    /// Returns the state of the cluster in one line.
+    pub(crate) fn summary(&self) -> String {
+        let verdict = if self.well && self.is_informed { "All is well: " } else { "" };
+        format!("{verdict}{}", self.counts)
     }
 
     /// Returns whether past events matter: only for a member that is down, or a missing seed.
@@ -87,20 +97,31 @@ fn alone(own: &SelfView) -> String {
     )
 }
 
+/// Returns whether the list of members describes the present. That of a cut-off host is old.
+fn is_current(members: &MembersView, own: &SelfView) -> bool {
+    own.is_connected() || members.members.len() < 2
+}
+
 /// Returns how many members there are in each state, and who says so.
-fn summary(is_well: bool, members: &MembersView, own: &SelfView) -> String {
-    let word = |it: &MemberView| if is_missing(it) { "not back" } else { it.state.as_str() };
-    let counts = ["up", "suspect", "away", "not back", "down", "left"].map(|state| {
-        let count = members.members.iter().filter(|member| word(member) == state).count();
-        (count > 0).then(|| format!("{count} {state}"))
-    });
+fn counts(members: &MembersView, own: &SelfView) -> String {
+    let count = |state| members.members.iter().filter(|member| member.state == state).count();
+    let missing = members.members.iter().filter(|member| is_missing(member)).count();
+    let counts = [
+        (count(Liveness::Up), "up"),
+        (count(Liveness::Suspect), "suspect"),
+        // Missing members have the state `away` too.
+        (count(Liveness::Away).saturating_sub(missing), "away"),
+        (missing, "not back"),
+        (count(Liveness::Down), "down"),
+        (count(Liveness::Left), "left"),
+    ];
+    let counts = counts.map(|(count, state)| (count > 0).then(|| format!("{count} {state}")));
     let counts = counts.into_iter().flatten().collect::<Vec<_>>().join(", ");
     // An agent that has met no other may not know its address.
     let here = (!own.addr.ip().is_unspecified()).then(|| format!(" ({})", address(own.addr)));
     let (name, here) = (&own.name, here.unwrap_or_default());
-    let well = if is_well { "All is well: " } else { "" };
-    if own.is_connected() || members.members.len() < 2 {
-        format!("{well}{counts}, seen by {name}{here}")
+    if is_current(members, own) {
+        format!("{counts}, seen by {name}{here}")
     } else {
         format!("Before that, {name}{here} saw {counts}")
     }

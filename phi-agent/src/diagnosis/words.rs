@@ -45,12 +45,6 @@ pub(crate) fn is_missing(member: &MemberView) -> bool {
 /// Why a member is away without a word.
 pub(crate) const MISSING: &str = "not back yet after a power cut or a restart of all hosts";
 
-/// Why a member is down if there is no better explanation.
-const SILENT: &str = "silent: host down, cut off or blocked";
-
-/// Why a member is down if it did not return in the time that it had announced.
-const LATE: &str = "not back in time";
-
 /// Returns why a member is down, for a person who has never read the documents.
 pub(crate) fn reason(why: &WhyView) -> &str {
     match why.reason() {
@@ -61,21 +55,32 @@ pub(crate) fn reason(why: &WhyView) -> &str {
         Some(Reason::Silent) if why.host_answers => {
             "the host answers, the agent hangs or has ended, or its UDP is blocked"
         }
-        Some(Reason::Silent) => SILENT,
+        Some(Reason::Silent) => "silent: host down, cut off or blocked",
         Some(Reason::Deaf) => "does not hear the others",
         Some(Reason::DidNotReturn | Reason::Missing) if why.host_answers => {
             "not back in time: the host lives, its agent does not run"
         }
         Some(Reason::Missing) => "not back in time after a power cut or a restart of all hosts",
-        Some(Reason::DidNotReturn) => LATE,
+        Some(Reason::DidNotReturn) => "not back in time",
         Some(Reason::Unknown(name)) => name,
         None => "the reason is not known here",
     }
 }
 
 /// Returns the same for a suspect. It is too early to know why it is silent.
-pub(crate) fn doubt(why: &WhyView) -> String {
-    reason(why).replace(SILENT, "no sign of life")
+pub(crate) fn doubt(why: &WhyView) -> &str {
+    let is_only_silent = why.reason() == Some(Reason::Silent) && !why.host_answers;
+    if is_only_silent { "no sign of life" } else { reason(why) }
+}
+
+/// Returns the new reason of a member that was already gone.
+fn new_reason(why: &WhyView) -> &str {
+    // The member was late before. The news is that its host no longer answers.
+    if why.reason() == Some(Reason::DidNotReturn) && !why.host_answers {
+        "not back in time, and its host does not answer"
+    } else {
+        reason(why)
+    }
 }
 
 /// Returns the name of `member` for a command, unless the command could take it for something else.
@@ -148,7 +153,7 @@ pub(crate) fn event(event: &EventView) -> String {
     let is_doubt = event.event == Liveness::Suspect;
     let because = |word: &str| match &event.why {
         Some(why) if why.reason.is_some() => {
-            let reason = if is_doubt { doubt(why) } else { reason(why).to_owned() };
+            let reason = if is_doubt { doubt(why) } else { reason(why) };
             let names: Vec<&str> = why.accused_by.iter().map(Name::as_str).collect();
             let by = names.join(", ");
             let by = if names.is_empty() { String::new() } else { format!(" (by {by})") };
@@ -181,13 +186,7 @@ fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
     let seen = event.majority.map(|it| format!("{} of {} members", it.present, it.known));
     let seen = seen.unwrap_or_default();
     match kind {
-        EventKind::ReasonChanged => match &event.why {
-            // It is news that its host no longer answers.
-            Some(why) if reason(why) == LATE => {
-                format!("{LATE}, and its host does not answer")
-            }
-            why => why.as_ref().map_or("", reason).to_owned(),
-        },
+        EventKind::ReasonChanged => event.why.as_ref().map_or("", new_reason).to_owned(),
         EventKind::LinkNotHeard => "this host does not hear it, but others do".to_owned(),
         EventKind::LinkNotHearing => "it does not hear this host, but hears others".to_owned(),
         EventKind::LinkHealed => "the link to this host works again".to_owned(),
@@ -337,7 +336,28 @@ pub(crate) fn length(seconds: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{from_value, json};
+
     use super::*;
+
+    fn why(reason: &str, host_answers: bool) -> WhyView {
+        let why = json!({
+            "reason": reason, "host_answers": host_answers, "accused_by": [], "observers": 2,
+            "confirmed": true,
+        });
+        from_value(why).unwrap()
+    }
+
+    #[test]
+    fn only_a_host_that_does_not_answer_gets_other_words_as_a_suspect_or_in_an_update() {
+        assert_eq!(doubt(&why("silent", false)), "no sign of life");
+        let late = why("did-not-return", false);
+        assert_eq!(new_reason(&late), "not back in time, and its host does not answer");
+        for other in [why("silent", true), why("did-not-return", true), why("missing", false)] {
+            assert_eq!(doubt(&other), reason(&other));
+            assert_eq!(new_reason(&other), reason(&other));
+        }
+    }
 
     /// Goal: a time that has passed is short at every size.
     #[test]

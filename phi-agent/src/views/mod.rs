@@ -2,6 +2,7 @@
 
 pub(crate) mod available;
 pub mod change;
+pub(crate) mod check_hint;
 pub(crate) mod filter;
 mod finding_words;
 pub(crate) mod findings;

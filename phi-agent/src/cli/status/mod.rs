@@ -169,8 +169,9 @@ fn text(status: &Status) -> String {
     let rest = status.problems.len().saturating_sub(SHOWN_MAX);
     let rest = (rest > 0)
         .then(|| format!("… and {rest} more; see `phi members --down` and `phi services`\n"));
+    let summary = status.summary();
     let summary =
-        [&status.summary].into_iter().chain(&status.notes).flat_map(|line| [line, "\n"]).collect();
+        [&summary].into_iter().chain(&status.notes).flat_map(|line| [line, "\n"]).collect();
     shown.chain(rest).chain([summary]).collect::<Vec<_>>().join("\n")
 }
 

@@ -133,7 +133,7 @@ impl Snapshot {
         json(&Answer {
             host: &self.own.name,
             cluster: &self.own.cluster,
-            summary: &status.summary,
+            summary: &status.summary(),
             setup: status.setup.as_deref(),
             notes: &status.notes,
             cut_off: words::warning(&self.members),
