@@ -23,6 +23,8 @@ pub(super) enum Exit {
     Troubled,
     /// No agent answers (`EX_UNAVAILABLE`).
     NoAgent(String),
+    /// The agent runs, but does not respond in time. For scripts, that is the same as no agent.
+    NoResponse(String),
     /// The agent runs, but has not joined yet. For scripts, that is the same as no agent.
     NotStarted(String),
     /// The agent does not know the answer now (`EX_TEMPFAIL`).
@@ -79,7 +81,9 @@ impl Exit {
             Self::Failed(reason) => (1, Some(reason)),
             Self::CutOff => (3, None),
             Self::Troubled => (4, None),
-            Self::NoAgent(reason) | Self::NotStarted(reason) => (69, Some(reason)),
+            Self::NoAgent(reason) | Self::NoResponse(reason) | Self::NotStarted(reason) => {
+                (69, Some(reason))
+            }
             Self::CannotTell(reason) => (75, Some(reason)),
             Self::Status(code) => (code, None),
             Self::NotPermitted(reason) => (77, Some(reason)),
@@ -92,9 +96,8 @@ impl Exit {
 impl From<AskError> for Exit {
     fn from(error: AskError) -> Self {
         match error {
-            AskError::NoAgent { .. } | AskError::Closed { .. } | AskError::TimedOut { .. } => {
-                Self::NoAgent(error.to_string())
-            }
+            AskError::NoAgent { .. } | AskError::Closed { .. } => Self::NoAgent(error.to_string()),
+            AskError::TimedOut { .. } => Self::NoResponse(error.to_string()),
             AskError::WaitingForAddress { detail } => Self::NotStarted(detail),
             AskError::NotPermitted { .. } | AskError::Refused { status: 403, .. } => {
                 Self::NotPermitted(error.to_string())

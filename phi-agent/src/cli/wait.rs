@@ -122,7 +122,7 @@ async fn ask(
     let left = Duration::from(end.saturating_since(clock::now())).max(LAST_ANSWER);
     let answer = tokio::time::timeout(left, client.verdict(who, question)).await;
     answer
-        .map_err(|_late| Exit::NoAgent("the agent did not answer in time".to_owned()))?
+        .map_err(|_late| Exit::NoResponse("the agent did not answer in time".to_owned()))?
         .map_err(unanswered)
 }
 

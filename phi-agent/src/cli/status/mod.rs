@@ -81,8 +81,7 @@ pub(super) async fn run(args: &StatusArgs) -> Exit {
     match try_run(args).await {
         Ok((text, exit)) => exit::print(&text).or_if_done(exit),
         Err(Exit::NoAgent(reason)) if !args.output.json && args.name.is_none() => {
-            let is_missing = !reason.contains("did not respond");
-            Exit::NoAgent(if is_missing { reason + &next_steps() } else { reason })
+            Exit::NoAgent(reason + &next_steps())
         }
         Err(exit) => exit,
     }
