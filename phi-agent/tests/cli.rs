@@ -584,13 +584,13 @@ fn a_dead_member_is_explained() {
     let (code, text, _) = ask(&["status", "three"]);
     let (why, advice, line) = if HAS_REFUSALS {
         (
-            "the agent has ended, the host lives",
+            "the host is up, but the agent has stopped",
             "Do    ssh three systemctl status phi",
             "  DOWN  port refused",
         )
     } else {
         (
-            "hangs or has ended, or its UDP is blocked",
+            "hangs or has stopped, or its UDP is blocked",
             "Do    ssh three phi: ",
             "  DOWN  the host answers",
         )

@@ -109,7 +109,7 @@ fn as_root_operators_get_the_right_reason_for_each_fault() {
     };
 
     signal(&mut stand, Signal::SIGSTOP);
-    desk.check("the host answers, the agent hangs", 69, "did not respond");
+    desk.check("the host answers, but the agent hangs", 69, "did not respond");
     signal(&mut stand, Signal::SIGCONT);
     back(&mut stand);
 
@@ -129,7 +129,7 @@ fn as_root_operators_get_the_right_reason_for_each_fault() {
     back(&mut stand);
 
     signal(&mut stand, Signal::SIGKILL);
-    let refused = "port refused: the agent has ended, the host lives";
+    let refused = "port refused: the host is up, but the agent has stopped";
     desk.check(refused, 69, "no agent answers");
     let (code, said) = desk.ask(NODES, &["leave", "--back-within", "1s"]);
     assert_eq!(code, Some(0), "{said}");

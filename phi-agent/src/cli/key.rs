@@ -85,7 +85,7 @@ async fn show(args: &KeyArgs) -> Result<String, Exit> {
     let absent = client.members_with(&[Liveness::Away, Liveness::Down], None).await?.members;
     let absent: Vec<&str> = absent.iter().map(|member| member.name.as_str()).collect();
     let warning = (own.keys.len() > 1 && !absent.is_empty())
-        .then(|| format!("Not here now, so perhaps with an old key only: {}\n", few(&absent)));
+        .then(|| format!("Absent members may still need an old key: {}\n", few(&absent)));
     Ok(table(&own) + &warning.unwrap_or_default())
 }
 

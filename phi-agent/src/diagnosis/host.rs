@@ -30,7 +30,7 @@ pub(super) fn standing(view: &MembersView, own: &SelfView) -> Option<Problem> {
         Standing::NotHeard => (
             Kind::NotHeard,
             "the others do not hear this host",
-            format!("let UDP port {port} pass from this host to the others"),
+            format!("allow UDP port {port} from this host to the others"),
         ),
         Standing::Connected | Standing::Unknown(_) => return None,
     };
@@ -52,7 +52,7 @@ pub(super) fn not_met_yet(own: &SelfView, view: &MembersView) -> Option<Problem>
         return Some(Problem::new(Kind::NotMet, what, format!("start their agents; {FORGET}")));
     }
     let what = format!("this host has just started, and has not met {names} yet");
-    Some(Problem::new(Kind::NotMet, what, "ask again in some seconds"))
+    Some(Problem::new(Kind::NotMet, what, "try again in a few seconds"))
 }
 
 /// Returns the problem of a host that sees no majority.
@@ -62,14 +62,13 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
         let (heard, known) = (majority.present, majority.known);
         let what =
             format!("this host has just connected, and has heard {heard} of {known} members");
-        (what, "ask again in some seconds".to_owned())
+        (what, "try again in a few seconds".to_owned())
     } else if view.members.len() > 1 {
         let mut what = format!("this host sees {} of {} members", majority.present, majority.known);
         let mut advice = "do not promote a replica before the others are back".to_owned();
         if let Some(names) = deaf_members(view) {
             what = format!("{what}, and is not heard by {names}");
-            advice =
-                format!("let UDP port {} pass from this host to them; {advice}", own.addr.port());
+            advice = format!("allow UDP port {} from this host to them; {advice}", own.addr.port());
         }
         // Of two hosts that do not hear each other, each may be the one that is cut off.
         let may_be_cut_off = majority.present == 1
@@ -105,12 +104,12 @@ fn alone(view: &MembersView, own: &SelfView) -> (String, String) {
     let other = other.unwrap_or_else(|| "another host".to_owned());
     let age = view.members.first().and_then(|own| own.agent_age_s).unwrap_or_default();
     let advice = if age < JUST_CONNECTED_S {
-        "ask again in some seconds: it has just started".to_owned()
+        "try again in a few seconds: the agent has just started".to_owned()
     } else if has_network(own) {
         "start the agents of the other hosts".to_owned()
     } else {
         format!(
-            "compare `phi key` here and on {other}; if they are the same, let UDP pass, and check \
+            "compare `phi key` here and on {other}; if they are the same, allow UDP, and check \
              the network of this host: ip link; ping {other}"
         )
     };

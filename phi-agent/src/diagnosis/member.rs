@@ -134,7 +134,7 @@ fn why(member: &MemberView, all: &MembersView) -> Vec<String> {
     let mut lines: Vec<String> = member.why.iter().map(words).collect();
     lines.extend(words::due(member).map(|time| match &member.why {
         Some(_) => format!("it will count as down at {time}"),
-        None => format!("it said that it would be back by {time}"),
+        None => format!("it announced that it would be back by {time}"),
     }));
     lines
 }
@@ -143,13 +143,13 @@ fn why(member: &MemberView, all: &MembersView) -> Vec<String> {
 fn who(member: &MemberView) -> Option<String> {
     if let Some(why) = &member.why {
         // No member accuses one that is late: its own announcement has ended.
-        let verdict = if why.confirmed { ", which was enough" } else { "" };
+        let verdict = if why.confirmed { ", so it is confirmed" } else { "" };
         return (!why.accused_by.is_empty()).then(|| accusers(why) + verdict);
     }
     let names: Vec<&str> = member.told_by.iter().map(|it| it.by.as_str()).collect();
     // One that is away or has left has said so itself.
     (!names.is_empty() && member.state.is_present())
-        .then(|| format!("told by its observers {}", names.join(", ")))
+        .then(|| format!("reported by its observers {}", names.join(", ")))
 }
 
 fn seen(member: &MemberView) -> Option<String> {
@@ -170,12 +170,12 @@ fn wait(member: &MemberView) -> Option<String> {
     let (waits, stall) = (length(patience.length_s), length(patience.stall_s.unwrap_or(0.0)));
     match patience.reason()? {
         StallKind::MemberStalled => Some(format!(
-            "if its host died, that would be noticed only after {waits}, because the member did \
-             not run for {stall}"
+            "if its host died, that would be noticed only after {waits}, because the member was \
+             stalled for {stall}"
         )),
         // The other observers are not more patient than usual.
         StallKind::ObserverStalled => member.observed.then(|| {
-            format!("this host waits {waits} before it accuses, because it did not run for {stall}")
+            format!("this host waits {waits} before it accuses, because it was stalled for {stall}")
         }),
         StallKind::Unknown(name) => Some(format!("silence counts only after {waits}: {name}")),
     }

@@ -184,15 +184,15 @@ pub(super) fn link(member: &MemberView) -> Option<Problem> {
     let (what, advice) = match member.link_fault()? {
         LinkFault::NotHeard => (
             format!("this host does not hear {name}, but others do"),
-            format!("let UDP port {port} pass from {name} to this host"),
+            format!("allow UDP port {port} from {name} to this host"),
         ),
         LinkFault::NotHearing => (
             format!("{name} does not hear this host, but hears others"),
-            format!("let UDP port {port} pass from this host to {name}"),
+            format!("allow UDP port {port} from this host to {name}"),
         ),
         LinkFault::Unknown(fault) => (
             format!("the link to {name} has a fault: {fault}"),
-            format!("let UDP port {port} pass between this host and {name}"),
+            format!("allow UDP port {port} between this host and {name}"),
         ),
     };
     let (name, addr) = (Some(name.clone()), Some(member.addr));
@@ -218,7 +218,7 @@ fn same_name(member: &MemberView, view: &MembersView) -> Option<Problem> {
     }
     let shown = bearers.iter().take(FEW);
     let shown = shown.map(|it| {
-        let age = it.agent_age_s.map(|age| format!(", runs for {}", coarse(age)));
+        let age = it.agent_age_s.map(|age| format!(", running for {}", coarse(age)));
         format!("{} ({}{})", address(it.addr), short_id(&it.id), age.unwrap_or_default())
     });
     let (name, shown) = (&member.name, shown.collect::<Vec<_>>().join(", "));

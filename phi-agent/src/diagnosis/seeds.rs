@@ -49,13 +49,13 @@ fn advice(seed: &SeedView, view: &MembersView, own: &SelfView) -> String {
             let host = seed.host().trim_matches(['[', ']']);
             return format!(
                 "it may have another key: compare `phi key` here and on {host}; if they are the \
-                 same, let UDP pass, and check the network: ip link; ping {host}"
+                 same, allow UDP, and check the network: ip link; ping {host}"
             );
         }
         Some(SeedFault::Silent) => {
             "if that host is gone for good, remove it from `seeds`, and then: systemctl reload \
-             phi; if not, check that its agent runs, compare `phi key` here and there, and let UDP \
-             pass"
+             phi; if not, check that its agent runs, compare `phi key` here and there, and allow \
+             UDP"
         }
         Some(SeedFault::NoRoute) if view.members.len() > 1 => {
             "if its network is gone for good, correct `seeds`, and then: systemctl reload phi; if \

@@ -22,7 +22,7 @@ pub(crate) const JUST_CONNECTED_S: f64 = 4.0;
 pub(crate) fn just_connected(view: &MembersView) -> Option<&'static str> {
     let is_new = view.is_connected() && view.standing_age_s < JUST_CONNECTED_S;
     (is_new && view.majority.known > 1)
-        .then_some("This host has just connected: ask again in some seconds")
+        .then_some("This host has just connected: try again in a few seconds")
 }
 
 /// Returns a state, in capitals if it is a reason to worry.
@@ -49,16 +49,16 @@ pub(crate) const MISSING: &str = "not back yet after a power cut or a restart of
 pub(crate) fn reason(why: &WhyView) -> &str {
     match why.reason() {
         Some(Reason::Refused) => {
-            "port refused: the agent has ended, the host lives (or a firewall rejects it)"
+            "port refused: the host is up, but the agent has stopped (or a firewall rejects it)"
         }
         // Observers that get no refusals cannot tell an ended agent from one that hangs.
         Some(Reason::Silent) if why.host_answers => {
-            "the host answers, the agent hangs or has ended, or its UDP is blocked"
+            "the host answers, but the agent hangs or has stopped, or its UDP is blocked"
         }
         Some(Reason::Silent) => "silent: host down, cut off or blocked",
         Some(Reason::Deaf) => "does not hear the others",
         Some(Reason::DidNotReturn | Reason::Missing) if why.host_answers => {
-            "not back in time: the host lives, its agent does not run"
+            "not back in time: the host is up, but its agent is not running"
         }
         Some(Reason::Missing) => "not back in time after a power cut or a restart of all hosts",
         Some(Reason::DidNotReturn) => "not back in time",
@@ -106,9 +106,9 @@ pub(crate) fn advice(member: &MemberView) -> String {
             format!("ssh {host} systemctl start phi")
         }
         _ if host_answers => {
-            format!("ssh {host} phi: it says there what is wrong with the agent")
+            format!("ssh {host} phi: shows what is wrong with the agent")
         }
-        Some(Reason::Deaf) => format!("let UDP port {port} pass from the others to {host}"),
+        Some(Reason::Deaf) => format!("allow UDP port {port} from the others to {host}"),
         Some(Reason::Silent | Reason::DidNotReturn | Reason::Missing | Reason::Unknown(_))
         | None => format!(
             "ping {ip}; if it answers, ssh {host} systemctl status phi; if not, see its console"
@@ -192,19 +192,19 @@ fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
         EventKind::LinkHealed => "the link to this host works again".to_owned(),
         EventKind::NameTaken => "another member has the same name".to_owned(),
         EventKind::Restarted => "restarted".to_owned(),
-        EventKind::Renamed => format!("has another name now: phi status {}", short_id(&event.id)),
+        EventKind::Renamed => format!("was renamed: phi status {}", short_id(&event.id)),
         EventKind::AddressChanged => {
             let before = event.old_addr.map_or_else(String::new, |addr| address(addr) + " to ");
             format!("has moved from {before}{}", address(event.addr))
         }
-        EventKind::Forgotten => "forgotten, because it was gone".to_owned(),
+        EventKind::Forgotten => "forgotten: removed from the list of members".to_owned(),
         // The event does not show the cause: a reinstalled host, or a restart without saved state.
         EventKind::Replaced => "replaced by a new member with the same name".to_owned(),
         EventKind::CutOff => format!("CUT OFF{age}: this host hears no other member"),
         EventKind::NotHeard => "CUT OFF: the others do not hear this host".to_owned(),
         EventKind::Connected => "connected".to_owned(),
         EventKind::Stalled => {
-            format!("this agent did not run for {}", coarse(event.stall_s.unwrap_or_default()))
+            format!("this agent was stalled for {}", coarse(event.stall_s.unwrap_or_default()))
         }
         EventKind::NewIdentity => "is a new member now: its state directory was copied".to_owned(),
         EventKind::MajorityHeld => format!("sees a majority: {seen}"),
@@ -218,7 +218,7 @@ fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
 fn up(agent_age_s: Option<f64>) -> String {
     match agent_age_s {
         Some(age) if age < 1.0 => "up, its agent has just started".to_owned(),
-        Some(age) => format!("up, its agent has run for {}", coarse(age)),
+        Some(age) => format!("up, its agent has been running for {}", coarse(age)),
         None => "up".to_owned(),
     }
 }

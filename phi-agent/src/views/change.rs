@@ -74,7 +74,7 @@ pub struct EventView {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct WhyView {
-    /// `silent`: it was not heard any more. `refused`: its process has ended, but its host lives.
+    /// `silent`: it was not heard any more. `refused`: its host is up, but its process has ended.
     /// `deaf`: it did not hear the others. `did-not-return`: it was not back when it had said.
     /// `missing`: it has not started again after a power cut, as others have.
     pub reason: Option<String>,
@@ -84,7 +84,7 @@ pub struct WhyView {
     pub observers: u8,
     /// Whether a majority of them agreed, and more than one member was there to do so.
     pub confirmed: bool,
-    /// Whether its host lives, although the member is gone: its agent has ended or hangs.
+    /// Whether its host is up, although the member is gone: its agent has stopped or hangs.
     pub host_answers: bool,
     /// How long it had been silent when this became known (s).
     pub silent_s: Option<f64>,

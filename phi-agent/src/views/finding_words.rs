@@ -42,7 +42,7 @@ pub(super) fn what(it: &Finding) -> String {
     match it.kind {
         Kind::Lost => format!("{share} members with this label fell silent together"),
         Kind::Stalling => {
-            format!("the agent on {who} stands still for up to {seconds:.1} s, again and again")
+            format!("the agent on {who} stalls repeatedly, for up to {seconds:.1} s")
         }
         Kind::Flapping if it.hint == Some(Hint::IsOwn) => {
             format!("this host has lost contact with the majority {amount} times in ten minutes")
@@ -118,9 +118,7 @@ pub(super) fn advice(it: &Finding) -> String {
         (_, Subject::Service(host, _), _) => {
             return format!("read its log on {}: it starts, but fails again", host.name);
         }
-        (Kind::Stalling, ..) => {
-            "look for swapping, a limit on processor time, or a busy hypervisor: vmstat 1"
-        }
+        (Kind::Stalling, ..) => "look for swapping, a CPU limit, or a busy hypervisor: vmstat 1",
         (_, _, Some(Hint::SharesAddress(other))) => {
             return format!("{other} has the same address: give each host its own");
         }
@@ -134,7 +132,7 @@ pub(super) fn advice(it: &Finding) -> String {
             "check its cable and switch port, and whether its agent crashes: journalctl -u phi"
         }
         (Kind::Cut, Subject::Host(_) | Subject::Link(_), _) => {
-            "check routes and firewall rules; if ping works, let the agents' UDP port pass"
+            "check routes and firewall rules; if ping works, allow the agents' UDP port"
         }
         (Kind::Cut, ..) => "check the routes, tunnels and firewall rules on the way",
         (Kind::Lossy, Subject::Network, _) => {

@@ -39,7 +39,7 @@ def main() -> None:
             print(f"| {case} | {goal} | {result}{'' if is_met else ' MISSED'} |", flush=True)
             missed += not is_met
         if missed:
-            sys.exit(f"{missed} goals are missed")
+            sys.exit(f"missed goals: {missed}")
 
 
 if __name__ == "__main__":

@@ -224,7 +224,7 @@ fn log(event: &Event, is_embedded: bool) {
         }
         Change::Stalled(length) => {
             let length = length.as_secs_f64();
-            log!(warn, length, "This agent did not run for some seconds");
+            log!(warn, length, "This agent was stalled");
         }
         Change::State
         | Change::Link(_)

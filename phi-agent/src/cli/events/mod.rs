@@ -186,5 +186,5 @@ async fn explain_end(args: &EventsArgs, feed: &Feed) -> Exit {
     if !(args.json && feed.has_extras()) && feed.client.own().await.is_ok() {
         return Exit::Failed("the agent ended the stream; try again".to_owned());
     }
-    Exit::NoAgent("the agent ended the stream; when it runs, repeat this".to_owned())
+    Exit::NoAgent("the agent ended the stream; try again when the agent is running".to_owned())
 }

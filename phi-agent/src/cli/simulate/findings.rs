@@ -33,7 +33,7 @@ pub(super) fn run(
     }
     let of_cases = if has_cases { cases(args, jobs, out)? } else { 0 };
     let missed = of_cases + worlds::run(args, jobs, out)?;
-    Ok(if missed == 0 { Exit::Done } else { Exit::Failed(format!("{missed} goals are missed")) })
+    Ok(if missed == 0 { Exit::Done } else { Exit::Failed(format!("missed goals: {missed}")) })
 }
 
 /// Prints the table of the faults among three equal zones. Returns how many goals are missed.

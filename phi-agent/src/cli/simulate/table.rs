@@ -51,7 +51,7 @@ pub(super) fn run(
     let took = Duration::from(clock::now().saturating_since(started));
     let hours = simulated.as_secs_f64() / 3_600.0;
     writeln!(out, "\n{hours:.0} simulated member-hours in {:.0} s.", took.as_secs_f64())?;
-    Ok(if missed == 0 { Exit::Done } else { Exit::Failed(format!("{missed} goals are missed")) })
+    Ok(if missed == 0 { Exit::Done } else { Exit::Failed(format!("missed goals: {missed}")) })
 }
 
 /// Returns the rows that the command line asks for, with their seeds.

@@ -146,7 +146,7 @@ fn then(member: &MemberView, events: &[EventView], all: &MembersView) -> Vec<Str
         let age = std::time::Duration::from(now.saturating_since(event.mono_ns.0)).as_secs_f64();
         let time = exact_time(&event.time, age);
         let what = if event.is(EventKind::Renamed) {
-            format!("was called {} until then", event.name)
+            format!("was renamed from {}", event.name)
         } else {
             words::event(event)
         };
@@ -155,6 +155,6 @@ fn then(member: &MemberView, events: &[EventView], all: &MembersView) -> Vec<Str
     // The order of events at the same moment stays.
     lines.sort_by(|a, b| a.0.cmp(&b.0));
     let name = words::argument(member).unwrap_or_else(|| short_id(&member.id));
-    let more = (skipped > 0).then(|| format!("{skipped} earlier ones: phi events {name}"));
+    let more = (skipped > 0).then(|| format!("{skipped} earlier events: phi events {name}"));
     more.into_iter().chain(lines.into_iter().map(|(_, line)| line)).collect()
 }
