@@ -1,6 +1,7 @@
 //! Writes one real datagram of each kind into the corpus of `fuzz_datagram`, named after its kind.
 //!
-//! Run this again when the wire format has changed: `cargo run --release --bin samples`.
+//! Run this again when the wire format has changed:
+//! `cargo run --release -p phi-agent-fuzz --bin samples`.
 
 use std::{fs, io, path::Path};
 
