@@ -22,10 +22,10 @@ use super::socket::{BindError, Inbox, Socket};
 use super::state_dir::{State, StateDir};
 use super::system::DropCounter;
 use super::{clock, entropy, services_file};
-use crate::engine::{Engine, Input};
+use crate::engine::{Engine, Input, Launch};
 use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, Event, ForgetError, Heard, Node, SEEDS_MAX};
+use crate::proto::{self, Event, ForgetError, Heard, SEEDS_MAX};
 use crate::seal::Ring;
 use crate::services::Calendar;
 
@@ -74,7 +74,7 @@ impl Agent {
         mailbox: Option<&Arc<Mailbox>>,
     ) -> Result<Self, StartError> {
         let keys = options.ring()?;
-        let seed = entropy::seed().map_err(StartError::Entropy)?;
+        let entropy = entropy::seed().map_err(StartError::Entropy)?;
         let bind = if dual_stack { Socket::bind_dual_stack } else { Socket::bind };
         let socket = Arc::new(bind(options.bind)?);
         let mut state = match &options.state_dir {
@@ -97,17 +97,16 @@ impl Agent {
         let has_seeds = !seeds.is_empty();
         let seeds = resolver::start(seeds, socket.reach());
         let now = clock::now();
-        let mut node = Node::new(config, &seed, now);
-        node.set_unresolved_seeds(has_seeds);
         let inbox = Inbox::new(Arc::clone(&socket), now);
-        let remembered = std::mem::take(&mut state.remembered);
-        node.set_seed_names(seed_names);
-        node.set_earlier_setup(remembered.setup);
-        let at = Calendar { now, unix: clock::wall() };
-        let mut engine = Engine::new(node, services.services, options.host_check, at);
-        if !state.is_saved {
-            engine.doubt_disk();
-        }
+        let launch = Launch {
+            config,
+            entropy,
+            seed_names,
+            has_unresolved_seeds: has_seeds,
+            checks_hosts: options.host_check,
+        };
+        let disk = state.take_disk(services.services);
+        let engine = Engine::start(launch, disk, Calendar { now, unix: clock::wall() });
         let outputs = Outputs::new(socket, Keeper::start(state));
         let mut runner = Runner::new(engine, inbox, outputs, Sources { commands, seeds });
         runner.damaged = services.damaged;
@@ -115,7 +114,7 @@ impl Agent {
             runner.attach(Arc::clone(mailbox), has_seeds);
         }
         let first_events = mailbox.is_none().then(|| runner.outputs.of_members.add());
-        let task = tokio::spawn(runner.run(keys, remembered.memory));
+        let task = tokio::spawn(runner.run(keys));
         let guard = || AbortOnPanic(task.abort_handle());
         let handle =
             Handle { _on_panic: Arc::new(guard()), commands: command_sender, local_addr, drops };

@@ -25,7 +25,7 @@ use super::{clock, interfaces};
 use crate::engine::{Answer, Engine, Input};
 use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, Heard, Member, Memory};
+use crate::proto::{self, Heard, Member};
 use crate::seal::Ring;
 use crate::services::ServiceError;
 
@@ -94,10 +94,10 @@ impl Runner {
     }
 
     /// Runs until the node has left the cluster. The node leaves when it is told to, or when all
-    /// handles have been dropped. It looks for members at the `remembered` addresses, too.
-    pub(super) async fn run(mut self, keys: Ring, remembered: Memory) {
+    /// handles have been dropped.
+    pub(super) async fn run(mut self, keys: Ring) {
         self.tell_node(proto::Input::Keys(&keys));
-        self.tell_node(proto::Input::Remembered(&remembered));
+        self.tell(Input::Restore);
         let mut suspends = clock::SuspendWatch::new();
         let mut is_unsaved = false;
         while !self.outputs.is_stopped() {

@@ -19,7 +19,9 @@ use serde::{Deserialize, Serialize};
 use super::memory_file::Remembered;
 use super::state_error::{StateError, VERSION, unless_exhausted};
 use super::{clock, entropy, memory_file, private, system};
+use crate::engine::Disk;
 use crate::ident::{Incarnation, NodeId};
+use crate::services::Saved;
 
 #[doc(hidden)]
 pub const STATE_FILE: &str = "state.json";
@@ -144,6 +146,12 @@ impl State {
         }
         let (incarnation, remembered) = (Incarnation::of_start(start), dir.load_memory()?);
         Ok(Self { id, incarnation, remembered, dir: Some(dir), is_saved: saved.is_ok() })
+    }
+
+    /// Returns what the last process has left, together with the `services` from their own file.
+    pub(super) fn take_disk(&mut self, services: Vec<Saved>) -> Disk {
+        let Remembered { memory, setup } = std::mem::take(&mut self.remembered);
+        Disk { memory, setup, services, is_unwritable: !self.is_saved }
     }
 }
 

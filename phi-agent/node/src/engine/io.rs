@@ -22,6 +22,9 @@ use crate::wire::{Labels, Values};
 pub(crate) enum Input<'a> {
     /// An input that concerns only the node. Timers and the good-bye have inputs of their own.
     Node(proto::Input<'a>),
+    /// Look for the members on the disk. The keys must come first: they encrypt the hellos, and
+    /// show whether the host has moved to another cluster.
+    Restore,
     /// A datagram, with the address of this host that it was sent `to`. That address is secondary
     /// if this host would answer from another one.
     Datagram {

@@ -9,6 +9,7 @@
 
 mod absent;
 mod available;
+mod boot;
 mod good_bye;
 mod headcount;
 mod io;
@@ -25,11 +26,12 @@ use phi_core::Timestamp;
 
 use crate::findings;
 use crate::ident::{Name, NodeId};
-use crate::proto::{self, Node};
+use crate::proto::{self, Memory, Node};
 use crate::services::verdict::{Question, Verdict, Who};
-use crate::services::{Calendar, Checkpoint, Layer, Registry, Saved, ServiceError};
+use crate::services::{Calendar, Checkpoint, Layer, ServiceError};
 pub use absent::{Absence, AbsentMember};
 pub use available::Target;
+pub(crate) use boot::{Disk, Launch};
 use good_bye::GoodBye;
 pub(crate) use headcount::Count;
 pub(crate) use io::{Answer, Connect, Input, Output};
@@ -56,6 +58,8 @@ pub(crate) struct Engine {
     labels: Option<LabelWatch>,
     checkpoint: Checkpoint,
     checks_hosts: bool,
+    /// The members from the disk, until [`Input::Restore`].
+    saved_members: Option<Memory>,
     turn: Turn,
     /// The outputs that are not the node's.
     outputs: VecDeque<Output>,
@@ -73,32 +77,6 @@ enum Turn {
 }
 
 impl Engine {
-    /// Wraps a new node. `saved` are the services that the last process has left on the disk.
-    pub(crate) fn new(mut node: Node, saved: Vec<Saved>, checks_hosts: bool, at: Calendar) -> Self {
-        node.edit_record(at.now).is_witness = checks_hosts;
-        let is_restart = node.incarnation().start > 1;
-        let restore = if is_restart { Registry::rejoin } else { Registry::restore };
-        let registry = restore(saved.clone(), at);
-        Self {
-            services: Layer::new(registry, &node),
-            findings: findings::Board::default(),
-            good_bye: GoodBye::NotOrdered,
-            staleness: Staleness::new(at.now),
-            roster: None,
-            labels: None,
-            turn: Turn::Open,
-            outputs: VecDeque::new(),
-            node,
-            checkpoint: Checkpoint::new(saved, at),
-            checks_hosts,
-        }
-    }
-
-    /// Records that the disk took no write at this start, so its services may be out of date.
-    pub(crate) fn doubt_disk(&mut self) {
-        self.services.registry.doubt_disk();
-    }
-
     /// Makes this the core of a `Cluster` that is bound to `local`. [`Input::Values`] must follow.
     pub(crate) fn keep_roster(&mut self, local: SocketAddr, has_seeds: bool) {
         self.roster = Some(Roster::new(local, has_seeds));
@@ -127,6 +105,7 @@ impl Engine {
         let registry = &mut self.services.registry;
         match input {
             Input::Node(input) => self.drive(input, now),
+            Input::Restore => self.restore(now),
             Input::Datagram { datagram, to, is_secondary } => {
                 self.node.set_local_addr(to);
                 self.roster.iter_mut().for_each(|it| it.on_datagram(to));
@@ -279,6 +258,13 @@ impl Engine {
     fn drive(&mut self, input: proto::Input<'_>, now: Timestamp) {
         let drained = self.node.handle(input, now);
         debug_assert_eq!(drained, Ok(()));
+    }
+
+    fn restore(&mut self, now: Timestamp) {
+        debug_assert!(self.saved_members.is_some(), "a process reads its disk only once");
+        if let Some(memory) = self.saved_members.take() {
+            self.drive(proto::Input::Remembered(&memory), now);
+        }
     }
 
     /// Records that the seeds lead to no other member, or no longer do. A new process would be a

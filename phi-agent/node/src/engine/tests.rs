@@ -1,5 +1,6 @@
 //! What the core promises its drivers. The simulator tests it in clusters.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::*;
@@ -12,8 +13,18 @@ fn at(millis: u64) -> Timestamp {
 }
 
 fn engine() -> Engine {
-    let node = Node::new(config(1), &[1; 32], at(0));
-    Engine::new(node, Vec::new(), true, Calendar { now: at(0), unix: Duration::ZERO })
+    start(true)
+}
+
+fn start(checks_hosts: bool) -> Engine {
+    let launch = Launch {
+        config: config(1),
+        entropy: [1; 32],
+        seed_names: BTreeSet::new(),
+        has_unresolved_seeds: false,
+        checks_hosts,
+    };
+    Engine::start(launch, Disk::default(), Calendar { now: at(0), unix: Duration::ZERO })
 }
 
 fn turn(engine: &mut Engine, input: Option<Input<'_>>, now: Timestamp) -> Vec<Output> {
@@ -82,8 +93,7 @@ fn a_good_bye_waits_until_a_neighbour_knows_that_a_service_has_ended() {
 #[test]
 fn an_agent_without_the_host_check_is_no_witness() {
     for checks_hosts in [false, true] {
-        let (node, unix) = (Node::new(config(1), &[1; 32], at(0)), Duration::ZERO);
-        let mut engine = Engine::new(node, Vec::new(), checks_hosts, Calendar { now: at(0), unix });
+        let mut engine = start(checks_hosts);
         turn(&mut engine, None, at(0));
         let own = engine.node().records().unwrap().current(config(1).identity.id).unwrap();
         assert_eq!(own.is_witness, checks_hosts);

@@ -13,12 +13,10 @@ use phi_core::Timestamp;
 use super::dice::Dice;
 use super::host_clock::Clock;
 use super::place::{HostId, Place};
-use super::process::{Memory, Packet, Process};
+use super::process::{Packet, Process};
 use super::workload::Program;
-use crate::engine::Input;
+use crate::engine::{Disk, Input};
 use crate::ident::{Name, NodeId};
-use crate::proto::Setup;
-use crate::services::Saved;
 
 /// The most datagrams in a socket. Linux allows 212,992 bytes by default, and counts some 850 for a
 /// small datagram.
@@ -51,12 +49,8 @@ pub(super) struct Host {
     pub(super) keys: BTreeSet<u8>,
     /// The start counter on the disk.
     pub(super) starts: u64,
-    /// The members on the disk.
-    pub(super) memory: Memory,
-    /// The setup that was saved with them.
-    pub(super) setup: Option<Setup>,
-    /// The services on the disk.
-    pub(super) saved: Vec<Saved>,
+    /// The members and the services on the disk.
+    pub(super) disk: Disk,
     pub(super) programs: Vec<Program>,
     /// The firewalls that drop all that comes to the agent's port.
     pub(super) firewalls: u32,
@@ -121,9 +115,7 @@ impl Host {
             maintenance: None,
             keys: BTreeSet::new(),
             starts: 0,
-            memory: Memory::default(),
-            setup: None,
-            saved: Vec::new(),
+            disk: Disk::default(),
             programs: Vec::new(),
             firewalls: 0,
             paused: 0,

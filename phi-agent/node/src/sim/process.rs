@@ -13,11 +13,11 @@ use zeroize::Zeroizing;
 use super::boot::Boot;
 use super::history::State;
 use super::replica::Replica;
-use crate::engine::{Answer, Connect, Engine, Input, Output, Update};
+use crate::engine::{Answer, Connect, Disk, Engine, Input, Launch, Output, Update};
 use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
-use crate::proto::{self, Config, Liveness, MembersMax, Node, Safeguard, Setup};
-pub(super) use crate::proto::{Memory, Safeguards};
+pub(super) use crate::proto::Safeguards;
+use crate::proto::{self, Config, Liveness, MembersMax, Memory, Node, Safeguard};
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
 use crate::services::{Beat, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
@@ -136,17 +136,23 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Starts a process at `now`, with the setup and the services that it finds on the disk.
+    /// Starts a process at `now`, with what it finds on the disk.
     pub(super) fn start(
         config: Config,
         seed: &[u8; 32],
-        (setup, saved): (Option<Setup>, Vec<Saved>),
+        disk: Disk,
         boot: Boot,
         now: Timestamp,
     ) -> Self {
-        let mut node = Node::new(config, seed, now);
-        node.set_earlier_setup(setup);
-        let engine = Engine::new(node, saved, true, Calendar { now, unix: boot.unix(now) });
+        // The world is the name server, so seeds are addresses from the start.
+        let launch = Launch {
+            config,
+            entropy: *seed,
+            seed_names: BTreeSet::new(),
+            has_unresolved_seeds: false,
+            checks_hosts: true,
+        };
+        let engine = Engine::start(launch, disk, Calendar { now, unix: boot.unix(now) });
         Self { engine, replica: None, boot, is_unsaved: false }
     }
 

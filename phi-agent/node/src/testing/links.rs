@@ -12,9 +12,10 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::driver::{BindError, PORT_DEFAULT, Seed};
+use crate::engine::Disk;
 use crate::ident::{Name, NodeId};
 use crate::mailbox::Mailbox;
-use crate::proto::{Memory, Rng};
+use crate::proto::Rng;
 
 const DELAY: Duration = Duration::from_millis(1);
 /// The most arrivals that wait for one member. Further ones are lost, as in a full socket.
@@ -29,7 +30,7 @@ pub(super) struct Links {
     /// Datagrams and bytes.
     pub(super) traffic: (u64, u64),
     pub(super) rng: Rng,
-    pub(super) disks: BTreeMap<PathBuf, Disk>,
+    pub(super) state_dirs: BTreeMap<PathBuf, StateDir>,
     origin: Instant,
     hosts: BTreeSet<IpAddr>,
     ports: BTreeMap<SocketAddr, Port>,
@@ -39,10 +40,10 @@ pub(super) struct Links {
 
 /// A state directory.
 #[derive(Clone)]
-pub(super) struct Disk {
+pub(super) struct StateDir {
     pub(super) id: NodeId,
     pub(super) start: u64,
-    pub(super) memory: Memory,
+    pub(super) disk: Disk,
 }
 
 struct Port {
@@ -68,7 +69,7 @@ impl Links {
             loss: 0.0,
             traffic: (0, 0),
             rng: Rng::new(seed),
-            disks: BTreeMap::new(),
+            state_dirs: BTreeMap::new(),
             origin: Instant::now(),
             hosts: BTreeSet::new(),
             ports: BTreeMap::new(),

@@ -1,6 +1,6 @@
 //! Drives the core of one member on the in-memory network.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use phi_core::Timestamp;
 use tokio::sync::Notify;
 
 use super::Network;
-use super::links::{Arrival, Disk};
+use super::links::{Arrival, StateDir};
 use crate::driver::{Options, SeedProblem, StartError, join_problem, reworded};
-use crate::engine::{Answer, Connect, Engine, Input, Output};
+use crate::engine::{Answer, Connect, Disk, Engine, Input, Launch, Output};
 use crate::error::Error;
 use crate::ident::{Incarnation, NodeId};
 use crate::log::Author;
 use crate::mailbox::{CloseOnDrop, End, Mailbox};
-use crate::proto::{self, Memory, Node, SeedState};
+use crate::proto::{self, SeedState};
 use crate::services::Calendar;
 
 pub(super) struct Process {
@@ -44,19 +44,25 @@ impl Process {
         let addr = links.choose(options.bind).map_err(|it| reworded(it.into()))?;
         let id =
             NodeId::from_bits(u128::from(links.rng.next()) << 64 | u128::from(links.rng.next()));
-        let saved = options.state_dir.as_ref().and_then(|dir| links.disks.get(dir)).cloned();
-        let mut disk = saved.unwrap_or_else(|| Disk { id, start: 0, memory: Memory::default() });
-        disk.start += 1;
-        let config = options.node_config(disk.id, Incarnation::of_start(disk.start), addr.port());
+        let saved = options.state_dir.as_ref().and_then(|dir| links.state_dirs.get(dir)).cloned();
+        let mut state = saved.unwrap_or_else(|| StateDir { id, start: 0, disk: Disk::default() });
+        state.start += 1;
+        let config = options.node_config(state.id, Incarnation::of_start(state.start), addr.port());
         let config = config.map_err(|it| reworded(StartError::Config(it)))?;
-        links.disks.extend(options.state_dir.clone().map(|dir| (dir, disk.clone())));
-        let (seed, now) = (std::array::from_fn(|_| links.rng.next().to_le_bytes()[0]), links.now());
+        links.state_dirs.extend(options.state_dir.clone().map(|dir| (dir, state.clone())));
+        let entropy = std::array::from_fn(|_| links.rng.next().to_le_bytes()[0]);
+        let now = links.now();
         let wake = links.bind(addr, &options.name, Arc::clone(&mailbox));
         drop(links);
 
-        let at = Calendar { now, unix: unix(now) };
-        let mut engine =
-            Engine::new(Node::new(config, &seed, now), Vec::new(), options.host_check, at);
+        let launch = Launch {
+            config,
+            entropy,
+            seed_names: seed_names(&options),
+            has_unresolved_seeds: false, // the first turn looks them up, before any time passes
+            checks_hosts: options.host_check,
+        };
+        let mut engine = Engine::start(launch, state.disk, Calendar { now, unix: unix(now) });
         engine.keep_roster(addr, !options.seeds.is_empty());
         let author = options.author();
         let mut process = Self {
@@ -72,7 +78,7 @@ impl Process {
         };
         author.of(|| {
             process.tell(Input::Node(proto::Input::Keys(&keys)), now);
-            process.tell(Input::Node(proto::Input::Remembered(&disk.memory)), now);
+            process.tell(Input::Restore, now);
             process.turn();
         });
         Ok(process)
@@ -102,6 +108,7 @@ impl Process {
         if let Some(seeds) = Arc::clone(&self.mailbox.0).serve(|input| self.tell(input, now)) {
             self.options.seeds = seeds.iter().filter_map(|seed| seed.parse().ok()).collect();
             self.seeds = None;
+            self.tell(Input::SeedNames(&seed_names(&self.options)), now);
         }
         self.resolve_seeds(now);
         if now >= self.engine.deadline() {
@@ -172,16 +179,23 @@ impl Process {
     fn on_node_output(&mut self, output: proto::Output) {
         use proto::Output;
         let mut links = self.network.links();
-        let disk = self.options.state_dir.as_ref().and_then(|dir| links.disks.get_mut(dir));
-        match (output, disk) {
+        let state = self.options.state_dir.as_ref().and_then(|dir| links.state_dirs.get_mut(dir));
+        match (output, state) {
             (Output::Transmit { to, bytes }, _) => links.send(self.addr, to, bytes),
             (Output::Seed { addr, state }, _) => self.seed_states.extend([(addr, state)]),
-            (Output::Persist { id, start }, Some(disk)) => (disk.id, disk.start) = (id, start),
-            (Output::Remember(memory), Some(disk)) => disk.memory = memory,
+            (Output::Persist { id, start }, Some(state)) => (state.id, state.start) = (id, start),
+            (Output::Remember(memory), Some(state)) => {
+                state.disk.memory = memory;
+                state.disk.setup = Some(self.engine.node().saved_setup());
+            }
             (Output::Stopped, _) => self.mailbox.0.close(End::Left),
             _for_people => {}
         }
     }
+}
+
+fn seed_names(options: &Options) -> BTreeSet<String> {
+    options.seeds.iter().map(ToString::to_string).collect()
 }
 
 /// No test sets the clock of a host, so it serves as the wall clock too.

@@ -43,8 +43,7 @@ impl World {
         // A disk that loses writes is a fault, and may rightly cause an alert.
         let boot = if self.scenario.is_ordinary() { boot.with_good_disk() } else { boot };
         host.process = config.map(|config| {
-            let disk = (host.setup.clone(), host.saved.clone());
-            let mut process = Process::start(config, &seed, disk, boot, now);
+            let mut process = Process::start(config, &seed, host.disk.clone(), boot, now);
             if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {
                 process.keep_replica();
             }
@@ -55,7 +54,6 @@ impl World {
         if host.starts > 1 {
             self.tally.restarted(index, self.now);
         }
-        let memory = host.memory.clone();
         let all: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
         if boot != Boot::default() {
             self.note_fault(|| format!("n{index} starts with {boot}"));
@@ -63,7 +61,7 @@ impl World {
         self.embed(id);
         self.tell(id, Input::Declare { all: &all, uid: USER });
         self.read_keys(id);
-        self.tell(id, Input::Node(proto::Input::Remembered(&memory)));
+        self.tell(id, Input::Restore);
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
     }
 

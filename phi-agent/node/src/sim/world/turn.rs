@@ -166,11 +166,11 @@ impl World {
         let Some(host) = self.hosts.get_mut(index) else { return };
         let from = host.place;
         if let Some(memory) = outputs.remembered.take() {
-            host.memory = memory;
-            host.setup = host.process.as_ref().map(|process| process.node().saved_setup());
+            host.disk.memory = memory;
+            host.disk.setup = host.process.as_ref().map(|process| process.node().saved_setup());
         }
         if let Some(saved) = outputs.saved.take() {
-            host.saved = saved;
+            host.disk.services = saved;
         }
         if let Some(node) = host.process.as_ref().map(Process::node) {
             let (incarnation, majority) = (node.incarnation(), node.majority());

@@ -139,6 +139,24 @@ async fn members_from_the_state_directory_are_absent_until_they_are_forgotten() 
     assert_eq!((counts(&alone), absent(&alone).len()), ((1, 1), 0));
 }
 
+/// Method: the old members outnumber the new ones, so only the saved setup can show the move.
+#[tokio::test(start_paused = true)]
+async fn a_member_that_moves_to_another_cluster_forgets_the_old_members() {
+    let network = Network::new(1);
+    let _old_cluster = start(&network, 4).await;
+    let in_production = |name| Cluster::builder("production", name).seed("p0");
+    let production = ["p0", "p1"].map(|name| network.start(in_production(name)).unwrap());
+    let before = network.start(member("db").state_dir("db")).unwrap();
+    pass(10_000).await;
+    assert_eq!(counts(&before), (5, 5));
+    network.crash(&before);
+    let moved = network.start(in_production("db").state_dir("db")).unwrap();
+    pass(20_000).await;
+    for cluster in production.iter().chain([&moved]) {
+        assert_eq!(counts(cluster), (3, 3), "{:?}", absent(cluster));
+    }
+}
+
 /// Method: kill one member with a state directory and one without, and see when they expire.
 #[tokio::test(start_paused = true)]
 async fn forget_after_shortens_the_time_of_ephemeral_members_only() {

@@ -162,7 +162,8 @@ impl Life {
         let others = self.ledger.live.len() - 1;
         for host in self.ledger.live.iter().filter_map(|host| self.world.hosts.get(host.index())) {
             let listed = self.node(host.place.host).map_or(0, |node| node.members().count());
-            let (saved, tombstones) = (host.memory.members.len(), host.memory.forgotten.len());
+            let (saved, tombstones) =
+                (host.disk.memory.members.len(), host.disk.memory.forgotten.len());
             if listed != others || saved != others || tombstones > TOMBSTONES_KEPT {
                 let text = format!(
                     "n{} lists {listed} of {others} members, and saves {saved} with {tombstones} \

@@ -214,8 +214,8 @@ impl Life {
             host: host.place.host,
             id: host.id,
             starts: host.starts,
-            memory: host.memory.clone(),
-            setup: host.setup.clone(),
+            memory: host.disk.memory.clone(),
+            setup: host.disk.setup.clone(),
         });
         let last = std::mem::replace(&mut self.ledger.backup, next);
         let is_member = |backup: &Backup| {
@@ -226,8 +226,8 @@ impl Life {
         self.world.kill(backup.host, Phase::Dead, "host-death");
         if let Some(host) = self.world.hosts.get_mut(backup.host.index()) {
             host.starts = backup.starts;
-            host.memory = backup.memory;
-            host.setup = backup.setup;
+            host.disk.memory = backup.memory;
+            host.disk.setup = backup.setup;
         }
         self.pass_up_to(10 * SECOND)?;
         self.world.start(backup.host);

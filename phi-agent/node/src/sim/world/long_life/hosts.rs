@@ -43,8 +43,8 @@ impl Life {
         host.cluster = None;
         host.seeds = Some(seeds);
         host.starts = 0;
-        host.memory = Memory::default();
-        host.setup = None;
+        host.disk.memory = Memory::default();
+        host.disk.setup = None;
         if let Some(own) = self.world.scenario.labels.get_mut(slot.index()) {
             *own = labels;
         }

@@ -188,8 +188,8 @@ impl Days {
         self.edit(id, |host| {
             host.id = member;
             host.starts = 0;
-            host.memory = Memory::default();
-            host.saved = Vec::new();
+            host.disk.memory = Memory::default();
+            host.disk.services = Vec::new();
             host.keys = keys;
             host.programs = programs;
             host.powered = true;
