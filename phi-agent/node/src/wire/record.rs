@@ -13,7 +13,6 @@ use super::bounded::{Labels, List};
 use super::complaint::{self, COMPLAINTS_MAX, Complaint, ROUND_TRIPS_MAX, RoundTrip};
 use super::message::Digest;
 use super::path::PathNote;
-use super::report::Query;
 use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
 use super::service_extra::Extra;
 use super::trial::{PORTS_MAX, Trial};
@@ -35,8 +34,6 @@ const MESSAGES_BYTES: usize = 720;
 const RESERVED_BYTES: usize = 3_300;
 /// The most bytes of one service next to its name and its message.
 const SERVICE_BYTES: usize = 17;
-/// The start of the padding of a [`Query`] that offers records. Older agents ignore the padding.
-const OFFER: &[u8] = b"records";
 
 type Fields = Vec<(u8, Vec<u8>)>;
 /// What version 0.2.0 lacks of a service: finer reason, evidence, port, maintenance and message.
@@ -409,16 +406,6 @@ impl Packet {
         };
         packet.chunks.iter().all(is_legal).then_some(packet).ok_or(DecodeBodyError)
     }
-}
-
-/// Returns a question to `to` about itself, which offers records. Older agents send a `Report`.
-pub(crate) fn offer(to: NodeId, incarnation: Incarnation) -> Query {
-    let padding = std::array::from_fn(|place| OFFER.get(place).copied().unwrap_or(0));
-    Query { incarnation, subject: to, padding }
-}
-
-pub(crate) fn is_offer(query: &Query) -> bool {
-    query.padding.starts_with(OFFER)
 }
 
 /// Encodes a value. That cannot fail for the types of this file.

@@ -69,24 +69,6 @@ pub struct Level(u32);
 impl Query {
     /// The length of the padding (bytes).
     pub const PADDING: usize = 62;
-
-    /// Returns a query whose padding carries an extension: `tag`, a length, and `value`.
-    pub(super) fn carrying(
-        tag: &[u8],
-        value: &impl Encode,
-        (subject, incarnation): (NodeId, Incarnation),
-    ) -> Self {
-        let value = super::body::encode(value).unwrap_or_default();
-        let length = u8::try_from(value.len()).unwrap_or_default();
-        let mut bytes = tag.iter().copied().chain([length]).chain(value);
-        Self { incarnation, subject, padding: std::array::from_fn(|_| bytes.next().unwrap_or(0)) }
-    }
-
-    /// Returns the value of the extension `tag`, if the padding carries one.
-    pub(super) fn carried<T: Decode<()>>(&self, tag: &[u8]) -> Option<T> {
-        let (length, rest) = self.padding.strip_prefix(tag)?.split_first()?;
-        super::body::decode(rest.get(..usize::from(*length))?).ok()
-    }
 }
 
 impl Stall {

@@ -17,7 +17,7 @@ use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Table};
-use crate::wire::lookup::Lookup;
+use crate::wire::extension::Lookup;
 use crate::wire::{List, Presence, RUMORS_MAX, Rumor, fit_rumors};
 
 /// The newest tombstones follow each handshake. Agents up to 0.5.0 ask for no others.

@@ -10,7 +10,8 @@ use crate::ident::NodeId;
 use crate::proto::send::{messages, pages};
 use crate::proto::table::digest;
 use crate::wire::address::Note;
-use crate::wire::record::{self, Packet};
+use crate::wire::extension::{self, Extension};
+use crate::wire::record::Packet;
 use crate::wire::{
     Ack, Challenge, Digest, Envelope, Gossip, Join, List, Message, Page, Pass, Proof, Query,
     Report, Rumor, Span, Welcome, fit_page, is_records,
@@ -82,7 +83,7 @@ impl Mocks {
             }),
             Message::Relay(relay) => self.vouch(relay.subject)?,
             Message::Pull(pull) => return self.on_pull(index, &pull.table, now),
-            Message::Query(query) if record::is_offer(&query) => {
+            Message::Query(query) if Extension::in_query(&query) == Some(Extension::Offer) => {
                 self.send_records(index, &self.records.summary());
                 return Some(());
             }
@@ -135,8 +136,8 @@ impl Mocks {
 
 /// Answers a question about the own address, or about a member.
 fn report(query: &Query, own: SocketAddr) -> Message {
-    if Note::in_query(query).is_some() {
-        return Message::Query(Note::ArrivedAt(own).to_query(INCARNATION));
+    if let Some(Extension::Address { .. }) = Extension::in_query(query) {
+        return extension::address(Note::ArrivedAt(own), INCARNATION);
     }
     Message::Report(Report { incarnation: INCARNATION, subject: query.subject, sight: None })
 }

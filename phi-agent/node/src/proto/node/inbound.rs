@@ -13,8 +13,8 @@ use crate::proto::send::{rush, sync};
 use crate::proto::session::handshake;
 use crate::proto::session::sealing::{self, Opened};
 use crate::proto::stats::DropReason;
-use crate::wire::address::{NO_MEMBER, Note};
-use crate::wire::{Message, Refusal, introduction};
+use crate::wire::extension::Extension;
+use crate::wire::{Message, Refusal};
 
 impl Node {
     pub(super) fn on_datagram(&mut self, from: SocketAddr, arrived: Timestamp, bytes: &[u8]) {
@@ -33,11 +33,57 @@ impl Node {
 
     /// Handles a message: a handshake of any sender, everything else only of a member.
     pub(super) fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
+        let records_peer = opened.member.filter(|_| self.layers.is_some()).map(|sender| sender.id);
+        match Extension::decode(&opened.message, records_peer) {
+            Some(extension) => self.on_extension(extension, &opened),
+            None => self.on_plain(opened),
+        }
+    }
+
+    /// Handles the `extension` that has arrived as the message in `opened`.
+    fn on_extension(
+        &mut self,
+        extension: Extension<'_>,
+        opened: &Opened,
+    ) -> Result<(), DropReason> {
+        let Self { sessions, layers, members, net, .. } = self;
+        match (opened.member, extension) {
+            (_, Extension::Newcomer { cluster }) => {
+                if !rush::pass_on(opened.from.addr, cluster, members, net) {
+                    handshake::challenge(opened.from, sessions, net)?;
+                }
+            }
+            (None, _) => return Err(DropReason::Unproven),
+            (Some(from), Extension::Introduction { incarnation, newcomer }) => {
+                hearing::hear(from, incarnation, true, members, net)?;
+                rush::on_introduction(newcomer, members, net)?;
+            }
+            (Some(from), Extension::Address { incarnation, note }) => {
+                hearing::hear(from, incarnation, true, members, net)?;
+                sessions.translations.on_note(from.id, note, members, net);
+            }
+            (Some(from), Extension::AddressDeclined) => sessions.translations.on_declined(from.id),
+            // Only a node with records decodes these two, so it has the layers.
+            (Some(from), Extension::Offer) => {
+                if let Some(layers) = layers {
+                    layers.records.on_offer(from.id, members, net);
+                }
+            }
+            (Some(from), Extension::OfferDeclined) => {
+                if let Some(layers) = layers {
+                    layers.records.on_declined(from.id, members, net.cx.now);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Handles a message that carries no extension.
+    fn on_plain(&mut self, opened: Opened) -> Result<(), DropReason> {
         let Opened { from, member, message } = opened;
         let Self { sessions, relays, questions, members, net, .. } = self;
         match (member, message) {
             // A handshake proves its sender by itself.
-            (_, Message::Hello(it)) if rush::pass_on(from.addr, &it, members, net) => Ok(()),
             (_, Message::Hello(_)) => handshake::challenge(from, sessions, net),
             (_, Message::Challenge(it)) => {
                 handshake::on_challenge(from, it, sessions, members, net)
@@ -79,18 +125,7 @@ impl Node {
             }
             (Some(from), Message::Query(it)) => {
                 hearing::hear(from, it.incarnation, true, members, net)?;
-                if let Some(newcomer) = introduction::newcomer(&it) {
-                    return rush::on_introduction(newcomer, members, net);
-                }
-                let Some(note) = Note::in_query(&it) else {
-                    return query::on_query(from, &it, members, net);
-                };
-                sessions.translations.on_note(from.id, note, members, net);
-                Ok(())
-            }
-            (Some(from), Message::Report(it)) if it.subject == NO_MEMBER => {
-                sessions.translations.on_declined(from.id);
-                Ok(())
+                query::on_query(from, &it, members, net)
             }
             (Some(from), Message::Report(it)) => {
                 hearing::hear(from, it.incarnation, true, members, net)?;

@@ -17,7 +17,7 @@ use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::proto::warnings::{Suspicion, Warnings};
 use crate::wire::complaint::RoundTrip;
-use crate::wire::record::{self, Content};
+use crate::wire::record::Content;
 use crate::wire::{Labels, Message};
 
 /// The records, and the layers that build on them.
@@ -187,13 +187,6 @@ impl Node {
                 }
             }
             (Body::Records(_), None) => return Err(DropReason::Kind),
-            (Body::Message(Message::Query(it)), Some((layers, by))) if record::is_offer(&it) => {
-                layers.records.on_offer(by.id, members, net);
-            }
-            // Only an offer asks a member about itself.
-            (Body::Message(Message::Report(it)), Some((layers, by))) if it.subject == by.id => {
-                layers.records.on_declined(by.id, members, net.cx.now);
-            }
             (Body::Message(message @ Message::Ack(_)), Some((layers, by))) => {
                 layers.links.on_ack(by.id, net.cx.now);
                 self.on_message(Opened { from, member, message })?;

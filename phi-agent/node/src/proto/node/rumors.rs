@@ -7,7 +7,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
-use crate::wire::lookup::Lookup;
+use crate::wire::extension::Lookup;
 use crate::wire::{Rumor, Rumors};
 
 /// Handles all rumors of a message. One that is dropped does not stop the others.

@@ -12,8 +12,8 @@ use crate::proto::io::Standing;
 use crate::proto::send::{Transport, messages, records};
 use crate::proto::table::Table;
 use crate::proto::table::digest::{self, Parts};
-use crate::wire::record::{self, Packet};
-use crate::wire::{Digest, Message};
+use crate::wire::record::Packet;
+use crate::wire::{Digest, extension};
 
 /// The first wait for an acknowledgement, next to the round trip. Later waits are multiples.
 const RETRY: Duration = Duration::from_millis(25);
@@ -187,8 +187,8 @@ impl Exchange {
     /// Offers records, asks for the digest, or pulls.
     pub(super) fn repair(&mut self, store: &Store, table: &Table, net: &mut Transport) {
         if !self.is_capable {
-            let offer = record::offer(self.id, net.cx.me.incarnation());
-            messages::send(self.id, Message::Query(offer), table, net);
+            let offer = extension::offer(self.id, net.cx.me.incarnation());
+            messages::send(self.id, offer, table, net);
         } else if !self.must_pull(store) {
             records::send(self.id, &Packet { asks: true, ..summary(store) }, table, net);
         } else if !pull((self.id, self.wanted(store, table)), store, table, net) {

@@ -4,6 +4,10 @@
 //! its full socket. So the seed passes the newcomer on to a member that has time, which takes only
 //! the Hello. Members that have joined leave the seed alone until the rush is over. Without either
 //! rule, the row `busier-seeds-100` has false positives, and never gets a full view.
+//!
+//! ```text
+//! newcomer ── Hello ──▶ seed ── Introduction ──▶ member ── Hello ──▶ newcomer
+//! ```
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -14,11 +18,12 @@ use super::contacts::Purpose;
 use super::join;
 use super::messages;
 use super::transport::Transport;
+use crate::ident::Name;
 use crate::proto::pace;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
 use crate::proto::watch::Watch;
-use crate::wire::{Hello, Message, introduction};
+use crate::wire::extension;
 
 /// A newcomer is passed on only once in this time. More of its Hellos wait in the socket.
 const INTRODUCED_FOR: Duration = Duration::from_secs(30);
@@ -49,14 +54,19 @@ pub(crate) fn spared_until(
     ends_at(it.source, table, net)
 }
 
-/// Returns whether another member was asked to greet the sender of `hello`, in place of an answer.
+/// Handles the Hello of a newcomer that wants to join `cluster`. Returns whether another member was
+/// asked to greet it, in place of an answer.
 ///
 /// NAT may drop that member's Hello. So the next Hellos of the newcomer are handled as usual.
-pub(crate) fn pass_on(from: SocketAddr, hello: &Hello, table: &Table, net: &mut Transport) -> bool {
+pub(crate) fn pass_on(
+    from: SocketAddr,
+    cluster: &Name,
+    table: &Table,
+    net: &mut Transport,
+) -> bool {
     let now = net.cx.now;
     if !net.budget.is_behind(now)
-        || hello.padding != introduction::NEWCOMER
-        || hello.cluster != net.cx.me.config().cluster
+        || *cluster != net.cx.me.config().cluster
         || net.introduced.holds(&from, now)
     {
         return false;
@@ -69,8 +79,8 @@ pub(crate) fn pass_on(from: SocketAddr, hello: &Hello, table: &Table, net: &mut 
         return false;
     }
     net.introduced.set(from, now.saturating_add(INTRODUCED_FOR), now);
-    let query = introduction::query(from, net.cx.me.incarnation());
-    messages::send(member, Message::Query(query), table, net);
+    let introduction = extension::introduction(from, net.cx.me.incarnation());
+    messages::send(member, introduction, table, net);
     true
 }
 
@@ -94,7 +104,8 @@ pub(crate) fn on_introduction(
 mod tests {
     use super::*;
     use crate::proto::fixture::*;
-    use crate::wire::Kind;
+    use crate::wire::extension::Extension;
+    use crate::wire::{Kind, Message};
 
     fn stranger(number: u16) -> SocketAddr {
         ([192, 0, 2, 1], number).into()
@@ -108,15 +119,21 @@ mod tests {
     fn only_a_busy_node_passes_on_and_only_a_newcomer_of_its_cluster_once() {
         let (members, mut net) = layers(3);
         let cluster = net.cx.me.config().cluster.clone();
-        let hello = Hello { cluster, padding: introduction::NEWCOMER };
-        assert!(!pass_on(stranger(1), &hello, &members, &mut net), "it has time");
+        let passes_on = |port, hello: &Message, net: &mut Transport| {
+            let Some(Extension::Newcomer { cluster }) = Extension::decode(hello, None) else {
+                return false;
+            };
+            pass_on(stranger(port), cluster, &members, net)
+        };
+        let hello = extension::hello(cluster.clone(), true);
+        assert!(!passes_on(1, &hello, &mut net), "it has time");
         net.on_datagram(NOW.saturating_sub(Duration::from_millis(500)));
-        let released = Hello { padding: [0; 16], ..hello.clone() };
-        let foreign = Hello { cluster: "other".parse().unwrap(), ..hello.clone() };
-        let passed = [&released, &foreign, &hello, &hello]
-            .map(|hello| pass_on(stranger(1), hello, &members, &mut net));
+        let released = extension::hello(cluster, false);
+        let foreign = extension::hello("other".parse().unwrap(), true);
+        let passed =
+            [&released, &foreign, &hello, &hello].map(|hello| passes_on(1, hello, &mut net));
         assert_eq!((passed, kinds(&mut net)), ([false, false, true, false], vec![Kind::Query]));
-        let forged = (2..9_999).filter(|port| pass_on(stranger(*port), &hello, &members, &mut net));
+        let forged = (2..9_999).filter(|port| passes_on(*port, &hello, &mut net));
         assert_eq!(forged.count(), 255);
     }
 

@@ -25,7 +25,7 @@ use crate::proto::pace::{self, Permille};
 use crate::proto::table::{Member, Table};
 use crate::proto::watch::Watch;
 use crate::seal::Receiver;
-use crate::wire::{Hello, Message, Pass, Refusal, Rumor, Rumors, introduction};
+use crate::wire::{Pass, Refusal, Rumor, Rumors, extension};
 
 /// Rumors on their way, addresses that get hellos, and the limits on all that a node sends.
 #[derive(Debug)]
@@ -176,8 +176,8 @@ impl Transport {
         }
         // The other side may lack the newest key, so the keys take turns.
         let key = self.cx.outbox.sealer().ring().turn(self.contacts.hellos(addr));
-        let padding = if self.join.is_seeking() { introduction::NEWCOMER } else { [0; 16] };
-        self.send_hello(addr, key, padding);
+        let is_newcomer = self.join.is_seeking();
+        self.send_hello(addr, key, is_newcomer);
         self.contacts.on_hello(addr, self.cx.now).max(self.slack())
     }
 
@@ -188,7 +188,7 @@ impl Transport {
         if may {
             let ring = self.cx.outbox.sealer().ring();
             let key = member.seals.wanted().filter(|key| ring.holds(*key));
-            self.send_hello(addr, key.unwrap_or_else(|| ring.sealing()), [0; 16]);
+            self.send_hello(addr, key.unwrap_or_else(|| ring.sealing()), false);
         }
         may
     }
@@ -199,12 +199,12 @@ impl Transport {
         self.contacts.take_unverified(addr, self.cx.now)
     }
 
-    /// The padding makes the hello as long as any answer, so an attacker gains nothing.
-    fn send_hello(&mut self, addr: SocketAddr, key: KeyId, padding: [u8; 16]) {
+    /// A busy seed may pass the hello of a newcomer on to another member.
+    fn send_hello(&mut self, addr: SocketAddr, key: KeyId, is_newcomer: bool) {
         let session = SessionId::from_bits(0); // not known yet
         let receiver = Receiver { session, key: Some(key), pass: Pass::default() };
-        let hello = Hello { cluster: self.cx.me.config().cluster.clone(), padding };
-        self.cx.outbox.send(addr, &receiver, Message::Hello(hello));
+        let hello = extension::hello(self.cx.me.config().cluster.clone(), is_newcomer);
+        self.cx.outbox.send(addr, &receiver, hello);
     }
 
     /// Stops looking for the members from before this start, and forgets what they have answered.

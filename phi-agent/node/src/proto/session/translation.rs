@@ -25,8 +25,8 @@ use crate::ident::NodeId;
 use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Member, Table};
-use crate::wire::Message;
 use crate::wire::address::Note;
+use crate::wire::extension;
 
 /// The most members that are asked at a time.
 const ASKED_MAX: usize = 64;
@@ -155,5 +155,5 @@ fn list_at(addr: SocketAddr, id: NodeId, members: &mut Membership, net: &mut Tra
 }
 
 fn send(id: NodeId, note: Note, table: &Table, net: &mut Transport) {
-    messages::send(id, Message::Query(note.to_query(net.cx.me.incarnation())), table, net);
+    messages::send(id, extension::address(note, net.cx.me.incarnation()), table, net);
 }

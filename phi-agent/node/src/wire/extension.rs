@@ -1,0 +1,212 @@
+//! Messages that are newer than the format, and so travel disguised as older ones.
+//!
+//! Only this module knows the disguises. An older agent takes each one at face value, which does no
+//! harm:
+//!
+//! | message | travels as | an older agent |
+//! |---|---|---|
+//! | [`Extension::Newcomer`] | Hello with the padding `newcomer` | sends a Challenge |
+//! | [`Extension::Introduction`] | Query about id 2⁶⁴, with the tag `greet` | sends a Report |
+//! | [`Extension::Address`] | Query about id 0, with the tag `address` | sends a Report |
+//! | [`Extension::Offer`] | Query about the receiver, with the tag `records` | sends a Report |
+//! | [`Lookup`] | order to forget start 0, which no member has | drops it as stale |
+//!
+//! A tag starts the padding. If the extension has a value, one byte with its length and the value
+//! follow.
+
+use std::net::SocketAddr;
+
+use bincode::{Decode, Encode};
+
+use super::address::Note;
+use super::body;
+use super::message::{Hello, Message};
+use super::report::Query;
+use super::rumor::Rumor;
+use crate::ident::{Incarnation, Name, NodeId};
+
+const NEWCOMER_PADDING: [u8; 16] = *b"newcomer\0\0\0\0\0\0\0\0";
+const INTRODUCTION_TAG: &[u8] = b"greet";
+const ADDRESS_TAG: &[u8] = b"address";
+const OFFER_TAG: &[u8] = b"records";
+
+/// No member has these ids. They differ, so that an older agent's Report shows what it answers.
+const INTRODUCTION_SUBJECT: NodeId = NodeId::from_bits(1 << 64);
+const ADDRESS_SUBJECT: NodeId = NodeId::from_bits(0);
+
+/// What a Hello, a Query or a Report really says. Each `incarnation` is that of the sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Extension<'a> {
+    /// A Hello whose sender has no table yet, and wants to join `cluster`.
+    Newcomer { cluster: &'a Name },
+    /// A busy seed asks the receiver to say hello at `newcomer`.
+    Introduction { incarnation: Incarnation, newcomer: SocketAddr },
+    /// A note about the address of the sender or the receiver.
+    Address { incarnation: Incarnation, note: Note },
+    /// The sender is too old to understand such a note.
+    AddressDeclined,
+    /// The sender offers to exchange records.
+    Offer,
+    /// The sender is too old to understand such an offer.
+    OfferDeclined,
+}
+
+impl<'a> Extension<'a> {
+    /// Returns the extension that travels as `message`, if there is one.
+    ///
+    /// `records_peer` is the sender, if it is a member and this node exchanges records. A node
+    /// without records must answer an offer as an older agent does.
+    pub(crate) fn decode(message: &'a Message, records_peer: Option<NodeId>) -> Option<Self> {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "no other kind serves as a disguise")]
+        match message {
+            Message::Hello(Hello { cluster, padding: NEWCOMER_PADDING }) => {
+                Some(Self::Newcomer { cluster })
+            }
+            Message::Query(query) => Self::in_query(query)
+                .filter(|extension| records_peer.is_some() || *extension != Self::Offer),
+            // Only an offer asks a member about itself.
+            Message::Report(report) if Some(report.subject) == records_peer => {
+                Some(Self::OfferDeclined)
+            }
+            Message::Report(report) if report.subject == ADDRESS_SUBJECT => {
+                Some(Self::AddressDeclined)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the extension in the padding of `query`. One with a damaged value counts as none.
+    pub(crate) fn in_query(query: &Query) -> Option<Self> {
+        let incarnation = query.incarnation;
+        if query.padding.starts_with(OFFER_TAG) {
+            return Some(Self::Offer);
+        }
+        if let Some(newcomer) = value_after(INTRODUCTION_TAG, query) {
+            return Some(Self::Introduction { incarnation, newcomer });
+        }
+        value_after(ADDRESS_TAG, query).map(|note| Self::Address { incarnation, note })
+    }
+}
+
+/// A question about members that are not present. It travels among the rumors of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lookup {
+    /// The sender counts this member, which is not present.
+    Member(NodeId),
+    /// The sender has so many tombstones, at least one, and wants the receiver's if those are more.
+    Tombstones(u32),
+}
+
+impl Lookup {
+    pub(crate) const fn to_rumor(self) -> Rumor {
+        let (id, refutation) = match self {
+            Self::Member(id) => (id, 0),
+            Self::Tombstones(count) => (NodeId::from_bits(0), count),
+        };
+        Rumor::Forget { id, incarnation: Incarnation { start: 0, refutation } }
+    }
+
+    pub(crate) const fn in_rumor(rumor: &Rumor) -> Option<Self> {
+        let Rumor::Forget { id, incarnation: Incarnation { start: 0, refutation } } = *rumor else {
+            return None;
+        };
+        Some(if refutation == 0 { Self::Member(id) } else { Self::Tombstones(refutation) })
+    }
+}
+
+/// Returns a Hello, which is an [`Extension::Newcomer`] if the sender `is_newcomer`.
+pub(crate) const fn hello(cluster: Name, is_newcomer: bool) -> Message {
+    let padding = if is_newcomer { NEWCOMER_PADDING } else { [0; 16] };
+    Message::Hello(Hello { cluster, padding })
+}
+
+/// Encodes an [`Extension::Introduction`].
+pub(crate) fn introduction(newcomer: SocketAddr, incarnation: Incarnation) -> Message {
+    query(INTRODUCTION_SUBJECT, incarnation, &tagged(INTRODUCTION_TAG, &newcomer))
+}
+
+/// Encodes an [`Extension::Address`].
+pub(crate) fn address(note: Note, incarnation: Incarnation) -> Message {
+    query(ADDRESS_SUBJECT, incarnation, &tagged(ADDRESS_TAG, &note))
+}
+
+/// Encodes an [`Extension::Offer`] for the member `to`.
+pub(crate) fn offer(to: NodeId, incarnation: Incarnation) -> Message {
+    query(to, incarnation, OFFER_TAG)
+}
+
+/// Returns a Query whose padding starts with `content`.
+fn query(subject: NodeId, incarnation: Incarnation, content: &[u8]) -> Message {
+    debug_assert!(content.len() <= Query::PADDING);
+    let padding = std::array::from_fn(|place| content.get(place).copied().unwrap_or(0));
+    Message::Query(Query { incarnation, subject, padding })
+}
+
+/// Returns `tag`, the length of `value`, and `value`.
+fn tagged(tag: &[u8], value: &impl Encode) -> Vec<u8> {
+    let value = body::encode(value).unwrap_or_default();
+    let length = u8::try_from(value.len()).unwrap_or_default();
+    [tag, &[length], &value].concat()
+}
+
+/// Reads what [`tagged`] has written, if the padding of `query` starts with `tag`.
+fn value_after<T: Decode<()>>(tag: &[u8], query: &Query) -> Option<T> {
+    let (length, rest) = query.padding.strip_prefix(tag)?.split_first()?;
+    body::decode(rest.get(..usize::from(*length))?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::Report;
+
+    const FIRST: Incarnation = Incarnation::of_start(1);
+    const PEER: NodeId = NodeId::from_bits(7);
+
+    fn as_query(message: &Message) -> Query {
+        let Message::Query(query) = message else { panic!("{message:?}") };
+        *query
+    }
+
+    #[test]
+    fn the_format_of_an_introduction_is_stable_and_any_address_fits() {
+        let short = as_query(&introduction(([10, 0, 0, 1], 7).into(), FIRST));
+        assert!(short.padding.starts_with(b"greet\x06\0\x0a\0\0\x01\x07\0"));
+        let longest = ([u16::MAX; 8], u16::MAX).into();
+        let expected = Extension::Introduction { incarnation: FIRST, newcomer: longest };
+        assert_eq!(Extension::decode(&introduction(longest, FIRST), None), Some(expected));
+    }
+
+    #[test]
+    fn the_format_of_a_note_is_stable_and_any_address_fits() {
+        let short = as_query(&address(Note::ArrivedAt(([10, 0, 0, 1], 7).into()), FIRST));
+        assert!(short.padding.starts_with(b"address\x07\x01\x00\x0a\x00\x00\x01\x07\x00"));
+        let longest = Note::Translated(([u16::MAX; 8], u16::MAX).into());
+        let expected = Extension::Address { incarnation: FIRST, note: longest };
+        assert_eq!(Extension::decode(&address(longest, FIRST), None), Some(expected));
+        let mut damaged = short;
+        damaged.padding[ADDRESS_TAG.len()] = u8::MAX;
+        assert_eq!(Extension::in_query(&damaged), None);
+    }
+
+    #[test]
+    fn only_a_node_with_records_sees_an_offer() {
+        let message = offer(PEER, FIRST);
+        assert!(as_query(&message).padding.starts_with(b"records\0"));
+        assert_eq!(Extension::decode(&message, Some(PEER)), Some(Extension::Offer));
+        assert_eq!(Extension::decode(&message, None), None);
+    }
+
+    #[test]
+    fn the_report_of_an_older_agent_shows_what_it_declines() {
+        for (question, expected) in [
+            (offer(PEER, FIRST), Some(Extension::OfferDeclined)),
+            (address(Note::Question, FIRST), Some(Extension::AddressDeclined)),
+            (introduction(([10, 0, 0, 1], 7).into(), FIRST), None),
+        ] {
+            let subject = as_query(&question).subject;
+            let report = Message::Report(Report { incarnation: FIRST, subject, sight: None });
+            assert_eq!(Extension::decode(&report, Some(PEER)), expected);
+        }
+    }
+}
