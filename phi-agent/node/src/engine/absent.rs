@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::SocketAddr;
 
 use crate::ident::{Name, NodeId};
-use crate::proto::{self, Liveness, Node, Standing};
+use crate::proto::{self, Absent, Node, Standing};
 use crate::wire::{Labels, Reason};
 
 /// A member that has not left, but is not there: an item of [`Cluster::absent`].
@@ -99,15 +99,15 @@ impl Absence {
 
     /// Returns why `member` is absent, if it is.
     fn of(member: &proto::Member, own: Standing) -> Option<Self> {
-        match member.state.liveness {
-            Liveness::Left => None,
+        let Some(absent) = member.absent() else {
             // A node that is not connected accuses no member, so the dead ones still seem to be up.
-            Liveness::Up | Liveness::Suspect => {
-                (own != Standing::Connected).then_some(Self::CutOff)
-            }
-            Liveness::Away if member.is_missing() => Some(Self::NotMet),
-            Liveness::Away => Some(Self::Away),
-            Liveness::Down => Some(match member.known_cause().map(|it| it.reason) {
+            return (own != Standing::Connected).then_some(Self::CutOff);
+        };
+        match absent {
+            Absent::Left | Absent::Parted => None,
+            Absent::Remembered | Absent::Missing => Some(Self::NotMet),
+            Absent::Away => Some(Self::Away),
+            Absent::Down { .. } => Some(match member.known_cause().map(|it| it.reason) {
                 Some(Reason::Refused) => Self::Refused,
                 Some(Reason::Deaf) => Self::Deaf,
                 Some(Reason::DidNotReturn) => Self::DidNotReturn,

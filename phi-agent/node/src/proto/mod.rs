@@ -84,6 +84,7 @@
 //! Each layer calls only those below it. A function's parameters show what it may touch.
 //! `docs/design/architecture.md` follows a datagram through the layers.
 
+mod absent;
 mod change;
 mod config;
 mod context;
@@ -112,6 +113,7 @@ mod table;
 mod warnings;
 mod watch;
 
+pub(crate) use absent::Absent;
 pub use config::{
     Arrivals, CLUSTER_DEFAULT, Config, Detection, FORGET_AFTER, MEMBERS_PER_ADDRESS, MembersMax,
     ModelKind, NodeConfigError, Observers, Places, Profile, Safeguard, Safeguards,

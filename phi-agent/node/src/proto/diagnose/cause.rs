@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::ident::NodeId;
+use crate::proto::absent::Absent;
 use crate::proto::context::Context;
 use crate::proto::io::Change;
 use crate::proto::membership::Membership;
@@ -82,7 +83,11 @@ pub(crate) fn improve_cause(
 
 /// Records that the host of `id` has refused a datagram. If the member is gone, its host lives.
 pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let is_gone = |it: &MemberMut<'_>| it.state.liveness == Liveness::Down || it.is_missing();
+    let is_gone = |member: &MemberMut<'_>| match member.absent() {
+        Some(absent) => matches!(absent, Absent::Missing | Absent::Down { .. }),
+        // The cause arrives before the verdict, so a suspect may be known to be missing.
+        None => member.known_cause().is_some_and(Cause::is_missing),
+    };
     if let Some(mut dead) = members.get_mut(id).filter(is_gone) {
         *dead.unrefused_mut() = 0;
         improve(id, false, Reason::Refused, members, net);

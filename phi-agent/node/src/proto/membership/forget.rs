@@ -5,18 +5,17 @@
 
 use std::time::Duration;
 
-use super::absence::{self, settles_in};
 use super::commit::Membership;
-use super::{claims, majority};
+use super::{absence, claims, majority};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::{Context, Timer};
-use crate::proto::io::{Change, ForgetError, Majority, Standing};
+use crate::proto::io::{Change, ForgetError, Standing};
 use crate::proto::pace;
 use crate::proto::send::{Transport, greet};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Sender, Urgency};
-use crate::wire::{Reason, Rumor};
+use crate::proto::table::{Sender, Urgency};
+use crate::wire::Rumor;
 
 /// Between two looks at a member that cannot be forgotten, because this node sees no majority.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
@@ -29,12 +28,10 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
         let order = incarnation.map(|incarnation| Rumor::Forget { id, incarnation });
         return order.into_iter().for_each(|order| net.spread(order, None));
     };
-    // An order of others that came before the verdict is evidence, and needs no majority here.
-    let is_ordered = members.tombstone(id) >= Some(member.state.incarnation);
     let mut footing = members.footing(net);
     // The majority may have been lost since the last beat.
     footing.majority_for.take_if(|_| !majority::count(members, &net.cx).is_held());
-    if !is_ordered && !absence::may_expire(member, footing, &net.cx) {
+    if !absence::may_expire(member, members, footing, &net.cx) {
         return net.cx.timers.set(Timer::Gone(id), net.cx.now.saturating_add(LOOK_AGAIN));
     }
     // The order makes all members drop it together, including older agents and those that have
@@ -60,32 +57,9 @@ pub(crate) fn check(
     }
 }
 
-/// Returns a down, ephemeral member with the name of this node, if this node is ephemeral too and
-/// may take its place. Otherwise each crash would leave a dead member that weakens the majority.
+/// Returns a dead member whose place this node may take.
 pub(crate) fn predecessor(members: &Membership, cx: &Context) -> Option<NodeId> {
-    let own = Some(&cx.me.config().identity).filter(|own| own.labels.is_ephemeral())?;
-    let has_ended = |it: &Member| it.known_cause().is_some_and(|it| it.reason == Reason::Refused);
-    let is_settled = |it: &Member| cx.since(it.since) >= settles_in(it, cx);
-    let mut dead = members.named(&own.name).filter(|it| is_down(it) && it.labels.is_ephemeral());
-    let found = dead.find(|it| has_ended(it) || is_settled(it) && holds_without_heirs(members, cx));
-    found.map(|it| it.id)
-}
-
-/// Returns whether the majority holds without this node, and without others that replace a down
-/// member. A minority must not become a majority by starting the missing members again.
-fn holds_without_heirs(members: &Membership, cx: &Context) -> bool {
-    let Majority { present, known } = majority::count(members, cx);
-    let holds_without = |heirs| {
-        Majority { present: present.saturating_sub(heirs), known: known.saturating_sub(heirs) }
-            .is_held()
-    };
-    let is_heir = |it: &&Member| members.named(&it.name).any(is_down);
-    // The first check spares a node in a minority the walk through its table.
-    holds_without(1) && holds_without(1 + members.present().filter(is_heir).count())
-}
-
-fn is_down(member: &Member) -> bool {
-    member.state.liveness == Liveness::Down
+    absence::predecessor(members, majority::count(members, cx), cx)
 }
 
 /// Forgets `id` here and on all other members.

@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use super::absence::{self, PossibleMove, Setup, TOMBSTONES_KEPT};
+use super::absence::{self, Restored, Setup, Surroundings, TOMBSTONES_KEPT};
 use super::commit::Membership;
+use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
-use crate::proto::farewell::is_own_word;
 use crate::proto::io::{Memory, Output, REMEMBERED_MAX, Standing};
 use crate::proto::pace;
 use crate::proto::send::{Purpose, Transport, greet};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
-use crate::wire::{Farewell, Finding, Presence};
+use crate::wire::Presence;
 
 /// The members that are saved in one beat, on average. So a large table is saved less often.
 const SAVED_PER_BEAT: u64 = 100;
@@ -30,19 +30,11 @@ pub(crate) fn on_remembered(
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    let current = setup(members, &net.cx);
-    let all = memory.members.iter().take(MembersMax::MAX);
-    let (mut left, mut there): (Vec<_>, Vec<_>) = all.partition(|member| has_left(member));
-    if earlier.as_ref().is_some_and(|earlier| earlier.seeds != current.seeds) {
-        // The new seeds may be those of another cluster, and this node would merge the two.
-        there.retain(|member| !is_parted(member));
+    let restored = Restored::new(&memory.members, earlier, &setup(members, &net.cx));
+    if let Some(possible_move) = restored.possible_move {
+        members.possible_move = Some(possible_move);
     }
-    let expected = || there.iter().copied().filter(|member| !is_parted(member));
-    if let Some(earlier) = earlier.filter(|earlier| !earlier.fits(&current)) {
-        left.clear(); // they would spread to a cluster that never knew them
-        members.possible_move = Some(PossibleMove::new(earlier, expected()));
-    }
-    for member in left {
+    for member in restored.left {
         if let Err(reason) = members.admit(member, member.addr, None, net) {
             net.cx.outbox.count_drop(reason);
         }
@@ -50,23 +42,10 @@ pub(crate) fn on_remembered(
     for (id, incarnation) in memory.forgotten.iter().take(TOMBSTONES_KEPT).rev() {
         members.add_tombstone(*id, *incarnation);
     }
-    members.expected.expect(expected().cloned());
-    there.sort_by_key(|member| member.finding != Finding::Alive);
-    for member in there.into_iter().take(REMEMBERED_MAX) {
-        greet::contact(member.addr, Purpose::Remembered, members, net);
+    members.expected.expect(restored.remembered.into_iter().cloned());
+    for addr in restored.contacts {
+        greet::contact(addr, Purpose::Remembered, members, net);
     }
-}
-
-/// Returns whether the member itself has said that it leaves for good.
-fn has_left(member: &Presence) -> bool {
-    let has_farewell = matches!(member.finding, Finding::Left { .. });
-    has_farewell && is_own_word(member.finding, member.session)
-}
-
-/// Returns whether this node has left the member for good. It is then only an address where this
-/// node looks, because the seeds may have died.
-fn is_parted(member: &Presence) -> bool {
-    matches!(member.finding, Finding::Left { .. }) && !has_left(member)
 }
 
 fn setup(members: &Membership, cx: &Context) -> Setup {
@@ -123,16 +102,13 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
 
 fn has_moved(members: &Membership, net: &Transport) -> bool {
     let Some(possible) = &members.possible_move else { return false };
-    // New hosts may also come to a host that only has a wrong key. So a seed must accept this node,
-    // unless the operator has set it up as the first member of another cluster.
-    let is_founder = net.contacts().seeds().next().is_none()
-        && !members.expected.has_unresolved_seeds
-        && possible.earlier.differs_beyond_keys(&setup(members, &net.cx));
-    // A table that is half read may lack the old members.
-    net.join.is_steady()
-        && !possible.is_disproved(members)
-        && possible.has_new_majority(members, members.inquiries.subjects().count())
-        && (is_founder || greet::has_joined_at_seed(members, net))
+    let current = Surroundings {
+        table: members,
+        inquired: members.inquiries.subjects().count(),
+        setup: setup(members, &net.cx),
+        has_unresolved_seeds: members.expected.has_unresolved_seeds,
+    };
+    possible.is_confirmed(&current, net)
 }
 
 /// Saves the table if that is due.
@@ -176,11 +152,7 @@ fn remember(members: Vec<Presence>, table: &Table, cx: &mut Context) {
 /// come and go without it, so its next process must not miss any.
 pub(crate) fn part(members: &mut Membership, cx: &mut Context) {
     members.possible_move = None;
-    let farewell = Farewell::default();
-    let parted = |member: &Member| Presence {
-        finding: Finding::Left { farewell },
-        ..member.presence(cx.now)
-    };
+    let parted = |member: &Member| absent::encode_parted(member.presence(cx.now));
     remember(members.present().take(REMEMBERED_MAX).map(parted).collect(), members, cx);
 }
 

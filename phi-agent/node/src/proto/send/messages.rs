@@ -5,6 +5,7 @@ use phi_core::Timestamp;
 use super::budget::Budget;
 use super::transport::Transport;
 use crate::ident::{Incarnation, NodeId};
+use crate::proto::absent::Absent;
 use crate::proto::pace;
 use crate::proto::table::{Member, Table};
 use crate::seal::Receiver;
@@ -26,7 +27,11 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
     }
     // Another member that is gone may never have been there.
     let spacing = pace::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
-    let is_expected = member.is_present() || member.is_missing();
+    // A host that is missing after a power cut may start at any time, even after its verdict.
+    let is_expected = matches!(
+        member.absent(),
+        None | Some(Absent::Missing | Absent::Down { was_missing: true })
+    );
     let is_given_up = member.is_addr_unverified && net.contacts.is_given_up(member.source);
     if is_expected && !is_given_up && net.contacts.may_greet(member.source, spacing, net.cx.now) {
         net.greet(member.source);

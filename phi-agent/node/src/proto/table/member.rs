@@ -11,6 +11,7 @@ use super::jury::Jury;
 use super::seals::{Passes, Seals};
 use super::transition::{Origin, Transition};
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
+use crate::proto::absent::Absent;
 use crate::proto::farewell::is_own_word;
 use crate::proto::state::{Liveness, State};
 use crate::proto::watch::Watch;
@@ -185,9 +186,9 @@ impl Member {
         self.is_present() && !other.is_present() && (self.addr == other.addr || is_successor)
     }
 
-    /// Returns whether the member did not come back after a power cut, as others did.
-    pub(crate) fn is_missing(&self) -> bool {
-        self.known_cause().is_some_and(Cause::is_missing)
+    /// Returns in which way the member is absent, or `None` if it is present.
+    pub(crate) fn absent(&self) -> Option<Absent> {
+        Absent::in_table(self.state.liveness, self.known_cause())
     }
 
     /// Returns whether this node is one of its observers now.

@@ -7,10 +7,11 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
+use crate::proto::absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::farewell::is_own_word;
-use crate::wire::{Cause, Farewell, Finding, Presence, Span};
+use crate::wire::{Finding, Presence, Span};
 
 /// How much later than this one another host may start after a power cut.
 const START_MAX: Duration = Duration::from_secs(300);
@@ -154,19 +155,17 @@ impl Expected {
 pub(crate) fn as_missing(mut member: Presence, up_for: Duration) -> Presence {
     member.lasted = Span::of(member.lasted.get().saturating_add(up_for));
     match member.finding {
-        Finding::Down => {}
+        Finding::Down => member,
         // It has said that it needs longer than that.
         Finding::Away { left, .. }
-            if left.get() > START_MAX && is_own_word(member.finding, member.session) => {}
+            if left.get() > START_MAX && is_own_word(member.finding, member.session) =>
+        {
+            member
+        }
         Finding::Alive | Finding::Away { .. } | Finding::Left { .. } => {
-            let (left, farewell) = (Span::of(START_MAX), Farewell::default());
-            member.finding = Finding::Away { left, farewell };
-            member.lasted = Span::default();
-            let cause = Cause::did_not_return(member.id, member.incarnation);
-            member.cause = Some(Cause { silent: Some(Span::of(up_for)), ..cause });
+            absent::encode_missing(member, up_for, START_MAX)
         }
     }
-    member
 }
 
 #[cfg(test)]

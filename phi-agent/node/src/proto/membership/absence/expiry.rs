@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use crate::proto::absent::Absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::pace;
-use crate::proto::state::Liveness;
-use crate::proto::table::Member;
+use crate::proto::table::{Member, Table};
 
 /// How long an ephemeral member that is down or left stays in the list, at most.
 pub(crate) const FORGET_EPHEMERAL: Duration = Duration::from_secs(300);
@@ -47,7 +47,7 @@ pub(crate) fn schedule(member: &Member, cx: &mut Context) {
 fn expires_at(member: &Member, cx: &Context) -> Timestamp {
     let inherited = if cx.has(Safeguard::InheritedAge) { member.before } else { Duration::ZERO };
     let mut rest = kept_for(member, cx).saturating_sub(inherited);
-    if member.state.liveness == Liveness::Down {
+    if member.absent().is_some_and(Absent::is_down) {
         // A minority that forgot each member at once would keep its majority throughout.
         rest = rest.max(settles_in(member, cx));
     }
@@ -68,16 +68,19 @@ fn kept_for(member: &Member, cx: &Context) -> Duration {
 
 /// Returns how long after the verdict about `member` the other verdicts of a partition are in. They
 /// come one by one, and until then a minority still sees a majority.
-pub(crate) fn settles_in(member: &Member, cx: &Context) -> Duration {
+pub(super) fn settles_in(member: &Member, cx: &Context) -> Duration {
     let patience = cx.me.config().detection.patience(member.interval);
     patience.saturating_add(pace::SETTLED.of(cx.me.interval()))
 }
 
 /// Returns whether `member`, whose time is over, may be forgotten now.
-pub(crate) fn may_expire(member: &Member, footing: Footing, cx: &Context) -> bool {
+pub(crate) fn may_expire(member: &Member, table: &Table, footing: Footing, cx: &Context) -> bool {
+    // An order of others that came before the verdict is evidence, and needs no majority here.
+    let is_ordered = table.tombstone(member.id) >= Some(member.state.incarnation);
     // Without a lasting majority, it may be this node that was cut off all the time.
     let is_sure = footing.is_synced && footing.majority_for >= Some(settles_in(member, cx));
-    member.state.liveness != Liveness::Down || is_sure
+    let is_down = member.absent().is_some_and(Absent::is_down);
+    !is_down || is_ordered || is_sure
 }
 
 #[cfg(test)]

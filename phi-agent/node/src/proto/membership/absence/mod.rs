@@ -8,15 +8,23 @@
 //!      └──────────────────────────▶ forgotten ◀───────────────────────── expired ◀─────┘
 //! ```
 //!
+//! [`Absent`](crate::proto::absent::Absent) names these states. An expired member is forgotten at
+//! once, and only its tombstone stays.
+//!
 //! Remembered, missing and down members count against the majority. A node without a majority
 //! drops one only on evidence, such as a tombstone, or on the operator's order.
 
 mod expected;
 mod expiry;
+mod moves;
+mod replace;
+mod restore;
 mod setup;
 
 pub(super) use expected::{Expected, as_missing};
 pub(crate) use expiry::{FORGET_EPHEMERAL, TOMBSTONES_KEPT};
-pub(super) use expiry::{Footing, is_settled, may_expire, schedule, settles_in};
-pub(super) use setup::PossibleMove;
+pub(super) use expiry::{Footing, is_settled, may_expire, schedule};
+pub(super) use moves::{PossibleMove, Surroundings};
+pub(super) use replace::predecessor;
+pub(super) use restore::Restored;
 pub(crate) use setup::Setup;

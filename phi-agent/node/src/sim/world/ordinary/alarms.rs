@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Member, Node};
+use crate::proto::{Absent, Liveness, Member, Node};
 use crate::services::{ServiceObservation, ServiceReason};
 use crate::sim::history::Finding;
 use crate::sim::place::HostId;
@@ -127,7 +127,7 @@ impl Alarms {
 fn member_alarm(member: &Member) -> Option<String> {
     let state = match member.state.liveness {
         Liveness::Suspect | Liveness::Down => member.state.liveness.as_str(),
-        Liveness::Away if member.is_missing() => "not back",
+        Liveness::Away if member.absent() == Some(Absent::Missing) => "not back",
         Liveness::Up | Liveness::Away | Liveness::Left => return None,
     };
     Some(format!("says that {} is {state}", member.name))

@@ -1,0 +1,51 @@
+//! What a new process does with each member that the last one has saved.
+
+use std::net::SocketAddr;
+
+use super::moves::PossibleMove;
+use super::setup::Setup;
+use crate::proto::absent::Absent;
+use crate::proto::config::MembersMax;
+use crate::proto::io::REMEMBERED_MAX;
+use crate::wire::{Finding, Presence};
+
+/// The saved members, sorted by what becomes of them.
+#[derive(Debug)]
+pub(crate) struct Restored<'a> {
+    /// These go straight into the table.
+    pub(crate) left: Vec<&'a Presence>,
+    /// These count against the majority until this node learns what became of them.
+    pub(crate) remembered: Vec<&'a Presence>,
+    /// Where this node says hello. The members that were up come first.
+    pub(crate) contacts: Vec<SocketAddr>,
+    pub(crate) possible_move: Option<PossibleMove>,
+}
+
+impl<'a> Restored<'a> {
+    /// Sorts the members that were `saved` together with the `earlier` setup.
+    pub(crate) fn new(saved: &'a [Presence], earlier: Option<Setup>, current: &Setup) -> Self {
+        let has_new_seeds = earlier.as_ref().is_some_and(|earlier| earlier.seeds != current.seeds);
+        let (mut left, mut remembered, mut to_greet) = (Vec::new(), Vec::new(), Vec::new());
+        for member in saved.iter().take(MembersMax::MAX) {
+            match Absent::on_disk(member) {
+                Absent::Left => left.push(member),
+                // The new seeds may be those of another cluster, and this node would merge the two.
+                Absent::Parted if has_new_seeds => {}
+                Absent::Parted => to_greet.push(member),
+                Absent::Remembered | Absent::Missing | Absent::Away | Absent::Down { .. } => {
+                    remembered.push(member);
+                    to_greet.push(member);
+                }
+            }
+        }
+        let possible_move = earlier
+            .filter(|earlier| !earlier.fits(current))
+            .map(|earlier| PossibleMove::new(earlier, remembered.iter().copied()));
+        if possible_move.is_some() {
+            left.clear(); // they would spread to a cluster that never knew them
+        }
+        to_greet.sort_by_key(|member| member.finding != Finding::Alive);
+        let contacts = to_greet.iter().take(REMEMBERED_MAX).map(|member| member.addr).collect();
+        Self { left, remembered, contacts, possible_move }
+    }
+}
