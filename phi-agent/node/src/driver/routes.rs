@@ -64,7 +64,7 @@ impl Routes {
 
     fn note(&mut self, peer: SocketAddr, own: IpAddr, node: &Node) {
         if self.by_peer.len() >= PEERS_MAX && !self.by_peer.contains_key(&peer) {
-            let members: BTreeSet<SocketAddr> = node.members().map(|it| it.source).collect();
+            let members: BTreeSet<SocketAddr> = node.members().map(|it| it.path.source).collect();
             self.by_peer.retain(|peer, _| members.contains(peer));
         }
         self.by_peer.insert(peer, own);

@@ -23,7 +23,9 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         _ if node.standing().0 != Standing::Connected => Some(CutOff),
         // A member that was in doubt or gone may have changed meanwhile. One that has only taken a
         // higher incarnation, as after a move, has not been out of touch.
-        Liveness::Up => (record.version.incarnation < member.entered_in).then_some(Outdated),
+        Liveness::Up => {
+            (record.version.incarnation < member.history.entered_in).then_some(Outdated)
+        }
         Liveness::Suspect => Some(Suspect),
         Liveness::Left => Some(AgentLeft),
         Liveness::Away | Liveness::Down => Some(AgentAbsent),

@@ -52,7 +52,7 @@ pub(crate) fn accuse(
         }
     }
     // This node's own accusation is among them.
-    let accusers = members.get(id).map_or(0, |m| m.jury.against(incarnation, now).count());
+    let accusers = members.get(id).map_or(0, |m| m.claims.jury.against(incarnation, now).count());
     let Some(accusing) = members.watch_mut(id).and_then(|watch| watch.accusing.as_mut()) else {
         return Timestamp::MAX;
     };

@@ -39,7 +39,8 @@ pub(crate) fn hear(
         net.stand(Standing::Connected);
     }
     let member = members.get(id).ok_or(DropReason::Unknown)?;
-    net.refusals.remove(member.source); // it could not send this without accepting this process
+    // It could not send this without accepting this process.
+    net.refusals.remove(member.path.source);
     let State { incarnation: known, liveness, .. } = member.state;
     if incarnation < known {
         claims::on_old_message(id, incarnation, members, net);

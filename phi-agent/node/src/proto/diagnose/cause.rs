@@ -28,8 +28,8 @@ pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
     if !pace::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
         return;
     }
-    *member.unrefused_mut() = member.unrefused.saturating_add(1);
-    if member.unrefused <= UNREFUSED_MAX {
+    *member.unrefused_mut() = member.since_verdict.unrefused.saturating_add(1);
+    if member.since_verdict.unrefused <= UNREFUSED_MAX {
         return;
     }
     let is_news = member.cause_mut().as_mut().is_some_and(|cause| match cause.reason {
@@ -170,7 +170,7 @@ pub(crate) fn on_cause(
 fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
     let member = table.get(id)?;
     let incarnation = member.state.incarnation;
-    let charges: Vec<_> = member.jury.against(incarnation, cx.now).collect();
+    let charges: Vec<_> = member.claims.jury.against(incarnation, cx.now).collect();
     let reasons = || charges.iter().map(|(_, charge)| Reason::from(charge.grounds));
     let reason = reasons().max_by_key(|reason| reasons().filter(|it| it == reason).count())?;
     // Both directions may break together. Then it is only by chance which one is missed first.

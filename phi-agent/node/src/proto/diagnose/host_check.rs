@@ -18,7 +18,7 @@ use crate::wire::Reason;
 pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     let now = cx.now;
     // Behind a mapped port, another host would answer.
-    let Some(mut member) = members.get_mut(id).filter(|m| m.is_met() && !m.advertises) else {
+    let Some(mut member) = members.get_mut(id).filter(|m| m.is_met() && !m.path.advertises) else {
         return;
     };
     let addr = member.host();

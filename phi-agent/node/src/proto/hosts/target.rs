@@ -227,5 +227,5 @@ impl Target {
 
 /// Behind a mapped port, another host would answer. And one member's word shows no address.
 const fn may_connect(member: &Member) -> bool {
-    !member.advertises && (member.is_met() || member.is_confirmed)
+    !member.path.advertises && (member.is_met() || member.claims.is_confirmed)
 }

@@ -171,7 +171,7 @@ impl Probes {
         let Some(member) = drawn.first().and_then(|id| table.get(*id)) else { return };
         let peer = member.id;
         let is_known = has_lost_neighbours
-            || net.cx.since(member.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
+            || net.cx.since(member.path.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
         if member.is_met() && is_known && records.read(table, &net.cx).measures(peer) {
             send::send(peer, &Packet { is_survey: true, ..records.summary() }, table, net);
         } else {

@@ -164,7 +164,7 @@ impl Membership {
             cx.emit(member, Change::Restarted);
         }
         if change.has_returned() {
-            net.unknown_keys.on_met(member.source); // it uses a common key again
+            net.unknown_keys.on_met(member.path.source); // it uses a common key again
         }
         Some(change)
     }
@@ -192,13 +192,13 @@ impl Membership {
         } else {
             let mut member = Member::new(presence, source, now);
             member.learn_details(presence, teller, now);
-            member.shared_at = teller.map(|_| now);
+            member.claims.shared_at = teller.map(|_| now);
             // After a power cut, this disk may know a higher age than that of the source.
             if let Some(verdict) = self.expected.same_verdict(presence) {
                 member.learn_details(verdict, None, now);
             }
             // One that is gone cannot prove its address. The own disk is the second source.
-            member.is_confirmed = !member.is_present() && self.expected.remembers(presence);
+            member.claims.is_confirmed = !member.is_present() && self.expected.remembers(presence);
             if let Some(evicted) = self.table.insert(member)? {
                 cancel_timers(evicted, &mut net.cx);
             }
@@ -357,7 +357,7 @@ impl Membership {
     /// verdict.
     pub(crate) fn supersede(&mut self, id: NodeId, cx: &mut Context) {
         let Some(member) = self.get(id) else { return };
-        let others = self.namesakes_at(member.source, (id, &member.name));
+        let others = self.namesakes_at(member.path.source, (id, &member.name));
         for other in others.map(|other| other.id).collect::<Vec<_>>() {
             self.release(other, Change::Replaced, cx);
         }

@@ -86,7 +86,7 @@ fn remove(
     members: &mut Membership,
     net: &mut Transport,
 ) -> bool {
-    let addr = members.get(id).map(|member| member.source);
+    let addr = members.get(id).map(|member| member.path.source);
     let is_gone = members.dismiss(id, Change::Forgotten, &mut net.cx);
     if is_gone {
         net.spread(Rumor::Forget { id, incarnation }, teller);

@@ -81,7 +81,7 @@ pub(crate) fn learn(
         if matches!(state.liveness, Liveness::Down | Liveness::Left) {
             absence::schedule(&member, &mut net.cx); // it may be gone for longer than was known
         }
-        if presence.placed >= member.placed {
+        if presence.placed >= member.path.placed {
             net.on_known(id, from.id);
         }
     }
@@ -287,10 +287,10 @@ fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
 fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mut Transport) {
     let id = presence.id;
     let Some(mut member) = members.get_mut(id) else { return };
-    if presence.placed <= member.placed {
+    if presence.placed <= member.path.placed {
         return;
     }
-    *member.may_have_moved_mut() |= member.source != presence.addr;
+    *member.may_have_moved_mut() |= member.path.source != presence.addr;
     if from.id == id {
         *member.placed_mut() = presence.placed;
         members.relist(id, presence.addr, &mut net.cx);

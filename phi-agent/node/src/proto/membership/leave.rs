@@ -133,7 +133,7 @@ pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Tran
     // One that is away without a word has a cause already.
     let known = member.known_cause().cloned();
     *member.cause_mut() = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
-    let source = member.source;
+    let source = member.path.source;
     if member.is_met() {
         hearsay::check(id, State::down(incarnation), Urgency::Verdict, members, net);
     } else {

@@ -86,7 +86,7 @@ fn is_known_anyway(member: &Member, table: &Table, net: &Transport) -> bool {
     let Some(age) = member.runs_for(cx.now) else { return false };
     let own_age = cx.runs_for().get();
     // A member that has moved greets no others.
-    let has_stayed = member.placed.refutation == 0;
+    let has_stayed = member.path.placed.refutation == 0;
     // A new process greets all members by itself, and in a small cluster at once.
     let greets_all = has_stayed && table.len() < addresses::REPAIR_MAX;
     if has_stayed && net.join.is_forming(table, cx) {

@@ -159,7 +159,7 @@ impl Join {
     /// A node that comes late to a running cluster may still count members that the cluster has
     /// long forgotten. It keeps those to itself, or they would cost the others their majority too.
     pub(super) fn may_report(&self, absent: &Member) -> bool {
-        !self.is_latecomer || absent.shared_at >= Some(self.began)
+        !self.is_latecomer || absent.claims.shared_at >= Some(self.began)
     }
 
     /// Returns whether the table shows roughly how large the cluster is.

@@ -20,10 +20,10 @@ pub(crate) const LIST_BYTES: usize = 1_120;
 /// Sends a message to a member. If the two have not met, it gets a hello instead.
 pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transport) {
     let Some(member) = table.get(id) else { return };
-    if let Some(passes) = member.passes {
+    if let Some(passes) = member.path.passes {
         let key = member.seals.key();
         let receiver = Receiver { session: member.session, key, pass: passes.shown };
-        return net.cx.outbox.send(member.source, &receiver, message);
+        return net.cx.outbox.send(member.path.source, &receiver, message);
     }
     // Another member that is gone may never have been there.
     let spacing = pace::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
@@ -32,9 +32,13 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
         member.absent(),
         None | Some(Absent::Missing | Absent::Down { was_missing: true })
     );
-    let is_given_up = member.is_addr_unverified && net.contacts.is_given_up(member.source);
-    if is_expected && !is_given_up && net.contacts.may_greet(member.source, spacing, net.cx.now) {
-        net.greet(member.source);
+    let is_given_up =
+        member.path.is_addr_unverified && net.contacts.is_given_up(member.path.source);
+    if is_expected
+        && !is_given_up
+        && net.contacts.may_greet(member.path.source, spacing, net.cx.now)
+    {
+        net.greet(member.path.source);
     }
 }
 
@@ -118,7 +122,7 @@ pub(crate) fn send_search(id: NodeId, table: &Table, net: &mut Transport) {
     send_probe(id, table, net);
     // If it has started again, it cannot open what was sealed for its last process.
     let gone = table.get(id).filter(|member| !member.is_present() && member.is_met());
-    if let Some(addr) = gone.map(|member| member.source)
+    if let Some(addr) = gone.map(|member| member.path.source)
         && net.cx.outbox.sealer().ring().sealing().is_key()
     {
         net.greet(addr);

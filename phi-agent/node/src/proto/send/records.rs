@@ -12,11 +12,11 @@ use crate::wire::record::Packet;
 
 /// Sends a packet to a member that this node has met.
 pub(crate) fn send(id: NodeId, packet: &Packet, table: &Table, net: &mut Transport) {
-    let Some((member, passes)) = table.get(id).and_then(|it| Some((it, it.passes?))) else {
+    let Some((member, passes)) = table.get(id).and_then(|it| Some((it, it.path.passes?))) else {
         return;
     };
     let to = Receiver { session: member.session, key: member.seals.key(), pass: passes.shown };
-    net.cx.outbox.send_records(member.source, &to, packet);
+    net.cx.outbox.send_records(member.path.source, &to, packet);
 }
 
 /// Sends a packet if the budget allows it. Otherwise it counts as lost.

@@ -51,7 +51,7 @@ pub(crate) fn spared_until(
     if net.join.is_seeking() && !watch.backlog().is_zero() {
         return net.cx.started().saturating_add(pace::RUSH_MAX.of(net.cx.me.interval()));
     }
-    ends_at(it.source, table, net)
+    ends_at(it.path.source, table, net)
 }
 
 /// Handles the Hello of a newcomer that wants to join `cluster`. Returns whether another member was
@@ -72,7 +72,7 @@ pub(crate) fn pass_on(
         return false;
     }
     // The other seeds have the same crowd at their door.
-    let has_time = |it: &Member| it.is_met() && !net.contacts.is_seed(it.source);
+    let has_time = |it: &Member| it.is_met() && !net.contacts.is_seed(it.path.source);
     let Some(member) = table.draw(1, &mut net.cx.rng, has_time).pop() else { return false };
     // The address is not proven, so forged Hellos must not cause more than a table does.
     if !net.budget.take_datagram(false, now) {

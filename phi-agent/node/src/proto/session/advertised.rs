@@ -153,7 +153,7 @@ impl AddressTests {
     pub(crate) fn on_request(&mut self, member: &Member, net: &mut Transport) -> Option<PathNote> {
         self.0.retain(|_, test| net.cx.now < test.until);
         let test = self.0.get(&member.session);
-        if member.source == member.addr || test.is_some_and(|test| test.is_reached) {
+        if member.path.source == member.addr || test.is_some_and(|test| test.is_reached) {
             return Some(PathNote::Reached);
         }
         let has_room = test.is_some() || self.0.len() < TESTED_MAX;

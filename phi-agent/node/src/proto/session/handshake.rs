@@ -227,7 +227,7 @@ pub(crate) fn on_welcome(
     }
     // A seed that two members have reported belongs to the part of the cluster that is known here.
     let is_foreign_seed = net.contacts().is_named_by_user(from.addr)
-        && members.get(id).is_none_or(|member| !member.is_confirmed);
+        && members.get(id).is_none_or(|member| !member.claims.is_confirmed);
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
     net.refusals.remove(from.addr);
     if meet(from, (id, welcome.pass), sessions, members, net) {
@@ -305,19 +305,24 @@ fn establish(
             // A message of the known process was only late. Another process must step over.
             return Err(if is_same_process { DropReason::Overtaken } else { DropReason::Stale });
         }
-        let is_placed_later = identity.placed > member.placed;
-        if is_same_process && !is_placed_later && !member.is_met() && !member.is_addr_unverified {
+        let is_placed_later = identity.placed > member.path.placed;
+        if is_same_process
+            && !is_placed_later
+            && !member.is_met()
+            && !member.path.is_addr_unverified
+        {
             presence.addr = member.addr; // others reach it there, and this node by another path
         }
-        is_translated =
-            member.is_translated && member.source == from.addr && identity.advertise.is_none();
+        is_translated = member.path.is_translated
+            && member.path.source == from.addr
+            && identity.advertise.is_none();
         if is_translated {
             presence.addr = member.addr;
         }
         // It has only proved again where it is: nothing else changes.
         let has_moved = is_placed_later && presence.addr != member.addr;
-        if member.source == from.addr && is_same_start && !has_moved {
-            *member.placed_mut() = member.placed.max(identity.placed);
+        if member.path.source == from.addr && is_same_start && !has_moved {
+            *member.placed_mut() = member.path.placed.max(identity.placed);
             member.learn_details(&presence, Some(id), net.cx.now);
             members.apply(id, State::up(identity.incarnation), None, net);
             return Ok(());
@@ -347,7 +352,7 @@ fn meet(
     greet::on_established(from.addr, members, net);
     sessions.denials.remove(from.addr);
     net.unknown_keys.on_met(from.addr);
-    let was_announced = members.get(id).is_some_and(|member| member.is_confirmed);
+    let was_announced = members.get(id).is_some_and(|member| member.claims.is_confirmed);
     let is_new = members.meet(id, Passes { shown, expected }, net.cx.now);
     if let Some(mut member) = members.get_mut(id) {
         member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);

@@ -36,13 +36,13 @@ pub(crate) fn contest(
     let id = newcomer.id;
     let Some(member) = members.get_mut(id) else { return Ok(()) };
     let is_missed = matches!(member.state.liveness, Liveness::Away | Liveness::Down);
-    if is_missed && member.name != newcomer.name && member.source != from.addr {
+    if is_missed && member.name != newcomer.name && member.path.source != from.addr {
         // A host rarely gets a new name and a new address at once, but a copy does. If the copy
         // took its place, no alarm would say that the host is missing.
         return Err(DropReason::SameIdentity);
     }
     // Only one process can use an address, so the known one has ended.
-    let has_ended = !member.is_present() || member.source == from.addr;
+    let has_ended = !member.is_present() || member.path.source == from.addr;
     if has_ended || member.session == from.header.session || evidence::misses(id, members, &net.cx)
     {
         return Ok(());
@@ -85,11 +85,12 @@ pub(crate) fn on_denied(
     }
     sessions.denials.add(by, is_first, net.cx.now);
     // Few members send heartbeats to this node, so it must ask for the others that would deny it.
-    let may_answer = |it: &Member| it.is_met() && !sessions.denials.contains(it.source);
+    let may_answer = |it: &Member| it.is_met() && !sessions.denials.contains(it.path.source);
     for id in members.draw(2, &mut net.cx.rng, may_answer) {
         sync::pull(id, net);
     }
-    let accepts = |member: &&Member| member.is_met() && !sessions.denials.contains(member.source);
+    let accepts =
+        |member: &&Member| member.is_met() && !sessions.denials.contains(member.path.source);
     let accepting = members.neighbours().filter(accepts).count();
     if sessions.denials.decide(accepting, net.cx.now) {
         become_new(sessions, members, net);
@@ -115,7 +116,7 @@ fn become_new(sessions: &mut Sessions, members: &mut Membership, net: &mut Trans
     members.replace_own(id);
     net.cx.outbox.push(Output::Persist { id, start: net.cx.me.incarnation().start });
     net.cx.emit_own(Change::NewIdentity);
-    for addr in members.present().map(|member| member.source) {
+    for addr in members.present().map(|member| member.path.source) {
         greet::visit(addr, net);
     }
     greet::begin_again(net);

@@ -119,24 +119,25 @@ fn met(from: Stranger, table: &Table) -> Option<&Member> {
 pub(super) fn is_alias(from: Stranger, table: &Table) -> bool {
     met(from, table).is_some_and(|member| {
         let probing = member.active_watch().and_then(Watch::probing);
-        member.source != from.addr
+        member.path.source != from.addr
             && member.state.liveness == Liveness::Up
-            && !member.may_have_moved
+            && !member.path.may_have_moved
             && probing.is_none_or(|probing| probing.since_answer() < PROBES_BROKEN)
     })
 }
 
 /// Returns whether a member has come by another path than the one that it has used for a while.
 pub(super) fn is_new_path(from: Stranger, table: &Table, cx: &Context) -> bool {
-    met(from, table)
-        .is_some_and(|member| member.source != from.addr && cx.since(member.introduced) >= JUST_MET)
+    met(from, table).is_some_and(|member| {
+        member.path.source != from.addr && cx.since(member.path.introduced) >= JUST_MET
+    })
 }
 
 /// Returns whether the sender of a Welcome can tell that this node has moved. A new acquaintance
 /// may only see it on another network than the neighbours do.
 pub(super) fn can_see_move(from: Stranger, table: &Table, cx: &Context) -> bool {
-    let is_other = |member: &Member| member.is_met() && member.source != from.addr;
-    met(from, table).is_some_and(|member| cx.since(member.introduced) >= JUST_MET)
+    let is_other = |member: &Member| member.is_met() && member.path.source != from.addr;
+    met(from, table).is_some_and(|member| cx.since(member.path.introduced) >= JUST_MET)
         || cx.health.standing().0 != Standing::Connected
         || !table.neighbours().any(is_other)
 }

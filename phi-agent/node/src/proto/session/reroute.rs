@@ -110,10 +110,10 @@ impl Reroutes {
         let Some(place) = search.asked.iter().position(|asked| *asked == helper) else { return };
         search.asked.swap_remove(place);
         // The helper may share a host with the member, or have an IP version that this host lacks.
-        let is_usable = table.get(helper).is_some_and(|helper| is_like(addr, helper.source));
+        let is_usable = table.get(helper).is_some_and(|helper| is_like(addr, helper.path.source));
         match table.get(id).filter(|_| is_usable) {
             // Its NAT has a port for each helper, and none of them will ever answer this node.
-            Some(member) if member.is_addr_unverified => {
+            Some(member) if member.path.is_addr_unverified => {
                 search.try_unverified(addr, member, table, net);
             }
             Some(member) => search.try_at(addr, member, net),
@@ -145,13 +145,13 @@ impl Reroutes {
         if net.cx.me.addr().is_none() && has_silent_seed() {
             let drawn = table.draw(1, &mut net.cx.rng, is_reached);
             if let Some(member) = drawn.first().and_then(|id| table.get(*id)) {
-                net.greet(member.source);
+                net.greet(member.path.source);
             }
         }
         self.switched.retain(|id, since| {
             let is_due = net.cx.since(*since) >= SETTLED;
             if let Some(member) = table.get(*id).filter(|it| is_due && it.is_present()) {
-                net.greet(member.source);
+                net.greet(member.path.source);
             }
             !is_due
         });
@@ -178,11 +178,11 @@ impl Search {
         self.tried.clear();
         self.try_at(member.addr, member, net);
         let local = records.read(table, &net.cx).current(member.id).and_then(|it| it.local_addr);
-        if let Some(local) = local.filter(|local| is_like(*local, member.source)) {
+        if let Some(local) = local.filter(|local| is_like(*local, member.path.source)) {
             self.try_unverified(local, member, table, net);
         }
         self.asked = helpers(member.id, records, table, net);
-        let question = PathNote::Where { member: member.id, failed: member.source };
+        let question = PathNote::Where { member: member.id, failed: member.path.source };
         for helper in &self.asked {
             send_note(*helper, question, records, table, net);
         }
@@ -205,7 +205,7 @@ impl Search {
     }
 
     fn try_at(&mut self, addr: SocketAddr, member: &Member, net: &mut Transport) {
-        if addr != member.source && !self.tried.contains(&addr) {
+        if addr != member.path.source && !self.tried.contains(&addr) {
             self.tried.push(addr);
             net.knock(addr, member);
         }

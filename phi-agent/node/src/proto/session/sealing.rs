@@ -113,7 +113,7 @@ fn sender(addr: SocketAddr, envelope: &Envelope<'_>, table: &Table) -> Option<No
     let member = table.sender(envelope.header.session, addr)?;
     let is_it = envelope.header.key.is_key()
         || !envelope.header.kind.is_handshake()
-            && member.passes.is_some_and(|passes| passes.expected == envelope.pass);
+            && member.path.passes.is_some_and(|passes| passes.expected == envelope.pass);
     is_it.then_some(member.id)
 }
 
@@ -202,7 +202,7 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
         }
         return;
     };
-    let (id, shown) = (member.id, member.passes.map(|passes| passes.shown));
+    let (id, shown) = (member.id, member.path.passes.map(|passes| passes.shown));
     if net.may(Limit::UnknownKey, id, pace::UNKNOWN_KEY) {
         let proof = proof_of(shown.unwrap_or_default());
         let refused = Refused { proof, reason: Refusal::UnknownKey, known: None };
@@ -219,7 +219,7 @@ pub(crate) fn on_key_refused(
 ) -> Result<(), DropReason> {
     let member = members.sender(from.header.session, from.addr);
     let member = member.filter(|member| {
-        member.passes.is_some_and(|passes| proof_of(passes.expected) == refused.proof)
+        member.path.passes.is_some_and(|passes| proof_of(passes.expected) == refused.proof)
     });
     let id = member.ok_or(DropReason::Unproven)?.id;
     if let Some(mut member) = members.get_mut(id) {

@@ -24,7 +24,7 @@ use super::peer::Stranger;
 use crate::ident::NodeId;
 use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, messages};
-use crate::proto::table::{Member, Table};
+use crate::proto::table::Table;
 use crate::wire::address::Note;
 use crate::wire::extension;
 
@@ -61,10 +61,11 @@ struct Asked {
 impl Translations {
     /// Asks a member that this node has just met for its own address, if they met at a seed.
     pub(super) fn on_met(&mut self, id: NodeId, members: &mut Membership, net: &mut Transport) {
-        let member = members.get(id).filter(|it| self.local.is_some() && !it.advertises);
-        let Some(&Member { addr, source, is_translated, .. }) = member else { return };
+        let member = members.get(id).filter(|it| self.local.is_some() && !it.path.advertises);
+        let Some(member) = member else { return };
+        let (addr, source) = (member.addr, member.path.source);
         // Others may have told the address of a seed before they knew that it is translated.
-        if addr != source && !is_translated && net.contacts().is_seed(addr) {
+        if addr != source && !member.path.is_translated && net.contacts().is_seed(addr) {
             list_at(source, id, members, net);
         }
         if net.contacts().is_seed(source) && self.asked.len() < ASKED_MAX {
@@ -113,7 +114,8 @@ impl Translations {
         let Some(asked) = self.asked.get_mut(&id).filter(|asked| asked.is_open) else { return };
         // Other hosts could not use a loopback address.
         let is_news = table.get(id).is_some_and(|member| {
-            member.host() != addr && (member.source.ip().is_loopback() || !addr.ip().is_loopback())
+            member.host() != addr
+                && (member.path.source.ip().is_loopback() || !addr.ip().is_loopback())
         });
         // A lie must not make this node greet a silent host again and again.
         let is_given_up = net.contacts().is_given_up(addr);
@@ -137,8 +139,8 @@ impl Translations {
         let claimed = self.asked.get(&id)?.claimed?;
         let member = members
             .get_mut(id)
-            .filter(|it| it.is_present() && [claimed, it.source].contains(&from.addr))?;
-        let seed = member.source;
+            .filter(|it| it.is_present() && [claimed, it.path.source].contains(&from.addr))?;
+        let seed = member.path.source;
         list_at(claimed, id, members, net);
         self.ask(id, Note::Translated(seed), members, net);
         Some(claimed)
@@ -148,7 +150,7 @@ impl Translations {
 /// Lists member `id` under `addr`, where this node has reached its process.
 fn list_at(addr: SocketAddr, id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(mut member) = members.get_mut(id) else { return };
-    *member.is_translated_mut() = addr != member.source;
+    *member.is_translated_mut() = addr != member.path.source;
     if members.relist(id, addr, &mut net.cx) {
         members.request_saving();
     }

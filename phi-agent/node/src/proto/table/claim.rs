@@ -1,9 +1,31 @@
-//! What others say about a member that can still answer.
+//! What others say about a member.
 
 use phi_core::Timestamp;
 
-use crate::ident::NodeId;
-use crate::proto::state::State;
+use super::contest::Contest;
+use super::history::Age;
+use super::jury::Jury;
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::state::{Liveness, State};
+
+/// All that other members and processes claim about one member.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Claims {
+    /// Whether two members have said the same about its process.
+    pub(crate) is_confirmed: bool,
+    /// When another member last showed that it lists this one too.
+    pub(crate) shared_at: Option<Timestamp>,
+    /// The accusations against it.
+    pub(crate) jury: Jury,
+    /// What others say about it, while it can still answer. Like `word`, it is large and rare.
+    pub(super) hearsay: Option<Box<Hearsay>>,
+    /// Since when it is in this other state, according to others.
+    pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
+    /// What the last other member said about it.
+    pub(super) word: Option<Box<(State, NodeId)>>,
+    /// Another process wants to take its place.
+    pub(super) contest: Option<Contest>,
+}
 
 /// A state that others report, and when they said so.
 #[derive(Clone, Copy, Debug)]

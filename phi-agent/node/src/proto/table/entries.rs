@@ -73,7 +73,7 @@ impl Entries {
         }
         self.by_session.insert(member.session, member.id);
         self.by_name.insert((member.name.clone(), member.id));
-        self.by_source.insert((member.source, member.id));
+        self.by_source.insert((member.path.source, member.id));
         self.by_other_addr.extend(other_addr(&member));
         self.recount(None, Some(member.state.liveness));
         self.by_id.insert(member.id, Box::new(member));
@@ -84,7 +84,7 @@ impl Entries {
     pub(super) fn remove(&mut self, id: NodeId) {
         if let Some(old) = self.by_id.remove(&id) {
             self.by_session.remove(&old.session);
-            self.by_source.remove(&(old.source, id));
+            self.by_source.remove(&(old.path.source, id));
             self.by_other_addr.remove(&(old.addr, id));
             self.recount(Some(old.state.liveness), None);
             self.by_name.remove(&(old.name, old.id));
@@ -104,7 +104,7 @@ impl Entries {
     pub(super) fn set_place(&mut self, id: NodeId, addr: SocketAddr, source: SocketAddr) {
         let Some(member) = self.by_id.get_mut(&id) else { return };
         self.by_other_addr.remove(&(std::mem::replace(&mut member.addr, addr), id));
-        self.by_source.remove(&(std::mem::replace(&mut member.source, source), id));
+        self.by_source.remove(&(std::mem::replace(&mut member.path.source, source), id));
         self.by_other_addr.extend(other_addr(member));
         self.by_source.insert((source, id));
     }
@@ -175,5 +175,5 @@ impl Entries {
 }
 
 fn other_addr(member: &Member) -> Option<(SocketAddr, NodeId)> {
-    (member.addr != member.source).then_some((member.addr, member.id))
+    (member.addr != member.path.source).then_some((member.addr, member.id))
 }

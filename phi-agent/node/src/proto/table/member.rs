@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use phi_core::{Phi, Timestamp};
 
-use super::claim::Hearsay;
+use super::claim::{Claims, Hearsay};
 use super::contest::{Contest, Holder};
-use super::jury::Jury;
-use super::seals::{Passes, Seals};
+use super::history::{Account, Age, History, SinceVerdict};
+use super::path::Path;
+use super::seals::Seals;
 use super::transition::{Origin, Transition};
-use crate::ident::{Incarnation, Name, NodeId, SessionId};
+use crate::ident::{Name, NodeId, SessionId};
 use crate::proto::absent::Absent;
 use crate::proto::farewell::is_own_word;
 use crate::proto::state::{Liveness, State};
@@ -22,7 +23,6 @@ const STOP_NEWS: Duration = Duration::from_secs(1);
 
 /// Another member of the cluster, as this node sees it.
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct Member {
     /// Its id, which never changes.
     pub id: NodeId,
@@ -38,63 +38,22 @@ pub struct Member {
     pub state: State,
     /// When it entered this state, or when this node learned of it.
     pub since: Timestamp,
-    /// Its incarnation at that time.
-    pub(crate) entered_in: Incarnation,
     /// How long it had been gone before that, as others say.
     pub before: Duration,
-    /// In which start its process began to run, and when.
-    pub(super) launch: Option<(u64, Age)>,
-    /// Who said so.
-    pub(super) account: Account,
     /// Whether it is down but no other member could confirm that.
     pub unconfirmed: bool,
     /// Why it is down or suspect, as far as this node knows.
     pub cause: Option<Cause>,
     /// The watch over it, if this node is one of its observers, or was one before.
     pub watch: Option<Box<Watch>>,
-    /// Whether it has announced its stop, also if it is overdue by now.
-    has_said_good_bye: bool,
-    /// Whether others have reported a later address since the last handshake.
-    pub(crate) may_have_moved: bool,
-    /// Whether its operator names its address, as with mapped ports.
-    pub(crate) advertises: bool,
-    /// Whether `source` is a service address, which the network translates to `addr`.
-    pub(crate) is_translated: bool,
     /// The session of its process.
     pub session: SessionId,
     /// The keys that it and this node use.
     pub seals: Seals,
-    /// What this process and this node show each other. `None` until both have proved themselves.
-    pub(crate) passes: Option<Passes>,
-    /// The incarnation in which it came to its address. Of two addresses, the later one counts.
-    pub(crate) placed: Incarnation,
-    /// The address that its datagrams come from, and where this node sends its own.
-    pub(crate) source: SocketAddr,
-    /// Whether two members have said the same about its process.
-    pub(crate) is_confirmed: bool,
-    /// Whether its two sources gave different addresses, and no handshake has followed. One of them
-    /// may be lying, so its address gets only a few hellos, and no member is told of it.
-    pub(crate) is_addr_unverified: bool,
-    /// When another member last showed that it lists this one too.
-    pub(crate) shared_at: Option<Timestamp>,
-    /// When this node learned of its process at this address, or met it there.
-    pub(crate) introduced: Timestamp,
-    /// The accusations against it.
-    pub(crate) jury: Jury,
-    /// What others say about it, while it can still answer. Like `word`, it is large and rare.
-    pub(super) hearsay: Option<Box<Hearsay>>,
-    /// Since when it is in this other state, according to others.
-    pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
-    /// Questions that its host has not refused, since the member is down.
-    pub(crate) unrefused: u8,
-    /// The next of these questions counts from this time on.
-    pub(crate) refusable_from: Timestamp,
-    /// When it was first heard again, since it is down.
-    pub(crate) heard_again: Option<Timestamp>,
-    /// Another process wants to take its place.
-    pub(super) contest: Option<Contest>,
-    /// What the last other member said about it.
-    word: Option<Box<(State, NodeId)>>,
+    pub(crate) path: Path,
+    pub(crate) claims: Claims,
+    pub(crate) history: History,
+    pub(crate) since_verdict: SinceVerdict,
 }
 
 impl Member {
@@ -108,40 +67,27 @@ impl Member {
             interval: presence.interval,
             state: State::told(presence.finding, presence.incarnation, now),
             since: now,
-            entered_in: presence.incarnation,
             before: Duration::ZERO,
-            launch: None,
-            account: Account::Unknown,
             unconfirmed: false,
             cause: None,
             watch: None,
-            seals: Seals::default(),
-            has_said_good_bye: is_good_bye(presence.finding, presence.session),
-            may_have_moved: false,
-            advertises: false,
-            is_translated: false,
             session: presence.session,
-            passes: None,
-            placed: presence.placed,
-            source,
-            is_confirmed: false,
-            is_addr_unverified: false,
-            shared_at: None,
-            introduced: now,
-            jury: Jury::default(),
-            hearsay: None,
-            told_since: None,
-            unrefused: 0,
-            refusable_from: now,
-            heard_again: None,
-            contest: None,
-            word: None,
+            seals: Seals::default(),
+            path: Path::new(source, presence.placed, now),
+            claims: Claims::default(),
+            history: History {
+                entered_in: presence.incarnation,
+                account: Account::Unknown,
+                launch: None,
+                has_said_good_bye: is_good_bye(presence.finding, presence.session),
+            },
+            since_verdict: SinceVerdict { unrefused: 0, refusable_from: now, heard_again: None },
         }
     }
 
     /// Returns the address at which this node reaches its host.
     pub(crate) const fn host(&self) -> SocketAddr {
-        if self.is_translated { self.addr } else { self.source }
+        if self.path.is_translated { self.addr } else { self.path.source }
     }
 
     /// Returns φ at `now`, if this node watches the member. φ is 0 for a member that is away or has
@@ -171,7 +117,7 @@ impl Member {
     /// Returns how long its process has been running, if it is there and this node knows.
     #[must_use]
     pub fn runs_for(&self, now: Timestamp) -> Option<Duration> {
-        let (start, since) = self.launch?;
+        let (start, since) = self.history.launch?;
         let is_this = start == self.state.incarnation.start && self.is_present();
         is_this.then(|| since.at(now))
     }
@@ -180,7 +126,7 @@ impl Member {
     /// that started after the other announced its stop. So a clone hides no death.
     pub(crate) fn replaces(&self, other: &Self, now: Timestamp) -> bool {
         let stopped_for = other.lasted(now).saturating_add(STOP_NEWS);
-        let is_successor = other.has_said_good_bye
+        let is_successor = other.history.has_said_good_bye
             && self.state.incarnation.start == 1
             && self.runs_for(now).is_some_and(|runs_for| runs_for <= stopped_for);
         self.is_present() && !other.is_present() && (self.addr == other.addr || is_successor)
@@ -199,13 +145,15 @@ impl Member {
 
     /// Returns whether its process has proved itself to this node, at its present address.
     pub(crate) const fn is_met(&self) -> bool {
-        self.passes.is_some()
+        self.path.passes.is_some()
     }
 
     /// Returns whether others are told about it. What one liar says must not come back as a second
     /// word.
     pub(crate) const fn is_reported(&self) -> bool {
-        self.is_met() || self.is_confirmed || !self.is_present() && !self.is_addr_unverified
+        self.is_met()
+            || self.claims.is_confirmed
+            || !self.is_present() && !self.path.is_addr_unverified
     }
 
     pub(crate) const fn is_present(&self) -> bool {
@@ -232,23 +180,23 @@ impl Member {
     /// no other member is present that could confirm it.
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
-        (self.state, self.heard_again) = (new, None);
+        (self.state, self.since_verdict.heard_again) = (new, None);
         if new.liveness != Liveness::Down || change.is_renewed() {
-            self.has_said_good_bye = is_good_bye(new.finding(now), self.session);
+            self.history.has_said_good_bye = is_good_bye(new.finding(now), self.session);
         }
         // A refutation in the same state does not change since when it is there.
         if old.liveness != new.liveness || change.has_restarted() {
             let before = self.told_since(new).map(|since| since.at(now));
             // A suspicion leaves an unconfirmed verdict open, and so must keep its age.
-            self.told_since.take_if(|_| change.ends_claims());
-            self.account = if before.is_some() { Account::Others } else { Account::Own };
+            self.claims.told_since.take_if(|_| change.ends_claims());
+            self.history.account = if before.is_some() { Account::Others } else { Account::Own };
             // After a pause of this process, the news is as old as the datagram that brought it.
             (self.since, self.before) = (now, before.unwrap_or(origin.waited));
-            self.entered_in = new.incarnation;
+            self.history.entered_in = new.incarnation;
             self.unconfirmed = new.liveness == Liveness::Down && is_alone;
         }
         if origin.is_reported {
-            self.account = self.account.min(Account::Others);
+            self.history.account = self.history.account.min(Account::Others);
         }
         if let Some(watch) = &mut self.watch {
             if change.has_returned() {
@@ -264,26 +212,26 @@ impl Member {
             self.cause = None;
         }
         if change.ends_accusations() {
-            self.jury.clear();
+            self.claims.jury.clear();
         }
         if change.ends_claims() {
-            self.hearsay = None;
+            self.claims.hearsay = None;
         }
     }
 
     /// Returns what is known about its process, because another one wants to take its place.
     pub(crate) fn contest(&mut self, now: Timestamp) -> Holder {
-        Contest::proceed(&mut self.contest, now)
+        Contest::proceed(&mut self.claims.contest, now)
     }
 
     /// Records that its process has answered a question of this node.
     pub(crate) fn on_answer(&mut self, asked: Timestamp, now: Timestamp) {
-        self.contest.iter_mut().for_each(|contest| contest.on_answer(asked, now));
+        self.claims.contest.iter_mut().for_each(|contest| contest.on_answer(asked, now));
     }
 
     /// Records what `teller` says about the member. Returns what two others agree on.
     pub(crate) fn hear_say(&mut self, claim: State, teller: NodeId) -> Option<State> {
-        let (before, other) = *self.word.replace(Box::new((claim, teller)))?;
+        let (before, other) = *self.claims.word.replace(Box::new((claim, teller)))?;
         let incarnation = before.incarnation.min(claim.incarnation);
         (other != teller && before.liveness == claim.liveness)
             .then_some(State { incarnation, ..claim })
@@ -294,17 +242,17 @@ impl Member {
         let says_back = |(claim, _teller): &(State, NodeId)| {
             claim.liveness == Liveness::Up && self.state.yields_to(*claim)
         };
-        self.state.liveness == Liveness::Down && self.word.as_deref().is_some_and(says_back)
+        self.state.liveness == Liveness::Down && self.claims.word.as_deref().is_some_and(says_back)
     }
 
     /// Returns whether the last word about the member was this one.
     pub(crate) fn was_said(&self, claim: State, teller: NodeId) -> bool {
-        self.word.as_deref() == Some(&(claim, teller))
+        self.claims.word.as_deref() == Some(&(claim, teller))
     }
 
     /// Returns what others say about the member, while it can still answer.
     pub(crate) fn hearsay(&self) -> Option<Hearsay> {
-        self.hearsay.as_deref().copied()
+        self.claims.hearsay.as_deref().copied()
     }
 
     /// Keeps what others have said about the member since `arrived`, while it can answer.
@@ -312,42 +260,20 @@ impl Member {
         let State { incarnation, liveness, .. } = hearsay.state;
         let since =
             self.told_since(hearsay.state).unwrap_or(Age { was: Duration::ZERO, then: arrived });
-        self.told_since = Some((incarnation, liveness, since));
-        self.hearsay = Some(Box::new(hearsay));
+        self.claims.told_since = Some((incarnation, liveness, since));
+        self.claims.hearsay = Some(Box::new(hearsay));
     }
 
     /// Drops a claim that the member has answered. Its age must not shorten a later absence.
     pub(super) fn drop_claim(&mut self) {
-        self.hearsay = None;
-        self.told_since = None;
+        self.claims.hearsay = None;
+        self.claims.told_since = None;
     }
 
     /// Returns since when the member is in `state`, if others have said so.
     pub(super) fn told_since(&self, state: State) -> Option<Age> {
-        let (incarnation, liveness, since) = self.told_since?;
+        let (incarnation, liveness, since) = self.claims.told_since?;
         ((incarnation, liveness) == (state.incarnation, state.liveness)).then_some(since)
-    }
-}
-
-/// Who knows since when a member is in its state, in rising order of trust.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Account {
-    Unknown,
-    Others,
-    /// This node has seen the change.
-    Own,
-}
-
-/// The age of something that may be older than this host's clock, which starts at boot.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Age {
-    pub(super) was: Duration,
-    pub(super) then: Timestamp,
-}
-
-impl Age {
-    fn at(self, now: Timestamp) -> Duration {
-        self.was.saturating_add(now.saturating_since(self.then).into())
     }
 }
 

@@ -30,28 +30,28 @@ impl Deref for MemberMut<'_> {
 }
 
 macro_rules! writable {
-    ($($method:ident => $field:ident: $kind:ty,)+) => {
-        $(pub(crate) const fn $method(&mut self) -> &mut $kind { &mut self.0.$field })+
+    ($($method:ident => $($field:ident).+: $kind:ty,)+) => {
+        $(pub(crate) const fn $method(&mut self) -> &mut $kind { &mut self.0.$($field).+ })+
     };
 }
 
 impl MemberMut<'_> {
     writable! {
-        advertises_mut => advertises: bool,
+        advertises_mut => path.advertises: bool,
         cause_mut => cause: Option<Cause>,
-        heard_again_mut => heard_again: Option<Timestamp>,
-        hearsay_mut => hearsay: Option<Box<Hearsay>>,
-        is_addr_unverified_mut => is_addr_unverified: bool,
-        is_confirmed_mut => is_confirmed: bool,
-        is_translated_mut => is_translated: bool,
-        jury_mut => jury: Jury,
+        heard_again_mut => since_verdict.heard_again: Option<Timestamp>,
+        hearsay_mut => claims.hearsay: Option<Box<Hearsay>>,
+        is_addr_unverified_mut => path.is_addr_unverified: bool,
+        is_confirmed_mut => claims.is_confirmed: bool,
+        is_translated_mut => path.is_translated: bool,
+        jury_mut => claims.jury: Jury,
         labels_mut => labels: Labels,
-        may_have_moved_mut => may_have_moved: bool,
-        placed_mut => placed: Incarnation,
-        refusable_from_mut => refusable_from: Timestamp,
+        may_have_moved_mut => path.may_have_moved: bool,
+        placed_mut => path.placed: Incarnation,
+        refusable_from_mut => since_verdict.refusable_from: Timestamp,
         seals_mut => seals: Seals,
-        shared_at_mut => shared_at: Option<Timestamp>,
-        unrefused_mut => unrefused: u8,
+        shared_at_mut => claims.shared_at: Option<Timestamp>,
+        unrefused_mut => since_verdict.unrefused: u8,
     }
 
     pub(crate) fn active_watch_mut(&mut self) -> Option<&mut Watch> {

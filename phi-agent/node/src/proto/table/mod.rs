@@ -7,9 +7,11 @@ mod claim;
 mod contest;
 pub(crate) mod digest;
 mod entries;
+mod history;
 mod jury;
 mod member;
 mod member_mut;
+mod path;
 pub(crate) mod rings;
 mod seals;
 mod telling;
@@ -257,7 +259,7 @@ impl Table {
     /// session and its address, so a datagram must show more than these.
     pub(crate) fn sender(&self, session: SessionId, from: SocketAddr) -> Option<&Member> {
         let member = self.get(self.owner(session)?)?;
-        (member.source == from && member.is_met()).then_some(member)
+        (member.path.source == from && member.is_met()).then_some(member)
     }
 
     /// Returns all members that are present and have proved themselves to this node.
@@ -269,10 +271,10 @@ impl Table {
     /// whether they had not done so before.
     pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
         let Some(member) = self.entries.get_mut(id) else { return false };
-        let is_new = member.passes.replace(passes).is_none();
-        (member.may_have_moved, member.is_addr_unverified) = (false, false);
+        let is_new = member.path.passes.replace(passes).is_none();
+        (member.path.may_have_moved, member.path.is_addr_unverified) = (false, false);
         if is_new {
-            member.introduced = now;
+            member.path.introduced = now;
         }
         is_new
     }
@@ -283,8 +285,8 @@ impl Table {
         self.rings.remove(old);
         self.rings.insert(new);
         for member in self.entries.iter_mut() {
-            member.jury.forget(old);
-            member.passes = None;
+            member.claims.jury.forget(old);
+            member.path.passes = None;
         }
     }
 
@@ -305,7 +307,7 @@ impl Table {
 
     /// Returns the member that a check of the host at `addr` is about.
     pub(crate) fn on_host(&self, addr: SocketAddr) -> Option<NodeId> {
-        let translated = self.entries.listed_at(addr).filter(|member| member.is_translated);
+        let translated = self.entries.listed_at(addr).filter(|member| member.path.is_translated);
         let translated = translated.map(|member| member.id).min();
         translated.filter(|id| self.is_present(*id)).or_else(|| self.at(addr)).or(translated)
     }
@@ -381,7 +383,7 @@ impl Table {
     /// Returns whether an observer accuses `id` in its current incarnation.
     pub(crate) fn is_suspected(&self, id: NodeId, now: Timestamp) -> bool {
         let member = self.get(id);
-        member.is_some_and(|m| m.jury.against(m.state.incarnation, now).next().is_some())
+        member.is_some_and(|m| m.claims.jury.against(m.state.incarnation, now).next().is_some())
     }
 
     /// Returns the members that decide about `id`: its observers, without those that are suspected
@@ -433,7 +435,7 @@ impl Table {
     /// [`DropReason::TableFull`] when there is no room. Nothing was changed.
     pub(crate) fn insert(&mut self, member: Member) -> Result<Option<NodeId>, DropReason> {
         let (id, state) = (member.id, member.state);
-        if member.is_present() && self.is_crowded(member.source.ip()) {
+        if member.is_present() && self.is_crowded(member.path.source.ip()) {
             return Err(DropReason::TableFull);
         }
         let evicted = self.entries.insert(member).map_err(|TableFull| DropReason::TableFull)?;
@@ -453,15 +455,16 @@ impl Table {
         let id = presence.id;
         let Some(member) = self.entries.get_mut(id) else { return };
         let is_new_process = member.session != presence.session;
-        if is_new_process || member.source != source {
-            (member.passes, member.is_confirmed, member.introduced) = (None, false, now);
-            member.is_addr_unverified = false;
+        if is_new_process || member.path.source != source {
+            (member.path.passes, member.claims.is_confirmed, member.path.introduced) =
+                (None, false, now);
+            member.path.is_addr_unverified = false;
         }
         member.interval = presence.interval;
-        member.placed = presence.placed;
+        member.path.placed = presence.placed;
         if is_new_process {
             member.watch.iter_mut().for_each(|watch| watch.restart(now));
-            member.contest = None;
+            member.claims.contest = None;
             self.restarts += 1;
             member.labels = presence.labels.clone(); // from now on, only its record changes them
             self.entries.set_session(id, presence.session);
@@ -472,7 +475,8 @@ impl Table {
 
     /// Records that others reach `id` at `addr`. Returns its former address, if it has moved.
     pub(crate) fn relist(&mut self, id: NodeId, addr: SocketAddr) -> Option<SocketAddr> {
-        let &Member { addr: from, source, .. } = self.get(id).filter(|it| it.addr != addr)?;
+        let member = self.get(id).filter(|member| member.addr != addr)?;
+        let (from, source) = (member.addr, member.path.source);
         self.entries.set_place(id, addr, source);
         Some(from)
     }
@@ -487,7 +491,7 @@ impl Table {
             digest::add(&mut self.digest, id, member.state.incarnation);
         }
         self.entries.remove(id);
-        self.entries.iter_mut().for_each(|member| member.jury.forget(id));
+        self.entries.iter_mut().for_each(|member| member.claims.jury.forget(id));
         self.watches.remove(&id);
         self.returned.remove(&id);
         self.rejoined.remove(&id);

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::member::{Account, Age, Member};
+use super::history::{Account, Age};
+use super::member::Member;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::io::{Change, Event};
 use crate::proto::state::{Liveness, State};
@@ -13,7 +14,8 @@ use crate::wire::{Cause, Finding, Presence, Reason, Span};
 impl Member {
     /// Returns what others are told about it at `now`.
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
-        let gone_for = || Some(self.lasted(now)).filter(|_| self.account != Account::Unknown);
+        let gone_for =
+            || Some(self.lasted(now)).filter(|_| self.history.account != Account::Unknown);
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
         Presence {
             id: self.id,
@@ -23,7 +25,7 @@ impl Member {
             incarnation: self.state.incarnation,
             interval: self.interval,
             labels: self.labels.clone(),
-            placed: self.placed,
+            placed: self.path.placed,
             finding: self.state.finding(now),
             lasted: Span::of(lasted.unwrap_or_default()),
             cause: self.known_cause().cloned(),
@@ -65,7 +67,7 @@ impl Member {
         if !is_same {
             // This node may ask the member first. If it believes it later, this is what happened.
             let since = Age { was: told.lasted.get(), then: now };
-            self.told_since = Some((told.incarnation, told_state.liveness, since));
+            self.claims.told_since = Some((told.incarnation, told_state.liveness, since));
             if told.finding == Finding::Down && self.state.incarnation == told.incarnation {
                 self.cause = told.cause.clone().or_else(|| self.cause.take());
             }
@@ -73,18 +75,19 @@ impl Member {
         }
         let known_for = Duration::from(now.saturating_since(self.since));
         let before = told.lasted.get().saturating_sub(known_for);
-        if self.account < Account::Others || self.account == Account::Others && before > self.before
+        if self.history.account < Account::Others
+            || self.history.account == Account::Others && before > self.before
         {
-            (self.before, self.account) = (before, Account::Others);
+            (self.before, self.history.account) = (before, Account::Others);
         }
     }
 
     /// Takes over since when the process runs. The member itself knows best.
     fn learn_launch(&mut self, told: &Presence, teller: Option<NodeId>, now: Timestamp) {
         let start = told.incarnation.start;
-        let known = self.launch.map(|(start, _)| start);
+        let known = self.history.launch.map(|(start, _)| start);
         if known < Some(start) || known == Some(start) && teller == Some(self.id) {
-            self.launch = Some((start, Age { was: told.lasted.get(), then: now }));
+            self.history.launch = Some((start, Age { was: told.lasted.get(), then: now }));
         }
     }
 

@@ -32,7 +32,7 @@ fn cluster(count: u16, keys: &Ring) -> Net {
 
 /// Returns the addresses at which member 1 and member `other` reach each other.
 fn paths(net: &Net, other: u16) -> [SocketAddr; 2] {
-    [(1, other), (other, 1)].map(|(from, to)| net.nodes[&from].member(id(to)).unwrap().source)
+    [(1, other), (other, 1)].map(|(from, to)| net.nodes[&from].member(id(to)).unwrap().path.source)
 }
 
 fn verdicts(net: &Net) -> usize {

@@ -1,0 +1,53 @@
+//! How and when a member came into its state, and what its host has done since a verdict.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::Incarnation;
+
+/// How a member came into its state.
+#[derive(Clone, Debug)]
+pub(crate) struct History {
+    /// Its incarnation when it entered the state.
+    pub(crate) entered_in: Incarnation,
+    /// Who knows since when it is in the state.
+    pub(super) account: Account,
+    /// In which start its process began to run, and when.
+    pub(super) launch: Option<(u64, Age)>,
+    /// Whether it has announced its stop, also if it is overdue by now.
+    pub(super) has_said_good_bye: bool,
+}
+
+/// What this node has observed since a member is down. It can correct the cause.
+#[derive(Clone, Debug)]
+pub(crate) struct SinceVerdict {
+    /// Questions that its host has not refused.
+    pub(crate) unrefused: u8,
+    /// The next of these questions counts from this time on.
+    pub(super) refusable_from: Timestamp,
+    /// When it was first heard again.
+    pub(super) heard_again: Option<Timestamp>,
+}
+
+/// Who knows since when a member is in its state, in rising order of trust.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Account {
+    Unknown,
+    Others,
+    /// This node has seen the change.
+    Own,
+}
+
+/// The age of something that may be older than this host's clock, which starts at boot.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Age {
+    pub(super) was: Duration,
+    pub(super) then: Timestamp,
+}
+
+impl Age {
+    pub(super) fn at(self, now: Timestamp) -> Duration {
+        self.was.saturating_add(now.saturating_since(self.then).into())
+    }
+}

@@ -1,0 +1,47 @@
+//! How this node reaches a member, and how far it can trust that address.
+
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
+
+use super::seals::Passes;
+use crate::ident::Incarnation;
+
+/// The path to the process of one member.
+#[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub(crate) struct Path {
+    /// The address that its datagrams come from, and where this node sends its own.
+    pub(crate) source: SocketAddr,
+    /// The incarnation in which it came to its address. Of two addresses, the later one counts.
+    pub(crate) placed: Incarnation,
+    /// When this node learned of its process at this address, or met it there.
+    pub(crate) introduced: Timestamp,
+    /// What this process and this node show each other. `None` until both have proved themselves.
+    pub(crate) passes: Option<Passes>,
+    /// Whether others have reported a later address since the last handshake.
+    pub(crate) may_have_moved: bool,
+    /// Whether its operator names its address, as with mapped ports.
+    pub(crate) advertises: bool,
+    /// Whether `source` is a service address, which the network translates to the listed one.
+    pub(crate) is_translated: bool,
+    /// Whether its two sources gave different addresses, and no handshake has followed. One of them
+    /// may be lying, so its address gets only a few hellos, and no member is told of it.
+    pub(crate) is_addr_unverified: bool,
+}
+
+impl Path {
+    /// Returns a path on which no handshake has happened yet.
+    pub(super) const fn new(source: SocketAddr, placed: Incarnation, now: Timestamp) -> Self {
+        Self {
+            source,
+            placed,
+            introduced: now,
+            passes: None,
+            may_have_moved: false,
+            advertises: false,
+            is_translated: false,
+            is_addr_unverified: false,
+        }
+    }
+}
