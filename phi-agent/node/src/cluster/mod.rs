@@ -63,6 +63,10 @@ impl Cluster {
     /// Waits until this member has pulled another one's table, and lists the members that are up in
     /// it. Returns at once if it has no seed but itself.
     ///
+    /// While members come and go, no two tables may ever be equal. It then returns after three
+    /// intervals in which it has found no further member that was already running. In a large
+    /// cluster, it waits for up to eleven intervals.
+    ///
     /// The member keeps trying its seeds, so set a timeout:
     ///
     /// ```no_run,edition2021

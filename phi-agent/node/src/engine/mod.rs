@@ -272,7 +272,7 @@ impl Engine {
     fn on_no_seeds(&mut self) {
         self.node.expect_no_seed();
         if let Some(roster) = &mut self.roster {
-            roster.on_no_seeds();
+            roster.on_no_seeds(&self.node);
         }
     }
 

@@ -30,7 +30,7 @@ pub(crate) struct Roster {
     own: Option<Member>,
     /// The address of this node, until another member has said where it sees it.
     local: SocketAddr,
-    joining: Joining,
+    first_list: FirstList,
     /// Whether the users think that the node has joined. `None` if they must be told in any case.
     reported_joined: Option<bool>,
     headcount: Headcount,
@@ -53,14 +53,14 @@ pub(crate) struct Update {
     pub(crate) levels: Option<Levels>,
 }
 
+/// What the first complete list waits for. The node decides when its table is complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Joining {
-    Searching,
-    /// The first page of a table came at this time. No page says that it is the last one.
-    Reading(Timestamp),
-    /// The table was complete at this time, but some of its members wait for their records.
-    Listing(Timestamp),
-    Done,
+enum FirstList {
+    AwaitsTable,
+    /// Some members that were in the table at this time wait for their records.
+    AwaitsRecords(Timestamp),
+    /// This lasts even if the node is cut off later, and syncs again.
+    Complete,
 }
 
 /// One start of another member.
@@ -90,7 +90,7 @@ impl Roster {
             entries: BTreeMap::new(),
             own: None,
             local,
-            joining: if has_seeds { Joining::Searching } else { Joining::Done },
+            first_list: if has_seeds { FirstList::AwaitsTable } else { FirstList::Complete },
             reported_joined: None,
             headcount: Headcount::default(),
             levels: LevelWatch::new(),
@@ -108,16 +108,18 @@ impl Roster {
     }
 
     /// Records that all seeds have turned out to be this node itself.
-    pub(super) const fn on_no_seeds(&mut self) {
-        if matches!(self.joining, Joining::Searching) {
-            self.joining = Joining::Listing(Timestamp::ORIGIN);
+    pub(super) fn on_no_seeds(&mut self, node: &Node) {
+        // A sync that has begun goes on without seeds.
+        let is_syncing = node.has_pulled_table() && !self.entries.is_empty();
+        if self.first_list == FirstList::AwaitsTable && !is_syncing {
+            self.first_list = FirstList::AwaitsRecords(Timestamp::ORIGIN);
         }
     }
 
     /// Records that the seeds have changed. A node that is alone must join again.
     pub(super) fn on_new_seeds(&mut self) {
         if self.entries.is_empty() {
-            self.joining = Joining::Searching;
+            self.first_list = FirstList::AwaitsTable;
         }
         self.reported_joined = None;
     }
@@ -155,8 +157,8 @@ impl Roster {
             self.update_own(node, (addr, records.draft()), &mut events);
             self.update_others(node, records, now, &mut events);
         }
-        self.join(node, now);
-        let has_joined = self.joining == Joining::Done;
+        self.update_first_list(node, now);
+        let has_joined = self.first_list == FirstList::Complete;
         let reported_joined = self.reported_joined.replace(has_joined);
         let has_events = std::mem::take(&mut self.has_events);
         let count = self.headcount.update(node, has_events, now);
@@ -220,20 +222,15 @@ impl Roster {
         self.due_at = due_at;
     }
 
-    fn join(&mut self, node: &Node, now: Timestamp) {
-        if self.joining == Joining::Searching && node.has_pulled_table() {
-            self.joining = Joining::Reading(now);
+    fn update_first_list(&mut self, node: &Node, now: Timestamp) {
+        if self.first_list == FirstList::AwaitsTable && node.knows_members() {
+            self.first_list = FirstList::AwaitsRecords(now);
         }
-        // While members come and go, no neighbour may ever have exactly the same table.
-        if let Joining::Reading(since) = self.joining
-            && (node.has_agreed() || now >= since.saturating_add(first_record(node)))
+        // Members that came later are not awaited, because they may keep coming forever.
+        if let FirstList::AwaitsRecords(since) = self.first_list
+            && self.entries.values().all(|entry| entry.is_listed || entry.seen_at > since)
         {
-            self.joining = Joining::Listing(now);
-        }
-        if let Joining::Listing(since) = self.joining
-            && self.entries.values().all(|it| it.is_listed || it.seen_at > since)
-        {
-            self.joining = Joining::Done;
+            self.first_list = FirstList::Complete;
         }
     }
 }

@@ -206,7 +206,10 @@ impl Membership {
             self.inquiries.end(id, now);
             self.update_roll_call(id);
             self.is_review_due = true;
-            self.get(id).into_iter().for_each(|member| absence::schedule(member, &mut net.cx));
+            if let Some(member) = self.get(id) {
+                net.join.on_admitted(member, &net.cx);
+                absence::schedule(member, &mut net.cx);
+            }
             self.emit(id, Change::State, &mut net.cx);
         }
         self.has_news = true;

@@ -333,6 +333,12 @@ impl Node {
         is_same && self.has_pulled_table() && !learn::awaits_reported(&self.members, &self.net)
     }
 
+    /// Returns whether the table has the members that were up when this node joined.
+    pub(crate) fn knows_members(&self) -> bool {
+        // While members come and go, no neighbour may ever have exactly the same table.
+        self.has_agreed() || self.net.join.has_stopped_growing(&self.members, &self.net.cx)
+    }
+
     /// Returns whether this node has read the tables that show the absent members, too.
     pub(crate) const fn is_steady(&self) -> bool {
         self.net.join.is_steady()

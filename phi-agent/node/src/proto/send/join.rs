@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::addresses;
+use super::{addresses, pulls};
 use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::pace;
@@ -26,6 +26,9 @@ use crate::proto::table::{Member, Table};
 /// The tables that the initial sync reads. Each entry needs two sources, and one of the members
 /// may have started just before this node.
 const TABLES: usize = 3;
+
+/// How many intervals a small table must not grow until it counts as complete without an agreement.
+const QUIET_INTERVALS: u32 = 3;
 
 /// How much longer the join storm lasts for each member that may have started with this node.
 const STORM_PER_MEMBER: Duration = Duration::from_millis(500);
@@ -39,6 +42,16 @@ pub(crate) struct Join {
     is_latecomer: bool,
     /// When a neighbour last had the same table. That can happen in any phase.
     agreed_at: Option<Timestamp>,
+    /// `None` while this node is seeking.
+    progress: Option<Progress>,
+}
+
+/// How the list of members has grown since the first table.
+#[derive(Clone, Copy, Debug)]
+struct Progress {
+    first_table_at: Timestamp,
+    /// When this node last added a member that was already running at that time.
+    grew_at: Timestamp,
 }
 
 #[derive(Debug)]
@@ -63,17 +76,33 @@ impl Phase {
 
 impl Join {
     pub(super) const fn new(now: Timestamp) -> Self {
-        Self { phase: Phase::Seeking, began: now, is_latecomer: false, agreed_at: None }
+        Self {
+            phase: Phase::Seeking,
+            began: now,
+            is_latecomer: false,
+            agreed_at: None,
+            progress: None,
+        }
     }
 
     /// Records that `source` has sent its table for the initial sync.
-    pub(super) fn on_table(&mut self, source: NodeId) {
+    pub(super) fn on_table(&mut self, source: NodeId, now: Timestamp) {
+        self.progress.get_or_insert(Progress { first_table_at: now, grew_at: now });
         match &mut self.phase {
             Phase::Seeking => self.enter(Phase::Syncing { sources: BTreeSet::from([source]) }),
             Phase::Syncing { sources } | Phase::Steady { sources } => {
                 sources.insert(source);
                 debug_assert!(sources.len() <= TABLES);
             }
+        }
+    }
+
+    /// Records that `member` has come into the table.
+    pub(crate) fn on_admitted(&mut self, member: &Member, cx: &Context) {
+        let Some(progress) = &mut self.progress else { return };
+        // Members that have started later do not count, because they may keep coming forever.
+        if member.runs_for(cx.now) >= Some(cx.since(progress.first_table_at)) {
+            progress.grew_at = cx.now;
         }
     }
 
@@ -154,6 +183,15 @@ impl Join {
         self.agreed_at > Some(cx.now.saturating_sub(pace::RUMOR_AGE.of(cx.me.interval())))
     }
 
+    /// Returns whether this node has stopped finding members that were running when it read its
+    /// first table. Unlike an agreement, this also happens while members come and go.
+    pub(crate) fn has_stopped_growing(&self, table: &Table, cx: &Context) -> bool {
+        let interval = cx.me.interval();
+        // A large table does not grow in the pause that follows a pull without news.
+        let wait = interval * QUIET_INTERVALS + pulls::first_backoff(table.len(), interval);
+        self.progress.is_some_and(|progress| cx.since(progress.grew_at) >= wait)
+    }
+
     /// Returns whether this node may tell others about an `absent` member.
     ///
     /// A node that comes late to a running cluster may still count members that the cluster has
@@ -189,7 +227,8 @@ pub(crate) fn is_starting(runs_for: Duration, cx: &Context) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::fixture::{NOW, id};
+    use crate::proto::fixture::{NOW, id, layers, presence};
+    use crate::wire::{Presence, Span};
 
     #[test]
     fn three_members_are_asked_for_everything() {
@@ -197,7 +236,7 @@ mod tests {
         let wanted = [1, 1, 2, 3, 4].map(|number| {
             let is_wanted = join.wants_table_of(id(number));
             if is_wanted {
-                join.on_table(id(number));
+                join.on_table(id(number), NOW);
             }
             is_wanted
         });
@@ -211,15 +250,51 @@ mod tests {
             join.is_steady()
         };
         let mut join = Join::new(NOW);
-        join.on_table(id(1));
+        join.on_table(id(1), NOW);
         assert!(!join.is_seeking() && !is_steady(&mut join, 1));
         join.on_agreement(NOW);
         assert!(is_steady(&mut join, 1));
         assert!(!is_steady(&mut join, 9), "there are more tables to read");
-        join.on_table(id(2));
-        join.on_table(id(3));
+        join.on_table(id(2), NOW);
+        join.on_table(id(3), NOW);
         assert!(is_steady(&mut join, 9));
         join.on_reconnected(NOW);
         assert!(join.is_seeking() && !join.has_agreed());
+    }
+
+    /// Reads a table, and then adds a member of this `age` in every other of the next 20 seconds.
+    /// Returns the first second in which the table counts as complete.
+    fn stops_growing_at(age: Duration) -> Option<u16> {
+        let (mut members, mut net) = layers(1);
+        net.join.on_table(id(1), NOW);
+        (1..=60).find(|&second: &u16| {
+            net.cx.now = NOW.saturating_add(Duration::from_secs(second.into()));
+            if second <= 20 && second.is_multiple_of(2) {
+                let member = Presence { lasted: Span::of(age), ..presence(second) };
+                members.admit(&member, member.addr, None, &mut net).unwrap();
+            }
+            net.join.has_stopped_growing(&members, &net.cx)
+        })
+    }
+
+    #[test]
+    fn a_slow_sync_lasts_as_long_as_it_finds_members_that_were_running() {
+        assert_eq!(stops_growing_at(Duration::from_secs(3_600)), Some(24));
+    }
+
+    #[test]
+    fn members_that_start_later_do_not_prolong_the_sync() {
+        assert_eq!(stops_growing_at(Duration::from_secs(1)), Some(4));
+    }
+
+    #[test]
+    fn a_large_table_gets_time_for_the_pause_between_two_pulls() {
+        let (members, mut net) = layers(100);
+        net.join.on_table(id(1), NOW);
+        let has_stopped = [4_999, 5_000].map(|millis| {
+            net.cx.now = NOW.saturating_add(Duration::from_millis(millis));
+            net.join.has_stopped_growing(&members, &net.cx)
+        });
+        assert_eq!(has_stopped, [false, true]);
     }
 }

@@ -97,6 +97,13 @@ impl Pulls {
     }
 }
 
+/// Returns about how long a node pauses after one pull that brought only `known` entries.
+pub(super) fn first_backoff(known: usize, interval: Duration) -> Duration {
+    let known = u32::try_from(known).unwrap_or(u32::MAX);
+    let per_entry = pace::PULL_BACKOFF.of(interval) * 2;
+    per_entry.saturating_mul(known).min(pace::PULL_PAUSE_MAX.of(interval))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -145,7 +145,7 @@ mod tests {
         watch.record_handshake(Duration::from_secs(2));
         let minute = NOW.saturating_add(Duration::from_secs(60));
         assert_eq!(spared_until(member, &watch, &members, &net), minute);
-        net.join.on_table(id(2));
+        net.join.on_table(id(2), NOW);
         assert_eq!(spared_until(member, &watch, &members, &net), Timestamp::ORIGIN);
     }
 

@@ -103,7 +103,7 @@ pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut 
     // Each pull from such a member has asked for its whole table.
     let is_complete = net.join.wants_table_of(from) && pages::ends_absent(page);
     if is_complete {
-        net.join.on_table(from);
+        net.join.on_table(from, net.cx.now);
     }
     is_complete
 }

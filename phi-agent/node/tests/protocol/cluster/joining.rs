@@ -1,5 +1,7 @@
 //! `joined`, and the reasons why it may wait.
 
+use std::collections::VecDeque;
+use std::pin::pin;
 use std::time::Duration;
 
 use phi_node::testing::Network;
@@ -30,6 +32,33 @@ async fn after_joined_all_members_are_listed_with_their_values() {
         assert_eq!(new.why_not_joined(), None);
         assert!(seed % 2 == 1 || began.elapsed() < Duration::from_millis(1_500), "seed {seed}");
     }
+}
+
+/// Starts a worker every 200 ms, and lets each one leave after 600 ms. It never returns.
+async fn churn(network: &Network) {
+    let mut workers = VecDeque::new();
+    for number in 0..u64::MAX {
+        workers.push_front(network.start(member(&format!("worker{number}"))).unwrap());
+        workers.truncate(3);
+        pass(200).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn joined_returns_with_all_lasting_members_while_others_come_and_go() {
+    let network = Network::new(1);
+    let _lasting = start(&network, 5).await;
+    let mut churn = pin!(churn(&network));
+    assert!(timeout(Duration::from_secs(2), &mut churn).await.is_err());
+    let new = network.start(member("new")).unwrap();
+    tokio::select! {
+        biased; // a random order would make runs differ
+        () = join(&new) => {}
+        () = churn => {}
+    }
+    let mut lasting = names(&new);
+    lasting.retain(|name| !name.starts_with("worker"));
+    assert_eq!(lasting, ["m0", "m1", "m2", "m3", "m4", "new"]);
 }
 
 #[tokio::test(start_paused = true)]
