@@ -189,8 +189,11 @@ impl Builder {
     /// **The price:** a member that is only cut off is forgotten too. If a partition takes away
     /// members at this pace, the rest keeps a majority of fewer and fewer, while those that it has
     /// forgotten may form one of their own. The shorter `time` is, the faster such a partition may
-    /// move. The shortest time of any member applies to the whole cluster, and ends the alarm for
-    /// a dead ephemeral member everywhere.
+    /// move.
+    ///
+    /// **The shortest time of any member applies to the whole cluster.** The first member whose
+    /// time is over makes all others forget the dead one, including the agents of `phi`. That also
+    /// ends the alarm for a dead host: no member lists it as down or absent any more.
     ///
     /// `time` can be at most five minutes. It never counts as less than the time that all verdicts
     /// of a partition need: 13.25 s by default, and 42.75 s with [`Profile::Wan`].
