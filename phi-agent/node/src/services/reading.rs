@@ -86,7 +86,7 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
 
 /// Returns whether others say that `member` is down, and this node still waits for its answer.
 fn is_said_to_be_down(member: &Member) -> bool {
-    member.hearsay().is_some_and(|claim| claim.state.liveness == Liveness::Down)
+    member.unconfirmed_claim().is_some_and(|claim| claim.state.liveness == Liveness::Down)
 }
 
 fn caught_up_at(node: &Node) -> Timestamp {

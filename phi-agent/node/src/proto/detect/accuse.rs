@@ -17,7 +17,7 @@ use super::verdict;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::{Membership, claims, evidence, hearsay, lookup, refute};
+use crate::proto::membership::{Membership, claims, evidence, lookup, refute, verify};
 use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
@@ -248,7 +248,7 @@ pub(crate) fn on_vouch(
         return Ok(());
     }
     if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
-        hearsay::on_answer(&mut member, then(heard), &mut net.cx);
+        verify::on_answer(&mut member, then(heard), &mut net.cx);
     }
     if let Some(watch) = members.watch_mut(subject) {
         if then(age) > watch.signs.last() {

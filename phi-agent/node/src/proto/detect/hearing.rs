@@ -10,7 +10,7 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::Timer;
 use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
-use crate::proto::membership::{Membership, claims, hearsay, majority, refute};
+use crate::proto::membership::{Membership, claims, majority, refute, verify};
 use crate::proto::pace;
 use crate::proto::send::{Transport, join, messages, sync};
 use crate::proto::state::{Liveness, State};
@@ -176,7 +176,7 @@ pub(crate) fn on_ack(
     if let Some(mut member) = members.get_mut(id) {
         let asked = sent.saturating_add(TICK);
         member.on_answer(asked, net.cx.now);
-        hearsay::on_answer(&mut member, asked, &mut net.cx);
+        verify::on_answer(&mut member, asked, &mut net.cx);
     }
     if let Some(watch) = members.watch_mut(id) {
         watch.stall = ack.stall.get();

@@ -17,7 +17,7 @@ pub(crate) use relays::Relays;
 mod tests {
     use super::*;
     use crate::proto::fixture::*;
-    use crate::proto::membership::hearsay;
+    use crate::proto::membership::verify;
     use crate::proto::state::Liveness::{Down, Suspect};
     use crate::wire::{Accusation, Grounds};
 
@@ -27,7 +27,10 @@ mod tests {
         let accusation =
             Accusation { subject: id(4), incarnation: FIRST, round: 1, grounds: Grounds::Silent };
         let states = [1, 1, 2, 3].map(|by| {
-            assert!(members.get(id(4)).expect("known").hearsay().is_none(), "no quorum yet");
+            assert!(
+                members.get(id(4)).expect("known").unconfirmed_claim().is_none(),
+                "no quorum yet"
+            );
             assert_eq!(
                 accuse::on_accusation(from(by), &accusation, &mut members, &mut net),
                 Ok(())
@@ -36,7 +39,7 @@ mod tests {
         });
         assert_eq!(states, [Suspect; 4], "this node asks the member first");
         net.cx.now = NOW.saturating_add(std::time::Duration::from_millis(20));
-        hearsay::on_due(id(4), &mut members, &mut net);
+        verify::on_due(id(4), &mut members, &mut net);
         assert_eq!(members.get(id(4)).expect("known").state.liveness, Down);
     }
 }

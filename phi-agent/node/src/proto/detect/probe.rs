@@ -9,7 +9,7 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
-use crate::proto::membership::{Membership, hearsay};
+use crate::proto::membership::{Membership, verify};
 use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, greet, messages};
 use crate::proto::state::Liveness;
@@ -118,7 +118,7 @@ pub(crate) fn on_unreachable(
         return;
     }
     let Some(id) = there.into_iter().find(|id| members.is_present(*id)) else { return };
-    hearsay::on_refusal(id, members, net);
+    verify::on_refusal(id, members, net);
     let Some(watch) = members.watch_mut(id) else { return };
     let is_first = watch.doubt(net.cx.now).count_refusal(net.cx.now);
     net.cx.timers.set(Timer::Judge(id), net.cx.now);

@@ -18,7 +18,7 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
-use crate::proto::membership::{Membership, hearsay};
+use crate::proto::membership::{Membership, verify};
 use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
@@ -32,7 +32,7 @@ pub(super) const UNMET: Duration = Duration::from_secs(10);
 /// Counts again, because an accusation is old. Accusers fall silent once they have their verdict,
 /// so that must not end this node's check of the same verdict. Only a sign of life does.
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let claim = members.get(id).and_then(Member::hearsay);
+    let claim = members.get(id).and_then(Member::unconfirmed_claim);
     if claim.is_some_and(|claim| claim.state.liveness == Liveness::Down) {
         net.cx.timers.set(Timer::Count(id), net.cx.after(pace::CHALLENGE));
     } else {
@@ -66,7 +66,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
         Verdict::Down => {
             cause::record(id, members, &net.cx);
             // The accusers may all be behind one broken link, and a link may have just healed.
-            hearsay::check(id, State::down(incarnation), Urgency::Verdict, members, net);
+            verify::check(id, State::down(incarnation), Urgency::Verdict, members, net);
             None
         }
         Verdict::Open(then) => then,

@@ -4,7 +4,7 @@ use super::questions::Questions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::Output;
-use crate::proto::membership::{Membership, hearsay};
+use crate::proto::membership::{Membership, verify};
 use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
@@ -43,7 +43,7 @@ pub(crate) fn on_query(
     messages::send(from.id, Message::Report(report), members, net);
     let can_ask = |it: &&Member| it.is_present() && it.is_met() && !it.is_observed();
     if let Some(known) = members.get(subject).filter(can_ask).map(|it| it.state.incarnation) {
-        hearsay::check(subject, State::down(known), Urgency::Old, members, net);
+        verify::check(subject, State::down(known), Urgency::Old, members, net);
     }
     Ok(())
 }

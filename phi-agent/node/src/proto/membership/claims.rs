@@ -1,10 +1,10 @@
 //! What others say about a member's state: believed, checked, or passed on to the member.
 //!
-//! No verdict of others is believed at once: [`hearsay`] asks the member first. If the verdict may
+//! No verdict of others is believed at once: [`verify`] asks the member first. If the verdict may
 //! come from the other side of a partition, it spreads as a *notice*, which the member refutes.
 
 use super::commit::Membership;
-use super::{evidence, hearsay, refute};
+use super::{evidence, refute, verify};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
@@ -65,19 +65,19 @@ pub(crate) fn on_found(
         return Err(DropReason::Stale);
     }
     // One member alone could lie.
-    let agreed = members.get_mut(id).and_then(|mut member| member.hear_say(claim, source));
+    let agreed = members.get_mut(id).and_then(|mut member| member.record_claim(claim, source));
     if let Some(agreed) = agreed.filter(|agreed| known.yields_to(*agreed)) {
         members.apply(id, agreed, Some(source), net);
     } else if known.liveness == Liveness::Suspect {
-        hearsay::check(id, claim, Urgency::Verdict, members, net);
+        verify::check(id, claim, Urgency::Verdict, members, net);
     } else if !known.liveness.is_present() {
-        hearsay::check_return(id, claim, members, net);
+        verify::check_return(id, claim, members, net);
     }
     Ok(())
 }
 
 /// Others know a higher incarnation of a member that this node hears. It will say so itself, but it
-/// has answered older hearsay with that.
+/// has answered an older claim with that.
 fn on_refutation_of_heard(
     id: NodeId,
     known: State,
@@ -86,9 +86,10 @@ fn on_refutation_of_heard(
     net: &mut Transport,
 ) {
     let Some(mut member) = members.get_mut(id) else { return };
-    let before = member.hearsay().map(|hearsay| hearsay.state.incarnation);
+    let before =
+        member.unconfirmed_claim().map(|unconfirmed_claim| unconfirmed_claim.state.incarnation);
     if before.is_some_and(|before| claim.incarnation > before) {
-        hearsay::end(&mut member, &mut net.cx);
+        verify::end(&mut member, &mut net.cx);
     }
     if claim.incarnation > known.incarnation {
         refute::tell_of_later(id, claim.incarnation, members, net);
@@ -129,7 +130,7 @@ pub(crate) fn on_verdict(
     // However old the verdict is, this node's own watch says that it still holds.
     let is_silent = members.get(id).is_some_and(|it| evidence::has_fallen_silent(it, &net.cx));
     let urgency = if is_silent { urgency.max(Urgency::Recent) } else { urgency };
-    let is_new = hearsay::check(id, claim, urgency, members, net);
+    let is_new = verify::check(id, claim, urgency, members, net);
     match (urgency, is_new) {
         (Urgency::Verdict, _) => {}
         (Urgency::Recent | Urgency::Old, true) => {

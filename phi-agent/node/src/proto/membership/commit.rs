@@ -131,7 +131,7 @@ impl Membership {
         net: &mut Transport,
     ) -> Option<Transition> {
         let origin = Origin { now: net.cx.now, waited: net.cx.waited, is_reported };
-        let was_open = self.get(id).is_some_and(|member| member.hearsay().is_some());
+        let was_open = self.get(id).is_some_and(|member| member.unconfirmed_claim().is_some());
         let change = self.table.apply(id, claim, origin)?;
         self.update_roll_call(id);
         if was_open && change.is_renewed() {

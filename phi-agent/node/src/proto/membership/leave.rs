@@ -12,7 +12,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::commit::Membership;
-use super::{hearsay, memory};
+use super::{memory, verify};
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Leaving, Timer};
 use crate::proto::farewell::is_own_word;
@@ -135,7 +135,7 @@ pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Tran
     *member.cause_mut() = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
     let source = member.path.source;
     if member.is_met() {
-        hearsay::check(id, State::down(incarnation), Urgency::Verdict, members, net);
+        verify::check(id, State::down(incarnation), Urgency::Verdict, members, net);
     } else {
         members.apply(id, State::down(incarnation), None, net);
         net.greet(source); // if its host lives, it refuses this

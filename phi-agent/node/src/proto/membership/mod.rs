@@ -7,7 +7,6 @@ pub(crate) mod claims;
 mod commit;
 pub(crate) mod evidence;
 pub(crate) mod forget;
-pub(crate) mod hearsay;
 mod inquiry;
 pub(crate) mod learn;
 pub(crate) mod leave;
@@ -18,6 +17,7 @@ mod quorum;
 pub(crate) mod refute;
 mod roll_call;
 mod sources;
+pub(crate) mod verify;
 
 #[cfg(feature = "sim")]
 pub(crate) use absence::TOMBSTONES_KEPT;

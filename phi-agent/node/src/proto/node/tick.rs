@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use super::Node;
 use crate::proto::context::Timer;
 use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
-use crate::proto::membership::{forget, hearsay, learn, leave, lookup, majority, memory};
+use crate::proto::membership::{forget, learn, leave, lookup, majority, memory, verify};
 use crate::proto::send::{broadcast, greet, sync};
 use crate::proto::session::sealing;
 
@@ -50,7 +50,7 @@ impl Node {
             Timer::Heartbeat(id) => heartbeat::send(id, members, net),
             Timer::Judge(id) => judge::judge(id, members, net),
             Timer::Count(id) => verdict::on_due(id, members, net),
-            Timer::Answer(id) => hearsay::on_due(id, members, net),
+            Timer::Answer(id) => verify::on_due(id, members, net),
             Timer::Inquiry(id) => learn::on_inquiry_due(id, members, net),
             Timer::Gone(id) if members.is_away(id) => leave::on_return_due(id, members, net),
             Timer::Gone(id) => forget::on_due(id, members, net),

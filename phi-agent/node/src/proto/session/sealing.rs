@@ -21,7 +21,7 @@ use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::detect::isolation;
 use crate::proto::io::Standing;
-use crate::proto::membership::{Membership, hearsay, refute};
+use crate::proto::membership::{Membership, refute, verify};
 use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::stats::DropReason;
@@ -86,7 +86,7 @@ pub(crate) fn open(
     } else if is_handshake {
         let there = members.at(addr).and_then(|id| members.get(id));
         if let Some(member) = there.filter(|member| member.session != header.session) {
-            hearsay::on_successor(member, net);
+            verify::on_successor(member, net);
         }
     } else {
         // It may be a member that has restarted: the challenge lets it prove itself.

@@ -18,7 +18,7 @@ pub(crate) struct Claims {
     /// The accusations against it.
     pub(crate) jury: Jury,
     /// What others say about it, while it can still answer. Like `word`, it is large and rare.
-    pub(super) hearsay: Option<Box<Hearsay>>,
+    pub(super) unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
     /// Since when it is in this other state, according to others.
     pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
     /// What the last other member said about it.
@@ -29,7 +29,7 @@ pub(crate) struct Claims {
 
 /// A state that others report, and when they said so.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Hearsay {
+pub(crate) struct UnconfirmedClaim {
     pub(crate) state: State,
     /// A sign of life after this time answers it.
     pub(crate) since: Timestamp,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use phi_core::{Phi, Timestamp};
 
-use super::claim::{Claims, Hearsay};
+use super::claim::{Claims, UnconfirmedClaim};
 use super::contest::{Contest, Holder};
 use super::history::{Account, Age, History, SinceVerdict};
 use super::path::Path;
@@ -215,7 +215,7 @@ impl Member {
             self.claims.jury.clear();
         }
         if change.ends_claims() {
-            self.claims.hearsay = None;
+            self.claims.unconfirmed_claim = None;
         }
     }
 
@@ -230,7 +230,7 @@ impl Member {
     }
 
     /// Records what `teller` says about the member. Returns what two others agree on.
-    pub(crate) fn hear_say(&mut self, claim: State, teller: NodeId) -> Option<State> {
+    pub(crate) fn record_claim(&mut self, claim: State, teller: NodeId) -> Option<State> {
         let (before, other) = *self.claims.word.replace(Box::new((claim, teller)))?;
         let incarnation = before.incarnation.min(claim.incarnation);
         (other != teller && before.liveness == claim.liveness)
@@ -251,22 +251,23 @@ impl Member {
     }
 
     /// Returns what others say about the member, while it can still answer.
-    pub(crate) fn hearsay(&self) -> Option<Hearsay> {
-        self.claims.hearsay.as_deref().copied()
+    pub(crate) fn unconfirmed_claim(&self) -> Option<UnconfirmedClaim> {
+        self.claims.unconfirmed_claim.as_deref().copied()
     }
 
     /// Keeps what others have said about the member since `arrived`, while it can answer.
-    pub(crate) fn hold_claim(&mut self, hearsay: Hearsay, arrived: Timestamp) {
-        let State { incarnation, liveness, .. } = hearsay.state;
-        let since =
-            self.told_since(hearsay.state).unwrap_or(Age { was: Duration::ZERO, then: arrived });
+    pub(crate) fn hold_claim(&mut self, unconfirmed_claim: UnconfirmedClaim, arrived: Timestamp) {
+        let State { incarnation, liveness, .. } = unconfirmed_claim.state;
+        let since = self
+            .told_since(unconfirmed_claim.state)
+            .unwrap_or(Age { was: Duration::ZERO, then: arrived });
         self.claims.told_since = Some((incarnation, liveness, since));
-        self.claims.hearsay = Some(Box::new(hearsay));
+        self.claims.unconfirmed_claim = Some(Box::new(unconfirmed_claim));
     }
 
     /// Drops a claim that the member has answered. Its age must not shorten a later absence.
     pub(super) fn drop_claim(&mut self) {
-        self.claims.hearsay = None;
+        self.claims.unconfirmed_claim = None;
         self.claims.told_since = None;
     }
 

@@ -4,7 +4,7 @@ use std::ops::Deref;
 
 use phi_core::Timestamp;
 
-use super::claim::Hearsay;
+use super::claim::UnconfirmedClaim;
 use super::contest::Holder;
 use super::jury::Jury;
 use super::member::Member;
@@ -40,7 +40,7 @@ impl MemberMut<'_> {
         advertises_mut => path.advertises: bool,
         cause_mut => cause: Option<Cause>,
         heard_again_mut => since_verdict.heard_again: Option<Timestamp>,
-        hearsay_mut => claims.hearsay: Option<Box<Hearsay>>,
+        unconfirmed_claim_mut => claims.unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
         is_addr_unverified_mut => path.is_addr_unverified: bool,
         is_confirmed_mut => claims.is_confirmed: bool,
         is_translated_mut => path.is_translated: bool,
@@ -70,12 +70,12 @@ impl MemberMut<'_> {
         self.0.on_answer(asked, now);
     }
 
-    pub(crate) fn hear_say(&mut self, claim: State, teller: NodeId) -> Option<State> {
-        self.0.hear_say(claim, teller)
+    pub(crate) fn record_claim(&mut self, claim: State, teller: NodeId) -> Option<State> {
+        self.0.record_claim(claim, teller)
     }
 
-    pub(crate) fn hold_claim(&mut self, hearsay: Hearsay, arrived: Timestamp) {
-        self.0.hold_claim(hearsay, arrived);
+    pub(crate) fn hold_claim(&mut self, unconfirmed_claim: UnconfirmedClaim, arrived: Timestamp) {
+        self.0.hold_claim(unconfirmed_claim, arrived);
     }
 
     pub(crate) fn drop_claim(&mut self) {

@@ -36,7 +36,7 @@ use entries::{Entries, TableFull};
 use rings::Rings;
 use tombstones::Tombstones;
 
-pub(crate) use claim::{Hearsay, Sender, Urgency};
+pub(crate) use claim::{Sender, UnconfirmedClaim, Urgency};
 pub(crate) use contest::Holder;
 pub(crate) use jury::{Procedure, Verdict};
 pub use member::Member;

@@ -21,7 +21,7 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::pace;
 use crate::proto::send::{BACKOFF_MAX, Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};
-use crate::proto::table::{Hearsay, Member, MemberMut, Urgency};
+use crate::proto::table::{Member, MemberMut, UnconfirmedClaim, Urgency};
 use crate::proto::watch::PROBES_MIN;
 
 /// The shortest wait after a verdict of this side. Each hop of true news takes as long.
@@ -38,18 +38,19 @@ pub(crate) fn check(
     net: &mut Transport,
 ) -> bool {
     let Some(mut member) = members.get_mut(id) else { return false };
-    let (before, now) = (member.hearsay(), net.cx.now);
+    let (before, now) = (member.unconfirmed_claim(), net.cx.now);
     if before.is_some_and(|before| before.urgency >= urgency) {
         return false;
     }
-    let new = Hearsay { state: claim, since: now, urgency, asked: 0, waits_from: now };
+    let new = UnconfirmedClaim { state: claim, since: now, urgency, asked: 0, waits_from: now };
     let kept = before.filter(|_| urgency != Urgency::Verdict);
-    let hearsay = kept.map_or(new, |kept| Hearsay { state: claim, urgency, ..kept });
-    member.hold_claim(hearsay, now.saturating_sub(net.cx.waited));
+    let unconfirmed_claim =
+        kept.map_or(new, |kept| UnconfirmedClaim { state: claim, urgency, ..kept });
+    member.hold_claim(unconfirmed_claim, now.saturating_sub(net.cx.waited));
     if urgency == Urgency::Verdict {
         ask(id, members, net);
     } else {
-        let due = due_at(&member, hearsay, net);
+        let due = due_at(&member, unconfirmed_claim, net);
         net.cx.timers.set(Timer::Answer(id), due.max(now));
     }
     before.is_none()
@@ -76,70 +77,71 @@ pub(super) fn check_return(
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let refuted_at = members.refuted_at();
     let Some(mut member) = members.get_mut(id) else { return };
-    let Some(mut hearsay) = member.hearsay() else { return };
+    let Some(mut unconfirmed_claim) = member.unconfirmed_claim() else { return };
     let has_answered = member.active_watch().is_some_and(|watch| {
         let hears = net.cx.since(watch.signs.last_heard_us());
         // The credit for a stall of this node is no answer.
         let (life, _heard) = watch.signs.to_tell();
-        life.is_some_and(|life| life >= hearsay.since)
+        life.is_some_and(|life| life >= unconfirmed_claim.since)
             && hears < pace::HEARD_MAX.of(net.cx.me.interval())
     });
     if has_answered {
         return end(&mut member, &mut net.cx);
     }
-    let is_old = hearsay.urgency == Urgency::Old;
-    if is_old && hearsay.asked == 0 {
-        hearsay.waits_from = hearsay.waits_from.max(refuted_at);
+    let is_old = unconfirmed_claim.urgency == Urgency::Old;
+    if is_old && unconfirmed_claim.asked == 0 {
+        unconfirmed_claim.waits_from = unconfirmed_claim.waits_from.max(refuted_at);
     }
-    let due = due_at(&member, hearsay, net); // answers may have become slower
+    let due = due_at(&member, unconfirmed_claim, net); // answers may have become slower
     if due > net.cx.now {
         return net.cx.timers.set(Timer::Answer(id), due);
     }
-    if hearsay.state.liveness.is_present() && !member.is_present() {
-        *member.hearsay_mut() = None;
+    if unconfirmed_claim.state.liveness.is_present() && !member.is_present() {
+        *member.unconfirmed_claim_mut() = None;
         return messages::send_probe(id, members, net);
     }
-    if hearsay.asked < if is_old { PROBES_MIN } else { 1 } {
+    if unconfirmed_claim.asked < if is_old { PROBES_MIN } else { 1 } {
         return ask(id, members, net);
     }
-    *member.hearsay_mut() = None;
+    *member.unconfirmed_claim_mut() = None;
     if !is_old {
-        members.apply(id, hearsay.state, None, net);
-    } else if net.cx.health.is_heard_since(hearsay.since) {
+        members.apply(id, unconfirmed_claim.state, None, net);
+    } else if net.cx.health.is_heard_since(unconfirmed_claim.since) {
         // Another member has answered meanwhile, so this node is not the one that is cut off.
         // All others have had the notice. As a verdict, it would get a much shorter wait there.
-        members.apply_quietly(id, hearsay.state, net);
+        members.apply_quietly(id, unconfirmed_claim.state, net);
     }
 }
 
 /// Sends one more question to `id`.
 fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(mut member) = members.get_mut(id) else { return };
-    let Some(hearsay) = member.hearsay_mut().as_deref_mut() else { return };
-    (hearsay.asked, hearsay.waits_from) = (hearsay.asked + 1, net.cx.now);
-    let hearsay = *hearsay;
-    let due = due_at(&member, hearsay, net);
+    let Some(unconfirmed_claim) = member.unconfirmed_claim_mut().as_deref_mut() else { return };
+    (unconfirmed_claim.asked, unconfirmed_claim.waits_from) =
+        (unconfirmed_claim.asked + 1, net.cx.now);
+    let unconfirmed_claim = *unconfirmed_claim;
+    let due = due_at(&member, unconfirmed_claim, net);
     net.cx.timers.set(Timer::Answer(id), due);
-    if hearsay.urgency == Urgency::Verdict {
+    if unconfirmed_claim.urgency == Urgency::Verdict {
         messages::send_search(id, members, net);
     }
-    if !hearsay.state.liveness.is_present() {
-        messages::send_notice(id, hearsay.state.incarnation, members, net);
+    if !unconfirmed_claim.state.liveness.is_present() {
+        messages::send_notice(id, unconfirmed_claim.state.incarnation, members, net);
         if let Some(bridge) = net.bridge(members).filter(|bridge| *bridge != id) {
             messages::send_relay(bridge, id, members, net);
         }
     }
 }
 
-fn due_at(member: &Member, hearsay: Hearsay, net: &Transport) -> Timestamp {
+fn due_at(member: &Member, unconfirmed_claim: UnconfirmedClaim, net: &Transport) -> Timestamp {
     let is_restarting = net.successors.holds(&member.id, net.cx.now);
     // One member may have invented a refutation. An observer has missed the suspect for a whole
     // patience, but any other node has only this one question, whose answer may be a moment late.
     // An old table also lists a suspect as up. That is no refutation, and must not delay a verdict.
-    let is_refutation =
-        hearsay.state.liveness.is_present() && hearsay.state.incarnation > member.state.incarnation;
+    let is_refutation = unconfirmed_claim.state.liveness.is_present()
+        && unconfirmed_claim.state.incarnation > member.state.incarnation;
     let is_doubtful = is_refutation && member.active_watch().is_none();
-    let least = match hearsay.urgency {
+    let least = match unconfirmed_claim.urgency {
         Urgency::Verdict if !is_restarting && !is_doubtful => WORD_WAIT,
         Urgency::Verdict | Urgency::Recent | Urgency::Old => {
             pace::CHALLENGE.of(net.cx.me.interval())
@@ -149,9 +151,13 @@ fn due_at(member: &Member, hearsay: Hearsay, net: &Transport) -> Timestamp {
     let is_accuser = member.active_watch().is_some_and(|watch| watch.accusing.is_some());
     let most = if is_accuser { pace::CHALLENGE.of(net.cx.me.interval()) } else { Duration::MAX };
     let wait = net.answer_wait(member.active_watch()).min(most).max(least);
-    let due = hearsay.waits_from.saturating_add(wait);
-    let is_first = hearsay.asked == 0;
-    if is_first { due.min(hearsay.since.saturating_add(BACKOFF_MAX.max(least))) } else { due }
+    let due = unconfirmed_claim.waits_from.saturating_add(wait);
+    let is_first = unconfirmed_claim.asked == 0;
+    if is_first {
+        due.min(unconfirmed_claim.since.saturating_add(BACKOFF_MAX.max(least)))
+    } else {
+        due
+    }
 }
 
 /// Records that another process than that of `member` begins a handshake at its address. If the
@@ -162,7 +168,7 @@ pub(crate) fn on_successor(member: &Member, net: &mut Transport) {
 
 /// Records that the host of `id` has refused a datagram. So a verdict is true, however old it is.
 pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let held = members.get(id).and_then(Member::hearsay);
+    let held = members.get(id).and_then(Member::unconfirmed_claim);
     if let Some(held) = held.filter(|held| held.state.liveness == Liveness::Down) {
         check(id, held.state, Urgency::Verdict, members, net);
     }
@@ -170,7 +176,8 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
 
 /// Records that `member` has answered a question that was sent at `asked`.
 pub(crate) fn on_answer(member: &mut MemberMut<'_>, asked: Timestamp, cx: &mut Context) {
-    if member.hearsay().is_some_and(|hearsay| asked >= hearsay.since) {
+    if member.unconfirmed_claim().is_some_and(|unconfirmed_claim| asked >= unconfirmed_claim.since)
+    {
         end(member, cx);
     }
 }
@@ -220,7 +227,8 @@ mod tests {
             let claim = State::up(Incarnation { refutation, ..FIRST });
             check(id(1), claim, Urgency::Verdict, &mut members, &mut net);
             let suspect = members.get(id(1)).expect("known");
-            let due = due_at(suspect, suspect.hearsay().expect("the claim is open"), &net);
+            let due =
+                due_at(suspect, suspect.unconfirmed_claim().expect("the claim is open"), &net);
             Duration::from(due.saturating_since(NOW))
         };
         assert_eq!(wait_for(0), Duration::from_millis(20));
@@ -232,7 +240,7 @@ mod tests {
         let (mut members, mut net) = layers(3);
         net.cx.now = NOW.saturating_add(Duration::from_secs(1));
         check(id(1), State::down(FIRST), Urgency::Old, &mut members, &mut net);
-        while members.get(id(1)).is_some_and(|member| member.hearsay().is_some()) {
+        while members.get(id(1)).is_some_and(|member| member.unconfirmed_claim().is_some()) {
             net.cx.now = net.cx.timers.next().expect("the claim is open");
             on_due(id(1), &mut members, &mut net);
         }
