@@ -169,8 +169,8 @@ impl Membership {
         Some(change)
     }
 
-    /// Adds a member, or the next process of a known one, that sends from `source`. `teller` is the
-    /// member that said so.
+    /// Adds a member, or the next process of a known one, that sends from `source_addr`. `source`
+    /// is the member that said so.
     ///
     /// # Errors
     ///
@@ -178,21 +178,21 @@ impl Membership {
     pub(crate) fn admit(
         &mut self,
         presence: &Presence,
-        source: SocketAddr,
-        teller: Option<NodeId>,
+        source_addr: SocketAddr,
+        source: Option<NodeId>,
         net: &mut Transport,
     ) -> Result<(), DropReason> {
         let (id, now) = (presence.id, net.cx.now);
         if self.get(id).is_some() {
             // The details come first, so that the event below shows them.
-            self.update(presence, source, &mut net.cx);
-            self.get_mut(id).into_iter().for_each(|mut it| it.learn_details(presence, teller, now));
+            self.update(presence, source_addr, &mut net.cx);
+            self.get_mut(id).into_iter().for_each(|mut it| it.learn_details(presence, source, now));
             let state = State::told(presence.finding, presence.incarnation, now);
-            self.apply(id, state, teller.filter(|teller| *teller != id), net);
+            self.apply(id, state, source.filter(|source| *source != id), net);
         } else {
-            let mut member = Member::new(presence, source, now);
-            member.learn_details(presence, teller, now);
-            member.claims.shared_at = teller.map(|_| now);
+            let mut member = Member::new(presence, source_addr, now);
+            member.learn_details(presence, source, now);
+            member.claims.shared_at = source.map(|_| now);
             // After a power cut, this disk may know a higher age than that of the source.
             if let Some(verdict) = self.expected.same_verdict(presence) {
                 member.learn_details(verdict, None, now);

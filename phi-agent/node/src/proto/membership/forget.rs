@@ -78,18 +78,18 @@ pub(crate) fn order(id: NodeId, members: &mut Membership, net: &mut Transport) {
     }
 }
 
-/// Removes `id`, if it is gone, and tells the others. The order came from `teller`.
+/// Removes `id`, if it is gone, and tells the others. The order came from `source`.
 fn remove(
     id: NodeId,
     incarnation: Incarnation,
-    teller: Option<NodeId>,
+    source: Option<NodeId>,
     members: &mut Membership,
     net: &mut Transport,
 ) -> bool {
     let addr = members.get(id).map(|member| member.path.source);
     let is_gone = members.dismiss(id, Change::Forgotten, &mut net.cx);
     if is_gone {
-        net.spread(Rumor::Forget { id, incarnation }, teller);
+        net.spread(Rumor::Forget { id, incarnation }, source);
     }
     // Now it may only be a seed that does not answer.
     if let Some(addr) = addr.filter(|_| is_gone) {

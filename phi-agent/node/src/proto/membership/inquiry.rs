@@ -24,7 +24,7 @@ pub(super) struct Inquiries {
 #[derive(Debug)]
 pub(super) struct Inquiry {
     pub(super) presence: Presence,
-    pub(super) teller: NodeId,
+    pub(super) source: NodeId,
     began: Timestamp,
 }
 
@@ -41,9 +41,9 @@ impl Inquiries {
         self.by_subject.keys().copied()
     }
 
-    pub(super) fn begin(&mut self, presence: &Presence, teller: NodeId, now: Timestamp) {
+    pub(super) fn begin(&mut self, presence: &Presence, source: NodeId, now: Timestamp) {
         debug_assert!(self.has_room());
-        let inquiry = Inquiry { presence: presence.clone(), teller, began: now };
+        let inquiry = Inquiry { presence: presence.clone(), source, began: now };
         self.by_subject.insert(presence.id, inquiry);
     }
 
@@ -51,7 +51,7 @@ impl Inquiries {
     pub(super) fn end(&mut self, id: NodeId, now: Timestamp) -> Option<Inquiry> {
         let mut inquiry = self.by_subject.remove(&id)?;
         let lasted = &mut inquiry.presence.lasted;
-        // Zero means that the teller does not know the age.
+        // Zero means that the source does not know the age.
         if *lasted != Span::default() {
             let waited = now.saturating_since(inquiry.began);
             *lasted = Span::of(lasted.get().saturating_add(waited.into()));

@@ -102,13 +102,13 @@ pub(crate) fn learn(
     }
 }
 
-/// Asks a member for its incarnation if `teller` repeats a later one. That needs a second source,
+/// Asks a member for its incarnation if `source` repeats a later one. That needs a second source,
 /// and this node may have no other neighbour that knows it.
-fn ask_if_stuck(teller: NodeId, (id, claim): (NodeId, State), table: &Table, net: &mut Transport) {
+fn ask_if_stuck(source: NodeId, (id, claim): (NodeId, State), table: &Table, net: &mut Transport) {
     let is_stuck = |it: &Member| {
         it.state.liveness == Liveness::Up
             && claim.incarnation > it.state.incarnation
-            && it.was_said(claim, teller)
+            && it.was_said(claim, source)
     };
     if table.get(id).is_some_and(is_stuck) {
         ask_for_incarnation(id, table, net);
@@ -208,11 +208,11 @@ fn on_second_source(
     }
 }
 
-/// Says hello to an unknown member that `teller` lists as down. Returns whether that verdict waits
+/// Says hello to an unknown member that `source` lists as down. Returns whether that verdict waits
 /// for the answer. See `a_newcomer_greets_a_member_before_it_adopts_the_verdict_of_a_table`.
 fn inquire(
     presence: &Presence,
-    teller: NodeId,
+    source: NodeId,
     members: &mut Membership,
     net: &mut Transport,
 ) -> bool {
@@ -225,31 +225,31 @@ fn inquire(
     if !members.inquiries.has_room() || !greet::try_once(presence.addr, members, net) {
         return false;
     }
-    members.inquiries.begin(presence, teller, net.cx.now);
+    members.inquiries.begin(presence, source, net.cx.now);
     net.cx.timers.set(Timer::Inquiry(presence.id), net.timeout());
     true
 }
 
 /// Adopts the verdict about `id`, unless the member has come into the table meanwhile.
 pub(crate) fn on_inquiry_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let Some(Inquiry { presence, teller, .. }) = members.inquiries.end(id, net.cx.now) else {
+    let Some(Inquiry { presence, source, .. }) = members.inquiries.end(id, net.cx.now) else {
         return;
     };
     // During the wait, an order to forget it may have come, or another member with its session.
     let is_obsolete = members.has_forgotten(id, presence.incarnation)
         || members.owner(presence.session).is_some();
-    if !is_obsolete && let Err(reason) = members.admit(&presence, presence.addr, Some(teller), net)
+    if !is_obsolete && let Err(reason) = members.admit(&presence, presence.addr, Some(source), net)
     {
         net.cx.outbox.count_drop(reason);
     }
 }
 
-/// Returns whether only `teller` seems to know a process that does not answer. Then its observers
-/// do not watch it, and the teller must find out whether it lives. See the test
+/// Returns whether only `source` seems to know a process that does not answer. Then its observers
+/// do not watch it, and the source must find out whether it lives. See the test
 /// `the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree`.
-fn is_unwatched(id: NodeId, teller: NodeId, members: &Membership, net: &Transport) -> bool {
+fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
     let then = net.cx.now.saturating_sub(pace::RUMOR_AGE.of(net.cx.me.interval()));
-    let place = members.sources.place(id, teller, then);
+    let place = members.sources.place(id, source, then);
     let is_silent =
         |addr| net.contacts().is_silent(addr) && net.cx.now >= rush::ends_at(addr, members, net);
     // While a cluster forms, all tables differ, and a second source is only late.

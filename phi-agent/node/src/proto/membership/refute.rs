@@ -8,11 +8,11 @@ use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::table::Table;
 use crate::wire::{Finding, Rumor};
 
-/// Answers the claim of `teller` that this node is gone, or is in a later incarnation than its own.
+/// Answers the claim of `source` that this node is gone, or is in a later incarnation than its own.
 /// Returns whether this node took a higher incarnation.
 pub(crate) fn refute(
     claim: Incarnation,
-    teller: Option<NodeId>,
+    source: Option<NodeId>,
     table: &Table,
     net: &mut Transport,
 ) -> bool {
@@ -23,12 +23,12 @@ pub(crate) fn refute(
         Answer::Refuted => spread_incarnation(net),
         Answer::SteppedOver(start) => announce_start(start, net),
     }
-    // The teller may be no neighbour, so the news would not reach it.
-    if let Some(teller) = teller
-        && net.may(Limit::Contradiction, teller, pace::REFUTE_SPACING)
+    // The source may be no neighbour, so the news would not reach it.
+    if let Some(source) = source
+        && net.may(Limit::Contradiction, source, pace::REFUTE_SPACING)
     {
         let (id, incarnation) = (net.cx.me.id(), net.cx.me.incarnation());
-        messages::tell_alive(teller, id, incarnation, table, net);
+        messages::tell_alive(source, id, incarnation, table, net);
     }
     answer != Answer::Known
 }

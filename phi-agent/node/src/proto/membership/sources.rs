@@ -29,7 +29,7 @@ pub(crate) struct Sources {
 #[derive(Clone, Debug)]
 struct Word {
     presence: Box<Presence>,
-    teller: NodeId,
+    source: NodeId,
     /// When it first said so, …
     since: Timestamp,
     /// … and when last.
@@ -59,11 +59,11 @@ pub(crate) enum Agreement {
 }
 
 impl Sources {
-    /// Records what `teller` says.
+    /// Records what `source` says.
     pub(crate) fn confirm(
         &mut self,
         presence: &Presence,
-        teller: NodeId,
+        source: NodeId,
         now: Timestamp,
     ) -> Support {
         let Presence { id, session, addr, .. } = *presence;
@@ -71,7 +71,7 @@ impl Sources {
             Box::new(Presence { lasted: Span::default(), cause: None, ..presence.clone() });
         let told = self.by_subject.remove(&id);
         let (support, since) = match told.filter(|told| told.presence.session == session) {
-            Some(told) if told.teller != teller => {
+            Some(told) if told.source != source => {
                 let agreement = if told.presence == presence {
                     Agreement::Full
                 } else if told.presence.addr == addr {
@@ -79,7 +79,7 @@ impl Sources {
                 } else {
                     Agreement::Identity
                 };
-                return Support::Second { first: told.teller, agreement };
+                return Support::Second { first: told.source, agreement };
             }
             Some(told) if told.presence.addr == addr => (Support::Repeated, told.since),
             Some(_) | None => (Support::First, now),
@@ -88,14 +88,14 @@ impl Sources {
         if self.by_subject.len() >= TOLD_MAX {
             self.by_subject.clear();
         }
-        self.by_subject.insert(id, Word { presence, teller, since, repeated: now });
+        self.by_subject.insert(id, Word { presence, source, since, repeated: now });
         support
     }
 
-    /// Returns where the process of `id` is that `teller` alone has reported since `then`, or for
+    /// Returns where the process of `id` is that `source` alone has reported since `then`, or for
     /// longer.
-    pub(crate) fn place(&self, id: NodeId, teller: NodeId, then: Timestamp) -> Option<SocketAddr> {
-        let told = self.by_subject.get(&id).filter(|told| told.teller == teller);
+    pub(crate) fn place(&self, id: NodeId, source: NodeId, then: Timestamp) -> Option<SocketAddr> {
+        let told = self.by_subject.get(&id).filter(|told| told.source == source);
         told.filter(|told| told.since <= then).map(|told| told.presence.addr)
     }
 

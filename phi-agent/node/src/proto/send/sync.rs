@@ -41,10 +41,10 @@ pub(crate) fn pull(id: NodeId, net: &mut Transport) {
     net.pulls.request(id, 0);
 }
 
-/// Asks `teller` about `subject`, which this node does not know. It may be gone, so that the
+/// Asks `source` about `subject`, which this node does not know. It may be gone, so that the
 /// digests are equal.
-pub(crate) fn pull_about(subject: NodeId, teller: NodeId, net: &mut Transport) {
-    net.pulls.request(teller, 1 << digest::part(subject));
+pub(crate) fn pull_about(subject: NodeId, source: NodeId, net: &mut Transport) {
+    net.pulls.request(source, 1 << digest::part(subject));
 }
 
 /// Sends the pull that has waited longest.

@@ -229,25 +229,25 @@ impl Member {
         self.claims.contest.iter_mut().for_each(|contest| contest.on_answer(asked, now));
     }
 
-    /// Records what `teller` says about the member. Returns what two others agree on.
-    pub(crate) fn record_claim(&mut self, claim: State, teller: NodeId) -> Option<State> {
-        let (before, other) = *self.claims.word.replace(Box::new((claim, teller)))?;
+    /// Records what `source` says about the member. Returns what two others agree on.
+    pub(crate) fn record_claim(&mut self, claim: State, source: NodeId) -> Option<State> {
+        let (before, other) = *self.claims.word.replace(Box::new((claim, source)))?;
         let incarnation = before.incarnation.min(claim.incarnation);
-        (other != teller && before.liveness == claim.liveness)
+        (other != source && before.liveness == claim.liveness)
             .then_some(State { incarnation, ..claim })
     }
 
     /// Returns whether it is down here, and the last word of another member says that it is back.
     pub(crate) fn is_said_to_be_back(&self) -> bool {
-        let says_back = |(claim, _teller): &(State, NodeId)| {
+        let says_back = |(claim, _source): &(State, NodeId)| {
             claim.liveness == Liveness::Up && self.state.yields_to(*claim)
         };
         self.state.liveness == Liveness::Down && self.claims.word.as_deref().is_some_and(says_back)
     }
 
     /// Returns whether the last word about the member was this one.
-    pub(crate) fn was_said(&self, claim: State, teller: NodeId) -> bool {
-        self.claims.word.as_deref() == Some(&(claim, teller))
+    pub(crate) fn was_said(&self, claim: State, source: NodeId) -> bool {
+        self.claims.word.as_deref() == Some(&(claim, source))
     }
 
     /// Returns what others say about the member, while it can still answer.

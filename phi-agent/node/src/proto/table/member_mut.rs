@@ -70,8 +70,8 @@ impl MemberMut<'_> {
         self.0.on_answer(asked, now);
     }
 
-    pub(crate) fn record_claim(&mut self, claim: State, teller: NodeId) -> Option<State> {
-        self.0.record_claim(claim, teller)
+    pub(crate) fn record_claim(&mut self, claim: State, source: NodeId) -> Option<State> {
+        self.0.record_claim(claim, source)
     }
 
     pub(crate) fn hold_claim(&mut self, unconfirmed_claim: UnconfirmedClaim, arrived: Timestamp) {
@@ -85,9 +85,9 @@ impl MemberMut<'_> {
     pub(crate) fn learn_details(
         &mut self,
         told: &Presence,
-        teller: Option<NodeId>,
+        source: Option<NodeId>,
         now: Timestamp,
     ) {
-        self.0.learn_details(told, teller, now);
+        self.0.learn_details(told, source, now);
     }
 }

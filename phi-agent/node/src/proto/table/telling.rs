@@ -44,11 +44,11 @@ impl Member {
         self.cause.as_ref().filter(is_shown)
     }
 
-    /// Takes over the age and the cause from what `teller` says about the same state.
+    /// Takes over the age and the cause from what `source` says about the same state.
     pub(crate) fn learn_details(
         &mut self,
         told: &Presence,
-        teller: Option<NodeId>,
+        source: Option<NodeId>,
         now: Timestamp,
     ) {
         let told_state = State::told(told.finding, told.incarnation, now);
@@ -61,7 +61,7 @@ impl Member {
             return;
         }
         if told.finding == Finding::Alive {
-            self.learn_launch(told, teller, now);
+            self.learn_launch(told, source, now);
             return;
         }
         if !is_same {
@@ -83,10 +83,10 @@ impl Member {
     }
 
     /// Takes over since when the process runs. The member itself knows best.
-    fn learn_launch(&mut self, told: &Presence, teller: Option<NodeId>, now: Timestamp) {
+    fn learn_launch(&mut self, told: &Presence, source: Option<NodeId>, now: Timestamp) {
         let start = told.incarnation.start;
         let known = self.history.launch.map(|(start, _)| start);
-        if known < Some(start) || known == Some(start) && teller == Some(self.id) {
+        if known < Some(start) || known == Some(start) && source == Some(self.id) {
             self.history.launch = Some((start, Age { was: told.lasted.get(), then: now }));
         }
     }
