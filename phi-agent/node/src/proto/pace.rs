@@ -151,8 +151,8 @@ pub(crate) const BUSY_SILENCE: Permille = Permille(3_000);
 /// The longest backlog that counts for a member. It limits the gain from declaring one.
 pub(crate) const BACKLOG_MAX: Permille = Permille(20_000);
 
-/// The longest rush on the seeds after the start of this node.
-pub(crate) const RUSH_MAX: Permille = Permille(60_000);
+/// The longest join storm at the seeds after the start of this node.
+pub(crate) const JOIN_STORM_MAX: Permille = Permille(60_000);
 
 /// Between two repetitions of an accusation.
 pub(crate) const ACCUSE_AGAIN: Permille = Permille(500);

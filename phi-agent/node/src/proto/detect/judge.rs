@@ -10,7 +10,7 @@ use crate::proto::diagnose::host_check;
 use crate::proto::io::Change;
 use crate::proto::membership::Membership;
 use crate::proto::pace;
-use crate::proto::send::{Transport, addresses, rush};
+use crate::proto::send::{Transport, addresses, storm};
 use crate::proto::table::Table;
 use crate::proto::watch::{Case, Schedule, Watch};
 use crate::wire::Grounds;
@@ -106,12 +106,15 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
         watch.signs.since().saturating_add(addresses::WINDOW)
     };
     let is_spared = watch.may_be_unaware() && others.is_empty();
-    let rush_ends =
-        if is_spared { rush::spared_until(member, watch, members, net) } else { Timestamp::ORIGIN };
+    let storm_ends = if is_spared {
+        storm::spared_until(member, watch, members, net)
+    } else {
+        Timestamp::ORIGIN
+    };
     Some(Case {
         patience,
-        reachable_from: reachable_from.max(rush_ends),
-        rush_ends,
+        reachable_from: reachable_from.max(storm_ends),
+        storm_ends,
         slack: net.slack_of(watch),
         threshold: net.cx.me.config().detection.threshold(watch.interval),
         is_suspected: !others.is_empty(),

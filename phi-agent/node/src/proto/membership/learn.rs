@@ -14,7 +14,7 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Timer;
 use crate::proto::pace;
-use crate::proto::send::{Limit, Purpose, Transport, greet, join, messages, rush, sync};
+use crate::proto::send::{Limit, Purpose, Transport, greet, join, messages, storm, sync};
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, Urgency};
@@ -251,7 +251,7 @@ fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transpor
     let then = net.cx.now.saturating_sub(pace::RUMOR_AGE.of(net.cx.me.interval()));
     let place = members.sources.place(id, source, then);
     let is_silent =
-        |addr| net.contacts().is_silent(addr) && net.cx.now >= rush::ends_at(addr, members, net);
+        |addr| net.contacts().is_silent(addr) && net.cx.now >= storm::ends_at(addr, members, net);
     // While a cluster forms, all tables differ, and a second source is only late.
     place.is_some_and(is_silent) && net.join.has_agreed_lately(&net.cx)
 }

@@ -9,7 +9,7 @@ use super::{Node, rumors};
 use crate::proto::detect::{hearing, stalls};
 use crate::proto::diagnose::query;
 use crate::proto::membership::{learn, leave};
-use crate::proto::send::{rush, sync};
+use crate::proto::send::{storm, sync};
 use crate::proto::session::handshake;
 use crate::proto::session::sealing::{self, Opened};
 use crate::proto::stats::DropReason;
@@ -49,14 +49,14 @@ impl Node {
         let Self { sessions, layers, members, net, .. } = self;
         match (opened.member, extension) {
             (_, Extension::Newcomer { cluster }) => {
-                if !rush::pass_on(opened.from.addr, cluster, members, net) {
+                if !storm::pass_on(opened.from.addr, cluster, members, net) {
                     handshake::challenge(opened.from, sessions, net)?;
                 }
             }
             (None, _) => return Err(DropReason::Unproven),
             (Some(from), Extension::Introduction { incarnation, newcomer }) => {
                 hearing::hear(from, incarnation, true, members, net)?;
-                rush::on_introduction(newcomer, members, net)?;
+                storm::on_introduction(newcomer, members, net)?;
             }
             (Some(from), Extension::Address { incarnation, note }) => {
                 hearing::hear(from, incarnation, true, members, net)?;

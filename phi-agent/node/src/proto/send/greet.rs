@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use super::budget::Request;
 use super::contacts::{BACKOFF_FIRST, BACKOFF_MAX, Purpose};
-use super::rush;
+use super::storm;
 use super::transport::Transport;
 use crate::proto::context::Timer;
 use crate::proto::io::{Output, SEEDS_MAX, SeedState};
@@ -128,9 +128,9 @@ fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
         net.contacts.on_settled(addr)
     } else {
         let backoff = net.greet(addr);
-        // During the rush, the members' hellos to a silent seed are spread over what is left of it.
-        // Otherwise half of the runs of the row `busier-seeds-100` get no full view.
-        let left = rush::ends_at(addr, table, net).saturating_since(net.cx.now);
+        // During the join storm, the members' hellos to a silent seed are spread over what is left
+        // of it. Otherwise half of the runs of the row `busier-seeds-100` get no full view.
+        let left = storm::ends_at(addr, table, net).saturating_since(net.cx.now);
         let is_spread = net.contacts.is_silent(addr) && left > backoff.into();
         Some(if is_spread { net.cx.rng.part_of(left.into()).max(backoff) } else { backoff })
     };

@@ -216,7 +216,7 @@ impl Join {
 pub(super) fn storm_end(table: &Table, cx: &Context) -> Timestamp {
     let members = u32::try_from(table.len()).unwrap_or(u32::MAX);
     let length = STORM_PER_MEMBER.saturating_mul(members);
-    cx.started().saturating_add(length.min(pace::RUSH_MAX.of(cx.me.interval())))
+    cx.started().saturating_add(length.min(pace::JOIN_STORM_MAX.of(cx.me.interval())))
 }
 
 /// Returns whether a process that has run for this long is still filling its table.

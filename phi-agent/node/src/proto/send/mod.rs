@@ -17,7 +17,7 @@ mod pulls;
 pub(crate) mod records;
 mod refusals;
 pub(crate) mod repair;
-pub(crate) mod rush;
+pub(crate) mod storm;
 pub(crate) mod sync;
 mod transfers;
 mod transport;

@@ -41,7 +41,7 @@ pub(crate) struct Case {
     /// No sign can be expected before this time, because the two had not met.
     pub(crate) reachable_from: Timestamp,
     /// Until then, the member gets no probes without a cause, because it may be a busy seed.
-    pub(crate) rush_ends: Timestamp,
+    pub(crate) storm_ends: Timestamp,
     /// How long an answer may take because the network or the hosts are slow.
     pub(crate) slack: Duration,
 }
@@ -85,7 +85,7 @@ impl Schedule {
             doubt_at: if is_doubted {
                 now
             } else {
-                doubt_at(watch, case.slack).max(case.rush_ends)
+                doubt_at(watch, case.slack).max(case.storm_ends)
             },
             refused_at: refused_at.map_or(Timestamp::MAX, |at| at.saturating_add(answer)),
             silent_at: silent_at.max(case.reachable_from.saturating_add(patience)),
@@ -152,7 +152,7 @@ mod tests {
             is_suspected: false,
             is_refused_to_others: false,
             reachable_from: Timestamp::ORIGIN,
-            rush_ends: Timestamp::ORIGIN,
+            storm_ends: Timestamp::ORIGIN,
             slack: Duration::ZERO,
         }
     }

@@ -74,12 +74,12 @@ fn a_member_that_dies_with_a_backlog_is_found_when_the_patience_ends() {
 
 /// Method: the host of a seed dies at a random moment while the cluster forms.
 #[test]
-fn a_seed_that_dies_in_the_rush_is_found_when_that_ends() {
+fn a_seed_that_dies_in_a_join_storm_is_found_when_that_ends() {
     for seed in 0..8 {
         let at_ms = fastrand::Rng::with_seed(seed).u32(1_000..3_000);
         let death = format!("{{ at = '{at_ms}ms', fault = 'host-death', nodes = [1] }}");
         let found = first_down(&scenario(16, 20, &death), seed, 0.0).expect("found");
-        // The last member starts after one second, and the rush takes half a second for each.
+        // The last member starts after one second, and the join storm takes half a second for each.
         assert!(found <= 1.0 + 8.0 + 3.25, "seed {seed}: {found} s");
     }
 }

@@ -1,9 +1,9 @@
-//! The rush on the seeds: when a fleet starts, all its members greet the same few at once.
+//! The join storm at the seeds: when a fleet starts, all its members greet the same few at once.
 //!
 //! To join through a seed that is behind, a newcomer must get a Hello, a Join and a Pull through
 //! its full socket. So the seed passes the newcomer on to a member that has time, which takes only
-//! the Hello. Members that have joined leave the seed alone until the rush is over. Without either
-//! rule, the row `busier-seeds-100` has false positives, and never gets a full view.
+//! the Hello. Members that have joined leave the seed alone until the join storm is over. Without
+//! either rule, the row `busier-seeds-100` has false positives, and never gets a full view.
 //!
 //! ```text
 //! newcomer ── Hello ──▶ seed ── Introduction ──▶ member ── Hello ──▶ newcomer
@@ -46,10 +46,10 @@ pub(crate) fn spared_until(
     table: &Table,
     net: &Transport,
 ) -> Timestamp {
-    // Without a table, this node cannot tell how large the rush is, or who watches whom. The test
-    // `a_node_without_a_table_spares_any_neighbour_with_a_backlog` needs that.
+    // Without a table, this node cannot tell how large the join storm is, or who watches whom. The
+    // test `a_node_without_a_table_spares_any_neighbour_with_a_backlog` needs that.
     if net.join.is_seeking() && !watch.backlog().is_zero() {
-        return net.cx.started().saturating_add(pace::RUSH_MAX.of(net.cx.me.interval()));
+        return net.cx.started().saturating_add(pace::JOIN_STORM_MAX.of(net.cx.me.interval()));
     }
     ends_at(it.path.source, table, net)
 }
