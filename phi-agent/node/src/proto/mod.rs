@@ -102,7 +102,6 @@ mod membership;
 #[doc(hidden)]
 pub mod mocks;
 mod node;
-mod pace;
 mod records;
 mod rng;
 mod send;
@@ -110,6 +109,7 @@ mod session;
 mod state;
 mod stats;
 mod table;
+mod timing;
 mod warnings;
 mod watch;
 

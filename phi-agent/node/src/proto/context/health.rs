@@ -12,7 +12,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::proto::io::Standing;
-use crate::proto::pace;
+use crate::proto::timing;
 
 /// The part of the patience (in tenths) for which no member may be heard before isolation.
 const ISOLATED_TENTHS: u32 = 6;
@@ -98,7 +98,7 @@ impl Health {
     /// Whether this node should ask members at random if they hear it. Half of its neighbours are
     /// silent, so the fault may be its own.
     pub(crate) fn should_ping(&mut self, now: Timestamp, interval: Duration) -> bool {
-        pace::may_again(&mut self.next_ping, pace::PING_SPACING.of(interval), now)
+        timing::may_again(&mut self.next_ping, timing::PING_SPACING.of(interval), now)
     }
 
     /// Whether all signs say that this node itself is cut off.

@@ -16,10 +16,10 @@ use phi_core::Timestamp;
 use crate::proto::config::{Config, Safeguard};
 use crate::proto::farewell::{first_half, hashed, keyed, session_of};
 use crate::proto::io::{Change, Event, Output, Standing};
-use crate::proto::pace::{self, Permille};
 use crate::proto::rng::Rng;
 use crate::proto::state::Liveness;
 use crate::proto::table::Member;
+use crate::proto::timing::{self, Permille};
 use crate::proto::watch::Watch;
 use crate::wire::{Farewell, Presence, SentAt, Span};
 
@@ -91,7 +91,7 @@ impl Context {
 
     /// Returns this node's longest stall of the last minute or so.
     pub(crate) fn longest_stall(&self) -> Duration {
-        let memory = pace::STALL_MEMORY.of(self.me.interval());
+        let memory = timing::STALL_MEMORY.of(self.me.interval());
         self.health.longest_stall(self.now.saturating_sub(memory))
     }
 
@@ -117,7 +117,7 @@ impl Context {
 
     /// Records that this node has met no other member since its start, although it looks for some.
     pub(crate) fn stand_alone(&mut self) {
-        if self.health.stand(Standing::CutOff, self.started, self.after(pace::HOLD)) {
+        if self.health.stand(Standing::CutOff, self.started, self.after(timing::HOLD)) {
             let event = self.event(Change::Standing(Standing::CutOff));
             self.outbox.tell(Event { before: self.since(self.started), ..event });
         }

@@ -11,8 +11,8 @@ use phi_core::Timestamp;
 use super::leaving::{Leaving, Phase};
 use crate::ident::{Incarnation, NodeId, SessionId};
 use crate::proto::config::{Config, Safeguard};
-use crate::proto::pace;
 use crate::proto::state::is_far_ahead;
+use crate::proto::timing;
 use crate::wire::{Labels, Presence};
 
 /// This node's identity and phase.
@@ -163,7 +163,7 @@ impl Myself {
         if now < self.refute_from {
             return false;
         }
-        self.refute_from = now.saturating_add(pace::REFUTE_SPACING.of(self.interval()));
+        self.refute_from = now.saturating_add(timing::REFUTE_SPACING.of(self.interval()));
         log!(
             info,
             incarnation = %higher,
@@ -188,7 +188,7 @@ impl Myself {
         }
         log!(info, %addr, "Other members see this agent at a new address");
         let Some(higher) = self.incarnation().next_refutation() else { return false };
-        self.refute_from = now.saturating_add(pace::REFUTE_SPACING.of(self.interval()));
+        self.refute_from = now.saturating_add(timing::REFUTE_SPACING.of(self.interval()));
         let identity = &mut self.config.identity;
         (identity.incarnation, identity.placed) = (higher, higher);
         true

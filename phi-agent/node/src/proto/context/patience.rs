@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use crate::proto::config::{Config, Safeguard};
-use crate::proto::pace;
+use crate::proto::timing;
 use crate::wire::{Interval, Stall, Staller};
 
 /// How long a member may be silent now before its silence counts.
@@ -43,12 +43,12 @@ impl Patience {
         };
         let longest = own.max(declared);
         let stretched =
-            pace::STALL_EXTRA.of(interval).saturating_add(longest.saturating_mul(3) / 2);
+            timing::STALL_EXTRA.of(interval).saturating_add(longest.saturating_mul(3) / 2);
         // Without stalls, the patience is exactly the configured one.
         if longest.is_zero() || stretched <= usual {
             return Self { length: usual, stall: None };
         }
-        let most = usual.saturating_add(pace::STRETCH_MAX.of(interval));
+        let most = usual.saturating_add(timing::STRETCH_MAX.of(interval));
         Self { length: stretched.min(most), stall: Some(stall) }
     }
 }

@@ -18,11 +18,11 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::membership::{Membership, claims, evidence, lookup, refute, verify};
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
+use crate::proto::timing;
 use crate::proto::watch::{Accusing, Probing};
 use crate::wire::{Accusation, Finding, Grounds, Rumor, Span};
 
@@ -43,10 +43,10 @@ pub(crate) fn accuse(
     let accusing = watch.accusing.get_or_insert_with(begun);
     let (grounds, round) = (accusing.grounds(), accusing.round());
     let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
-    let flood_at = accusing.since().saturating_add(pace::ACCUSE_FLOOD.of(net.cx.me.interval()));
+    let flood_at = accusing.since().saturating_add(timing::ACCUSE_FLOOD.of(net.cx.me.interval()));
     let accusation = Accusation { subject: id, incarnation, round, grounds };
-    if accusing.take_due_send(net.cx.after(pace::ACCUSE_AGAIN), now) {
-        member.jury_mut().accuse(own, &accusation, net.cx.after(pace::CLAIM), now);
+    if accusing.take_due_send(net.cx.after(timing::ACCUSE_AGAIN), now) {
+        member.jury_mut().accuse(own, &accusation, net.cx.after(timing::CLAIM), now);
         for concerned in concerned(id, members, &net.cx) {
             messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
         }
@@ -122,7 +122,7 @@ pub(crate) fn on_accusation(
     }
     if is_unmet_and_silent(from, accusation, members, net) {
         // No other member may have met this process, so the accuser would wait for them forever.
-        if net.may(Limit::Contradiction, accuser, pace::REFUTE_SPACING) {
+        if net.may(Limit::Contradiction, accuser, timing::REFUTE_SPACING) {
             let gone = Rumor::Found { id: subject, incarnation, finding: Finding::Down };
             messages::send_rumor(accuser, gone, members, net);
         }
@@ -149,7 +149,7 @@ pub(crate) fn on_accusation(
     // The accuser repeats it at its own pace, so a slow accuser's claim must last longer.
     let promised = members.get(accuser).map(|member| member.interval.get());
     let interval = net.cx.me.interval().max(promised.unwrap_or_default());
-    let until = from.arrived.saturating_add(pace::CLAIM.of(interval));
+    let until = from.arrived.saturating_add(timing::CLAIM.of(interval));
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
     if member.jury_mut().accuse(accuser, accusation, until, net.cx.now) {
         vouch_if_heard(accuser, accusation, members, net);
@@ -184,7 +184,7 @@ fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: 
     let sign = if grounds == Grounds::Deaf { heard } else { life };
     let patience = net.cx.patience(watch).length;
     if sign.is_none_or(|sign| net.cx.since(sign) >= patience)
-        || !net.may(Limit::Vouch, subject, pace::ANSWER_SPACING)
+        || !net.may(Limit::Vouch, subject, timing::ANSWER_SPACING)
     {
         return;
     }
@@ -201,7 +201,7 @@ fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: 
 
 /// Tells `accuser` the state of `subject`, which its accusation did not take into account.
 fn correct(subject: NodeId, accuser: NodeId, table: &Table, net: &mut Transport) {
-    if !net.may(Limit::Vouch, subject, pace::ANSWER_SPACING) {
+    if !net.may(Limit::Vouch, subject, timing::ANSWER_SPACING) {
         return;
     }
     let Some(member) = table.get(subject) else { return };

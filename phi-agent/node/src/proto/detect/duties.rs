@@ -11,10 +11,10 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::{Change, Standing};
 use crate::proto::membership::Membership;
-use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;
+use crate::proto::timing;
 use crate::proto::watch::{Watch, free_turn};
 use crate::wire::Grounds;
 
@@ -85,7 +85,7 @@ fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
     if net.cx.me.is_running() {
         heartbeat::send(id, members, net);
     }
-    net.cx.timers.set(Timer::Judge(id), net.cx.after(pace::FIRST_SIGN));
+    net.cx.timers.set(Timer::Judge(id), net.cx.after(timing::FIRST_SIGN));
 }
 
 /// Returns when in each beat a new neighbour gets its heartbeat.
@@ -112,7 +112,7 @@ fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
 pub(crate) fn plan_takeover(cx: &mut Context) {
     // One look covers all suspicions that arise together.
     if !cx.timers.contains(Timer::Takeover) {
-        cx.timers.set(Timer::Takeover, cx.after(pace::TAKEOVER_LOOK));
+        cx.timers.set(Timer::Takeover, cx.after(timing::TAKEOVER_LOOK));
     }
 }
 

@@ -11,11 +11,11 @@ use crate::proto::context::Timer;
 use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
 use crate::proto::membership::{Membership, claims, majority, refute, verify};
-use crate::proto::pace;
 use crate::proto::send::{Transport, join, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
+use crate::proto::timing;
 use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, Span};
 
 /// The times in messages are whole numbers of this, rounded down.
@@ -105,7 +105,7 @@ pub(crate) fn on_heartbeat(
     hear(from, heartbeat.incarnation, is_fresh, members, net)?;
     if !members.is_present(id) {
         // It does not know that it was given up, or its refutation was lost.
-        claims::notify(id, pace::NOTICE_SPACING_BEATS, members, net);
+        claims::notify(id, timing::NOTICE_SPACING_BEATS, members, net);
         return Ok(());
     }
     if let Some(watch) = members.watch_mut(id) {

@@ -4,9 +4,9 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Neighbours};
 use crate::proto::io::Standing;
 use crate::proto::membership::Membership;
-use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::Table;
+use crate::proto::timing;
 use crate::proto::watch::{Probing, Watch};
 use crate::wire::Interval;
 
@@ -21,7 +21,7 @@ pub(crate) fn is_mute(table: &Table, cx: &Context) -> bool {
     let watches: Vec<&Watch> =
         table.neighbours().filter_map(|member| member.active_watch()).collect();
     let is_deaf = |watch: &&&Watch| {
-        cx.since(watch.signs.last_heard_us()) > pace::HEARD_MAX.of(watch.interval.get())
+        cx.since(watch.signs.last_heard_us()) > timing::HEARD_MAX.of(watch.interval.get())
     };
     2 * watches.iter().filter(is_deaf).count() > watches.len()
 }
@@ -36,7 +36,7 @@ pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
     for watch in watches.filter(|watch| !watch.duty.is_takeover()) {
         let silence = net.cx.since(watch.signs.last());
         // One lost heartbeat is normal, so only longer silence counts.
-        let is_silent = silence > pace::ISOLATED_SILENCE.of(watch.interval.get());
+        let is_silent = silence > timing::ISOLATED_SILENCE.of(watch.interval.get());
         let probes = watch.probing().map_or(0, Probing::since_sign);
         neighbours.all += 1;
         neighbours.silent += usize::from(is_silent);
@@ -66,7 +66,7 @@ pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
 /// and has met none since its start, is cut off.
 pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
     if members.expected().is_alone()
-        && net.cx.since(net.cx.started()) >= pace::HOLD.of(net.cx.me.interval())
+        && net.cx.since(net.cx.started()) >= timing::HOLD.of(net.cx.me.interval())
     {
         return net.cx.stand_alone();
     }
@@ -75,12 +75,12 @@ pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
     }
     let interval = echo_interval(members, &net.cx);
     let patience = net.cx.me.config().detection.patience(interval);
-    let patience = patience.saturating_add(pace::DEAF_EXTRA.of(interval.get()));
+    let patience = patience.saturating_add(timing::DEAF_EXTRA.of(interval.get()));
     if net.cx.health.is_connected_since(net.cx.now)
         && members.met().next().is_some()
         && net.cx.has(Safeguard::Isolation)
     {
-        let one_sided = pace::ONE_SIDED.of(interval.get());
+        let one_sided = timing::ONE_SIDED.of(interval.get());
         // If all neighbours are behind broken links, only the helper can show that it hears.
         if let Some(bridge) = net.bridge(members)
             && net.cx.health.seems_unheard(interval.get(), net.cx.now)

@@ -9,9 +9,9 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::host_check;
 use crate::proto::io::Change;
 use crate::proto::membership::Membership;
-use crate::proto::pace;
 use crate::proto::send::{Transport, addresses, storm};
 use crate::proto::table::Table;
+use crate::proto::timing;
 use crate::proto::watch::{Case, Schedule, Watch};
 use crate::wire::Grounds;
 
@@ -48,7 +48,7 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
         }
         // The answer should be there before the verdict.
         let wait = net.answer_wait(members.watch(id));
-        if schedule.silent_at <= net.cx.after(pace::HOST_CHECK).saturating_add(wait) {
+        if schedule.silent_at <= net.cx.after(timing::HOST_CHECK).saturating_add(wait) {
             host_check::ask(id, members, &mut net.cx);
         }
         isolation::check_isolation(members, net);
@@ -161,7 +161,7 @@ fn is_unheard(watch: &Watch, table: &Table, cx: &Context) -> bool {
         return isolation::is_mute(table, cx);
     }
     let interval = watch.interval.get().max(cx.me.interval());
-    cx.health.seems_unheard(pace::ONE_SIDED.of(interval), cx.now)
+    cx.health.seems_unheard(timing::ONE_SIDED.of(interval), cx.now)
 }
 
 #[cfg(test)]

@@ -10,11 +10,11 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, verify};
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, greet, messages};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::proto::watch::Wait;
 use crate::wire::Header;
 
@@ -30,10 +30,10 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     let Some(watch) = members.watch_mut(id) else { return Timestamp::MAX };
     let slack = net.slack_of(watch);
     // If the member is heard, only its deafness is in doubt.
-    let is_heard = net.cx.since(watch.signs.last()) < pace::DOUBT_MIN.of(watch.interval.get());
+    let is_heard = net.cx.since(watch.signs.last()) < timing::DOUBT_MIN.of(watch.interval.get());
     let backlog = if is_heard { watch.backlog() } else { Duration::ZERO };
     let silent_from =
-        watch.signs.last().saturating_add(pace::BUSY_SILENCE.of(watch.interval.get()));
+        watch.signs.last().saturating_add(timing::BUSY_SILENCE.of(watch.interval.get()));
     let probing = watch.doubt(net.cx.now);
     let due_at = probing.due_at(silent_from);
     if net.cx.now < due_at {
@@ -123,7 +123,7 @@ pub(crate) fn on_unreachable(
     let is_first = watch.doubt(net.cx.now).count_refusal(net.cx.now);
     net.cx.timers.set(Timer::Judge(id), net.cx.now);
     // All observers ask now, so that their waits for a contradiction run at the same time.
-    if is_first && net.may(Limit::Refusal, id, pace::REFUTE_SPACING) {
+    if is_first && net.may(Limit::Refusal, id, timing::REFUTE_SPACING) {
         for observer in members.unsuspected_observers(id, net.cx.now) {
             if observer != net.cx.me.id() {
                 messages::send_relay(observer, id, members, net);

@@ -8,13 +8,13 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::Change;
 use crate::proto::membership::{Membership, majority};
-use crate::proto::pace;
+use crate::proto::timing;
 
 /// Records how late this node handles something that was due at `due`.
 pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
     let late = cx.since(due);
-    if late >= pace::STALL.of(cx.me.interval()) {
-        let memory = pace::STALL_MEMORY.of(cx.me.interval());
+    if late >= timing::STALL.of(cx.me.interval()) {
+        let memory = timing::STALL_MEMORY.of(cx.me.interval());
         cx.health.record_stall(late, cx.now, cx.now.saturating_sub(memory));
     }
 }
@@ -25,7 +25,7 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
 /// true time of arrival.
 pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
     let late = lateness(cx);
-    if late <= pace::CREDIT.of(cx.me.interval()) || !cx.has(Safeguard::PauseCredit) {
+    if late <= timing::CREDIT.of(cx.me.interval()) || !cx.has(Safeguard::PauseCredit) {
         return;
     }
     cx.outbox.stats_mut().stalls += 1;

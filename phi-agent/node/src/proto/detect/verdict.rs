@@ -19,10 +19,10 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, verify};
-use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Procedure, Table, Urgency, Verdict};
+use crate::proto::timing;
 use crate::proto::watch::Accusing;
 use crate::wire::Grounds;
 
@@ -34,7 +34,7 @@ pub(super) const UNMET: Duration = Duration::from_secs(10);
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let claim = members.get(id).and_then(Member::unconfirmed_claim);
     if claim.is_some_and(|claim| claim.state.liveness == Liveness::Down) {
-        net.cx.timers.set(Timer::Count(id), net.cx.after(pace::CHALLENGE));
+        net.cx.timers.set(Timer::Count(id), net.cx.after(timing::CHALLENGE));
     } else {
         count(id, members, net);
     }
@@ -80,7 +80,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
 fn verdict(id: NodeId, own: Option<Accusing>, table: &Table, cx: &Context) -> Verdict {
     let Some(member) = table.get(id) else { return Verdict::Open(None) };
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
-    let then = cx.now.saturating_sub(UNMET.max(pace::UNOPPOSED.of(cx.me.interval())));
+    let then = cx.now.saturating_sub(UNMET.max(timing::UNOPPOSED.of(cx.me.interval())));
     let is_unopposed = own.is_some_and(|own| {
         own.since() <= then && (own.grounds() != Grounds::Deaf || !member.is_reported())
     });
@@ -101,6 +101,6 @@ fn sole_elector_wait(member: &Member, cx: &Context) -> Duration {
     if !cx.has(Safeguard::SoleElectorWaits) {
         return Duration::ZERO;
     }
-    let wait = pace::SOLE_ELECTOR.of(member.interval.get());
+    let wait = timing::SOLE_ELECTOR.of(member.interval.get());
     wait.saturating_sub(cx.me.config().detection.patience(member.interval))
 }

@@ -7,11 +7,11 @@ use crate::proto::absent::Absent;
 use crate::proto::context::Context;
 use crate::proto::io::Change;
 use crate::proto::membership::Membership;
-use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, MemberMut, Sender, Table};
+use crate::proto::timing;
 use crate::proto::watch::{Probing, Watch};
 use crate::wire::{Cause, Grounds, List, Reason, Rumor, Span};
 
@@ -25,7 +25,7 @@ const REFUSAL_SPACING: Duration = Duration::from_millis(800);
 /// Records one more question whether the member, which is down, is back. If its host does not
 /// refuse any of them, it does not live any more.
 pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
-    if !pace::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
+    if !timing::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
         return;
     }
     *member.unrefused_mut() = member.since_verdict.unrefused.saturating_add(1);
@@ -48,7 +48,7 @@ pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
 /// Reports that more is known about the host of the member, which is down. Right after the
 /// verdict, that is no news of its own.
 fn tell_reason(member: &Member, cx: &mut Context) {
-    let is_late = member.lasted(cx.now) >= pace::SAME_NEWS.of(cx.me.interval());
+    let is_late = member.lasted(cx.now) >= timing::SAME_NEWS.of(cx.me.interval());
     // That a member is not back in time says nothing about its host.
     let is_return = member.cause.as_ref().is_some_and(|it| it.reason == Reason::DidNotReturn);
     if (is_late || is_return) && member.state.liveness == Liveness::Down {
@@ -175,7 +175,7 @@ fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
     let reason = reasons().max_by_key(|reason| reasons().filter(|it| it == reason).count())?;
     // Both directions may break together. Then it is only by chance which one is missed first.
     let is_deaf_only = table.watch(id).is_none_or(|watch| {
-        cx.since(watch.signs.last()) < pace::ISOLATED_SILENCE.of(cx.me.interval())
+        cx.since(watch.signs.last()) < timing::ISOLATED_SILENCE.of(cx.me.interval())
     });
     let reason = if reason == Reason::Deaf && !is_deaf_only { Reason::Silent } else { reason };
     // One observer is enough to know that the host lives.

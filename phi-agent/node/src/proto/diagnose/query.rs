@@ -5,11 +5,11 @@ use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::Output;
 use crate::proto::membership::{Membership, verify};
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, Urgency};
+use crate::proto::timing;
 use crate::wire::{Level, Message, Query, Report, Sight, Span};
 
 /// Asks the observers of `subject` what they know.
@@ -34,7 +34,7 @@ pub(crate) fn on_query(
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
-    if !net.may(Limit::Report, from.id, pace::REPORT_SPACING) {
+    if !net.may(Limit::Report, from.id, timing::REPORT_SPACING) {
         return Err(DropReason::Busy);
     }
     let subject = query.subject;

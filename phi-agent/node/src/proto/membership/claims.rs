@@ -9,11 +9,11 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::farewell::is_own_word;
-use crate::proto::pace::{self, Permille};
 use crate::proto::send::{Limit, Transport, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table, Urgency};
+use crate::proto::timing::{self, Permille};
 use crate::wire::Rumor;
 
 /// Handles the news that `id` is in the state `claim`.
@@ -105,7 +105,7 @@ pub(super) fn urgency(source: NodeId, table: &Table, cx: &Context) -> Urgency {
         return Urgency::Old;
     }
     // A neighbour that was there before the partition would have told the news earlier.
-    let known_from = cx.now.saturating_sub(pace::KNOWN_FOR.of(cx.me.interval()));
+    let known_from = cx.now.saturating_sub(timing::KNOWN_FOR.of(cx.me.interval()));
     let is_known = table.watch(source).is_some_and(|watch| watch.signs.since() <= known_from);
     if is_known && !table.is_suspected(source, cx.now) { Urgency::Verdict } else { Urgency::Recent }
 }
@@ -145,7 +145,7 @@ pub(crate) fn on_verdict(
 /// while.
 fn on_own_notice(incarnation: Incarnation, source: NodeId, table: &Table, net: &mut Transport) {
     if refute::refute(incarnation, Some(source), table, net) {
-        net.cx.health.hold(pace::HOLD.of(net.cx.me.interval()), net.cx.now);
+        net.cx.health.hold(timing::HOLD.of(net.cx.me.interval()), net.cx.now);
     }
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn on_old_message(
     let present = members.get(id).filter(|member| member.is_present());
     let known = present.map(|member| member.state.incarnation);
     let Some(known) = known.filter(|known| known.start == sent_in.start) else {
-        return notify(id, pace::NOTICE_SPACING, members, net);
+        return notify(id, timing::NOTICE_SPACING, members, net);
     };
     // Most likely its refutation has overtaken the message. A notice would draw the next
     // refutation, which overtakes more messages, for as long as the network is slow.
@@ -175,7 +175,7 @@ pub(crate) fn notify(id: NodeId, spacing: Permille, members: &mut Membership, ne
     let Some(incarnation) = members.last_incarnation(id) else { return };
     members.on_return(id, &net.cx);
     messages::send_notice(id, incarnation, members, net);
-    if spacing == pace::NOTICE_SPACING {
+    if spacing == timing::NOTICE_SPACING {
         sync::pull(id, net); // it may know members that are new here
     }
 }

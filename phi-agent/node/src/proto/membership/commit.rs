@@ -17,11 +17,11 @@ use crate::proto::config::Config;
 use crate::proto::config::Detection;
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::Change;
-use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, MemberMut, Origin, Passes, Table, Transition};
+use crate::proto::timing;
 use crate::proto::watch::Watch;
 use crate::wire::{Presence, Rumor};
 
@@ -138,7 +138,7 @@ impl Membership {
             self.refuted_at = net.cx.now;
         }
         if change.has_returned() {
-            self.table.on_rejoin(id, net.cx.after(pace::RETURNED), net.cx.now);
+            self.table.on_rejoin(id, net.cx.after(timing::RETURNED), net.cx.now);
         }
         if change.has_gone() && net.join.has_agreed() {
             self.on_shared(id, net.cx.now); // it was in the digest that a neighbour had too
@@ -271,7 +271,7 @@ impl Membership {
         for id in gone.map(|other| other.id).collect::<Vec<_>>() {
             self.dismiss(id, Change::Replaced, cx);
             // Members that have missed the stop get an order to forget it.
-            cx.timers.set(Timer::Gone(id), cx.after(pace::ORDER_AGAIN));
+            cx.timers.set(Timer::Gone(id), cx.after(timing::ORDER_AGAIN));
         }
     }
 
@@ -346,7 +346,7 @@ impl Membership {
 
     /// Records that `id` was away. For a while, it gets news directly and has no vote.
     pub(crate) fn on_return(&mut self, id: NodeId, cx: &Context) {
-        self.table.on_return(id, cx.after(pace::RETURNED), cx.now);
+        self.table.on_return(id, cx.after(timing::RETURNED), cx.now);
     }
 
     /// Records a handshake with `id`. Returns whether it is the first one with its process.

@@ -10,11 +10,11 @@ use super::{absence, claims, majority};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::{Change, ForgetError, Standing};
-use crate::proto::pace;
 use crate::proto::send::{Transport, greet};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
+use crate::proto::timing;
 use crate::wire::Rumor;
 
 /// Between two looks at a member that cannot be forgotten, because this node sees no majority.
@@ -66,7 +66,7 @@ pub(crate) fn predecessor(members: &Membership, cx: &Context) -> Option<NodeId> 
 pub(crate) fn order(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(incarnation) = members.get(id).map(|member| member.state.incarnation) else { return };
     if remove(id, incarnation, None, members, net) {
-        net.cx.timers.set(Timer::Gone(id), net.cx.after(pace::ORDER_AGAIN));
+        net.cx.timers.set(Timer::Gone(id), net.cx.after(timing::ORDER_AGAIN));
     } else if is_cut_off(&net.cx) {
         // All others may be gone. This node cannot know that, but its operator can.
         members.release(id, Change::Forgotten, &mut net.cx);

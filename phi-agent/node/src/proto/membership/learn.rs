@@ -13,11 +13,11 @@ use super::{absence, claims, evidence, lookup, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Timer;
-use crate::proto::pace;
 use crate::proto::send::{Limit, Purpose, Transport, greet, join, messages, storm, sync};
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, Urgency};
+use crate::proto::timing;
 use crate::wire::{Finding, Page, Presence};
 
 /// Handles a part of another member's table.
@@ -89,7 +89,7 @@ pub(crate) fn learn(
         // The table may be one from the other side of a partition, so the member shall answer.
         Finding::Down if net.cx.has(Safeguard::Notices) => {
             let age = presence.lasted.get();
-            let is_fresh = !age.is_zero() && age < pace::RUMOR_AGE.of(net.cx.me.interval());
+            let is_fresh = !age.is_zero() && age < timing::RUMOR_AGE.of(net.cx.me.interval());
             let most = if is_fresh { Urgency::Recent } else { Urgency::Old };
             let urgency = claims::urgency(from.id, members, &net.cx).min(most);
             claims::on_verdict(from, (id, incarnation), urgency, members, net)
@@ -117,7 +117,7 @@ fn ask_if_stuck(source: NodeId, (id, claim): (NodeId, State), table: &Table, net
 
 /// Probes a member, because its answer carries its incarnation.
 fn ask_for_incarnation(id: NodeId, table: &Table, net: &mut Transport) {
-    if net.may(Limit::Later, id, pace::NOTICE_SPACING) && net.may_question() {
+    if net.may(Limit::Later, id, timing::NOTICE_SPACING) && net.may_question() {
         messages::send_probe(id, table, net);
     }
 }
@@ -248,7 +248,7 @@ pub(crate) fn on_inquiry_due(id: NodeId, members: &mut Membership, net: &mut Tra
 /// do not watch it, and the source must find out whether it lives. See the test
 /// `the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree`.
 fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
-    let then = net.cx.now.saturating_sub(pace::RUMOR_AGE.of(net.cx.me.interval()));
+    let then = net.cx.now.saturating_sub(timing::RUMOR_AGE.of(net.cx.me.interval()));
     let place = members.sources.place(id, source, then);
     let is_silent =
         |addr| net.contacts().is_silent(addr) && net.cx.now >= storm::ends_at(addr, members, net);
@@ -259,7 +259,7 @@ fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transpor
 /// Returns whether a member was reported that is not in the table yet, and may still answer.
 pub(crate) fn awaits_reported(members: &Membership, net: &Transport) -> bool {
     // A member that still exists is reported again, because the tables differ.
-    let lately = net.cx.now.saturating_sub(pace::SETTLED.of(net.cx.me.interval()));
+    let lately = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
     // An address that another member has taken over answers, but never for the reported one.
     let may_answer = |reported: &Presence| {
         members.get(reported.id).is_none()
@@ -278,7 +278,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &Transport) {
 fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
     // A lie must not make this node greet a member again and again.
     let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_met));
-    if there.is_none_or(|id| net.may(Limit::Hello, id, pace::AWAY)) {
+    if there.is_none_or(|id| net.may(Limit::Hello, id, timing::AWAY)) {
         greet::visit(addr, net);
     }
 }
@@ -297,7 +297,7 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
         net.announce(id, None);
     } else if !member.is_observed() {
         visit(presence.addr, members, net); // if it is there, it will prove it
-    } else if net.may(Limit::Hello, id, pace::NOTICE_SPACING) {
+    } else if net.may(Limit::Hello, id, timing::NOTICE_SPACING) {
         // If this node has moved as well, the neighbour cannot tell it. So it must not wait for
         // silence.
         greet::contact(presence.addr, Purpose::Introduced, members, net);

@@ -16,11 +16,11 @@ use super::{memory, verify};
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Leaving, Timer};
 use crate::proto::farewell::is_own_word;
-use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table, Urgency};
+use crate::proto::timing;
 use crate::wire::{Cause, Finding, Leave, LeaveAck, Message};
 
 /// Members next to the neighbours that are told.
@@ -42,7 +42,7 @@ impl GoodBye {
 /// Plans a good-bye. The receiver of a Join lists this node at once, but can only be told after its
 /// Welcome. So a node that has met no member yet waits for that.
 pub(crate) fn plan(back_within: Option<Duration>, is_joining: bool, cx: &mut Context) -> GoodBye {
-    let latest = if is_joining { cx.after(pace::LEAVE_RELAY) } else { cx.now };
+    let latest = if is_joining { cx.after(timing::LEAVE_RELAY) } else { cx.now };
     cx.timers.set(Timer::Leave, latest);
     GoodBye { back_within, latest }
 }
@@ -55,7 +55,7 @@ pub(crate) fn start(good_bye: GoodBye, members: &mut Membership, net: &mut Trans
     // The neighbours may be leaving, too.
     let mut others: Vec<NodeId> = others.filter(|id| !told.contains(id)).collect();
     told.extend(net.cx.rng.draw(&mut others, TOLD_AT_RANDOM));
-    net.cx.me.start_leaving(Leaving::new(told, back_within, net.cx.after(pace::LEAVE_RELAY)));
+    net.cx.me.start_leaving(Leaving::new(told, back_within, net.cx.after(timing::LEAVE_RELAY)));
     // From now on this node judges no member and sends no heartbeats.
     net.cx.timers.clear();
     if back_within.is_none() {
@@ -77,7 +77,7 @@ pub(crate) fn repeat(table: &Table, net: &mut Transport) {
     for id in rest {
         messages::send_leave(id, table, net);
     }
-    net.cx.timers.set(Timer::Leave, until.min(net.cx.after(pace::LEAVE_AGAIN)));
+    net.cx.timers.set(Timer::Leave, until.min(net.cx.after(timing::LEAVE_AGAIN)));
 }
 
 pub(crate) fn on_leave(

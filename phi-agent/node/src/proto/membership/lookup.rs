@@ -13,10 +13,10 @@ use super::commit::{Headcount, Membership};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::wire::extension::Lookup;
 use crate::wire::{List, Presence, RUMORS_MAX, Rumor, fit_rumors};
 
@@ -35,7 +35,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     if !is_due || is_early || !net.cx.has(Safeguard::Lookups) {
         return;
     }
-    members.lookups.due_at = net.cx.after(pace::LOOKUP_SPACING);
+    members.lookups.due_at = net.cx.after(timing::LOOKUP_SPACING);
     let subjects = next_subjects(members);
     let mut lookups: Vec<Lookup> = subjects.into_iter().map(Lookup::Member).collect();
     if !is_settled {
@@ -63,7 +63,7 @@ fn track_counts(members: &mut Membership, cx: &Context) -> bool {
         members.lookups.counts = counts;
         members.lookups.counts_since = cx.now;
     }
-    cx.since(members.lookups.counts_since) < pace::CATCHING_UP.of(cx.me.interval())
+    cx.since(members.lookups.counts_since) < timing::CATCHING_UP.of(cx.me.interval())
 }
 
 /// Asks a member for its tombstones as soon as it has sent its table. In a fast deploy, it may be
@@ -103,7 +103,7 @@ pub(crate) fn on_lookups(
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    if lookups.is_empty() || !net.may(Limit::Lookup, asker, pace::PAGES_SPACING) {
+    if lookups.is_empty() || !net.may(Limit::Lookup, asker, timing::PAGES_SPACING) {
         return;
     }
     let mut answers = Vec::new();

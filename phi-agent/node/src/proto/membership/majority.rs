@@ -11,10 +11,10 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::io::{Change, Majority, Standing};
-use crate::proto::pace;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 
 /// The members that a roll call probes in one beat. It probes for ten beats, so it stays well
 /// below the 1,024 addresses of Linux's neighbour table.
@@ -25,7 +25,7 @@ const CALLS: usize = 64;
 pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
     let is_up = members.is_up(id);
     if let Some(call) = &mut members.roll_call
-        && cx.since(sent) <= pace::ROLL_CALL_ANSWER.of(cx.me.interval())
+        && cx.since(sent) <= timing::ROLL_CALL_ANSWER.of(cx.me.interval())
     {
         call.on_answer(id, is_up);
     }
@@ -56,7 +56,7 @@ fn call_roll(call: &mut RollCall, table: &Table, net: &mut Transport) {
     if is_complete || net.cx.health.standing().0 != Standing::Connected {
         return;
     }
-    let settled_from = net.cx.now.saturating_sub(pace::SETTLED.of(net.cx.me.interval()));
+    let settled_from = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
     let is_awaited =
         |member: &Member| member.state.liveness == Liveness::Up && !call.counts(member.id);
     let is_new = |member: &Member| member.since.max(call.began) > settled_from;
@@ -92,7 +92,7 @@ fn probe(ids: Vec<NodeId>, call: &mut RollCall, table: &Table, net: &mut Transpo
 fn is_in_doubt(neighbour: &Member, cx: &Context) -> bool {
     let is_deaf = neighbour.active_watch().is_some_and(|watch| {
         let interval = watch.interval.get().max(cx.me.interval());
-        let usual = pace::HEARD_MAX.of(interval).saturating_add(pace::DEAF_EXTRA.of(interval));
+        let usual = timing::HEARD_MAX.of(interval).saturating_add(timing::DEAF_EXTRA.of(interval));
         cx.since(watch.signs.last_heard_us()) > usual
     });
     is_deaf || neighbour.state.liveness == Liveness::Suspect

@@ -9,10 +9,10 @@ use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
 use crate::proto::io::{Memory, Output, REMEMBERED_MAX, Standing};
-use crate::proto::pace;
 use crate::proto::send::{Purpose, Transport, greet};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::wire::Presence;
 
 /// The members that are saved in one beat, on average. So a large table is saved less often.
@@ -161,7 +161,7 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
     if members.likely_move().is_some() {
         return; // they still count, but another cluster must not hear of them
     }
-    let wait = pace::MISSED.of(net.cx.me.interval());
+    let wait = timing::MISSED.of(net.cx.me.interval());
     let up_for = net.cx.since(net.cx.started());
     for member in members.expected.take_missing(wait, net.cx.now) {
         let member = absence::as_missing(member, up_for);

@@ -3,9 +3,9 @@
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::Answer;
 use crate::proto::io::Output;
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::table::Table;
+use crate::proto::timing;
 use crate::wire::{Finding, Rumor};
 
 /// Answers the claim of `source` that this node is gone, or is in a later incarnation than its own.
@@ -25,7 +25,7 @@ pub(crate) fn refute(
     }
     // The source may be no neighbour, so the news would not reach it.
     if let Some(source) = source
-        && net.may(Limit::Contradiction, source, pace::REFUTE_SPACING)
+        && net.may(Limit::Contradiction, source, timing::REFUTE_SPACING)
     {
         let (id, incarnation) = (net.cx.me.id(), net.cx.me.incarnation());
         messages::tell_alive(source, id, incarnation, table, net);
@@ -54,7 +54,7 @@ pub(crate) fn tell_of_later(
     table: &Table,
     net: &mut Transport,
 ) {
-    if net.may(Limit::Later, id, pace::NOTICE_SPACING) {
+    if net.may(Limit::Later, id, timing::NOTICE_SPACING) {
         messages::tell_alive(id, id, incarnation, table, net);
     }
 }

@@ -18,10 +18,10 @@ use phi_core::Timestamp;
 use super::commit::Membership;
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
-use crate::proto::pace;
 use crate::proto::send::{BACKOFF_MAX, Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, MemberMut, UnconfirmedClaim, Urgency};
+use crate::proto::timing;
 use crate::proto::watch::PROBES_MIN;
 
 /// The shortest wait after a verdict of this side. Each hop of true news takes as long.
@@ -63,7 +63,7 @@ pub(super) fn check_return(
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    if !net.may(Limit::Later, id, pace::NOTICE_SPACING) {
+    if !net.may(Limit::Later, id, timing::NOTICE_SPACING) {
         return;
     }
     if net.may_question() {
@@ -83,7 +83,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
         // The credit for a stall of this node is no answer.
         let (life, _heard) = watch.signs.to_tell();
         life.is_some_and(|life| life >= unconfirmed_claim.since)
-            && hears < pace::HEARD_MAX.of(net.cx.me.interval())
+            && hears < timing::HEARD_MAX.of(net.cx.me.interval())
     });
     if has_answered {
         return end(&mut member, &mut net.cx);
@@ -144,12 +144,12 @@ fn due_at(member: &Member, unconfirmed_claim: UnconfirmedClaim, net: &Transport)
     let least = match unconfirmed_claim.urgency {
         Urgency::Verdict if !is_restarting && !is_doubtful => WORD_WAIT,
         Urgency::Verdict | Urgency::Recent | Urgency::Old => {
-            pace::CHALLENGE.of(net.cx.me.interval())
+            timing::CHALLENGE.of(net.cx.me.interval())
         }
     };
     // An accuser has already given the member its whole patience, and only asks one last time.
     let is_accuser = member.active_watch().is_some_and(|watch| watch.accusing.is_some());
-    let most = if is_accuser { pace::CHALLENGE.of(net.cx.me.interval()) } else { Duration::MAX };
+    let most = if is_accuser { timing::CHALLENGE.of(net.cx.me.interval()) } else { Duration::MAX };
     let wait = net.answer_wait(member.active_watch()).min(most).max(least);
     let due = unconfirmed_claim.waits_from.saturating_add(wait);
     let is_first = unconfirmed_claim.asked == 0;
@@ -163,7 +163,7 @@ fn due_at(member: &Member, unconfirmed_claim: UnconfirmedClaim, net: &Transport)
 /// Records that another process than that of `member` begins a handshake at its address. If the
 /// member has restarted, a verdict would be out of date in a moment, so it waits for the handshake.
 pub(crate) fn on_successor(member: &Member, net: &mut Transport) {
-    net.successors.set(member.id, net.cx.after(pace::CHALLENGE), net.cx.now);
+    net.successors.set(member.id, net.cx.after(timing::CHALLENGE), net.cx.now);
 }
 
 /// Records that the host of `id` has refused a datagram. So a verdict is true, however old it is.

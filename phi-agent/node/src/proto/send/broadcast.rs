@@ -7,8 +7,8 @@ use super::messages::{self, LIST_BYTES};
 use super::transport::Transport;
 use crate::ident::NodeId;
 use crate::proto::context::Timer;
-use crate::proto::pace;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::wire::{Rumor, fit_rumors};
 
 /// Sends all news of this input to the neighbours, around broken links, and to some of the members
@@ -65,14 +65,14 @@ fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> V
 pub(crate) fn announce(table: &Table, net: &mut Transport) {
     // A node that is behind collects for longer, and so sends fewer datagrams. The test
     // `a_node_that_is_behind_announces_less_often` needs that.
-    let next = net.cx.after(pace::ANNOUNCE_SPACING).saturating_add(net.budget.lag(net.cx.now));
+    let next = net.cx.after(timing::ANNOUNCE_SPACING).saturating_add(net.budget.lag(net.cx.now));
     for (id, sources) in net.gossip.take_newcomers(next) {
         let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
         if is_known_anyway(member, table, net) {
             continue;
         }
         let rumor = Rumor::Presence(Box::new(member.presence(net.cx.now)));
-        net.gossip.tell(News { rumor, sources }, net.cx.after(pace::RUMOR_AGE));
+        net.gossip.tell(News { rumor, sources }, net.cx.after(timing::RUMOR_AGE));
     }
 }
 

@@ -9,8 +9,8 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::deadlines::Deadlines;
-use crate::proto::pace;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 
 /// The members that lead around broken links.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ impl Detours {
 
     /// Records that this node has vouched to `asker`.
     pub(crate) fn on_helped(&mut self, asker: NodeId, interval: Duration, now: Timestamp) {
-        let until = now.saturating_add(pace::DETOUR.of(interval));
+        let until = now.saturating_add(timing::DETOUR.of(interval));
         if !self.helped.holds(&asker, now) {
             self.new.set(asker, until, now);
         }
@@ -44,10 +44,11 @@ impl Detours {
         let mut watches = table.neighbours().filter_map(Member::active_watch);
         let is_needed = watches.any(|watch| {
             let last = watch.signs.life().unwrap_or_else(|| watch.signs.since());
-            let silent_from = last.saturating_add(pace::ISOLATED_SILENCE.of(watch.interval.get()));
+            let silent_from =
+                last.saturating_add(timing::ISOLATED_SILENCE.of(watch.interval.get()));
             now > silent_from || watch.fault.is_some()
         });
-        let is_recent = now < at.saturating_add(pace::BRIDGE.of(own));
+        let is_recent = now < at.saturating_add(timing::BRIDGE.of(own));
         (is_needed && is_recent && table.is_present(helper)).then_some(helper)
     }
 

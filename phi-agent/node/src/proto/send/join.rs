@@ -20,8 +20,8 @@ use phi_core::Timestamp;
 use super::{addresses, pulls};
 use crate::ident::NodeId;
 use crate::proto::context::Context;
-use crate::proto::pace;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 
 /// The tables that the initial sync reads. Each entry needs two sources, and one of the members
 /// may have started just before this node.
@@ -180,7 +180,7 @@ impl Join {
     /// Returns whether a neighbour has had it lately. Tables differ all the time while members
     /// pour in.
     pub(crate) fn has_agreed_lately(&self, cx: &Context) -> bool {
-        self.agreed_at > Some(cx.now.saturating_sub(pace::RUMOR_AGE.of(cx.me.interval())))
+        self.agreed_at > Some(cx.now.saturating_sub(timing::RUMOR_AGE.of(cx.me.interval())))
     }
 
     /// Returns whether this node has stopped finding members that were running when it read its
@@ -216,12 +216,12 @@ impl Join {
 pub(super) fn storm_end(table: &Table, cx: &Context) -> Timestamp {
     let members = u32::try_from(table.len()).unwrap_or(u32::MAX);
     let length = STORM_PER_MEMBER.saturating_mul(members);
-    cx.started().saturating_add(length.min(pace::JOIN_STORM_MAX.of(cx.me.interval())))
+    cx.started().saturating_add(length.min(timing::JOIN_STORM_MAX.of(cx.me.interval())))
 }
 
 /// Returns whether a process that has run for this long is still filling its table.
 pub(crate) fn is_starting(runs_for: Duration, cx: &Context) -> bool {
-    runs_for < pace::RETURNED.of(cx.me.interval())
+    runs_for < timing::RETURNED.of(cx.me.interval())
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use super::budget::Budget;
 use super::transport::Transport;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::absent::Absent;
-use crate::proto::pace;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::seal::Receiver;
 use crate::wire::{
     Finding, Gossip, Leave, List, Message, Probe, Query, Relay, Rumor, Rumors, Span, fit_rumors,
@@ -26,7 +26,7 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
         return net.cx.outbox.send(member.path.source, &receiver, message);
     }
     // Another member that is gone may never have been there.
-    let spacing = pace::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
+    let spacing = timing::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
     // A host that is missing after a power cut may start at any time, even after its verdict.
     let is_expected = matches!(
         member.absent(),

@@ -14,8 +14,8 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::pace;
 use crate::proto::table::digest::Parts;
+use crate::proto::timing;
 
 /// The most members that wait to be asked. A difference that lasts shows again in heartbeats.
 const WAITING_MAX: usize = 8;
@@ -59,10 +59,10 @@ impl Pulls {
     pub(crate) fn due_at(&self, interval: Duration) -> Option<Timestamp> {
         self.waiting.front()?;
         let Some(last) = self.last else { return Some(Timestamp::ORIGIN) };
-        let longest = pace::PULL_PAUSE_MAX.of(interval);
+        let longest = timing::PULL_PAUSE_MAX.of(interval);
         let per_entry = match self.fruitless {
-            0 => pace::PULL_PAUSE.of(interval),
-            doublings => pace::PULL_BACKOFF.of(interval) * (1 << doublings),
+            0 => timing::PULL_PAUSE.of(interval),
+            doublings => timing::PULL_BACKOFF.of(interval) * (1 << doublings),
         };
         let pause = per_entry.saturating_mul(last.known.saturating_add(1));
         Some(last.end.saturating_add(pause.min(longest)))
@@ -100,8 +100,8 @@ impl Pulls {
 /// Returns about how long a node pauses after one pull that brought only `known` entries.
 pub(super) fn first_backoff(known: usize, interval: Duration) -> Duration {
     let known = u32::try_from(known).unwrap_or(u32::MAX);
-    let per_entry = pace::PULL_BACKOFF.of(interval) * 2;
-    per_entry.saturating_mul(known).min(pace::PULL_PAUSE_MAX.of(interval))
+    let per_entry = timing::PULL_BACKOFF.of(interval) * 2;
+    per_entry.saturating_mul(known).min(timing::PULL_PAUSE_MAX.of(interval))
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@ use super::budget::Request;
 use super::limit::Limit;
 use super::transport::Transport;
 use crate::ident::NodeId;
-use crate::proto::pace;
 use crate::proto::stats::DropReason;
 use crate::proto::table::Table;
+use crate::proto::timing;
 use crate::seal::Receiver;
 use crate::wire::record::Packet;
 
@@ -50,6 +50,6 @@ pub(crate) fn end_pull(id: NodeId, net: &mut Transport) {
 
 /// Checks that a pull by `id` may be answered, and counts it.
 pub(crate) fn admit_pull(id: NodeId, net: &mut Transport) -> Result<(), DropReason> {
-    let may = net.may(Limit::Records, id, pace::PAGES_SPACING);
+    let may = net.may(Limit::Records, id, timing::PAGES_SPACING);
     (may && net.budget.take_request(net.cx.now)).then_some(()).ok_or(DropReason::Busy)
 }

@@ -19,9 +19,9 @@ use super::join;
 use super::messages;
 use super::transport::Transport;
 use crate::ident::Name;
-use crate::proto::pace;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::proto::watch::Watch;
 use crate::wire::extension;
 
@@ -49,7 +49,7 @@ pub(crate) fn spared_until(
     // Without a table, this node cannot tell how large the join storm is, or who watches whom. The
     // test `a_node_without_a_table_spares_any_neighbour_with_a_backlog` needs that.
     if net.join.is_seeking() && !watch.backlog().is_zero() {
-        return net.cx.started().saturating_add(pace::JOIN_STORM_MAX.of(net.cx.me.interval()));
+        return net.cx.started().saturating_add(timing::JOIN_STORM_MAX.of(net.cx.me.interval()));
     }
     ends_at(it.path.source, table, net)
 }

@@ -14,9 +14,9 @@ use super::transfers::Wanted;
 use super::transport::Transport;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::pace;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
+use crate::proto::timing;
 use crate::wire::{Digest, Message, Page, Pull};
 
 /// Goes on with this node's initial sync, and with those of others.
@@ -50,7 +50,7 @@ pub(crate) fn pull_about(subject: NodeId, source: NodeId, net: &mut Transport) {
 /// Sends the pull that has waited longest.
 pub(crate) fn pull_next(table: &Table, net: &mut Transport) {
     let Some((id, parts)) = net.pulls.pop() else { return };
-    if !net.may(Limit::Pull, id, pace::ANSWER_SPACING) {
+    if !net.may(Limit::Pull, id, timing::ANSWER_SPACING) {
         return;
     }
     let parts = if net.join.wants_table_of(id) { digest::Parts::MAX } else { parts };
@@ -79,7 +79,7 @@ pub(crate) fn on_pull(
     let asker = from.id;
 
     // A table is many datagrams, so no member gets it too often.
-    if !net.may(Limit::Pages, asker, pace::PAGES_SPACING) {
+    if !net.may(Limit::Pages, asker, timing::PAGES_SPACING) {
         return Err(DropReason::Overtaken);
     }
     if !net.budget.take_request(net.cx.now) || !net.budget.take_datagram(true, net.cx.now) {

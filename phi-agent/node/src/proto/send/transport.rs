@@ -21,8 +21,8 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::deadlines::Deadlines;
 use crate::proto::io::{Change, Output, Standing};
-use crate::proto::pace::{self, Permille};
 use crate::proto::table::{Member, Table};
+use crate::proto::timing::{self, Permille};
 use crate::proto::watch::Watch;
 use crate::seal::Receiver;
 use crate::wire::{Pass, Refusal, Rumor, Rumors, extension};
@@ -114,7 +114,7 @@ impl Transport {
 
     /// Measures again how long the neighbours take to answer.
     pub(crate) fn measure_round_trip(&mut self, table: &Table) {
-        let stall_max = pace::SLOW_ANSWER_MAX.of(self.cx.me.interval());
+        let stall_max = timing::SLOW_ANSWER_MAX.of(self.cx.me.interval());
         let median = |stall_max: Duration| {
             let watches = table.neighbours().filter_map(Member::active_watch);
             let mut times: Vec<_> =
@@ -220,7 +220,7 @@ impl Transport {
     /// then on other messages for a while.
     pub(crate) fn spread(&mut self, rumor: Rumor, source: Option<NodeId>) {
         // After that, the tables are compared anyway.
-        let until = self.cx.after(pace::RUMOR_AGE);
+        let until = self.cx.after(timing::RUMOR_AGE);
         self.gossip.tell(News { rumor, sources: source.into_iter().collect() }, until);
     }
 
@@ -228,7 +228,7 @@ impl Transport {
     pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) {
         if let Some(earliest) = self.gossip.announce(id, source) {
             // Neighbours that meet a newcomer at the same time need not both tell each other.
-            let wait = self.cx.rng.part_of(pace::COLLECT.of(self.cx.me.interval()) * 2);
+            let wait = self.cx.rng.part_of(timing::COLLECT.of(self.cx.me.interval()) * 2);
             self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now).saturating_add(wait));
         }
     }
@@ -244,7 +244,7 @@ impl Transport {
     /// time to be heard before it accuses any.
     pub(crate) fn stand(&mut self, standing: Standing) {
         let was_cut_off = self.cx.health.standing().0 == Standing::CutOff;
-        if self.cx.health.stand(standing, self.cx.now, self.cx.after(pace::HOLD)) {
+        if self.cx.health.stand(standing, self.cx.now, self.cx.after(timing::HOLD)) {
             if was_cut_off {
                 self.join.on_reconnected(self.cx.now);
                 self.pulls = Pulls::default(); // its pauses have grown with each lost pull

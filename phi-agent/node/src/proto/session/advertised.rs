@@ -18,10 +18,10 @@ use phi_core::Timestamp;
 
 use super::paths::send_note;
 use crate::ident::{NodeId, SessionId};
-use crate::proto::pace;
 use crate::proto::records::Records;
 use crate::proto::send::{Limit, Transport};
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 use crate::wire::path::PathNote;
 
 /// The members that are asked in one beat.
@@ -157,7 +157,7 @@ impl AddressTests {
             return Some(PathNote::Reached);
         }
         let has_room = test.is_some() || self.0.len() < TESTED_MAX;
-        if !has_room || !net.may(Limit::AddressTest, member.id, pace::CHALLENGE) {
+        if !has_room || !net.may(Limit::AddressTest, member.id, timing::CHALLENGE) {
             return None;
         }
         let until = net.cx.now.saturating_add(TESTED_FOR);

@@ -26,11 +26,11 @@ use super::{identity, paths};
 use crate::ident::NodeId;
 use crate::proto::detect::{duties, heartbeat};
 use crate::proto::membership::{Membership, claims, lookup, majority, refute};
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, greet, messages, sync};
 use crate::proto::state::{State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Passes, Table};
+use crate::proto::timing;
 use crate::wire::{
     Challenge, Digest, Identity, Join, Message, Pass, Presence, Refusal, Refused, SEAL_BYTES, Span,
     Welcome,
@@ -241,7 +241,7 @@ pub(crate) fn on_welcome(
         refute::refute(claim, Some(id), members, net);
     }
     if members.get(id).and_then(Member::accused).is_some() {
-        claims::notify(id, pace::NOTICE_SPACING, members, net);
+        claims::notify(id, timing::NOTICE_SPACING, members, net);
     }
     sync::on_welcome(id, is_foreign_seed, net);
     Ok(())
@@ -374,5 +374,5 @@ fn meet(
 /// know this node any more.
 fn may_have_restarted(addr: SocketAddr, table: &Table, net: &mut Transport) -> bool {
     let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_met));
-    there.is_some_and(|id| net.may(Limit::Join, id, pace::HELLO_SPACING))
+    there.is_some_and(|id| net.may(Limit::Join, id, timing::HELLO_SPACING))
 }

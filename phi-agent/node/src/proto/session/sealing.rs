@@ -22,10 +22,10 @@ use crate::proto::context::Context;
 use crate::proto::detect::isolation;
 use crate::proto::io::Standing;
 use crate::proto::membership::{Membership, refute, verify};
-use crate::proto::pace;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
+use crate::proto::timing;
 use crate::seal::Ring;
 use crate::wire::record::Packet;
 use crate::wire::{Envelope, Header, Kind, Message, Pass, Proof, Refusal, Refused, is_records};
@@ -149,7 +149,7 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
     let differ = members.iter().any(|member| member.seals.lacks(newest));
     sessions.keys_may_differ = differ;
     for id in net.cx.rng.draw(&mut due, TRIED_AT_ONCE) {
-        if !net.may(Limit::NewestKey, id, pace::NEWEST_KEY) {
+        if !net.may(Limit::NewestKey, id, timing::NEWEST_KEY) {
             continue;
         }
         if let Some(mut member) = members.get_mut(id) {
@@ -165,7 +165,7 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
 /// all others take its datagrams for copies. It hears them, but no member shows that it is heard.
 pub(crate) fn renew_if_put_back(sessions: &mut Sessions, table: &Table, net: &mut Transport) {
     let is_sealed = net.cx.outbox.sealer().ring().sealing().is_key();
-    let patience = pace::PUT_BACK.of(isolation::echo_interval(table, &net.cx).get());
+    let patience = timing::PUT_BACK.of(isolation::echo_interval(table, &net.cx).get());
     if !is_sealed
         || net.cx.health.standing().0 != Standing::NotHeard
         || !net.cx.health.seems_unheard(patience, net.cx.now)
@@ -196,14 +196,14 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
             net.on_refused(addr, Refusal::UnknownKey);
         }
         // A member that has started again with an old key learns from a hello which one is used.
-        let spacing = pace::UNKNOWN_KEY.of(net.cx.me.interval());
+        let spacing = timing::UNKNOWN_KEY.of(net.cx.me.interval());
         if table.at(addr).is_some() && net.contacts().may_greet(addr, spacing, net.cx.now) {
             net.greet(addr);
         }
         return;
     };
     let (id, shown) = (member.id, member.path.passes.map(|passes| passes.shown));
-    if net.may(Limit::UnknownKey, id, pace::UNKNOWN_KEY) {
+    if net.may(Limit::UnknownKey, id, timing::UNKNOWN_KEY) {
         let proof = proof_of(shown.unwrap_or_default());
         let refused = Refused { proof, reason: Refusal::UnknownKey, known: None };
         messages::send(id, Message::Refused(refused), table, net);

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::proto::pace;
 use crate::proto::send::Transport;
 use crate::proto::table::Table;
+use crate::proto::timing;
 use crate::proto::watch::Watch;
 
 /// The unanswered probes before a doubt. The second one also goes through helpers.
@@ -54,10 +54,10 @@ fn unanswered_at(probes: u32, watch: &Watch, net: &Transport) -> Option<Timestam
 fn normal_silence(watch: &Watch, net: &Transport) -> Duration {
     let interval = watch.interval.get();
     let stall = watch.stall.max(net.cx.longest_stall());
-    if stall < pace::STALL.of(interval) {
-        return pace::DOUBT_MIN.of(interval);
+    if stall < timing::STALL.of(interval) {
+        return timing::DOUBT_MIN.of(interval);
     }
     // A host that has stalled lately, on either side, is likely to do so again.
-    let excused = pace::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
+    let excused = timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
     excused.min(net.cx.patience(watch).length)
 }

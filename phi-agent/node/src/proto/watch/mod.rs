@@ -17,8 +17,8 @@ use phi_core::{Detector, Heartbeat as Arrival, Timestamp};
 
 use crate::proto::config::{Arrivals, Detection};
 use crate::proto::io::Fault;
-use crate::proto::pace;
 use crate::proto::stats::DropReason;
+use crate::proto::timing;
 use crate::wire::{Echo, Heartbeat, Interval, SentAt, Span};
 
 pub(crate) use accusing::Accusing;
@@ -194,8 +194,8 @@ impl Watch {
     /// so that its view of others is old.
     pub(crate) fn record_life(&mut self, arrived: Timestamp) -> bool {
         let (silent_from, away) = match self.signs.life() {
-            Some(life) => (life, pace::AWAY),
-            None => (self.signs.since(), pace::NEVER_HEARD),
+            Some(life) => (life, timing::AWAY),
+            None => (self.signs.since(), timing::NEVER_HEARD),
         };
         self.signs.record_life(arrived);
         self.note_sign(arrived);
@@ -260,8 +260,9 @@ impl Watch {
     pub(crate) fn backlog(&self) -> Duration {
         let interval = self.interval.get();
         // A stall is declared for a minute. If answers are prompt again, it was only a pause.
-        let is_behind = self.stall >= interval && self.answer_age >= pace::LATE_ANSWER.of(interval);
-        if is_behind { self.stall.min(pace::BACKLOG_MAX.of(interval)) } else { Duration::ZERO }
+        let is_behind =
+            self.stall >= interval && self.answer_age >= timing::LATE_ANSWER.of(interval);
+        if is_behind { self.stall.min(timing::BACKLOG_MAX.of(interval)) } else { Duration::ZERO }
     }
 
     /// Returns whether the member may not know that it is a neighbour, and so owes no heartbeats.
@@ -287,7 +288,7 @@ impl Watch {
 
     /// Returns in which direction the link seems to be broken now.
     pub(crate) fn find_fault(&self, patience: Duration, now: Timestamp) -> Option<Fault> {
-        let difference = pace::ONE_SIDED.of(self.interval.get());
+        let difference = timing::ONE_SIDED.of(self.interval.get());
         self.signs.fault(self.fault, (patience, difference), now)
     }
 
@@ -302,7 +303,7 @@ impl Watch {
             Some((before, since)) if before == fault => (before, since),
             _ => (fault, now),
         });
-        let lasts = now >= since.saturating_add(pace::FAULT_LASTS.of(self.interval.get()));
+        let lasts = now >= since.saturating_add(timing::FAULT_LASTS.of(self.interval.get()));
         if lasts {
             (self.fault, self.new_fault) = (found, None);
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::proto::pace::{self, Permille};
+use crate::proto::timing::{self, Permille};
 
 /// Unanswered probes after which they become rare.
 const QUICK_MAX: u32 = 15;
@@ -87,9 +87,9 @@ impl Probing {
         self.since_sign = self.since_sign.saturating_add(1);
         self.since_answer = self.since_answer.saturating_add(1);
         if self.since_sign.min(self.since_answer) > QUICK_MAX {
-            pace::PROBE_SPACING_SLOW
+            timing::PROBE_SPACING_SLOW
         } else {
-            pace::PROBE_SPACING
+            timing::PROBE_SPACING
         }
     }
 
@@ -174,9 +174,9 @@ mod tests {
         let asked: Vec<_> =
             (0..20).map(|_| (probing.count_probe(), probing.needs_help())).collect();
         let count = |spacing| asked.iter().filter(|(wait, _)| *wait == spacing).count();
-        assert_eq!((count(pace::PROBE_SPACING), count(pace::PROBE_SPACING_SLOW)), (15, 5));
+        assert_eq!((count(timing::PROBE_SPACING), count(timing::PROBE_SPACING_SLOW)), (15, 5));
         assert_eq!(asked.iter().filter(|(_, help)| *help).count(), 10);
         probing.note_sign(Timestamp::ORIGIN);
-        assert_eq!(probing.count_probe(), pace::PROBE_SPACING);
+        assert_eq!(probing.count_probe(), timing::PROBE_SPACING);
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use phi_core::{Threshold, Timestamp};
 
 use super::Watch;
-use crate::proto::pace::{self, Permille};
+use crate::proto::timing::{self, Permille};
 use crate::wire::Grounds;
 
 /// Probes before an accusation, and questions before an old verdict is believed.
@@ -72,14 +72,14 @@ impl Schedule {
         } else {
             // φ may hold an accusation back, but not without end.
             let phi_at = watch.detector.deadline(case.threshold);
-            let latest = signs.last().saturating_add(patience.max(pace::PHI_WAIT.of(interval)));
+            let latest = signs.last().saturating_add(patience.max(timing::PHI_WAIT.of(interval)));
             signs.last().saturating_add(patience).max(phi_at.min(latest))
         };
         let refused_at = watch.probing.and_then(|probing| probing.refused_at());
         let is_doubted = case.is_suspected || refused_at.is_some() || watch.accusing.is_some();
         // Everybody can forge a refusal, so a member that is there can contradict it.
         let answer = watch.answer_wait();
-        let deaf_for = patience.saturating_add(pace::DEAF_EXTRA.of(interval));
+        let deaf_for = patience.saturating_add(timing::DEAF_EXTRA.of(interval));
         let deaf_for = deaf_for.saturating_add(watch.backlog() * BACKLOGS);
         Self {
             doubt_at: if is_doubted {
@@ -116,11 +116,11 @@ fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
     let beat = watch.detector.last();
     let late = Threshold::new(1.0)
         .map_or(Timestamp::MAX, |one| watch.detector.deadline(one))
-        .clamp(after(beat, pace::DOUBT_MIN), after(beat, pace::DOUBT_MAX))
-        .max(after(watch.signs.last(), pace::DOUBT_AFTER_SIGN));
-    let unheard = after(watch.signs.last_heard_us(), pace::HEARD_MAX);
+        .clamp(after(beat, timing::DOUBT_MIN), after(beat, timing::DOUBT_MAX))
+        .max(after(watch.signs.last(), timing::DOUBT_AFTER_SIGN));
+    let unheard = after(watch.signs.last_heard_us(), timing::HEARD_MAX);
     // A new neighbour gets a heartbeat at once, and should answer it with a sign soon.
-    let first = after(watch.signs.since(), pace::FIRST_SIGN).saturating_add(slack / 2);
+    let first = after(watch.signs.since(), timing::FIRST_SIGN).saturating_add(slack / 2);
     let never = if watch.signs.has_no_sign() { first } else { Timestamp::MAX };
     late.min(unheard).min(never)
 }

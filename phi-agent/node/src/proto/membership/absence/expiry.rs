@@ -7,8 +7,8 @@ use phi_core::Timestamp;
 use crate::proto::absent::Absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::pace;
 use crate::proto::table::{Member, Table};
+use crate::proto::timing;
 
 /// How long an ephemeral member that is down or left stays in the list, at most.
 pub(crate) const FORGET_EPHEMERAL: Duration = Duration::from_secs(300);
@@ -27,7 +27,7 @@ pub(crate) struct Footing {
 
 /// Returns whether the table of this node knows better than its disk.
 pub(crate) fn is_settled(footing: Footing, cx: &Context) -> bool {
-    footing.is_synced && footing.majority_for >= Some(pace::SETTLED.of(cx.me.interval()))
+    footing.is_synced && footing.majority_for >= Some(timing::SETTLED.of(cx.me.interval()))
 }
 
 /// Sets when a member must be back, if it is away, or when it expires, if it is down or has left.
@@ -70,7 +70,7 @@ fn kept_for(member: &Member, cx: &Context) -> Duration {
 /// come one by one, and until then a minority still sees a majority.
 pub(super) fn settles_in(member: &Member, cx: &Context) -> Duration {
     let patience = cx.me.config().detection.patience(member.interval);
-    patience.saturating_add(pace::SETTLED.of(cx.me.interval()))
+    patience.saturating_add(timing::SETTLED.of(cx.me.interval()))
 }
 
 /// Returns whether `member`, whose time is over, may be forgotten now.
