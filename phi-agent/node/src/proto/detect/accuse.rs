@@ -46,13 +46,13 @@ pub(crate) fn accuse(
     let flood_at = accusing.since().saturating_add(timing::ACCUSE_FLOOD.of(net.cx.me.interval()));
     let accusation = Accusation { subject: id, incarnation, round, grounds };
     if accusing.take_due_send(net.cx.after(timing::ACCUSE_AGAIN), now) {
-        member.jury_mut().accuse(own, &accusation, net.cx.after(timing::CLAIM), now);
+        member.votes_mut().accuse(own, &accusation, net.cx.after(timing::CLAIM), now);
         for concerned in concerned(id, members, &net.cx) {
             messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
         }
     }
     // This node's own accusation is among them.
-    let accusers = members.get(id).map_or(0, |m| m.claims.jury.against(incarnation, now).count());
+    let accusers = members.get(id).map_or(0, |m| m.claims.votes.against(incarnation, now).count());
     let Some(accusing) = members.watch_mut(id).and_then(|watch| watch.accusing.as_mut()) else {
         return Timestamp::MAX;
     };
@@ -92,7 +92,7 @@ pub(crate) fn retract_if_answered(id: NodeId, members: &mut Membership, net: &mu
     let round = net.cx.me.next_round();
     let retraction = Rumor::Retraction { subject: id, round };
     if let Some(mut member) = members.get_mut(id) {
-        member.jury_mut().retract(net.cx.me.id(), round);
+        member.votes_mut().retract(net.cx.me.id(), round);
     }
     for concerned in concerned(id, members, &net.cx) {
         messages::send_rumor(concerned, retraction.clone(), members, net);
@@ -151,7 +151,7 @@ pub(crate) fn on_accusation(
     let interval = net.cx.me.interval().max(promised.unwrap_or_default());
     let until = from.arrived.saturating_add(timing::CLAIM.of(interval));
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
-    if member.jury_mut().accuse(accuser, accusation, until, net.cx.now) {
+    if member.votes_mut().accuse(accuser, accusation, until, net.cx.now) {
         vouch_if_heard(accuser, accusation, members, net);
         net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
     }
@@ -219,7 +219,7 @@ pub(crate) fn on_retraction(
         return Err(DropReason::Gone);
     }
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
-    if !member.jury_mut().retract(from.id, round) {
+    if !member.votes_mut().retract(from.id, round) {
         return Err(DropReason::Overtaken);
     }
     verdict::count(subject, members, net);

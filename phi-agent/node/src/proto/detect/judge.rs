@@ -92,7 +92,7 @@ fn check_link(id: NodeId, case: &Case, members: &mut Membership, cx: &mut Contex
 fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     let member = members.get(id)?;
     let watch = member.active_watch()?;
-    let charges = member.claims.jury.against(member.state.incarnation, net.cx.now);
+    let charges = member.claims.votes.against(member.state.incarnation, net.cx.now);
     // This node's own accusation must not confirm itself.
     let others = charges.filter(|(accuser, _)| *accuser != net.cx.me.id());
     let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();

@@ -71,7 +71,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
         }
         Verdict::Open(then) => then,
     };
-    let end = members.get(id).and_then(|member| member.claims.jury.next_end(net.cx.now));
+    let end = members.get(id).and_then(|member| member.claims.votes.next_end(net.cx.now));
     let next = end.unwrap_or(Timestamp::MAX).min(then.unwrap_or(Timestamp::MAX));
     net.cx.timers.set(Timer::Count(id), next);
 }
@@ -92,7 +92,7 @@ fn verdict(id: NodeId, own: Option<Accusing>, table: &Table, cx: &Context) -> Ve
         sole_elector_wait: sole_elector_wait(member, cx),
     };
     let electorate = table.electorate(id, cx.now);
-    member.claims.jury.verdict(member.state.incarnation, &electorate, procedure, cx.now)
+    member.claims.votes.verdict(member.state.incarnation, &electorate, procedure, cx.now)
 }
 
 /// Returns how long silence must be accused if only one member decides. It was silent for the

@@ -170,7 +170,7 @@ pub(crate) fn on_cause(
 fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
     let member = table.get(id)?;
     let incarnation = member.state.incarnation;
-    let charges: Vec<_> = member.claims.jury.against(incarnation, cx.now).collect();
+    let charges: Vec<_> = member.claims.votes.against(incarnation, cx.now).collect();
     let reasons = || charges.iter().map(|(_, charge)| Reason::from(charge.grounds));
     let reason = reasons().max_by_key(|reason| reasons().filter(|it| it == reason).count())?;
     // Both directions may break together. Then it is only by chance which one is missed first.

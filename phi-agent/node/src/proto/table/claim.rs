@@ -4,7 +4,7 @@ use phi_core::Timestamp;
 
 use super::contest::Contest;
 use super::history::Age;
-use super::jury::Jury;
+use super::votes::Votes;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::state::{Liveness, State};
 
@@ -16,7 +16,7 @@ pub(crate) struct Claims {
     /// When another member last showed that it lists this one too.
     pub(crate) shared_at: Option<Timestamp>,
     /// The accusations against it.
-    pub(crate) jury: Jury,
+    pub(crate) votes: Votes,
     /// What others say about it, while it can still answer. Like `word`, it is large and rare.
     pub(super) unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
     /// Since when it is in this other state, according to others.

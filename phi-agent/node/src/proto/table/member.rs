@@ -212,7 +212,7 @@ impl Member {
             self.cause = None;
         }
         if change.ends_accusations() {
-            self.claims.jury.clear();
+            self.claims.votes.clear();
         }
         if change.ends_claims() {
             self.claims.unconfirmed_claim = None;

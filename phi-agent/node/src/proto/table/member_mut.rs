@@ -6,9 +6,9 @@ use phi_core::Timestamp;
 
 use super::claim::UnconfirmedClaim;
 use super::contest::Holder;
-use super::jury::Jury;
 use super::member::Member;
 use super::seals::Seals;
+use super::votes::Votes;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::state::State;
 use crate::proto::watch::Watch;
@@ -44,7 +44,7 @@ impl MemberMut<'_> {
         is_addr_unverified_mut => path.is_addr_unverified: bool,
         is_confirmed_mut => claims.is_confirmed: bool,
         is_translated_mut => path.is_translated: bool,
-        jury_mut => claims.jury: Jury,
+        votes_mut => claims.votes: Votes,
         labels_mut => labels: Labels,
         may_have_moved_mut => path.may_have_moved: bool,
         placed_mut => path.placed: Incarnation,

@@ -8,7 +8,6 @@ mod contest;
 pub(crate) mod digest;
 mod entries;
 mod history;
-mod jury;
 mod member;
 mod member_mut;
 mod path;
@@ -17,6 +16,7 @@ mod seals;
 mod telling;
 mod tombstones;
 mod transition;
+mod votes;
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -38,12 +38,12 @@ use tombstones::Tombstones;
 
 pub(crate) use claim::{Sender, UnconfirmedClaim, Urgency};
 pub(crate) use contest::Holder;
-pub(crate) use jury::{Procedure, Verdict};
 pub use member::Member;
 pub(crate) use member_mut::MemberMut;
 pub(crate) use seals::Passes;
 pub use seals::Seals;
 pub(crate) use transition::{Origin, Transition};
+pub(crate) use votes::{Procedure, Verdict};
 
 /// All other members.
 #[derive(Debug)]
@@ -285,7 +285,7 @@ impl Table {
         self.rings.remove(old);
         self.rings.insert(new);
         for member in self.entries.iter_mut() {
-            member.claims.jury.forget(old);
+            member.claims.votes.forget(old);
             member.path.passes = None;
         }
     }
@@ -383,7 +383,7 @@ impl Table {
     /// Returns whether an observer accuses `id` in its current incarnation.
     pub(crate) fn is_suspected(&self, id: NodeId, now: Timestamp) -> bool {
         let member = self.get(id);
-        member.is_some_and(|m| m.claims.jury.against(m.state.incarnation, now).next().is_some())
+        member.is_some_and(|m| m.claims.votes.against(m.state.incarnation, now).next().is_some())
     }
 
     /// Returns the members that decide about `id`: its observers, without those that are suspected
@@ -491,7 +491,7 @@ impl Table {
             digest::add(&mut self.digest, id, member.state.incarnation);
         }
         self.entries.remove(id);
-        self.entries.iter_mut().for_each(|member| member.claims.jury.forget(id));
+        self.entries.iter_mut().for_each(|member| member.claims.votes.forget(id));
         self.watches.remove(&id);
         self.returned.remove(&id);
         self.rejoined.remove(&id);

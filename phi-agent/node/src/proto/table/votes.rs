@@ -33,7 +33,7 @@ pub(crate) struct Charge {
 
 /// All claims about one member, by accuser.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Jury {
+pub(crate) struct Votes {
     claims: BTreeMap<NodeId, Claim>,
 }
 
@@ -55,7 +55,7 @@ pub(crate) enum Verdict {
     Open(Option<Timestamp>),
 }
 
-impl Jury {
+impl Votes {
     /// Records an accusation that counts until `until`. Returns whether it is new. The same round
     /// again only counts for longer.
     pub(crate) fn accuse(
@@ -135,17 +135,17 @@ impl Jury {
         now: Timestamp,
     ) -> Verdict {
         let charges = self.against(incarnation, now);
-        let votes: Vec<Charge> = charges
+        let counted: Vec<Charge> = charges
             .filter(|(accuser, _)| electorate.contains(accuser))
             .map(|(_, charge)| charge)
             .collect();
         // Votes count, not reasons: each observer has checked its own.
         if electorate.len() > 1 {
-            let is_majority = 2 * votes.len() > electorate.len();
-            let is_enough = is_majority || !procedure.needs_majority && !votes.is_empty();
+            let is_majority = 2 * counted.len() > electorate.len();
+            let is_enough = is_majority || !procedure.needs_majority && !counted.is_empty();
             return if is_enough { Verdict::Down } else { Verdict::Open(None) };
         }
-        let Some(charge) = votes.first() else { return Verdict::Open(None) };
+        let Some(charge) = counted.first() else { return Verdict::Open(None) };
         match charge.grounds {
             Grounds::Refused => Verdict::Down,
             // With two members, it may as well be the elector that cannot be heard.
@@ -176,37 +176,37 @@ mod tests {
         Accusation { subject: id(1), incarnation: INCARNATION, round, grounds }
     }
 
-    fn counting(jury: &Jury, now: u64) -> usize {
-        jury.against(INCARNATION, at(now)).count()
+    fn counting(votes: &Votes, now: u64) -> usize {
+        votes.against(INCARNATION, at(now)).count()
     }
 
     /// Goal: the newest claim of an accuser counts, in any order of arrival, for its time.
     #[test]
     fn the_newest_claim_wins() {
-        let mut jury = Jury::default();
+        let mut votes = Votes::default();
         let silent = |round| accusation(round, Grounds::Silent);
-        assert!(jury.accuse(id(2), &silent(5), at(100), at(0)));
-        assert!(!jury.accuse(id(2), &silent(5), at(200), at(50)), "a repetition is not new");
-        assert_eq!((counting(&jury, 150), counting(&jury, 200)), (1, 0), "but it lasts longer");
-        assert!(!jury.retract(id(2), 4));
-        assert_eq!(counting(&jury, 150), 1);
-        assert!(jury.retract(id(2), 6));
-        assert!(!jury.accuse(id(2), &silent(5), at(300), at(60)), "withdrawn before");
-        assert_eq!(counting(&jury, 70), 0);
-        assert!(jury.accuse(id(2), &silent(7), at(300), at(70)));
-        assert_eq!(counting(&jury, 80), 1);
-        assert_eq!(jury.against(Incarnation::of_start(4), at(80)).count(), 0);
+        assert!(votes.accuse(id(2), &silent(5), at(100), at(0)));
+        assert!(!votes.accuse(id(2), &silent(5), at(200), at(50)), "a repetition is not new");
+        assert_eq!((counting(&votes, 150), counting(&votes, 200)), (1, 0), "but it lasts longer");
+        assert!(!votes.retract(id(2), 4));
+        assert_eq!(counting(&votes, 150), 1);
+        assert!(votes.retract(id(2), 6));
+        assert!(!votes.accuse(id(2), &silent(5), at(300), at(60)), "withdrawn before");
+        assert_eq!(counting(&votes, 70), 0);
+        assert!(votes.accuse(id(2), &silent(7), at(300), at(70)));
+        assert_eq!(counting(&votes, 80), 1);
+        assert_eq!(votes.against(Incarnation::of_start(4), at(80)).count(), 0);
     }
 
     /// Goal: a flood of invented accusers is bounded.
     #[test]
     fn accusers_are_bounded() {
-        let mut jury = Jury::default();
+        let mut votes = Votes::default();
         for accuser in 0..10_000 {
-            jury.accuse(id(accuser), &accusation(1, Grounds::Silent), at(100), at(0));
-            jury.retract(id(accuser + 9_999), 1);
+            votes.accuse(id(accuser), &accusation(1, Grounds::Silent), at(100), at(0));
+            votes.retract(id(accuser + 9_999), 1);
         }
-        assert_eq!(jury.claims.len(), ACCUSERS_MAX);
+        assert_eq!(votes.claims.len(), ACCUSERS_MAX);
     }
 
     /// Goal: more than half of the electors decide, and a single elector only after a wait.
@@ -214,17 +214,17 @@ mod tests {
     fn a_majority_decides() {
         let procedure =
             Procedure { needs_majority: true, sole_elector_wait: Duration::from_nanos(50) };
-        let mut jury = Jury::default();
-        let verdict = |jury: &Jury, electors: u128, now| {
-            jury.verdict(INCARNATION, &(1..=electors).map(id).collect(), procedure, at(now))
+        let mut votes = Votes::default();
+        let verdict = |votes: &Votes, electors: u128, now| {
+            votes.verdict(INCARNATION, &(1..=electors).map(id).collect(), procedure, at(now))
         };
         for (accuser, grounds) in [(1, Grounds::Silent), (2, Grounds::Deaf), (9, Grounds::Refused)]
         {
-            jury.accuse(id(accuser), &accusation(1, grounds), at(900), at(10));
+            votes.accuse(id(accuser), &accusation(1, grounds), at(900), at(10));
         }
-        assert_eq!(verdict(&jury, 4, 10), Verdict::Open(None), "two of four are no majority");
-        assert_eq!(verdict(&jury, 3, 10), Verdict::Down);
-        assert_eq!(verdict(&jury, 1, 10), Verdict::Open(Some(at(60))));
-        assert_eq!(verdict(&jury, 1, 60), Verdict::Down);
+        assert_eq!(verdict(&votes, 4, 10), Verdict::Open(None), "two of four are no majority");
+        assert_eq!(verdict(&votes, 3, 10), Verdict::Down);
+        assert_eq!(verdict(&votes, 1, 10), Verdict::Open(Some(at(60))));
+        assert_eq!(verdict(&votes, 1, 60), Verdict::Down);
     }
 }
