@@ -81,10 +81,10 @@ pub(crate) const STALL_MEMORY: Permille = Permille(60_000);
 /// If shorter: `partition-32` takes 5.3 s.
 pub(crate) const CLAIM: Permille = Permille(2_000);
 
-/// How long a single elector waits before silence decides.
+/// How long a single voter waits before silence decides.
 ///
 /// If longer: `host-death-2` takes 19 s.
-pub(crate) const SOLE_ELECTOR: Permille = Permille(5_000);
+pub(crate) const SOLE_VOTER: Permille = Permille(5_000);
 
 /// A neighbour that is silent for longer counts towards isolation.
 ///

@@ -7,7 +7,7 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Safeguard {
-    /// More than half of the electorate must accuse a member.
+    /// More than half of the voters must accuse a member.
     Majority,
     /// A member that others believe to be dead contradicts them with a higher incarnation.
     Refutation,
@@ -29,7 +29,7 @@ pub enum Safeguard {
     Flood,
     /// A verdict from the other side of a partition changes nothing, but the member hears about it.
     Notices,
-    /// An observer that decides alone waits longer.
+    /// An observer that is the only voter waits longer.
     SoleElectorWaits,
     /// Helpers for probes are drawn at random.
     RandomHelpers,

@@ -69,7 +69,7 @@ pub(crate) fn accuse(
 /// decide in their place.
 fn concerned(id: NodeId, table: &Table, cx: &Context) -> BTreeSet<NodeId> {
     let mut concerned = table.observers(id);
-    concerned.extend(table.electorate(id, cx.now));
+    concerned.extend(table.voters(id, cx.now));
     concerned.insert(id);
     concerned.remove(&cx.me.id());
     concerned
@@ -189,7 +189,7 @@ fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: 
         return;
     }
     // All that decide need to know it, not only the accuser.
-    let mut askers = table.electorate(subject, net.cx.now);
+    let mut askers = table.voters(subject, net.cx.now);
     askers.insert(accuser);
     askers.remove(&net.cx.me.id());
     let age = |mark| Span::of(net.cx.since(mark));

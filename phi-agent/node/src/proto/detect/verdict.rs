@@ -1,7 +1,7 @@
 //! From accusations to a state.
 //!
 //! ```text
-//!            one observer accuses        more than half of the electorate accuse
+//!            one observer accuses        more than half of the voters accuse
 //!   ┌────┐ ────────────────▶ ┌─────────┐ ────────────────▶ ┌──────┐
 //!   │ up │                   │ suspect │                   │ down │
 //!   └────┘ ◀──────────────── └─────────┘                   └──────┘
@@ -89,18 +89,18 @@ fn verdict(id: NodeId, own: Option<Accusing>, table: &Table, cx: &Context) -> Ve
     }
     let procedure = Procedure {
         needs_majority: cx.has(Safeguard::Majority),
-        sole_elector_wait: sole_elector_wait(member, cx),
+        sole_voter_wait: sole_voter_wait(member, cx),
     };
-    let electorate = table.electorate(id, cx.now);
-    member.claims.votes.verdict(member.state.incarnation, &electorate, procedure, cx.now)
+    let voters = table.voters(id, cx.now);
+    member.claims.votes.verdict(member.state.incarnation, &voters, procedure, cx.now)
 }
 
 /// Returns how long silence must be accused if only one member decides. It was silent for the
 /// patience before.
-fn sole_elector_wait(member: &Member, cx: &Context) -> Duration {
+fn sole_voter_wait(member: &Member, cx: &Context) -> Duration {
     if !cx.has(Safeguard::SoleElectorWaits) {
         return Duration::ZERO;
     }
-    let wait = timing::SOLE_ELECTOR.of(member.interval.get());
+    let wait = timing::SOLE_VOTER.of(member.interval.get());
     wait.saturating_sub(cx.me.config().detection.patience(member.interval))
 }

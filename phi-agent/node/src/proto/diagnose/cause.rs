@@ -188,7 +188,7 @@ fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
         incarnation,
         reason,
         accusers: List::first_of(charges.iter().map(|(accuser, _)| name(accuser))),
-        observers: u8::try_from(table.electorate(id, cx.now).len()).unwrap_or(u8::MAX),
+        observers: u8::try_from(table.voters(id, cx.now).len()).unwrap_or(u8::MAX),
         host_answers: is_frozen || answers(),
         silent: table.watch(id).map(|watch| Span::of(cx.since(watch.signs.last()))),
     })

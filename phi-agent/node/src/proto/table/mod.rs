@@ -388,12 +388,12 @@ impl Table {
 
     /// Returns the members that decide about `id`: its observers, without those that are suspected
     /// themselves.
-    pub(crate) fn electorate(&self, id: NodeId, now: Timestamp) -> BTreeSet<NodeId> {
+    pub(crate) fn voters(&self, id: NodeId, now: Timestamp) -> BTreeSet<NodeId> {
         let abstains = |id: NodeId| self.suspects_abstain && self.is_suspected(id, now);
-        let mut electors = self.observers(id);
-        electors.retain(|elector| !abstains(*elector));
-        if electors.len() >= 2 {
-            return electors;
+        let mut voters = self.observers(id);
+        voters.retain(|voter| !abstains(*voter));
+        if voters.len() >= 2 {
+            return voters;
         }
         // Too few are left, so the next members on the rings decide in their place.
         self.rings.observers(id, &abstains)

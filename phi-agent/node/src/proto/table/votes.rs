@@ -11,7 +11,7 @@ use phi_core::Timestamp;
 use crate::ident::{Incarnation, NodeId};
 use crate::wire::{Accusation, Grounds};
 
-/// The most accusers that are remembered for one member. Its electorate is smaller.
+/// The most accusers that are remembered for one member. It has fewer voters.
 const ACCUSERS_MAX: usize = 32;
 
 /// What one accuser said last.
@@ -40,13 +40,13 @@ pub(crate) struct Votes {
 /// The rules for a verdict.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Procedure {
-    /// Whether more than half of the electors must accuse.
+    /// Whether more than half of the voters must accuse.
     pub(crate) needs_majority: bool,
-    /// How long the silence must be accused if there is only one elector.
-    pub(crate) sole_elector_wait: Duration,
+    /// How long the silence must be accused if there is only one voter.
+    pub(crate) sole_voter_wait: Duration,
 }
 
-/// What the electorate says.
+/// What the voters say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// The member is down.
@@ -126,32 +126,32 @@ impl Votes {
         charges.map(|charge| charge.until).filter(|until| *until > now).min()
     }
 
-    /// Returns the verdict of `electorate` about `incarnation`.
+    /// Returns the verdict of `voters` about `incarnation`.
     pub(crate) fn verdict(
         &self,
         incarnation: Incarnation,
-        electorate: &BTreeSet<NodeId>,
+        voters: &BTreeSet<NodeId>,
         procedure: Procedure,
         now: Timestamp,
     ) -> Verdict {
         let charges = self.against(incarnation, now);
         let counted: Vec<Charge> = charges
-            .filter(|(accuser, _)| electorate.contains(accuser))
+            .filter(|(accuser, _)| voters.contains(accuser))
             .map(|(_, charge)| charge)
             .collect();
         // Votes count, not reasons: each observer has checked its own.
-        if electorate.len() > 1 {
-            let is_majority = 2 * counted.len() > electorate.len();
+        if voters.len() > 1 {
+            let is_majority = 2 * counted.len() > voters.len();
             let is_enough = is_majority || !procedure.needs_majority && !counted.is_empty();
             return if is_enough { Verdict::Down } else { Verdict::Open(None) };
         }
         let Some(charge) = counted.first() else { return Verdict::Open(None) };
         match charge.grounds {
             Grounds::Refused => Verdict::Down,
-            // With two members, it may as well be the elector that cannot be heard.
+            // With two members, it may as well be the voter that cannot be heard.
             Grounds::Deaf => Verdict::Open(None),
             Grounds::Silent | Grounds::Frozen => {
-                let then = charge.since.saturating_add(procedure.sole_elector_wait);
+                let then = charge.since.saturating_add(procedure.sole_voter_wait);
                 if now >= then { Verdict::Down } else { Verdict::Open(Some(then)) }
             }
         }
@@ -209,14 +209,14 @@ mod tests {
         assert_eq!(votes.claims.len(), ACCUSERS_MAX);
     }
 
-    /// Goal: more than half of the electors decide, and a single elector only after a wait.
+    /// Goal: more than half of the voters decide, and a single voter only after a wait.
     #[test]
     fn a_majority_decides() {
         let procedure =
-            Procedure { needs_majority: true, sole_elector_wait: Duration::from_nanos(50) };
+            Procedure { needs_majority: true, sole_voter_wait: Duration::from_nanos(50) };
         let mut votes = Votes::default();
-        let verdict = |votes: &Votes, electors: u128, now| {
-            votes.verdict(INCARNATION, &(1..=electors).map(id).collect(), procedure, at(now))
+        let verdict = |votes: &Votes, voters: u128, now| {
+            votes.verdict(INCARNATION, &(1..=voters).map(id).collect(), procedure, at(now))
         };
         for (accuser, grounds) in [(1, Grounds::Silent), (2, Grounds::Deaf), (9, Grounds::Refused)]
         {

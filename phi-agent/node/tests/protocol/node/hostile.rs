@@ -578,7 +578,7 @@ fn accusations_and_retractions_are_not_passed_on() {
     }
     let sent = world.transmissions.len();
     // In this second, ten idle members send 50 heartbeats, one to each of five neighbours. Node 1
-    // also vouches every 0.2 s, to the accuser and the electorate.
+    // also vouches every 0.2 s, to the accuser and the voters.
     assert!(sent <= 50 + 5 * 5 + 20, "{sent} datagrams after 100 lies");
 }
 
