@@ -14,7 +14,7 @@ use super::signs::{NOTICE, Signs, quiet_time};
 use crate::event_log::{EventLog, Logged};
 use crate::proto::{Change, Event, Liveness, Node, Standing};
 use crate::services::ServiceObservation;
-use crate::wire::complaint::{CURRENT, Symptom};
+use crate::wire::link_report::{CURRENT, Symptom};
 
 /// The most findings that are kept.
 const FINDINGS_MAX: usize = 128;
@@ -22,7 +22,7 @@ const FINDINGS_MAX: usize = 128;
 const STARVED: Duration = Duration::from_millis(500);
 /// The time between two updates while the evidence does not change.
 const STEADY: Duration = Duration::from_secs(5);
-/// A member repeats its complaints every 20 s, so a steady fault seems to pause for up to this.
+/// A member repeats its link reports every 20 s, so a steady fault seems to pause for up to this.
 const UNREPORTED: Duration = Duration::from_secs(30);
 
 /// A finding has begun, or is over. The numbers are apart from those of other events.
@@ -79,7 +79,7 @@ impl Board {
     }
 
     pub(crate) fn matrices(&self, node: &Node, now: Timestamp) -> Vec<Matrix> {
-        let evidence = Evidence::new(node, &node.links(), &self.signs.complaints(now));
+        let evidence = Evidence::new(node, &node.links(), &self.signs.link_reports(now));
         matrix::all(&evidence, &node.round_trips())
     }
 
@@ -118,7 +118,7 @@ impl Board {
 
     /// Returns what the evidence shows now.
     fn find(&self, node: &Node, now: Timestamp) -> Vec<Found> {
-        let complaints = self.signs.complaints(now);
+        let link_reports = self.signs.link_reports(now);
         let has_flaps =
             self.flaps.hosts(now).next().is_some() || self.flaps.services(now).next().is_some();
         let majority = node.majority();
@@ -128,14 +128,14 @@ impl Board {
             && majority.present + 1 < majority.known
             && (self.last_update < self.changed.saturating_add(NOTICE)
                 || open().any(|it| it.kind == Kind::Lost));
-        let has_signs = !complaints.is_empty() || has_flaps || may_be_lost;
+        let has_signs = !link_reports.is_empty() || has_flaps || may_be_lost;
         // A host that is cut off learns nothing new. Its findings stay until their time is up.
         if node.standing().0 != Standing::Connected || !has_signs {
             return Vec::new();
         }
-        let has_bad_links = complaints.iter().any(|it| it.1.symptom != Symptom::Stalls);
+        let has_bad_links = link_reports.iter().any(|it| it.1.symptom != Symptom::Stalls);
         let links = if has_bad_links { node.links() } else { Vec::new() };
-        let evidence = Evidence::new(node, &links, &complaints);
+        let evidence = Evidence::new(node, &links, &link_reports);
         let is_named =
             |kind, subject: &Subject| open().any(|it| it.kind == kind && it.subject == *subject);
         causes::all((&evidence, &self.flaps), node, is_named, now)

@@ -13,7 +13,7 @@ use super::map::{Map, Scope};
 use super::signs::{GAPS, quiet_time};
 use crate::ident::NodeId;
 use crate::proto::{Member, Node};
-use crate::wire::complaint::CURRENT;
+use crate::wire::link_report::CURRENT;
 
 /// Loss from which a link may look cut, in thousandths.
 const HEAVY_LOSS: u32 = 500;

@@ -11,7 +11,7 @@ use super::signs::{interval, kind_of, ripe};
 use crate::ident::NodeId;
 use crate::proto::{Liveness, Member, Node};
 use crate::wire::Reason;
-use crate::wire::complaint::{Ages, CROWD, Complaint, Symptom};
+use crate::wire::link_report::{Ages, CROWD, LinkReport, Symptom};
 
 /// All members reach a verdict within this time of each other.
 const VERDICTS: Duration = Duration::from_secs(4);
@@ -23,11 +23,11 @@ const OUTAGES_MAX: usize = 8;
 #[derive(Debug)]
 pub(super) struct Evidence {
     pub(super) map: Map,
-    /// The complaints that count, each with its owner and its peer.
-    complaints: Vec<(usize, usize, Symptom, Sign)>,
-    /// The links whose receivers would have complained.
+    /// The link reports that count, each with its owner and its peer.
+    link_reports: Vec<(usize, usize, Symptom, Sign)>,
+    /// The links whose receivers would have reported a fault.
     pub(super) watched: Vec<(usize, usize)>,
-    /// The members that would have complained.
+    /// The members that would have reported a fault.
     speakers: Vec<usize>,
 }
 
@@ -52,7 +52,7 @@ pub(super) struct Sign {
 }
 
 impl Sign {
-    /// Returns a sign that follows from verdicts, and not from a complaint.
+    /// Returns a sign that follows from verdicts, and not from a link report.
     pub(super) const fn of_verdicts(amount: u32, ages: Ages) -> Self {
         Self { amount, ages, ripe: VERDICTS, is_sure: true }
     }
@@ -63,7 +63,7 @@ impl Evidence {
     pub(super) fn new(
         node: &Node,
         links: &[(NodeId, NodeId)],
-        complaints: &[(NodeId, Complaint)],
+        link_reports: &[(NodeId, LinkReport)],
     ) -> Self {
         let own = &node.config().identity;
         let counts = |liveness: Liveness| liveness.is_present() || liveness == Liveness::Down;
@@ -77,19 +77,19 @@ impl Evidence {
             hosts.map(|(id, name, labels)| (Who { name: name.clone(), id }, labels)).collect();
         hosts.sort_by_key(|(who, _)| who.id);
         let (map, watched, speakers) = (Map::new(&hosts), Vec::new(), Vec::new());
-        let mut it = Self { map, complaints: Vec::new(), watched, speakers };
+        let mut it = Self { map, link_reports: Vec::new(), watched, speakers };
 
         let is_present = |id| id == own.id || node.member(id).is_some_and(Member::is_present);
-        let complaints = complaints.iter().filter(|(_, it)| is_present(it.peer));
-        it.complaints = complaints
-            .filter_map(|(by, about @ Complaint { peer, symptom, amount, ages })| {
+        let link_reports = link_reports.iter().filter(|(_, it)| is_present(it.peer));
+        it.link_reports = link_reports
+            .filter_map(|(by, about @ LinkReport { peer, symptom, amount, ages })| {
                 let (ripe, is_sure) = (ripe(about, node), *symptom != Symptom::Gaps);
                 let sign = Sign { amount: *amount, ages: *ages, ripe, is_sure };
                 Some((it.host(*by)?, it.host(*peer)?, *symptom, sign))
             })
             .collect();
         // In a crowd, others may keep quiet although they see faults.
-        let owners: BTreeSet<usize> = it.complaints.iter().map(|it| it.0).collect();
+        let owners: BTreeSet<usize> = it.link_reports.iter().map(|it| it.0).collect();
         let measures = |id| is_present(id) && node.records().is_some_and(|all| all.measures(id));
         it.speakers = if 4 * owners.len() >= 3 * CROWD {
             owners.into_iter().collect()
@@ -105,9 +105,9 @@ impl Evidence {
         self.map.hosts.binary_search_by_key(&id, |it| it.who.id).ok()
     }
 
-    /// Returns the links or members that members have spoken of, for a kind with complaints.
+    /// Returns the links or members that members have spoken of, for a kind with link reports.
     pub(super) fn links(&self, kind: Kind) -> Vec<Link> {
-        let of_kind = self.complaints.iter().filter(|it| kind_of(it.2) == kind);
+        let of_kind = self.link_reports.iter().filter(|it| kind_of(it.2) == kind);
         // A member is believed only about itself, and about its own links.
         let of_kind =
             of_kind.filter(|(owner, peer, ..)| (owner == peer) == (kind == Kind::Stalling));
@@ -142,7 +142,7 @@ impl Evidence {
             return complete(links, self.speakers.iter().map(|it| (*it, *it)));
         }
         // A link that is cut shows neither loss nor delay, so it is not good either.
-        let silent = self.complaints.iter().filter(|it| it.2 == Symptom::Silent);
+        let silent = self.link_reports.iter().filter(|it| it.2 == Symptom::Silent);
         let silent: BTreeSet<_> = silent.map(|&(owner, peer, ..)| (peer, owner)).collect();
         complete(links, self.watched.iter().copied().filter(|it| !silent.contains(it)))
     }

@@ -18,7 +18,7 @@ const CAUSES_MAX: usize = 32;
 const ROUNDS_MAX: usize = 4;
 /// A cause stands out if the best explanation without it costs so much more.
 const MARGIN: u64 = CAUSE / 10 * 8;
-/// The time in which the complaints that several members write at once reach all others.
+/// The time in which the link reports that several members write at once reach all others.
 const SPREAD: Duration = Duration::from_secs(8);
 /// The longest wait of a single link for signs on other links of its ends.
 const LINK_WAIT_MAX: Duration = Duration::from_secs(180);

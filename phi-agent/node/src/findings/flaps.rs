@@ -9,7 +9,7 @@ use super::evidence::Sign;
 use crate::ident::{Name, NodeId};
 use crate::proto::{Change, Event, Liveness, MembersMax, Standing};
 use crate::services::{ServiceObservation, ServiceReason, ServiceState};
-use crate::wire::complaint::Ages;
+use crate::wire::link_report::Ages;
 
 /// So many failures in this time are flapping.
 const FLAPS: usize = 3;

@@ -8,7 +8,7 @@ use super::finding::Kind;
 use super::map::Map;
 use super::signs::quiet_time;
 use crate::ident::{Name, NodeId};
-use crate::wire::complaint::{RoundTrip, short_id};
+use crate::wire::link_report::{RoundTrip, short_id};
 
 /// The most rows of a matrix.
 const GROUPS_MAX: usize = 32;

@@ -1,7 +1,7 @@
 //! Findings: the host, link or zone that is bad although no member is down, or why many are.
 //!
 //! ```text
-//! complaints ─▶ signs ───┐
+//! link reports ─▶ signs ─┐
 //! members that are down ─┼─▶ evidence ─▶ candidates ─▶ explain ─▶ causes ─▶ board
 //! failures ─▶ flaps ─────┘
 //! ```

@@ -1,7 +1,7 @@
-//! Remembers complaints for as long as their fault may go on without showing.
+//! Remembers link reports for as long as their fault may go on without showing.
 //!
-//! A record keeps a complaint for about two minutes. But a link that loses 1 % has a gap only every
-//! 100 heartbeats, and often none in five minutes.
+//! A record keeps a link report for about two minutes. But a link that loses 1 % has a gap only
+//! every 100 heartbeats, and often none in five minutes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,26 +11,26 @@ use phi_core::Timestamp;
 use super::finding::Kind;
 use crate::ident::NodeId;
 use crate::proto::Node;
-use crate::wire::complaint::{COMPLAINTS_MAX, CROWD, CURRENT, Complaint, Symptom, TOGETHER};
+use crate::wire::link_report::{CROWD, CURRENT, LINK_REPORTS_MAX, LinkReport, Symptom, TOGETHER};
 
-/// The most complaints that are kept. That is several times what all records can hold at once.
-const COMPLAINTS_KEPT_MAX: usize = 4 * CROWD * COMPLAINTS_MAX;
+/// The most link reports that are kept. That is several times what all records can hold at once.
+const LINK_REPORTS_KEPT_MAX: usize = 4 * CROWD * LINK_REPORTS_MAX;
 /// How much later than this agent another one may notice that a member is down.
 pub(super) const NOTICE: Duration = Duration::from_secs(10);
 /// The longest time for which a fault that does not show counts as present.
 const QUIET_MAX: Duration = Duration::from_secs(900);
 /// The most age that a sign has when this agent first hears of it.
 const CREDIT_MAX: Duration = Duration::from_secs(4);
-/// A lossy link has complained, with near certainty, by the time of so many gaps.
+/// A lossy link has been reported, with near certainty, by the time of so many gaps.
 pub(super) const GAPS: u32 = 12;
-/// All neighbours notice other faults within a few intervals, but may wait 10 s to complain.
+/// All neighbours notice other faults within a few intervals, but may wait 10 s to report them.
 const PROMPT: Duration = Duration::from_secs(16);
 
 #[derive(Debug, Default)]
 pub(super) struct Signs {
     /// By owner, peer and symptom. The ages count from the time next to each.
-    kept: BTreeMap<(NodeId, NodeId, Symptom), (Timestamp, Complaint)>,
-    /// When members were last reported down. That explains the complaints until then.
+    kept: BTreeMap<(NodeId, NodeId, Symptom), (Timestamp, LinkReport)>,
+    /// When members were last reported down. That explains the link reports until then.
     gone: BTreeMap<NodeId, Timestamp>,
 }
 
@@ -42,7 +42,7 @@ impl Signs {
         });
     }
 
-    /// Drops the complaints that are too old, and adds the current ones from the records. Returns
+    /// Drops the link reports that are too old, and adds the current ones from the records. Returns
     /// whether any is new.
     pub(super) fn update(&mut self, node: &Node, now: Timestamp) -> bool {
         let mut has_news = false;
@@ -52,7 +52,7 @@ impl Signs {
             // With the margin, all signs of one fault outlast its finding, and end with it.
             it.ages.seen < quiet_time(ripe(&it, node)) + TOGETHER
         });
-        for (owner, mut it) in node.records().into_iter().flat_map(|all| all.complaints(now)) {
+        for (owner, mut it) in node.records().into_iter().flat_map(|all| all.link_reports(now)) {
             let gone = self.gone.get(&owner).max(self.gone.get(&it.peer));
             let is_explained = it.symptom != Symptom::Stalls
                 && gone.is_some_and(|at| {
@@ -61,13 +61,13 @@ impl Signs {
             // Both are loss. One that was sure stays so.
             let symptom = if it.symptom == Symptom::Gaps { Symptom::Loss } else { it.symptom };
             let known = self.kept.get(&(owner, it.peer, symptom)).map(|kept| aged(*kept, now));
-            let has_room = known.is_some() || self.kept.len() < COMPLAINTS_KEPT_MAX;
+            let has_room = known.is_some() || self.kept.len() < LINK_REPORTS_KEPT_MAX;
             if it.ages.seen >= CURRENT || is_explained || !has_room {
                 continue;
             }
             // Other old signs may still be on their way, as after a start of this agent.
             it.ages.raised = it.ages.raised.min(CREDIT_MAX);
-            // The owner may have forgotten that it has complained before.
+            // The owner may have forgotten that it has reported this before.
             if let Some(known) = known {
                 it.symptom = it.symptom.min(known.symptom);
                 it.ages.began = it.ages.began.max(known.ages.began);
@@ -92,23 +92,23 @@ impl Signs {
         });
     }
 
-    /// Returns all complaints with their owners, and with their ages at `now`.
-    pub(super) fn complaints(&self, now: Timestamp) -> Vec<(NodeId, Complaint)> {
+    /// Returns all link reports with their owners, and with their ages at `now`.
+    pub(super) fn link_reports(&self, now: Timestamp) -> Vec<(NodeId, LinkReport)> {
         self.kept.iter().map(|(key, kept)| (key.0, aged(*kept, now))).collect()
     }
 }
 
-fn aged((at, it): (Timestamp, Complaint), now: Timestamp) -> Complaint {
-    Complaint { ages: it.ages.after(now.saturating_since(at).into()), ..it }
+fn aged((at, it): (Timestamp, LinkReport), now: Timestamp) -> LinkReport {
+    LinkReport { ages: it.ages.after(now.saturating_since(at).into()), ..it }
 }
 
 /// Returns the time after which each link with the same fault would have shown it.
-pub(super) fn ripe(complaint: &Complaint, node: &Node) -> Duration {
-    if kind_of(complaint.symptom) != Kind::Lossy {
+pub(super) fn ripe(link_report: &LinkReport, node: &Node) -> Duration {
+    if kind_of(link_report.symptom) != Kind::Lossy {
         return PROMPT;
     }
     // A gap needs a lost heartbeat and one that arrives. Loss beyond these limits is no more exact.
-    let lost = complaint.amount.clamp(10, 800);
+    let lost = link_report.amount.clamp(10, 800);
     interval(node) * GAPS * 1_000 / (lost * (1_000 - lost) / 1_000)
 }
 

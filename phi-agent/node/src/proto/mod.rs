@@ -71,7 +71,7 @@
 //! node         Input ──▶ the layer that it concerns ──▶ Output
 //! session      opens datagrams; handshake, identity, keys
 //! hosts        checks the host of an absent agent, and the ports of its services
-//! links        measures and probes links, and complains about bad ones
+//! links        measures and probes links, and reports bad ones
 //! records      replicates what each member says about itself and its surroundings
 //! detect       heartbeats, probes, accusations, verdicts
 //! diagnose     why a member is down

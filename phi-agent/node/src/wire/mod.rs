@@ -200,9 +200,9 @@
 pub(crate) mod address;
 mod body;
 mod bounded;
-pub(crate) mod complaint;
 pub(crate) mod extension;
 mod header;
+pub(crate) mod link_report;
 mod message;
 pub(crate) mod path;
 pub(crate) mod record;

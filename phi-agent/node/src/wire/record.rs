@@ -10,7 +10,7 @@ use bincode::{Decode, Encode};
 
 use super::body::{self, DecodeBodyError};
 use super::bounded::{Labels, List};
-use super::complaint::{self, COMPLAINTS_MAX, Complaint, ROUND_TRIPS_MAX, RoundTrip};
+use super::link_report::{self, LINK_REPORTS_MAX, LinkReport, ROUND_TRIPS_MAX, RoundTrip};
 use super::message::Digest;
 use super::path::PathNote;
 use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
@@ -30,7 +30,7 @@ const BYTES_MAX: usize = CHUNKS_MAX as usize * CHUNK_BYTES;
 /// The room for the messages of all services in one record (bytes).
 const MESSAGES_BYTES: usize = 720;
 /// The most bytes of a record next to its values and services: the longest labels, checks,
-/// complaints and messages, and the headers of all fields.
+/// link reports and messages, and the headers of all fields.
 const RESERVED_BYTES: usize = 3_300;
 /// The most bytes of one service next to its name and its message.
 const SERVICE_BYTES: usize = 17;
@@ -67,10 +67,10 @@ pub(crate) struct Content {
     pub(crate) trials: Vec<Trial>,
     /// The absent members without services whose hosts it asks the witnesses to check.
     pub(crate) asks: Vec<NodeId>,
-    /// Whether it complains about its links, and answers a survey.
+    /// Whether it reports faults of its links, and answers a survey.
     pub(crate) measures: bool,
     /// Their ages count from when the record was written.
-    pub(crate) complaints: Vec<Complaint>,
+    pub(crate) link_reports: Vec<LinkReport>,
     /// What its program publishes. A `Cluster` always has this field, so that its record is never
     /// bare, and names its start.
     pub(crate) values: Option<Values>,
@@ -130,7 +130,7 @@ pub(crate) struct Packet {
     pub(crate) acks: Vec<(NodeId, Version)>,
     /// Says that the receiver's host answers the sender's host check.
     pub(crate) is_reached: bool,
-    /// For each chunk, how long ago its record was written (s). Only complaints need that.
+    /// For each chunk, how long ago its record was written (s). Only link reports need that.
     pub(crate) ages: Vec<u8>,
     /// Asks for the receiver's round trips.
     pub(crate) is_survey: bool,
@@ -178,12 +178,12 @@ impl Content {
             && self.has_no_evidence()
     }
 
-    /// Returns whether it has values, and says nothing else that `old` did not say. Complaints do
+    /// Returns whether it has values, and says nothing else that `old` did not say. Link reports do
     /// not count, because their ages differ in each record.
     pub(crate) fn only_updates_values(&self, old: &Self) -> bool {
         self.values.is_some() && {
-            let (values, complaints) = (old.values.clone(), old.complaints.clone());
-            Self { complaints, values, ..self.clone() } == *old
+            let (values, link_reports) = (old.values.clone(), old.link_reports.clone());
+            Self { link_reports, values, ..self.clone() } == *old
         }
     }
 
@@ -192,16 +192,16 @@ impl Content {
         self.checks.is_empty()
             && self.trials.is_empty()
             && self.asks.is_empty()
-            && self.complaints.is_empty()
+            && self.link_reports.is_empty()
             && !self.in_maintenance
             && !self.is_last
     }
 
-    /// Sets the complaints, as far as there is room for them.
-    pub(crate) fn complain(&mut self, complaints: Vec<Complaint>) {
-        self.complaints = complaints;
-        while !self.complaints.is_empty() && self.encode_with(Room::ForAll).len() > BYTES_MAX {
-            self.complaints.pop();
+    /// Sets the link reports, as far as there is room for them.
+    pub(crate) fn set_link_reports(&mut self, link_reports: Vec<LinkReport>) {
+        self.link_reports = link_reports;
+        while !self.link_reports.is_empty() && self.encode_with(Room::ForAll).len() > BYTES_MAX {
+            self.link_reports.pop();
         }
     }
 
@@ -234,7 +234,7 @@ impl Content {
             self.is_reached.then_some((9, Vec::new())),
             self.in_maintenance.then_some((10, Vec::new())),
             self.measures.then_some((11, Vec::new())),
-            list(12, &self.complaints.iter().map(Complaint::encode).collect::<Vec<_>>()),
+            list(12, &self.link_reports.iter().map(LinkReport::encode).collect::<Vec<_>>()),
             planned.iter().any(|it| *it > 0).then_some((13, planned)),
             self.values.as_ref().map(|values| (14, values.encode())),
             self.is_last.then_some((15, Vec::new())),
@@ -264,7 +264,7 @@ impl Content {
                 9 => content.is_reached = true,
                 10 => content.in_maintenance = true,
                 11 => content.measures = true,
-                12 => content.complaints = decode_complaints(&value)?,
+                12 => content.link_reports = decode_link_reports(&value)?,
                 // It follows the services, and has one byte for each.
                 13 => content.services.iter_mut().zip(value).for_each(|(it, number)| {
                     it.planned = ServiceReason::PLANNED.get(usize::from(number)).copied().flatten();
@@ -292,7 +292,7 @@ impl Content {
 
 /// Returns by how many bytes a record with these values and services could get too long.
 ///
-/// Without values, all services fit, because complaints then give way to them.
+/// Without values, all services fit, because link reports then give way to them.
 pub(crate) fn overflow<'a>(values: &Values, services: impl Iterator<Item = &'a Name>) -> usize {
     if values.iter().next().is_none() {
         return 0;
@@ -301,9 +301,9 @@ pub(crate) fn overflow<'a>(values: &Values, services: impl Iterator<Item = &'a N
     (RESERVED_BYTES + values.encode().len() + services).saturating_sub(BYTES_MAX)
 }
 
-fn decode_complaints(bytes: &[u8]) -> Result<Vec<Complaint>, DecodeBodyError> {
-    let list: List<complaint::Encoded, COMPLAINTS_MAX> = body::decode(bytes)?;
-    Ok(list.as_slice().iter().copied().filter_map(Complaint::decode).collect())
+fn decode_link_reports(bytes: &[u8]) -> Result<Vec<LinkReport>, DecodeBodyError> {
+    let list: List<link_report::Encoded, LINK_REPORTS_MAX> = body::decode(bytes)?;
+    Ok(list.as_slice().iter().copied().filter_map(LinkReport::decode).collect())
 }
 
 fn decode_services(bytes: &[u8]) -> Result<Vec<Service>, DecodeBodyError> {
@@ -449,16 +449,16 @@ mod tests {
     }
 
     #[test]
-    fn complaints_keep_their_format_and_skip_unknown_symptoms() {
+    fn link_reports_keep_their_format_and_skip_unknown_symptoms() {
         let known = (NodeId::from_bits(1), 2, 200, 30, 20, 1);
-        let complaints = Vec::from_iter(Complaint::decode(known));
-        let content = Content { measures: true, complaints, ..Content::default() };
+        let link_reports = Vec::from_iter(LinkReport::decode(known));
+        let content = Content { measures: true, link_reports, ..Content::default() };
         let record =
-            |all: &[complaint::Encoded]| bytes(&vec![(11_u8, Vec::new()), (12, bytes(&all))]);
+            |all: &[link_report::Encoded]| bytes(&vec![(11_u8, Vec::new()), (12, bytes(&all))]);
         assert_eq!(content.encode(), record(&[known]));
         assert!(content.encode().ends_with(&[2, 200, 30, 20, 1]));
         assert_eq!(Content::decode(&record(&[(known.0, 99, 0, 0, 0, 0), known])), Ok(content));
-        assert!(Content::decode(&record(&[known; COMPLAINTS_MAX + 1])).is_err());
+        assert!(Content::decode(&record(&[known; LINK_REPORTS_MAX + 1])).is_err());
     }
 
     #[test]
@@ -521,15 +521,16 @@ mod tests {
             back_within_s: Some(u32::MAX),
             is_unsaved: true,
             measures: true,
-            complaints: Vec::new(),
+            link_reports: Vec::new(),
             values: Some(values),
             is_last: true,
             normal_loss_ppm: Some(100_000),
             local_addr: Some(([u16::MAX; 8], u16::MAX).into()),
             warns: true,
         };
-        content
-            .complain(Complaint::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap());
+        content.set_link_reports(
+            LinkReport::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap(),
+        );
         content
     }
 
@@ -550,7 +551,7 @@ mod tests {
             accepted += usize::from(most == SERVICES_MAX);
             let content = longest(&services[..most], values);
             assert!(most >= 30 && content.encode().len() <= BYTES_MAX, "{most} services");
-            assert_eq!(content.complaints.len(), COMPLAINTS_MAX);
+            assert_eq!(content.link_reports.len(), LINK_REPORTS_MAX);
         }
         assert!((1..500).contains(&accepted), "{accepted}");
     }
@@ -571,7 +572,7 @@ mod tests {
         for service in &mut content.services {
             service.place = Place::Elsewhere(Some([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1].into()));
         }
-        content.complain(content.complaints.clone());
+        content.set_link_reports(content.link_reports.clone());
         assert!(content.encode().len() <= BYTES_MAX, "{}", content.encode().len());
     }
 
@@ -655,8 +656,8 @@ mod tests {
         let trial = contents.iter().flat_map(|it| &it.trials).next().unwrap();
         assert_eq!(trial.host, Outcome::Answers);
         assert_eq!(trial.outcome(NonZeroU16::new(8081)), Outcome::Lost);
-        let complaint = contents.iter().flat_map(|it| &it.complaints).next().unwrap();
-        assert_eq!((complaint.symptom, complaint.amount), (complaint::Symptom::Gaps, 352));
+        let link_report = contents.iter().flat_map(|it| &it.link_reports).next().unwrap();
+        assert_eq!((link_report.symptom, link_report.amount), (link_report::Symptom::Gaps, 352));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use super::*;
 use crate::findings::finding::Who;
 use crate::ident::NodeId;
 use crate::wire::Labels;
-use crate::wire::complaint::Ages;
+use crate::wire::link_report::Ages;
 
 const RIPE_S: u64 = 60;
 const OLD: u64 = 999;
@@ -105,7 +105,7 @@ fn a_cut_among_the_members_of_a_group_is_named_as_such() {
     assert_eq!(found, ["role=client within"]);
 }
 
-/// Method: one host complains about any of its links, and its neighbours about any to it.
+/// Method: one host reports any of its links, and its neighbours any to it.
 #[test]
 fn one_faulty_host_gets_no_other_blamed() {
     for (choice, age) in (0_u32..256).flat_map(|it| [10, 40, OLD].map(|age| (it, age))) {

@@ -1,9 +1,9 @@
 //! Link probes: what this node measures about its links, and writes into its record.
 //!
 //! Heartbeats show the links to the neighbours. Probes of random other members show the rest. The
-//! module `findings` reads the complaints of all members, and names their cause.
+//! module `findings` reads the link reports of all members, and names their cause.
 
-mod complaints;
+mod link_reports;
 mod probes;
 
 use phi_core::Timestamp;
@@ -15,15 +15,15 @@ use crate::proto::membership::Membership;
 use crate::proto::records::Records;
 use crate::proto::send::{Transport, records as send};
 use crate::proto::table::Table;
-use crate::wire::complaint::{Complaint, ROUND_TRIPS_MAX, RoundTrip, short_id};
+use crate::wire::link_report::{LinkReport, ROUND_TRIPS_MAX, RoundTrip, short_id};
 use crate::wire::record::Packet;
-use complaints::Complaints;
+use link_reports::LinkReports;
 use probes::{Answer, Probes};
 
 /// The state of this layer.
 #[derive(Debug, Default)]
 pub(crate) struct LinkProbes {
-    complaints: Complaints,
+    link_reports: LinkReports,
     probes: Probes,
 }
 
@@ -37,7 +37,7 @@ impl LinkProbes {
         table: &mut Membership,
         net: &mut Transport,
     ) -> bool {
-        if !self.complaints.on_beat(due, &net.cx) {
+        if !self.link_reports.on_beat(due, &net.cx) {
             return false;
         }
         if net.cx.health.standing().0 != Standing::Connected {
@@ -45,17 +45,17 @@ impl LinkProbes {
             return false;
         }
         if net.cx.me.config().detection.has_roving_probes() {
-            self.probes.look(self.complaints.has_lost_neighbours, records, table, net);
+            self.probes.look(self.link_reports.has_lost_neighbours, records, table, net);
         }
-        self.complaints.look(&self.probes, records, table, &net.cx);
+        self.link_reports.look(&self.probes, records, table, &net.cx);
         let (now, own) = (net.cx.now, net.cx.me.id());
-        let others = || records.store().complainers(now).filter(|id| *id != own).count();
-        self.complaints.take_turn(others, &net.cx)
+        let others = || records.store().reporters(now).filter(|id| *id != own).count();
+        self.link_reports.take_turn(others, &net.cx)
     }
 
-    /// Returns the complaints for a record that is written now. Their ages count from then.
-    pub(crate) fn complaints(&self, cx: &Context) -> Vec<Complaint> {
-        self.complaints.for_record(&self.probes, cx)
+    /// Returns the link reports for a record that is written now. Their ages count from then.
+    pub(crate) fn link_reports(&self, cx: &Context) -> Vec<LinkReport> {
+        self.link_reports.for_record(&self.probes, cx)
     }
 
     /// Returns the members that are no neighbours, and have ignored several probes in a row.
@@ -92,7 +92,7 @@ impl LinkProbes {
         let is_awaited = self.probes.on_answer(Answer { peer, at: net.cx.now, round_trips });
         // Neighbours behind cut links bring no records. This member takes their place.
         let differs = packet.digest != records.store().digest();
-        if is_awaited && self.complaints.has_lost_neighbours && differs {
+        if is_awaited && self.link_reports.has_lost_neighbours && differs {
             records.exchange_with(peer, table, net);
         }
     }

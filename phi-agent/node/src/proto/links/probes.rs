@@ -12,7 +12,7 @@ use crate::proto::send::{Transport, messages, records as send};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Rumors;
-use crate::wire::complaint::{CURRENT, RoundTrip, Symptom};
+use crate::wire::link_report::{CURRENT, RoundTrip, Symptom};
 use crate::wire::record::Packet;
 
 /// One member is probed for so many heartbeats that this node sends. That adds 5 % to its traffic.
@@ -121,8 +121,7 @@ impl Probes {
         if self.idle >= pause && table.present_count() > 1 {
             self.idle = 0;
             self.begin(has_lost_neighbours, records, table, net);
-        } else if let Some(member) = self.complainant(records.read(table, &net.cx), table, &net.cx)
-        {
+        } else if let Some(member) = self.reporter(records.read(table, &net.cx), table, &net.cx) {
             probe(member.id, table, net);
             self.wait_for(member, net.cx.now);
         }
@@ -131,7 +130,7 @@ impl Probes {
     /// Returns a member that says that this node does not answer it, and that this node has not
     /// tried to reach since. A cut counts only if the probes of both ends fail: a firewall that
     /// admits only replies stops those of one end, and does no harm.
-    fn complainant<'a>(
+    fn reporter<'a>(
         &self,
         records: Reading<'_>,
         table: &'a Table,
@@ -141,7 +140,7 @@ impl Probes {
         if self.open.len() == OPEN_MAX {
             return None;
         }
-        let all = records.complaints(cx.now).filter(|(by, it)| {
+        let all = records.link_reports(cx.now).filter(|(by, it)| {
             let is_newer =
                 |answer: &Answer| answer.peer == *by && cx.since(answer.at) <= it.ages.seen;
             (it.peer, it.symptom) == (cx.me.id(), Symptom::Unanswered)

@@ -1,8 +1,8 @@
-//! Probes and complaints between whole nodes.
+//! Probes and link reports between whole nodes.
 
 use crate::proto::DropReason;
 use crate::proto::test_network::{Net, id};
-use crate::wire::complaint::Symptom;
+use crate::wire::link_report::Symptom;
 
 #[test]
 fn roving_probes_send_no_records_after_a_rollback() {
@@ -22,15 +22,15 @@ fn roving_probes_send_no_records_after_a_rollback() {
 #[test]
 fn a_cut_link_is_reported_by_its_receiver_and_a_healthy_cluster_reports_nothing() {
     let mut net = Net::new(5, |_| true);
-    let complaints = |net: &Net| {
-        let all = net.nodes[&3].records().unwrap().complaints(net.now);
+    let link_reports = |net: &Net| {
+        let all = net.nodes[&3].records().unwrap().link_reports(net.now);
         all.map(|(owner, it)| (owner, it.peer, it.symptom)).collect::<Vec<_>>()
     };
     net.run(60_000);
-    assert_eq!(complaints(&net), []);
+    assert_eq!(link_reports(&net), []);
     net.cuts.insert((1, 4));
     net.run(30_000);
-    assert_eq!(complaints(&net), [(id(4), id(1), Symptom::Silent)]);
+    assert_eq!(link_reports(&net), [(id(4), id(1), Symptom::Silent)]);
 }
 
 /// Method: all links lose 5 %, and only member 3 calls that normal.
@@ -42,14 +42,14 @@ fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
     net.run(15_000);
     net.loss_percent = 5;
     net.run(400_000);
-    let all = net.nodes[&1].records().unwrap().complaints(net.now);
+    let all = net.nodes[&1].records().unwrap().link_reports(net.now);
     let links: Vec<_> = all.map(|(owner, it)| [owner, it.peer]).collect();
     assert!(links.len() >= 10 && links.iter().all(|it| !it.contains(&id(3))), "{links:?}");
 }
 
 /// Method: in a cluster of 30, a member draws a given other one only once in four minutes.
 #[test]
-fn a_member_probes_one_that_complains_about_it() {
+fn a_member_probes_one_that_reports_their_link() {
     let mut net = Net::new(30, |_| true);
     net.detection = net.detection.with_roving_probes(true);
     (1..=30).for_each(|number| net.start(number, 2, true));
@@ -57,7 +57,7 @@ fn a_member_probes_one_that_complains_about_it() {
     let others = (2..=30).filter(|it| !net.nodes[&1].member(id(*it)).unwrap().is_observed());
     net.cuts = others.take(6).map(|it| (it, 1)).collect();
     let unanswered = |net: &Net| {
-        let all = net.nodes[&1].records().unwrap().complaints(net.now);
+        let all = net.nodes[&1].records().unwrap().link_reports(net.now);
         let all = all.filter(|it| it.1.symptom == Symptom::Unanswered);
         all.map(|(owner, it)| (owner, it.peer)).collect::<Vec<_>>()
     };

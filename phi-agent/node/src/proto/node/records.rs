@@ -16,7 +16,7 @@ use crate::proto::records::{Reading, Records, Reminder, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::proto::warnings::{Suspicion, Warnings};
-use crate::wire::complaint::RoundTrip;
+use crate::wire::link_report::RoundTrip;
 use crate::wire::record::Content;
 use crate::wire::{Labels, Message};
 
@@ -154,7 +154,7 @@ impl Node {
         records.audit(members, &mut net.cx);
         let check_at = hosts.proceed(records, members, net);
         if records.write_at(&net.cx) <= net.cx.now {
-            records.edit().complain(links.complaints(&net.cx));
+            records.edit().set_link_reports(links.link_reports(&net.cx));
         }
         match records.proceed(hosts.witness.absent(), members, net).min(check_at) {
             Timestamp::MAX => net.cx.timers.cancel(Timer::Records),
@@ -168,7 +168,7 @@ impl Node {
         layers.records.send_to_bridge(members, net);
         layers.warnings.on_beat(members, net.cx.now);
         if layers.links.on_beat(due, &layers.records, members, net) {
-            self.edit_record(self.net.cx.now); // the complaints are filled in when it is written
+            self.edit_record(self.net.cx.now); // the link reports are filled in when it is written
         }
     }
 

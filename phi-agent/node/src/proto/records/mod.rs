@@ -267,7 +267,7 @@ impl Records {
             self.audit_at = cx.now.saturating_add(cx.me.interval() * AUDIT);
             // A full table drops absent members without an event.
             self.store.retain(|id| id == self.own || table.get(id).is_some());
-            self.store.expire_complaints(cx.now);
+            self.store.expire_link_reports(cx.now);
             self.reminders.expire(table);
             self.overlay.audit(table, cx);
         }

@@ -50,7 +50,7 @@ pub(super) fn send(
 /// Returns a packet with these chunks.
 pub(super) fn carrying(chunks: Vec<Chunk>, store: &Store, now: Timestamp) -> Packet {
     let records = || chunks.iter().map(|it| it.owners.first().and_then(|it| store.get(it.0)));
-    let is_needed = records().flatten().any(|it| !it.body.content.complaints.is_empty());
+    let is_needed = records().flatten().any(|it| !it.body.content.link_reports.is_empty());
     let ages = records().filter(|_| is_needed).map(|it| it.map_or(0, |it| it.age(now).as_secs()));
     let ages = ages.map(|age| u8::try_from(age).unwrap_or(u8::MAX)).collect();
     Packet { chunks, ages, digest: store.digest(), ..Packet::default() }

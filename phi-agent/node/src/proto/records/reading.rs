@@ -8,7 +8,7 @@ use crate::ident::{Name, NodeId};
 use crate::proto::context::Context;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
-use crate::wire::complaint::Complaint;
+use crate::wire::link_report::LinkReport;
 use crate::wire::record::Content;
 
 /// After so many intervals without a heartbeat, a neighbour brings no news either.
@@ -52,7 +52,7 @@ impl<'a> Reading<'a> {
             && self.current(id).is_some_and(|content| content.in_maintenance)
     }
 
-    /// Returns whether `id` would complain about its links.
+    /// Returns whether `id` would report faults of its links.
     pub(crate) fn measures(self, id: NodeId) -> bool {
         self.get(id).is_some_and(|it| it.body.content.measures) && self.agent(id).is_some()
     }
@@ -62,13 +62,14 @@ impl<'a> Reading<'a> {
         self.get(id).is_some_and(|it| it.body.content.warns) && self.agent(id).is_some()
     }
 
-    /// Returns all complaints with their owners, and with their ages at `now`.
-    pub(crate) fn complaints(self, now: Timestamp) -> impl Iterator<Item = (NodeId, Complaint)> {
-        let records = self.store.complaining().filter(move |(id, _)| self.is_of_this_start(*id));
+    /// Returns all link reports with their owners, and with their ages at `now`.
+    pub(crate) fn link_reports(self, now: Timestamp) -> impl Iterator<Item = (NodeId, LinkReport)> {
+        let records =
+            self.store.with_link_reports().filter(move |(id, _)| self.is_of_this_start(*id));
         records.flat_map(move |(id, record)| {
             let aged =
-                move |it: &Complaint| Complaint { ages: it.ages.after(record.age(now)), ..*it };
-            record.body.content.complaints.iter().map(move |it| (id, aged(it)))
+                move |it: &LinkReport| LinkReport { ages: it.ages.after(record.age(now)), ..*it };
+            record.body.content.link_reports.iter().map(move |it| (id, aged(it)))
         })
     }
 

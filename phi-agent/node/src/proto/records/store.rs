@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::proto::rng::Rng;
 use crate::proto::table::digest::{self, Parts};
-use crate::wire::complaint::{CURRENT, TOGETHER};
+use crate::wire::link_report::{CURRENT, TOGETHER};
 use crate::wire::record::{CHUNK_BYTES, Content, Filter, Packet, Version};
 use crate::wire::service::Service;
 use crate::wire::{DecodeBodyError, Digest};
@@ -26,8 +26,8 @@ pub(crate) struct Store {
     digests: Digest,
     /// The records that speak of another member's host: subject and owner.
     mentions: BTreeSet<(NodeId, NodeId)>,
-    /// The records with complaints that may still count.
-    complainers: BTreeSet<NodeId>,
+    /// The records with link reports that may still count.
+    reporters: BTreeSet<NodeId>,
     /// The last bare body. Most members share it.
     usual: Option<Arc<Body>>,
     /// The members whose services may be in another state now.
@@ -65,7 +65,7 @@ impl Record {
             && (content.values.is_none() || now < self.reported.saturating_add(URGENT_FOR))
     }
 
-    /// Returns how long ago it was written. That is only known if it has complaints.
+    /// Returns how long ago it was written. That is only known if it has link reports.
     pub(super) fn age(&self, now: Timestamp) -> Duration {
         self.was.saturating_add(now.saturating_since(self.received).into())
     }
@@ -119,7 +119,7 @@ impl Store {
         let reported = self.get(id).filter(is_repeated).map_or(received, |old| old.reported);
         self.remove(id);
         self.mentions.extend(subjects(&body.content).map(|subject| (subject, id)));
-        self.complainers.extend((!body.content.complaints.is_empty()).then_some(id));
+        self.reporters.extend((!body.content.link_reports.is_empty()).then_some(id));
         let (mark, was) = (mark(id, version, bytes), Duration::ZERO);
         let record = Record { version, body, received, reported, was, mark, is_counted: false };
         self.records.insert(id, record);
@@ -131,21 +131,21 @@ impl Store {
         self.records.entry(id).and_modify(|record| record.was = age);
     }
 
-    /// Returns the records with complaints, of members that are present.
-    pub(super) fn complaining(&self) -> impl Iterator<Item = (NodeId, &Record)> {
-        self.complainers
+    /// Returns the records with link reports, of members that are present.
+    pub(super) fn with_link_reports(&self) -> impl Iterator<Item = (NodeId, &Record)> {
+        self.reporters
             .iter()
             .filter_map(|id| Some((*id, self.get(*id).filter(|it| it.is_counted)?)))
     }
 
-    /// Returns the members that have just complained.
-    pub(crate) fn complainers(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
-        self.complaining().filter(move |(_, it)| it.age(now) < CURRENT).map(|it| it.0)
+    /// Returns the members that have just reported a fault.
+    pub(crate) fn reporters(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
+        self.with_link_reports().filter(move |(_, it)| it.age(now) < CURRENT).map(|it| it.0)
     }
 
-    pub(super) fn expire_complaints(&mut self, now: Timestamp) {
+    pub(super) fn expire_link_reports(&mut self, now: Timestamp) {
         let counts = |it: &Record| it.age(now) < CURRENT + TOGETHER;
-        self.complainers.retain(|id| self.records.get(id).is_some_and(counts));
+        self.reporters.retain(|id| self.records.get(id).is_some_and(counts));
     }
 
     /// Records that the member `id` or its record has changed.
@@ -175,7 +175,7 @@ impl Store {
 
     pub(super) fn remove(&mut self, id: NodeId) {
         self.touch(id, false);
-        self.complainers.remove(&id);
+        self.reporters.remove(&id);
         let Some(record) = self.records.remove(&id) else { return };
         for subject in subjects(&record.body.content) {
             self.mentions.remove(&(subject, id));

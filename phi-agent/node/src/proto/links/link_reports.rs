@@ -1,7 +1,7 @@
 //! Collects the faults that this node sees, and decides when to write them into its record.
 //!
-//! A complaint is repeated while its fault shows, and is never withdrawn: readers know its age. So
-//! the traffic ends with the fault.
+//! A link report is repeated while its fault shows, and is never withdrawn: readers know its age.
+//! So the traffic ends with the fault.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -14,9 +14,11 @@ use crate::proto::context::Context;
 use crate::proto::membership::Membership;
 use crate::proto::records::Records;
 use crate::proto::watch::{Sighting, Watch};
-use crate::wire::complaint::{Ages, COMPLAINTS_MAX, CROWD, CURRENT, Complaint, Symptom, TOGETHER};
+use crate::wire::link_report::{
+    Ages, CROWD, CURRENT, LINK_REPORTS_MAX, LinkReport, Symptom, TOGETHER,
+};
 
-/// The least time between two records for a new complaint, and for the same ones.
+/// The least time between two records for a new link report, and for the same ones.
 const NEWS_SPACING: Duration = Duration::from_secs(10);
 const REPEAT_SPACING: Duration = Duration::from_secs(20);
 /// The least time between two looks, and the shortest stall.
@@ -33,14 +35,14 @@ const ANSWERED_MAX: usize = 4;
 
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
-pub(super) struct Complaints {
+pub(super) struct LinkReports {
     faults: BTreeMap<(Symptom, NodeId), Fault>,
     stalls: VecDeque<(Timestamp, Duration)>,
     looked: Option<Timestamp>,
     written: Option<Timestamp>,
     /// Whether the record lacks a fault.
     has_news: bool,
-    /// Whether the record may have complaints.
+    /// Whether the record may have link reports.
     is_admitted: bool,
     /// Whether most neighbours are behind links that are cut.
     pub(super) has_lost_neighbours: bool,
@@ -53,7 +55,7 @@ struct Fault {
     seen: Timestamp,
 }
 
-impl Complaints {
+impl LinkReports {
     /// Records a beat that was due at `due`. Returns whether it is time for a look.
     pub(super) fn on_beat(&mut self, due: Timestamp, cx: &Context) -> bool {
         let (late, now) = (cx.since(due), cx.now);
@@ -110,7 +112,8 @@ impl Complaints {
         }
     }
 
-    /// Returns whether the record must be written now. `others` counts the members that complain.
+    /// Returns whether the record must be written now. `others` counts the members with link
+    /// reports.
     pub(super) fn take_turn(&mut self, others: impl FnOnce() -> usize, cx: &Context) -> bool {
         self.faults.retain(|_, it| cx.since(it.seen) < CURRENT + TOGETHER);
         let rested = self.written.map_or(Duration::MAX, |at| cx.since(at));
@@ -119,24 +122,24 @@ impl Complaints {
             return false;
         }
         self.has_news = false;
-        // If a crowd complains already, one more record for all members would add nothing.
+        // If a crowd reports faults already, one more record for all members would add nothing.
         self.is_admitted = self.is_admitted && rested < CURRENT || others() < CROWD;
         self.written = if self.is_admitted { Some(cx.now) } else { self.written };
         self.is_admitted
     }
 
-    /// Returns the complaints for a record that is written now, the most telling first.
-    pub(super) fn for_record(&self, probes: &Probes, cx: &Context) -> Vec<Complaint> {
+    /// Returns the link reports for a record that is written now, the most telling first.
+    pub(super) fn for_record(&self, probes: &Probes, cx: &Context) -> Vec<LinkReport> {
         let faults = self.faults.iter().filter(|_| self.is_admitted);
-        let mut all: Vec<_> = faults.map(|(key, fault)| fault.complaint(*key, cx)).collect();
+        let mut all: Vec<_> = faults.map(|(key, fault)| fault.link_report(*key, cx)).collect();
         all.sort_by_key(|it| (it.ages.seen >= CURRENT, it.symptom, it.ages.seen));
         // Next to a cut, the members that do answer show how far it reaches.
         let has_cut = |peer| self.faults.contains_key(&(Symptom::Unanswered, peer));
         let has_any_cut = all.iter().any(|it| it.symptom == Symptom::Unanswered);
         let answers = probes.answers().filter(|it| has_any_cut && !has_cut(it.peer));
         let answered: Vec<_> = answers.take(ANSWERED_MAX).collect();
-        all.truncate(COMPLAINTS_MAX - answered.len());
-        all.extend(answered.into_iter().map(|it| Complaint {
+        all.truncate(LINK_REPORTS_MAX - answered.len());
+        all.extend(answered.into_iter().map(|it| LinkReport {
             peer: it.peer,
             symptom: Symptom::Answered,
             amount: 0,
@@ -157,11 +160,11 @@ impl Complaints {
 }
 
 impl Fault {
-    fn complaint(&self, (symptom, peer): (Symptom, NodeId), cx: &Context) -> Complaint {
+    fn link_report(&self, (symptom, peer): (Symptom, NodeId), cx: &Context) -> LinkReport {
         let Sighting { since, amount, is_sure } = self.sighting;
         let symptom = if symptom == Symptom::Gaps && is_sure { Symptom::Loss } else { symptom };
         let [began, raised, seen] = [since, self.raised, self.seen].map(|at| cx.since(at));
-        Complaint { peer, symptom, amount, ages: Ages { began, raised, seen } }
+        LinkReport { peer, symptom, amount, ages: Ages { began, raised, seen } }
     }
 }
 

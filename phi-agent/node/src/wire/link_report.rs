@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use crate::ident::NodeId;
 
-/// The most complaints in one record.
-pub(crate) const COMPLAINTS_MAX: usize = 16;
+/// The most link reports in one record.
+pub(crate) const LINK_REPORTS_MAX: usize = 16;
 /// The most round trips that one member reports.
 pub(crate) const ROUND_TRIPS_MAX: usize = 8;
 
 /// A fault counts as present for so long after it was last seen.
 pub(crate) const CURRENT: Duration = Duration::from_secs(60);
-/// Complaints that were last seen further apart than this are not about the same fault.
+/// Link reports that were last seen further apart than this are not about the same fault.
 pub(crate) const TOGETHER: Duration = Duration::from_secs(75);
-/// While so many members complain, further ones keep quiet. So traffic is bounded at any size.
+/// While so many members report faults, further ones keep quiet. So traffic is bounded at any size.
 pub(crate) const CROWD: usize = 48;
 
 /// Peer, symptom, amount, and three ages in seconds.
@@ -23,7 +23,7 @@ pub(super) type Encoded = (NodeId, u8, u32, u32, u32, u32);
 pub(crate) type RoundTrip = (u32, u32);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Complaint {
+pub(crate) struct LinkReport {
     pub(crate) peer: NodeId,
     pub(crate) symptom: Symptom,
     /// Loss in thousandths, or a time in milliseconds.
@@ -81,7 +81,7 @@ impl Ages {
     }
 }
 
-impl Complaint {
+impl LinkReport {
     pub(super) fn encode(&self) -> Encoded {
         let number = (0..).zip(Symptom::NUMBERED).find(|it| it.1 == self.symptom);
         let Ages { began, raised, seen } = self.ages;
