@@ -149,21 +149,21 @@ impl Declared {
 
 #[cfg(feature = "sim")]
 impl OwnCheck {
-    /// Makes a bare check without a network: `knock` says how each address answers.
+    /// Makes a bare check without a network: `probe` says how each address answers.
     pub(crate) fn answer(
         &self,
         host: &super::HostAddresses,
-        knock: impl Fn(IpAddr) -> super::Knock,
+        probe: impl Fn(IpAddr) -> super::ConnectProbe,
     ) -> Checked {
         use super::Choice;
         let mut sighting = None;
         let result = self.search.plan(host, &super::Listeners::default()).map_or_else(
             CheckResult::OwnError,
             |plan| {
-                let knocks: Vec<_> = plan.addresses().map(knock).collect();
-                match plan.choose(&knocks, false) {
+                let probes: Vec<_> = plan.addresses().map(probe).collect();
+                match plan.choose(&probes, false) {
                     Choice::At(ip) => {
-                        sighting = Some(plan.sighting(ip, &knocks));
+                        sighting = Some(plan.sighting(ip, &probes));
                         CheckResult::Passed
                     }
                     Choice::Wait => CheckResult::TimedOut,

@@ -44,7 +44,7 @@ pub(crate) use checkpoint::Checkpoint;
 pub use http::{HttpCheck, HttpHeader, HttpServer};
 pub(crate) use layer::Layer;
 pub(crate) use listeners::Listeners;
-pub(crate) use plan::{Choice, Knock, Plan, Sighting};
+pub(crate) use plan::{Choice, ConnectProbe, Plan, Sighting};
 #[cfg(feature = "sim")]
 pub(crate) use reading::services_of;
 pub(crate) use registry::Registry;

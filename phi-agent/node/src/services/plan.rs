@@ -36,7 +36,7 @@ enum Expectation {
 
 /// How a connect to one address has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Knock {
+pub(crate) enum ConnectProbe {
     /// It has not: a firewall drops it, or the server's queue is full.
     Pending,
     Accepted,
@@ -103,41 +103,41 @@ impl Plan {
 
     /// Chooses the best candidate that accepts. While the check `is_patient`, it waits for a better
     /// one that is silent.
-    pub(crate) fn choose(&self, knocks: &[Knock], is_patient: bool) -> Choice {
-        debug_assert_eq!(knocks.len(), self.addresses().count());
+    pub(crate) fn choose(&self, probes: &[ConnectProbe], is_patient: bool) -> Choice {
+        debug_assert_eq!(probes.len(), self.addresses().count());
         let mut otherwise = Choice::AllRefuse;
-        for (ip, knock) in self.candidates.iter().zip(knocks) {
+        for (ip, probe) in self.candidates.iter().zip(probes) {
             let is_home = self.expectation == Expectation::Home(*ip);
-            match knock {
-                Knock::Accepted => return Choice::At(*ip),
-                Knock::Pending if is_patient || is_home => return Choice::Wait,
+            match probe {
+                ConnectProbe::Accepted => return Choice::At(*ip),
+                ConnectProbe::Pending if is_patient || is_home => return Choice::Wait,
                 // A firewall elsewhere must not delay the news that the service's port is closed.
-                Knock::Pending if matches!(self.expectation, Expectation::Home(_)) => {}
-                Knock::Pending => otherwise = Choice::Wait,
-                Knock::Refused if self.expectation == Expectation::Listener(*ip) => break,
+                ConnectProbe::Pending if matches!(self.expectation, Expectation::Home(_)) => {}
+                ConnectProbe::Pending => otherwise = Choice::Wait,
+                ConnectProbe::Refused if self.expectation == Expectation::Listener(*ip) => break,
                 // The service may be there, so no worse address must be learnt in its place.
-                Knock::OwnError(why) => return Choice::OwnError(why.clone()),
-                Knock::Refused | Knock::Prohibited => {}
+                ConnectProbe::OwnError(why) => return Choice::OwnError(why.clone()),
+                ConnectProbe::Refused | ConnectProbe::Prohibited => {}
             }
         }
         otherwise
     }
 
     /// Returns what a check that has passed `at` an address teaches.
-    pub(crate) fn sighting(&self, at: IpAddr, knocks: &[Knock]) -> Sighting {
+    pub(crate) fn sighting(&self, at: IpAddr, probes: &[ConnectProbe]) -> Sighting {
         let mut seen = Sighting {
             at,
             taken: self.listening.clone(),
             refused: Vec::new(),
             is_survey: self.is_survey,
         };
-        for (ip, knock) in
-            self.addresses().zip(knocks).filter(|(ip, _)| !self.listening.contains(ip))
+        for (ip, probe) in
+            self.addresses().zip(probes).filter(|(ip, _)| !self.listening.contains(ip))
         {
-            match knock {
-                Knock::Accepted => seen.taken.push(ip),
-                Knock::Refused | Knock::Prohibited => seen.refused.push(ip),
-                Knock::Pending | Knock::OwnError(_) => {}
+            match probe {
+                ConnectProbe::Accepted => seen.taken.push(ip),
+                ConnectProbe::Refused | ConnectProbe::Prohibited => seen.refused.push(ip),
+                ConnectProbe::Pending | ConnectProbe::OwnError(_) => {}
             }
         }
         seen
@@ -146,7 +146,7 @@ impl Plan {
 
 #[cfg(test)]
 mod tests {
-    use super::Knock::{Accepted, Pending, Refused};
+    use super::ConnectProbe::{Accepted, Pending, Refused};
     use super::*;
 
     #[test]

@@ -10,8 +10,8 @@ use phi_core::Timestamp;
 use super::dice::Dice;
 use crate::ident::Name;
 use crate::services::{
-    Beat, Checked, Declared, FailedChecks, HostAddresses, Knock, OwnCheck, Reporter, ServiceReason,
-    Source,
+    Beat, Checked, ConnectProbe, Declared, FailedChecks, HostAddresses, OwnCheck, Reporter,
+    ServiceReason, Source,
 };
 
 /// The chance in each second of each kind of trouble, such as a planned end or a lost reporter.
@@ -88,8 +88,12 @@ pub(super) fn is_open(programs: &[Program], port: u16) -> bool {
 /// Returns what an agent finds at a port of its own host, which has the address `ip`. Programs
 /// listen on all addresses.
 pub(super) fn check(programs: &[Program], ip: IpAddr, check: &OwnCheck) -> Checked {
-    let knock = if is_open(programs, check.port.get()) { Knock::Accepted } else { Knock::Refused };
-    check.answer(&HostAddresses::of_one(ip), |_| knock.clone())
+    let probe = if is_open(programs, check.port.get()) {
+        ConnectProbe::Accepted
+    } else {
+        ConnectProbe::Refused
+    };
+    check.answer(&HostAddresses::of_one(ip), |_| probe.clone())
 }
 
 impl Program {

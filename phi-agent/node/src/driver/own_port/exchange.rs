@@ -11,8 +11,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::connect_probe;
 use super::deadline::Deadline;
-use super::knock;
 use super::reply::Reply;
 use crate::services::{CheckResult, HttpCheck};
 
@@ -34,11 +34,11 @@ pub(super) async fn ask(
 ) -> Result<(u16, Rest), CheckResult> {
     let stream = match stream {
         Some(stream) => stream,
-        None => knock::open(addr).await.map_err(|error| {
-            if knock::is_closed(&error) {
+        None => connect_probe::open(addr).await.map_err(|error| {
+            if connect_probe::is_closed(&error) {
                 CheckResult::Failed(http.message(&error.to_string()))
             } else {
-                knock::own_error(&error)
+                connect_probe::own_error(&error)
             }
         })?,
     };
@@ -48,13 +48,13 @@ pub(super) async fn ask(
         #[cfg(feature = "tls")]
         Some(server) => {
             let refused = |error| broken_off(&error, http.message(&super::tls::explain(&error)));
-            let client = super::tls::client().map_err(|error| knock::own_error(error))?;
+            let client = super::tls::client().map_err(|error| connect_probe::own_error(error))?;
             let name = super::tls::server_name(&server.host, addr.ip());
             let stream = client.connect(name, stream).await.map_err(refused)?;
             exchange(stream, addr, http, deadline).await.map_err(misfit)
         }
         #[cfg(not(feature = "tls"))]
-        Some(_) => Err(knock::own_error(&"it was built without TLS")),
+        Some(_) => Err(connect_probe::own_error(&"it was built without TLS")),
     }
 }
 

@@ -1,17 +1,17 @@
 //! Checks a service on this host: with a TCP connect, or with one HTTP request.
 //!
 //! ```text
-//! knock      connects to the addresses of a plan, side by side
-//! exchange   sends the request, and reads the reply to its end
-//! reply      finds the status and the end of a reply
-//! tls        wraps a connection for `https`
+//! connect_probe  connects to the addresses of a plan, side by side
+//! exchange       sends the request, and reads the reply to its end
+//! reply          finds the status and the end of a reply
+//! tls            wraps a connection for `https`
 //! ```
 //!
 //! The module `services` decides where to connect, and what each result means.
 
+mod connect_probe;
 mod deadline;
 mod exchange;
-mod knock;
 mod reply;
 #[cfg(feature = "tls")]
 mod tls;
@@ -24,9 +24,9 @@ use super::system;
 use crate::services::{
     CheckResult, Checked, HostAddresses, HttpCheck, Listeners, OwnCheck, Plan, Sighting,
 };
+use connect_probe::{Purpose, Reached};
 use deadline::Deadline;
 pub(super) use exchange::Rest;
-use knock::{Purpose, Reached};
 pub use reply::read_status;
 
 /// The longest search for the address of a service whose check goes to another port.
@@ -60,8 +60,9 @@ pub(super) async fn check(check: &OwnCheck, host: &HostAddresses) -> (Checked, O
 impl Attempt<'_> {
     async fn connect(&mut self) -> Result<CheckResult, CheckResult> {
         let OwnCheck { port, limit, .. } = *self.check;
-        self.sighting =
-            Some(knock::reach(&self.plan(port)?, port, Purpose::Bare, limit).await?.sighting);
+        self.sighting = Some(
+            connect_probe::reach(&self.plan(port)?, port, Purpose::Bare, limit).await?.sighting,
+        );
         Ok(CheckResult::Passed)
     }
 
@@ -86,7 +87,7 @@ impl Attempt<'_> {
 
         let deadline = Deadline::after(limit);
         let Reached { sighting, stream } =
-            knock::reach(&plan, port, Purpose::Request, limit).await?;
+            connect_probe::reach(&plan, port, Purpose::Request, limit).await?;
         let addr = SocketAddr::new(sighting.at, port.get());
         if !is_redirected {
             self.sighting = Some(sighting);
@@ -101,7 +102,7 @@ impl Attempt<'_> {
     async fn locate(&mut self) -> Result<(), CheckResult> {
         let OwnCheck { port, limit, .. } = *self.check;
         let Ok(plan) = self.plan(port) else { return Ok(()) };
-        match knock::reach(&plan, port, Purpose::Bare, limit.min(LOCATE_MAX)).await {
+        match connect_probe::reach(&plan, port, Purpose::Bare, limit.min(LOCATE_MAX)).await {
             Ok(found) => self.sighting = Some(found.sighting),
             // A health page can outlive its server. But a port that never accepted may be for UDP.
             Err(closed @ CheckResult::Failed(_)) if self.check.search.has_accepted() => {
@@ -115,7 +116,7 @@ impl Attempt<'_> {
     fn plan(&self, port: NonZeroU16) -> Result<Plan, CheckResult> {
         // Without the kernel's list, the connects alone must find the service.
         let listeners = Listeners(system::tcp_listeners(port).unwrap_or_default());
-        self.check.search.plan(self.host, &listeners).map_err(|why| knock::own_error(&why))
+        self.check.search.plan(self.host, &listeners).map_err(|why| connect_probe::own_error(&why))
     }
 }
 

@@ -183,7 +183,7 @@ impl Transport {
 
     /// Says hello at an address where `member` may be. Unlike [`greet`](Self::greet), this begins
     /// no handshake with whatever agent answers. Returns whether the hello was sent.
-    pub(crate) fn knock(&mut self, addr: SocketAddr, member: &Member) -> bool {
+    pub(crate) fn probe_address(&mut self, addr: SocketAddr, member: &Member) -> bool {
         let may = self.addresses.take_hello(addr.ip(), self.cx.now);
         if may {
             let ring = self.cx.outbox.sealer().ring();
@@ -194,7 +194,7 @@ impl Transport {
     }
 
     /// Returns whether an address that only one member has named may get one more
-    /// [`knock`](Self::knock), and counts that.
+    /// [`probe_address`](Self::probe_address), and counts that.
     pub(crate) fn may_try_unverified(&mut self, addr: SocketAddr) -> bool {
         self.contacts.take_unverified(addr, self.cx.now)
     }

@@ -162,7 +162,7 @@ impl AddressTests {
         }
         let until = net.cx.now.saturating_add(TESTED_FOR);
         self.0.insert(member.session, Test { until, is_reached: false });
-        net.knock(member.addr, member).then_some(PathNote::Tried)
+        net.probe_address(member.addr, member).then_some(PathNote::Tried)
     }
 
     /// Records a Challenge of `session`. Returns whether it is the first answer to a test. Its

@@ -207,7 +207,7 @@ impl Search {
     fn try_at(&mut self, addr: SocketAddr, member: &Member, net: &mut Transport) {
         if addr != member.path.source && !self.tried.contains(&addr) {
             self.tried.push(addr);
-            net.knock(addr, member);
+            net.probe_address(addr, member);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Tests on a model of a host with listeners, proxies, NAT rules and a firewall.
 
 use super::*;
-use crate::services::plan::{Choice, Knock, Plan};
+use crate::services::plan::{Choice, ConnectProbe, Plan};
 
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 const SECOND: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 2));
@@ -38,7 +38,7 @@ struct Host {
     /// The addresses of other servers at the same port.
     others: Vec<IpAddr>,
     /// What a firewall does at all addresses but loopback.
-    firewall: Option<Knock>,
+    firewall: Option<ConnectProbe>,
     all: Vec<IpAddr>,
     is_alone: bool,
     known: Whereabouts,
@@ -82,12 +82,12 @@ impl Host {
         self.is_translated(ip) || self.own_sockets().iter().any(|bound| matches(*bound, ip))
     }
 
-    fn knock(&self, ip: IpAddr) -> Knock {
+    fn probe(&self, ip: IpAddr) -> ConnectProbe {
         match &self.firewall {
             Some(answer) if !ip.is_loopback() => answer.clone(),
-            _ if self.is_translated(ip) && self.life != Life::Serves => Knock::Refused,
-            _ if self.leads_to_service(ip) || self.others.contains(&ip) => Knock::Accepted,
-            _ => Knock::Refused,
+            _ if self.is_translated(ip) && self.life != Life::Serves => ConnectProbe::Refused,
+            _ if self.leads_to_service(ip) || self.others.contains(&ip) => ConnectProbe::Accepted,
+            _ => ConnectProbe::Refused,
         }
     }
 
@@ -96,7 +96,7 @@ impl Host {
         exists
             && self.life == Life::Serves
             && self.leads_to_service(ip)
-            && self.knock(ip) == Knock::Accepted
+            && self.probe(ip) == ConnectProbe::Accepted
     }
 
     fn addresses(&self) -> HostAddresses {
@@ -116,10 +116,10 @@ impl Host {
         let plan = self.plan();
         self.known.on_agent(self.addresses().agent);
         plan.map_or_else(Choice::OwnError, |plan| {
-            let knocks: Vec<_> = plan.addresses().map(|ip| self.knock(ip)).collect();
-            let choice = plan.choose(&knocks, false);
+            let probes: Vec<_> = plan.addresses().map(|ip| self.probe(ip)).collect();
+            let choice = plan.choose(&probes, false);
             if let Choice::At(at) = choice {
-                self.known.on_pass(&plan.sighting(at, &knocks), self.now);
+                self.known.on_pass(&plan.sighting(at, &probes), self.now);
             }
             choice
         })
@@ -157,7 +157,7 @@ impl Host {
         rng.shuffle(&mut host.all);
         host.freedom = rng.choice([Freedom::FollowsMoves, Freedom::Stays]).unwrap();
         if matches!(setup, Setup::Plain(_)) && host.leads_to_service(LOOPBACK) && rng.bool() {
-            host.firewall = rng.choice([Knock::Pending, Knock::Prohibited]);
+            host.firewall = rng.choice([ConnectProbe::Pending, ConnectProbe::Prohibited]);
             right = LOOPBACK;
         }
         (host, right)
@@ -219,7 +219,8 @@ fn a_listener_at_the_members_address_takes_over_unless_the_check_has_secrets() {
 
 #[test]
 fn a_firewall_that_drops_delays_neither_the_page_nor_the_death_of_a_loopback_service() {
-    let mut host = Host { firewall: Some(Knock::Pending), ..Host::new(Setup::Plain(&[LOOPBACK])) };
+    let mut host =
+        Host { firewall: Some(ConnectProbe::Pending), ..Host::new(Setup::Plain(&[LOOPBACK])) };
     for (life, expected) in [(Life::Serves, Choice::At(LOOPBACK)), (Life::Off, Choice::AllRefuse)] {
         host.life = life;
         assert!(host.plan().unwrap().patience(Duration::from_secs(5)) < Duration::from_millis(100));
@@ -231,14 +232,15 @@ fn a_firewall_that_drops_delays_neither_the_page_nor_the_death_of_a_loopback_ser
 fn a_firewall_after_a_pass_at_the_members_address_is_an_outage() {
     let mut host = Host::new(Setup::Plain(&[ANY]));
     host.check(Life::Serves);
-    host.firewall = Some(Knock::Prohibited);
+    host.firewall = Some(ConnectProbe::Prohibited);
     assert_eq!(host.check(Life::Serves), Choice::AllRefuse);
     assert_eq!(host.plan().unwrap().alternative, None);
 }
 
 #[test]
 fn where_two_setups_look_alike_the_other_address_is_named() {
-    let mut host = Host { firewall: Some(Knock::Refused), ..Host::new(Setup::Plain(&[ANY])) };
+    let mut host =
+        Host { firewall: Some(ConnectProbe::Refused), ..Host::new(Setup::Plain(&[ANY])) };
     assert_eq!(host.check(Life::Serves), Choice::AllRefuse);
     assert_eq!(host.plan().unwrap().alternative, Some(LOOPBACK));
 

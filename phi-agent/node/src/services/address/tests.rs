@@ -1,7 +1,7 @@
 //! Servers come and go at the addresses of a host. Which one does a check ask, if the kernel lists
 //! no listeners?
 
-use super::super::plan::{Choice, Knock};
+use super::super::plan::{Choice, ConnectProbe};
 use super::*;
 
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
@@ -44,11 +44,12 @@ impl Host {
         self.known.on_agent(self.addresses.agent);
         let plan = plan.ok()?;
         assert!(plan.addresses().all(|ip| self.addresses.has(ip)), "{plan:?}");
-        let knock = |ip| if open.contains(&ip) { Knock::Accepted } else { Knock::Refused };
-        let knocks: Vec<_> = plan.addresses().map(knock).collect();
-        self.connects = knocks.len();
-        let Choice::At(at) = plan.choose(&knocks, true) else { return None };
-        self.known.on_pass(&plan.sighting(at, &knocks), self.now);
+        let probe =
+            |ip| if open.contains(&ip) { ConnectProbe::Accepted } else { ConnectProbe::Refused };
+        let probes: Vec<_> = plan.addresses().map(probe).collect();
+        self.connects = probes.len();
+        let Choice::At(at) = plan.choose(&probes, true) else { return None };
+        self.known.on_pass(&plan.sighting(at, &probes), self.now);
         Some(at)
     }
 

@@ -5,7 +5,7 @@ use std::num::NonZeroU16;
 
 use super::ServiceReason::*;
 use super::*;
-use crate::services::{AgentAddress, CheckResult, HostAddresses, Knock};
+use crate::services::{AgentAddress, CheckResult, ConnectProbe, HostAddresses};
 use crate::wire::service::Place;
 
 mod boots;
@@ -91,8 +91,9 @@ impl Host {
         let mut addresses = HostAddresses::of_one(MEMBER);
         addresses.agent.take_if(|_| self.is_alone);
         let is_open = |ip| if ip == MEMBER { self.is_port_open } else { self.has_proxy };
-        let checked = check
-            .answer(&addresses, |ip| if is_open(ip) { Knock::Accepted } else { Knock::Refused });
+        let checked = check.answer(&addresses, |ip| {
+            if is_open(ip) { ConnectProbe::Accepted } else { ConnectProbe::Refused }
+        });
         Checked { result: self.result.clone().unwrap_or_else(|| checked.result.clone()), ..checked }
     }
 
@@ -625,8 +626,8 @@ fn the_longest_file_is_one_that_released_agents_read() {
     host.declare(&(0..SERVICES_MAX).map(named).collect::<Vec<_>>());
     host.registry.judge(host.now);
     for check in host.registry.take_checks() {
-        let knock = |ip| if ip == all[1] { Knock::Accepted } else { Knock::Refused };
-        host.registry.on_checked(&check.answer(&addresses, knock), host.now);
+        let probe = |ip| if ip == all[1] { ConnectProbe::Accepted } else { ConnectProbe::Refused };
+        host.registry.on_checked(&check.answer(&addresses, probe), host.now);
     }
     host.leave(DAY);
     let mut saved = host.registry.save(host.calendar());

@@ -11,7 +11,9 @@ use tokio::task::JoinSet;
 
 use super::deadline::Deadline;
 use crate::driver::bare_connect;
-use crate::services::{CANNOT_CHECK, CheckResult, Choice, Knock, LISTENS_AT, Plan, Sighting};
+use crate::services::{
+    CANNOT_CHECK, CheckResult, Choice, ConnectProbe, LISTENS_AT, Plan, Sighting,
+};
 
 /// How long a choice waits for the answers of the other addresses. The own host answers at once,
 /// unless a firewall drops the connect.
@@ -34,7 +36,7 @@ pub(super) struct Reached {
 
 /// The connects of one plan.
 struct Round {
-    knocks: Vec<Knock>,
+    probes: Vec<ConnectProbe>,
     /// The connection to the first address.
     stream: Option<TcpStream>,
     open: JoinSet<(usize, io::Result<Option<TcpStream>>)>,
@@ -56,9 +58,11 @@ pub(super) async fn reach(
     let mut is_patient = true;
     let at = loop {
         let wait = if is_patient { patience } else { end };
-        match plan.choose(&round.knocks, is_patient) {
+        match plan.choose(&round.probes, is_patient) {
             // The server may have begun to listen on all addresses just after the best one refused.
-            Choice::At(_) if !has_retried && round.knocks.first() == Some(&Knock::Refused) => {
+            Choice::At(_)
+                if !has_retried && round.probes.first() == Some(&ConnectProbe::Refused) =>
+            {
                 has_retried = true;
                 round.retry_first(&addresses, purpose);
                 round.collect_late_answers().await;
@@ -78,15 +82,15 @@ pub(super) async fn reach(
     round.collect_late_answers().await;
     let is_first = plan.addresses().next() == Some(at);
     Ok(Reached {
-        sighting: plan.sighting(at, &round.knocks),
+        sighting: plan.sighting(at, &round.probes),
         stream: round.stream.filter(|_| is_first),
     })
 }
 
 impl Round {
     fn start(addresses: &[SocketAddr], purpose: Purpose) -> Self {
-        let knocks = vec![Knock::Pending; addresses.len()];
-        let mut round = Self { knocks, stream: None, open: JoinSet::new() };
+        let probes = vec![ConnectProbe::Pending; addresses.len()];
+        let mut round = Self { probes, stream: None, open: JoinSet::new() };
         for (index, addr) in addresses.iter().enumerate() {
             // Only the best address is likely to get the request. No other server may see a client.
             round.connect(index, *addr, if index == 0 { purpose } else { Purpose::Bare });
@@ -95,8 +99,8 @@ impl Round {
     }
 
     fn retry_first(&mut self, addresses: &[SocketAddr], purpose: Purpose) {
-        if let (Some(knock), Some(addr)) = (self.knocks.first_mut(), addresses.first()) {
-            *knock = Knock::Pending;
+        if let (Some(probe), Some(addr)) = (self.probes.first_mut(), addresses.first()) {
+            *probe = ConnectProbe::Pending;
             self.connect(0, *addr, purpose);
         }
     }
@@ -126,17 +130,17 @@ impl Round {
             }
         };
         let Some((index, result)) = deadline.limit(next).await else { return false };
-        let knock = match result {
+        let probe = match result {
             Ok(stream) => {
                 self.stream = self.stream.take().or(stream);
-                Knock::Accepted
+                ConnectProbe::Accepted
             }
-            Err(error) if is_prohibited(&error) => Knock::Prohibited,
-            Err(error) if is_closed(&error) => Knock::Refused,
-            Err(error) => Knock::OwnError(error.to_string()),
+            Err(error) if is_prohibited(&error) => ConnectProbe::Prohibited,
+            Err(error) if is_closed(&error) => ConnectProbe::Refused,
+            Err(error) => ConnectProbe::OwnError(error.to_string()),
         };
-        if let Some(place) = self.knocks.get_mut(index) {
-            *place = knock;
+        if let Some(place) = self.probes.get_mut(index) {
+            *place = probe;
         }
         true
     }
