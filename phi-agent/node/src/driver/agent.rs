@@ -10,7 +10,6 @@ use tokio::task::{AbortHandle, JoinHandle};
 
 use super::history::Recent;
 use super::inquiries::Testimony;
-use super::keeper::Keeper;
 use super::listeners::ListenError;
 use super::observation::Observation;
 use super::options::{Options, StartError};
@@ -20,6 +19,7 @@ use super::runner::{Command, Runner, Sources};
 use super::seeds::Seed;
 use super::socket::{BindError, Inbox, Socket};
 use super::state_dir::{State, StateDir};
+use super::state_writer::StateWriter;
 use super::system::DropCounter;
 use super::{clock, entropy, services_file};
 use crate::engine::{Engine, Input, Launch};
@@ -107,7 +107,7 @@ impl Agent {
         };
         let disk = state.take_disk(services.services);
         let engine = Engine::start(launch, disk, Calendar { now, unix: clock::wall() });
-        let outputs = Outputs::new(socket, Keeper::start(state));
+        let outputs = Outputs::new(socket, StateWriter::start(state));
         let mut runner = Runner::new(engine, inbox, outputs, Sources { commands, seeds });
         runner.damaged = services.damaged;
         if let Some(mailbox) = mailbox {

@@ -7,13 +7,13 @@ use phi_core::{Phi, Timestamp};
 
 use super::connects::Connects;
 use super::inquiries::{Inquiries, Testimony};
-use super::keeper::Keeper;
 use super::listeners::Listeners;
 use super::news::{News, NewsChannel};
 use super::overflow::Overflow;
 use super::routes::Routes;
 use super::seed_watch::SeedWatch;
 use super::socket::{Arrival, Socket};
+use super::state_writer::StateWriter;
 use super::subscribers::Subscribers;
 use super::unsent::Unsent;
 use super::{findings, interfaces, services};
@@ -29,7 +29,7 @@ use crate::wire::Refusal;
 #[derive(Debug)]
 pub(super) struct Outputs {
     pub(super) listeners: Listeners,
-    pub(super) keeper: Keeper,
+    pub(super) state_writer: StateWriter,
     pub(super) seeds: SeedWatch,
     pub(super) connects: Connects,
     pub(super) inquiries: Inquiries,
@@ -48,10 +48,10 @@ pub(super) struct Outputs {
 }
 
 impl Outputs {
-    pub(super) fn new(socket: Arc<Socket>, keeper: Keeper) -> Self {
+    pub(super) fn new(socket: Arc<Socket>, state_writer: StateWriter) -> Self {
         Self {
             listeners: Listeners::default(),
-            keeper,
+            state_writer,
             seeds: SeedWatch::default(),
             connects: Connects::default(),
             inquiries: Inquiries::default(),
@@ -102,8 +102,8 @@ impl Outputs {
                 }
                 Output::Relabelled(member) => self.news.send(News::Labels(member)),
                 Output::Roster(update) => self.publish(update),
-                Output::SaveServices(services) => self.keeper.save_services(&services),
-                Output::SaveLeft => self.keeper.save_left(),
+                Output::SaveServices(services) => self.state_writer.save_services(&services),
+                Output::SaveLeft => self.state_writer.save_left(),
             }
         }
         handled
@@ -177,8 +177,8 @@ impl Outputs {
                     self.inquiries.answer(report.subject, &Testimony { by, sight: report.sight });
                 }
             }
-            Output::Persist { id, start } => self.keeper.save_start(id, start),
-            Output::Remember(memory) => self.keeper.save_memory(&memory, &node.saved_setup()),
+            Output::Persist { id, start } => self.state_writer.save_start(id, start),
+            Output::Remember(memory) => self.state_writer.save_memory(&memory, &node.saved_setup()),
             Output::Stopped => self.stopped = true,
             Output::CheckHost(_) | Output::Timeout(_) => {} // the core keeps these
         }

@@ -122,7 +122,7 @@ impl Runner {
                 }
             }
             self.update_listeners();
-            if is_unsaved != self.outputs.keeper.lacks_services() {
+            if is_unsaved != self.outputs.state_writer.lacks_services() {
                 is_unsaved = !is_unsaved;
                 self.tell(Input::Unsaved(is_unsaved));
             }
@@ -141,7 +141,7 @@ impl Runner {
             }
         }
         let has_maintenance = self.engine.services().registry.has_announced();
-        let is_saved = self.outputs.keeper.finish(has_maintenance).await;
+        let is_saved = self.outputs.state_writer.finish(has_maintenance).await;
         self.is_maintenance_kept.send_replace(is_saved || !self.engine.needs_disk());
     }
 
@@ -286,7 +286,7 @@ impl Runner {
                 local_addr: socket.local_addr(),
                 receive_buffer_bytes: socket.receive_buffer_bytes(),
                 unsent: self.outputs.unsent(),
-                unsaved: self.outputs.keeper.problem(),
+                unsaved: self.outputs.state_writer.problem(),
                 reload_error: self.reload_error.clone(),
                 needs_restart: self.needs_restart.clone(),
                 advertises_wrong_address: node.advertises_wrong_address(),

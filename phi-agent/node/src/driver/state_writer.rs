@@ -17,6 +17,9 @@ use crate::ident::NodeId;
 use crate::proto::{Memory, Setup};
 use crate::services::Saved;
 
+/// The target of the log lines. It is released, so it does not follow the name of the module.
+const LOG_TARGET: &str = "phi_agent::driver::keeper";
+
 /// The longest wait for the disk when the agent ends.
 const FINISH_MAX: Duration = Duration::from_millis(500);
 
@@ -32,7 +35,7 @@ const PAUSE_PER_MEMBER: Duration = Duration::from_millis(5);
 
 /// Saves the state of this member. Does nothing for a member without a state directory.
 #[derive(Debug)]
-pub(super) struct Keeper(Option<Writer>);
+pub(super) struct StateWriter(Option<Writer>);
 
 #[derive(Debug)]
 struct Writer {
@@ -54,7 +57,7 @@ struct Changes {
     has_left: bool,
 }
 
-impl Keeper {
+impl StateWriter {
     /// Starts to save changes of `state`, in a task on the current tokio runtime.
     pub(super) fn start(state: State) -> Self {
         let State { id, dir, incarnation, is_saved, .. } = state;
@@ -124,8 +127,14 @@ impl Keeper {
         drop(newest);
         match tokio::time::timeout(limit, task).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => log!(warn, %error, "Cannot save the state"),
-            Err(_elapsed) => log!(warn, "The disk is too slow: the latest state is not saved"),
+            Ok(Err(error)) => log!(target: LOG_TARGET, warn, %error, "Cannot save the state"),
+            Err(_elapsed) => {
+                log!(
+                    target: LOG_TARGET,
+                    warn,
+                    "The disk is too slow: the latest state is not saved"
+                );
+            }
         }
         *services.borrow() == wanted
     }
@@ -148,19 +157,25 @@ async fn write_newest(
         match spawn_blocking(move || write(&shared, wanted, last, &services)).await {
             Ok((done, Ok(()))) => {
                 if is_failing {
-                    log!(info, dir = %dir.path.display(), "The state is saved");
+                    log!(target: LOG_TARGET, info, dir = %dir.path.display(), "The state is saved");
                 }
                 (written, is_failing) = (done, false);
                 problem.send_replace(None);
             }
             Ok((done, Err(error))) => {
                 if !is_failing {
-                    log!(warn, dir = %dir.path.display(), %error, "Cannot save the state");
+                    log!(
+                        target: LOG_TARGET,
+                        warn,
+                        dir = %dir.path.display(),
+                        %error,
+                        "Cannot save the state"
+                    );
                 }
                 (written, is_failing) = (done, true);
                 problem.send_replace(Some(format!("{}: {error}", dir.path.display())));
             }
-            Err(error) => log!(error, %error, "The writer of the state failed"),
+            Err(error) => log!(target: LOG_TARGET, error, %error, "The writer of the state failed"),
         }
         if !wait_for_work(&mut newest, &now, is_failing).await {
             return;
@@ -240,13 +255,13 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let state = State::open(dir.path()).expect("new");
         let id = state.id;
-        let keeper = Keeper::start(state);
+        let state_writer = StateWriter::start(state);
         for start in 2..100 {
-            keeper.save_start(id, start);
-            keeper.save_memory(&memory(3), &setup());
+            state_writer.save_start(id, start);
+            state_writer.save_memory(&memory(3), &setup());
         }
-        keeper.save_memory(&memory(2), &setup());
-        keeper.finish_within(LIMIT).await;
+        state_writer.save_memory(&memory(2), &setup());
+        state_writer.finish_within(LIMIT).await;
         let next = State::open(dir.path()).expect("unlocked");
         assert_eq!((next.id, next.incarnation), (id, Incarnation::of_start(100)));
         assert_eq!(next.remembered.memory, memory(2));
@@ -275,14 +290,14 @@ mod tests {
     #[tokio::test]
     async fn a_hanging_disk_is_not_waited_for() {
         let dir = tempfile::tempdir().expect("a directory");
-        let keeper = Keeper::start(State::open(dir.path()).expect("new"));
+        let state_writer = StateWriter::start(State::open(dir.path()).expect("new"));
         let pipe = dir.path().join("members.new");
         nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).expect("Linux");
         for known in 1..100 {
-            keeper.save_memory(&memory(known), &setup());
+            state_writer.save_memory(&memory(known), &setup());
             tokio::task::yield_now().await;
         }
-        let finished = tokio::time::timeout(LIMIT, keeper.finish(false)).await;
+        let finished = tokio::time::timeout(LIMIT, state_writer.finish(false)).await;
         let was_hanging = !dir.path().join("members").exists();
         let _unblocks_the_writer = std::fs::read(&pipe);
         assert!(finished.is_ok() && was_hanging);
@@ -297,8 +312,8 @@ mod tests {
         let state = State::open(dir.path()).expect("the host lives");
         let id = state.id;
         std::fs::remove_dir(&obstacle).expect("writable");
-        let keeper = Keeper::start(state);
-        keeper.finish_within(LIMIT).await;
+        let state_writer = StateWriter::start(state);
+        state_writer.finish_within(LIMIT).await;
         let next = State::open(dir.path()).expect("unlocked");
         assert_eq!((next.id, next.incarnation), (id, Incarnation::of_start(2)));
     }
@@ -308,10 +323,10 @@ mod tests {
     async fn without_a_directory_nothing_is_saved() {
         let state = State::ephemeral().expect("entropy");
         let id = state.id;
-        let keeper = Keeper::start(state);
-        keeper.save_start(id, 7);
-        assert!(keeper.0.is_none(), "no task writes");
-        assert_eq!(keeper.problem(), None);
-        keeper.finish_within(LIMIT).await;
+        let state_writer = StateWriter::start(state);
+        state_writer.save_start(id, 7);
+        assert!(state_writer.0.is_none(), "no task writes");
+        assert_eq!(state_writer.problem(), None);
+        state_writer.finish_within(LIMIT).await;
     }
 }
