@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::farewell::is_own_word;
+use super::leave_token::is_own_word;
 use super::state::Liveness;
 use crate::wire::{Cause, Farewell, Finding, Presence, Span};
 
@@ -79,7 +79,7 @@ pub(crate) fn encode_missing(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::farewell::session_of;
+    use crate::proto::leave_token::session_of;
     use crate::wire::member;
 
     #[test]

@@ -91,11 +91,11 @@ mod context;
 mod deadlines;
 mod detect;
 mod diagnose;
-mod farewell;
 #[cfg(test)]
 mod fixture;
 mod hosts;
 mod io;
+mod leave_token;
 mod links;
 mod membership;
 #[cfg(feature = "sim")]

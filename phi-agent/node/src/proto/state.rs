@@ -79,7 +79,7 @@ pub struct State {
     pub incarnation: Incarnation,
     /// When it should be back at the latest, if it is away.
     pub back_by: Option<Timestamp>,
-    /// What it revealed when it said good-bye. Before, it is zero.
+    /// The leave token that it revealed when it left. Before, it is zero.
     pub farewell: Farewell,
 }
 

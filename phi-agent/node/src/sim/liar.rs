@@ -33,7 +33,7 @@ pub(super) struct Liar {
     sent: u64,
 }
 
-/// Returns a good-bye without the farewell that belongs to it.
+/// Returns a good-bye without the leave token that belongs to it.
 const fn good_bye(incarnation: Incarnation) -> Leave {
     Leave { incarnation, back_within: None, farewell: Farewell([0; 16]) }
 }

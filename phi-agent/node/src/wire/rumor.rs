@@ -148,8 +148,8 @@ impl From<Grounds> for Reason {
     }
 }
 
-/// What a member reveals when it says good-bye. Its session is a hash of this, so no other member
-/// can say good-bye for it.
+/// The leave token, which a member reveals when it says good-bye. Its session is a hash of this, so
+/// no other member can say good-bye for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Farewell(pub [u8; 16]);
 

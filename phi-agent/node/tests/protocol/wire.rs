@@ -468,7 +468,7 @@ fn values_beyond_the_limits_are_refused() {
         assert!(with(&[0xfd, 255, 255, 255, 255, 255, 255, 255, 255], vec![]).is_err());
         assert!(with(&[1], vec![8, 9, 7, 2]).is_err(), "a ninth kind of rumor does not exist");
     }
-    // The farewell of members that have left takes room, so fewer of them fit into a datagram.
+    // The leave token of members that have left takes room, so fewer of them fit into a datagram.
     let member = unhex(&presence().1.replace(&format!("02{DD}"), "00"));
     let most = u8::try_from(PRESENCES_MAX).expect("below 256");
     let page =

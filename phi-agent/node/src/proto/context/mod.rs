@@ -14,8 +14,8 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::proto::config::{Config, Safeguard};
-use crate::proto::farewell::{first_half, hashed, keyed, session_of};
 use crate::proto::io::{Change, Event, Output, Standing};
+use crate::proto::leave_token::{first_half, hashed, keyed, session_of};
 use crate::proto::rng::Rng;
 use crate::proto::state::Liveness;
 use crate::proto::table::Member;
@@ -44,7 +44,7 @@ pub(crate) struct Context {
     pub(crate) outbox: Outbox,
     /// How long the program wants an ephemeral member kept that is gone, if it has said so.
     pub(crate) forget_ephemeral: Option<Duration>,
-    farewell: Farewell,
+    leave_token: Farewell,
     started: Timestamp,
 }
 
@@ -53,7 +53,7 @@ impl Context {
     /// `seed`.
     pub(crate) fn new(config: Config, seed: &[u8; 32], now: Timestamp) -> Self {
         // One seed gives several secrets that reveal nothing about each other.
-        let farewell = Farewell(first_half(&keyed(seed, &[b"farewell"])));
+        let leave_token = Farewell(first_half(&keyed(seed, &[b"farewell"])));
         let jitter = keyed(seed, &[b"jitter"]).first_chunk().copied().unwrap_or_default();
         Self {
             now,
@@ -62,9 +62,9 @@ impl Context {
             health: Health::new(now),
             timers: Timers::default(),
             rng: Rng::new(u64::from_be_bytes(jitter)),
-            outbox: Outbox::new(session_of(farewell)),
+            outbox: Outbox::new(session_of(leave_token)),
             forget_ephemeral: None,
-            farewell,
+            leave_token,
             started: now,
         }
     }
@@ -123,10 +123,10 @@ impl Context {
         }
     }
 
-    /// Sends everything as another session from now on, which ends with `farewell`.
-    pub(crate) fn begin_session(&mut self, farewell: Farewell) {
-        self.farewell = farewell;
-        self.outbox.begin_session(session_of(farewell));
+    /// Sends everything as another session from now on, which ends with `leave_token`.
+    pub(crate) fn begin_session(&mut self, leave_token: Farewell) {
+        self.leave_token = leave_token;
+        self.outbox.begin_session(session_of(leave_token));
     }
 
     /// Returns the patience with the member that `watch` is for.
@@ -170,8 +170,8 @@ impl Context {
     }
 
     /// Returns what this node reveals when it says good-bye.
-    pub(crate) fn farewell(&self, will_return: bool) -> Farewell {
-        if will_return { hashed(self.farewell) } else { self.farewell }
+    pub(crate) fn leave_token(&self, will_return: bool) -> Farewell {
+        if will_return { hashed(self.leave_token) } else { self.leave_token }
     }
 
     /// Ends this node: no timer fires any more.

@@ -8,7 +8,7 @@ use super::{evidence, refute, verify};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
-use crate::proto::farewell::is_own_word;
+use crate::proto::leave_token::is_own_word;
 use crate::proto::send::{Limit, Transport, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;

@@ -15,7 +15,7 @@ use super::commit::Membership;
 use super::{memory, verify};
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Leaving, Timer};
-use crate::proto::farewell::is_own_word;
+use crate::proto::leave_token::is_own_word;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;

@@ -73,7 +73,7 @@ pub(crate) fn send_query(id: NodeId, subject: NodeId, table: &Table, net: &mut T
 pub(crate) fn send_leave(id: NodeId, table: &Table, net: &mut Transport) {
     let Some(leaving) = net.cx.me.leaving() else { return };
     let back_within = leaving.back_within().map(Span::of);
-    let farewell = net.cx.farewell(back_within.is_some());
+    let farewell = net.cx.leave_token(back_within.is_some());
     let leave = Leave { incarnation: net.cx.me.incarnation(), back_within, farewell };
     send(id, Message::Leave(leave), table, net);
 }

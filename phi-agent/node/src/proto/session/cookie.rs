@@ -13,7 +13,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::{NodeId, SessionId};
-use crate::proto::farewell::{first_half, keyed};
+use crate::proto::leave_token::{first_half, keyed};
 use crate::wire::{Farewell, Pass, Proof};
 
 /// The length of a time slot. A proof is valid for one to two of them.
@@ -52,7 +52,7 @@ impl ProofSecret {
             || proof == self.of_slot(addr, session, slot.wrapping_sub(1))
     }
 
-    /// Returns the farewell of a session that follows the one of this process at `now`.
+    /// Returns the leave token of a session that follows the one of this process at `now`.
     pub(crate) fn next_session(&self, now: Timestamp) -> Farewell {
         let hash = keyed(&self.0, &[b"next session", &now.as_nanos().to_be_bytes()]);
         Farewell(first_half(&hash))
@@ -65,7 +65,7 @@ impl ProofSecret {
         Pass(bytes.first_chunk().copied().unwrap_or_default())
     }
 
-    /// Returns a new id, and the farewell of a new session, for a node that had the id `old`.
+    /// Returns a new id, and the leave token of a new session, for a node that had the id `old`.
     pub(crate) fn identity_after(&self, old: NodeId) -> (NodeId, Farewell) {
         let old = old.to_bits().to_be_bytes();
         let bits = |label: &[u8]| first_half(&keyed(&self.0, &[label, &old]));

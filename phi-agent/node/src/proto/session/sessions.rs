@@ -10,7 +10,7 @@ use super::denials::Denials;
 use super::paths::Paths;
 use super::reroute::Reroutes;
 use super::translation::Translations;
-use crate::proto::farewell::keyed;
+use crate::proto::leave_token::keyed;
 
 /// The most challenges in a second. A large cluster that starts at once needs about as many.
 const CHALLENGES_MAX: u32 = 1_000;

@@ -13,7 +13,7 @@ use super::seals::Seals;
 use super::transition::{Origin, Transition};
 use crate::ident::{Name, NodeId, SessionId};
 use crate::proto::absent::Absent;
-use crate::proto::farewell::is_own_word;
+use crate::proto::leave_token::is_own_word;
 use crate::proto::state::{Liveness, State};
 use crate::proto::watch::Watch;
 use crate::wire::{Cause, Finding, Interval, Labels, Presence};

@@ -66,7 +66,7 @@ fn accusation(subject: u8, round: u64) -> Rumor {
     Rumor::Accusation(Accusation { subject, incarnation: FIRST, round, grounds })
 }
 
-/// The farewell of no member.
+/// The leave token of no member.
 const FORGED: Farewell = Farewell([7; 16]);
 
 /// A host that does not exist.

@@ -10,7 +10,7 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
-use crate::proto::farewell::is_own_word;
+use crate::proto::leave_token::is_own_word;
 use crate::wire::{Finding, Presence, Span};
 
 /// How much later than this one another host may start after a power cut.

@@ -9,7 +9,7 @@ use crate::wire::{Farewell, Finding};
 /// Returns the session that ends with `farewell`.
 ///
 /// ```text
-/// left: farewell        away: hash(farewell)        session: hash(hash(farewell))
+/// left: token        away: hash(token)        session: hash(hash(token))
 /// ```
 ///
 /// So a member that is away can still leave, and no other one can say that it has left.
@@ -61,7 +61,7 @@ mod tests {
 
     /// Goal: who knows that a member is away cannot say that it has left.
     #[test]
-    fn each_good_bye_has_its_own_farewell() {
+    fn each_good_bye_has_its_own_leave_token() {
         let (farewell, left) = (Farewell([7; 16]), Span::default());
         let session = session_of(farewell);
         let away = hashed(farewell);
