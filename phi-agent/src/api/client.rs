@@ -136,8 +136,8 @@ impl ApiClient {
         self.lines(Request::get(member_path(name_or_id) + "/arrivals")).await
     }
 
-    /// Sends `POST /v1/leave`: the agent says good-bye, or announces a restart, and ends. Returns
-    /// when the agent has left.
+    /// Sends `POST /v1/leave`: the agent leaves gracefully, or announces a restart, and ends.
+    /// Returns when the agent has left.
     ///
     /// # Errors
     ///

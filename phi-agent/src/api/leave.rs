@@ -39,7 +39,8 @@ impl LeaveRequest {
             .map_err(|error| format!("{error}; send {{\"back_within_s\": 30}}, or an empty body"))
     }
 
-    /// Returns the duration of a restart, or `None` for a good-bye. The error says what is wrong.
+    /// Returns the duration of a restart, or `None` for a graceful leave. The error says what is
+    /// wrong.
     pub(super) fn back_within(self) -> Result<Option<Duration>, String> {
         let Some(seconds) = self.back_within_s else { return Ok(None) };
         let time = Duration::try_from_secs_f64(seconds).ok();

@@ -47,7 +47,7 @@ mod tests {
     use crate::driver::{Agent, Options};
 
     #[tokio::test]
-    async fn readiness_ends_with_the_good_bye_and_health_with_the_loop() {
+    async fn readiness_ends_with_the_graceful_leave_and_health_with_the_loop() {
         let options = Options::new("one".parse().unwrap(), "test".parse().unwrap());
         let agent = Agent::start(Options { bind: "127.0.0.1:0".parse().unwrap(), ..options });
         let agent = State(agent.unwrap().handle());

@@ -19,7 +19,7 @@
 //! | `GET /v1/findings` | the bad hosts, links and zones; `?history=true` adds their events |
 //! | `GET /v1/finding-events` | NDJSON: all findings, then each that begins or is over |
 //! | `GET /v1/links` | loss and round trip between the groups of each label |
-//! | `POST /v1/leave` | ends the agent after a good-bye, or after it announced a restart |
+//! | `POST /v1/leave` | ends the agent after a graceful leave, or after it announced a restart |
 //!
 //! - `/v1/members` and `/v1/events` take `?state=down,suspect` and `?label=KEY=VALUE`.
 //! - Each connection serves one request. The server closes it after the response.

@@ -17,7 +17,7 @@ use crate::views::view::{MemberView, MembersView};
 const RECENT_S: f64 = 15.0;
 
 /// An agent that leaves says so for less than this time (s).
-const GOOD_BYE_S: f64 = 2.0;
+const GRACEFUL_LEAVE_S: f64 = 2.0;
 
 /// A change of the key that takes longer was probably abandoned halfway (s).
 const CHANGE_MAX_S: f64 = 3_600.0;
@@ -56,9 +56,11 @@ pub(super) fn wrong_key(member: &MemberView, own: &SelfView) -> Option<(String, 
     Some((lacks(key, name), advice))
 }
 
-/// Returns whether the member has left, and used this key only before that, or to say good-bye.
+/// Returns whether the member has left, and used this key only before that, or to announce its
+/// leave.
 fn used_before_it_left(key: &UnknownKeyView, member: &MemberView) -> bool {
-    member.state == Liveness::Left && key.age_s + GOOD_BYE_S > member.state_age_s.unwrap_or(0.0)
+    member.state == Liveness::Left
+        && key.age_s + GRACEFUL_LEAVE_S > member.state_age_s.unwrap_or(0.0)
 }
 
 fn is_seed(addr: SocketAddr, own: &SelfView) -> bool {
@@ -197,7 +199,8 @@ mod tests {
             (Liveness::Up, None, 3_599.0, None, as_note),
             (Liveness::Up, None, 3_600.0, None, as_problem),
             (Liveness::Up, Some("not-heard"), 9.0, None, as_problem),
-            // It has said good-bye with the new key, and tries that one first when it is back.
+            // It has announced its leave with the new key, and tries that one first when it is
+            // back.
             (Liveness::Away, None, 9.0, None, ignored),
             (Liveness::Away, None, 9.0, Some(0.6), ignored),
             (Liveness::Away, None, 9.0, Some(3.0), as_problem),

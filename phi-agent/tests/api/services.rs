@@ -296,7 +296,7 @@ async fn the_program_shows_the_values_of_a_cluster_and_each_sees_the_services_of
 }
 
 #[tokio::test]
-async fn a_good_bye_right_after_a_rejoin_arrives() {
+async fn a_graceful_leave_right_after_a_rejoin_arrives() {
     let (dir, a) = (tempfile::tempdir().expect("a directory"), start("a", None));
     let b = start("b", Some(a.handle().local_addr()));
     for (name, met) in [("at-once", 0), ("after-the-seed", 1)] {

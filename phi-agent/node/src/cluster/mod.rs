@@ -26,11 +26,11 @@ use owner::{Clock, Owner};
 /// # The end of a member
 ///
 /// Call [`leave`](Self::leave) before the program ends, also on SIGTERM. This crate installs no
-/// signal handler, and a member that ends without a good-bye counts against the majority.
+/// signal handler, and a member that ends without a graceful leave counts against the majority.
 ///
-/// Dropping the last clone also begins the good-bye, but does not wait for it. If a panic has
-/// dropped any clone within the last 10 s, there is no such good-bye, and the others report the
-/// member as down. A call of `leave` always says good-bye.
+/// Dropping the last clone also begins the graceful leave, but does not wait for it. If a panic has
+/// dropped any clone within the last 10 s, there is no such graceful leave, and the others report
+/// the member as down. A call of `leave` is always graceful.
 ///
 /// # After `fork`
 ///
@@ -200,8 +200,8 @@ impl Cluster {
         self.mailbox().majority_changed(seen).await
     }
 
-    /// Returns the members that are gone without a good-bye, or that this member cannot reach,
-    /// sorted by name. They count against the majority until they return or are forgotten.
+    /// Returns the members that are gone without a graceful leave, or that this member cannot
+    /// reach, sorted by name. They count against the majority until they return or are forgotten.
     ///
     /// A member that is cut off lists all others both here and in [`members`](Self::members).
     #[must_use]
@@ -341,12 +341,12 @@ impl Cluster {
         self.0.local_addr
     }
 
-    /// Sends the last values, says good-bye, and waits for the end of the node. That takes a few
-    /// round trips, or about two seconds if no member answers. Further calls do no harm.
+    /// Sends the last values, leaves gracefully, and waits for the end of the node. That takes a
+    /// few round trips, or about two seconds if no member answers. Further calls do no harm.
     ///
     /// # Errors
     ///
-    /// [`Error::Ended`] when the node has ended without a good-bye.
+    /// [`Error::Ended`] when the node has ended without a graceful leave.
     pub async fn leave(&self) -> Result<(), Error> {
         self.0.order_leave();
         match self.mailbox().ended().await {

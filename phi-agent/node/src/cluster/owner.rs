@@ -48,7 +48,8 @@ impl Drop for Owner {
         let panicked_at = *self.panicked_at.get_mut().unwrap_or_else(PoisonError::into_inner);
         let has_panicked = panicked_at
             .is_some_and(|at| (self.clock)().saturating_duration_since(at) <= PANIC_LASTS);
-        // A good-bye would hide the failure from the others. But one that was ordered goes on.
+        // A graceful leave would hide the failure from the others. But one that was ordered goes
+        // on.
         if has_panicked && !self.mailbox.is_leaving() {
             self.mailbox.close(End::Crashed);
         } else {

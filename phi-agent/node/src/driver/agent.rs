@@ -37,7 +37,7 @@ const ANSWERS_WITHIN: Duration = Duration::from_millis(500);
 
 /// A running agent. It ends when it is told to leave, or when all its handles have been dropped.
 ///
-/// If a panic drops it, the agent ends without a good-bye, and the others report it as down.
+/// If a panic drops it, the agent ends without a graceful leave, and the others report it as down.
 #[derive(Debug)]
 pub struct Agent {
     _on_panic: AbortOnPanic,
@@ -147,11 +147,11 @@ impl Agent {
         (&mut self.task).await.map_err(Broken)
     }
 
-    /// Says good-bye to the other members and ends the agent, within about half a second.
+    /// Announces the leave to the other members and ends the agent, within about half a second.
     ///
     /// # Errors
     ///
-    /// [`Broken`] when the agent ended without a good-bye, because of a defect or because its
+    /// [`Broken`] when the agent ended without a graceful leave, because of a defect or because its
     /// runtime ended.
     pub async fn leave(mut self) -> Result<(), Broken> {
         let _stopped_already = self.handle.leave(None).await;
@@ -159,7 +159,8 @@ impl Agent {
     }
 }
 
-/// Ends the agent without a good-bye if a panic drops this. The others then report it as down.
+/// Ends the agent without a graceful leave if a panic drops this. The others then report it as
+/// down.
 #[derive(Debug)]
 struct AbortOnPanic(AbortHandle);
 
@@ -174,7 +175,7 @@ impl Drop for AbortOnPanic {
 /// Access to a running agent from any task.
 #[derive(Clone, Debug)]
 pub struct Handle {
-    /// It is dropped first, because the end of the channel orders a good-bye.
+    /// It is dropped first, because the end of the channel orders a graceful leave.
     _on_panic: Arc<AbortOnPanic>,
     commands: mpsc::Sender<Command>,
     local_addr: SocketAddr,
@@ -356,8 +357,8 @@ impl Handle {
         .await
     }
 
-    /// Says good-bye to the other members and ends the agent. Returns when it has ended, within
-    /// about half a second.
+    /// Announces the leave to the other members and ends the agent. Returns when it has ended,
+    /// within about half a second.
     ///
     /// With `back_within`, the agent says that it will be back. The others report it as away until
     /// that time is over, and then as down. It is at most [`AWAY_MAX`](crate::proto::AWAY_MAX).
@@ -411,7 +412,7 @@ impl Handle {
 #[error("the agent has ended")]
 pub struct Stopped;
 
-/// The agent ended without saying good-bye.
+/// The agent ended without a graceful leave.
 #[derive(Debug, Error)]
 #[error("the agent ended before it could leave the cluster: {0}")]
 pub struct Broken(tokio::task::JoinError);

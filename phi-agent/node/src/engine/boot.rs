@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::good_bye::GoodBye;
+use super::graceful_leave::GracefulLeave;
 use super::staleness::Staleness;
 use super::{Engine, Turn};
 use crate::findings;
@@ -62,7 +62,7 @@ impl Engine {
             node,
             services,
             findings: findings::Board::default(),
-            good_bye: GoodBye::NotOrdered,
+            graceful_leave: GracefulLeave::NotOrdered,
             staleness: Staleness::new(at.now),
             roster: None,
             labels: None,

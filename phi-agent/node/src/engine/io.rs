@@ -20,7 +20,8 @@ use crate::wire::{Labels, Values};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Input<'a> {
-    /// An input that concerns only the node. Timers and the good-bye have inputs of their own.
+    /// An input that concerns only the node. Timers and the graceful leave have inputs of their
+    /// own.
     Node(proto::Input<'a>),
     /// Look for the members on the disk. The keys must come first: they encrypt the hellos, and
     /// show whether the host has moved to another cluster.
@@ -82,7 +83,7 @@ pub(crate) enum Input<'a> {
     Look {
         has_failed: Option<&'a Who>,
     },
-    /// Say good-bye, as soon as the others will believe it. Only the first order counts.
+    /// Leave gracefully, as soon as the others will believe it. Only the first order counts.
     Leave {
         back_within: Option<Duration>,
         is_maintenance: bool,

@@ -104,7 +104,7 @@ pub enum Event {
     Joined(Member),
     /// Its values, labels, services or address have changed.
     Changed(Member),
-    /// It said good-bye, and is not in the list any more.
+    /// It left gracefully, and is not in the list any more.
     Left(Member),
     /// It has crashed or is cut off, and is not in the list any more.
     Down(Member),

@@ -1,4 +1,4 @@
-//! The core of an agent: the node, its services, its findings and its good-bye, without IO.
+//! The core of an agent: the node, its services, its findings and its graceful leave, without IO.
 //!
 //! The real driver and the simulator both run this type, and only move bytes, time and files for
 //! it. A turn of either one has the same three steps:
@@ -10,7 +10,7 @@
 mod absent;
 mod available;
 mod boot;
-mod good_bye;
+mod graceful_leave;
 mod headcount;
 mod io;
 mod labels;
@@ -32,7 +32,7 @@ use crate::services::{Calendar, Checkpoint, Layer, ServiceError};
 pub use absent::{Absence, AbsentMember};
 pub use available::Target;
 pub(crate) use boot::{Disk, Launch};
-use good_bye::GoodBye;
+use graceful_leave::GracefulLeave;
 pub(crate) use headcount::Count;
 pub(crate) use io::{Answer, Connect, Input, Output};
 use labels::LabelWatch;
@@ -50,7 +50,7 @@ pub(crate) struct Engine {
     node: Node,
     services: Layer,
     findings: findings::Board,
-    good_bye: GoodBye,
+    graceful_leave: GracefulLeave,
     staleness: Staleness,
     /// Only the node of a `Cluster` has one.
     roster: Option<Roster>,
@@ -160,7 +160,7 @@ impl Engine {
                 if let Some(time) = back_within.filter(|_| is_maintenance && !self.is_leaving()) {
                     self.services.announce_reboot(time, &mut self.node, now);
                 }
-                self.good_bye.order(back_within, is_maintenance, &mut self.node, now);
+                self.graceful_leave.order(back_within, is_maintenance, &mut self.node, now);
             }
             Input::Proceed { read_until, unix } => self.proceed(read_until, Calendar { now, unix }),
         }
@@ -198,8 +198,8 @@ impl Engine {
             return Timestamp::ORIGIN;
         }
         let roster = self.roster.as_ref().map_or(Timestamp::MAX, Roster::due_at);
-        let good_bye = self.good_bye.due_at(&self.node);
-        self.node.deadline().min(self.services.due_at()).min(good_bye).min(roster)
+        let graceful_leave = self.graceful_leave.due_at(&self.node);
+        self.node.deadline().min(self.services.due_at()).min(graceful_leave).min(roster)
     }
 
     pub(crate) const fn node(&self) -> &Node {
@@ -246,7 +246,7 @@ impl Engine {
 
     /// Returns whether this agent was told to leave.
     pub(crate) const fn is_leaving(&self) -> bool {
-        !matches!(self.good_bye, GoodBye::NotOrdered)
+        !matches!(self.graceful_leave, GracefulLeave::NotOrdered)
     }
 
     /// Returns whether only the disk can tell the next process of an announced maintenance.
@@ -321,21 +321,23 @@ impl Engine {
         self.outputs.extend(relabelled.map(Output::Relabelled));
         self.outputs.extend(self.findings.update(&self.node, now).into_iter().map(Output::Finding));
         self.report_members(now);
-        if now < self.good_bye.due_at(&self.node) {
+        if now < self.graceful_leave.due_at(&self.node) {
             // The node takes one input at a time. Any other predecessor follows in the next turn.
             if let Some(id) = self.roster.as_ref().and_then(|_| self.node.predecessor()) {
                 self.drive(proto::Input::Forget(id), now);
             }
             return;
         }
-        match self.good_bye {
-            GoodBye::Waiting { back_within, .. } => {
-                self.good_bye = GoodBye::Begun { at: now };
+        match self.graceful_leave {
+            GracefulLeave::Waiting { back_within, .. } => {
+                self.graceful_leave = GracefulLeave::Begun { at: now };
                 self.outputs.extend(back_within.is_none().then_some(Output::SaveLeft));
                 self.drive(proto::Input::Leave { back_within }, now);
             }
-            GoodBye::Begun { .. } => self.outputs.push_back(Output::Node(proto::Output::Stopped)),
-            GoodBye::NotOrdered => {}
+            GracefulLeave::Begun { .. } => {
+                self.outputs.push_back(Output::Node(proto::Output::Stopped));
+            }
+            GracefulLeave::NotOrdered => {}
         }
     }
 

@@ -124,7 +124,7 @@ impl Roster {
         self.reported_joined = None;
     }
 
-    /// Notes a good-bye. The table may not show it later: a successor can replace the member.
+    /// Notes a graceful leave. The table may not show it later: a successor can replace the member.
     pub(super) fn on_event(&mut self, event: &proto::Event) {
         self.has_events = true;
         if let Some(entry) = self.entries.get_mut(&event.id) {

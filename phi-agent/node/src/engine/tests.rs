@@ -62,7 +62,7 @@ fn an_input_makes_the_deadline_due_but_a_look_does_not() {
 }
 
 #[test]
-fn only_a_good_bye_for_good_is_noted_on_the_disk() {
+fn only_a_permanent_leave_is_noted_on_the_disk() {
     for back_within in [None, Some(Duration::from_secs(30))] {
         let (mut engine, leave) = (engine(), Input::Leave { back_within, is_maintenance: false });
         let mut outputs = turn(&mut engine, Some(leave), at(0));
@@ -75,8 +75,8 @@ fn only_a_good_bye_for_good_is_noted_on_the_disk() {
 
 /// Method: the second of two calm records in a row waits for a quiet moment.
 #[test]
-fn a_good_bye_waits_until_a_neighbour_knows_that_a_service_has_ended() {
-    let (mut net, mut good_bye) = (Net::new(3, |_| true), GoodBye::NotOrdered);
+fn a_graceful_leave_waits_until_a_neighbour_knows_that_a_service_has_ended() {
+    let (mut net, mut graceful_leave) = (Net::new(3, |_| true), GracefulLeave::NotOrdered);
     net.run(5_000);
     for reason in [ServiceReason::Alive, ServiceReason::Ended] {
         net.run(10);
@@ -84,10 +84,10 @@ fn a_good_bye_waits_until_a_neighbour_knows_that_a_service_has_ended() {
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
     }
     let back_within = Some(Duration::from_secs(300));
-    good_bye.order(back_within, false, net.nodes.get_mut(&1).unwrap(), net.now);
-    assert!(good_bye.due_at(&net.nodes[&1]) > net.now);
+    graceful_leave.order(back_within, false, net.nodes.get_mut(&1).unwrap(), net.now);
+    assert!(graceful_leave.due_at(&net.nodes[&1]) > net.now);
     net.run(1_000);
-    assert!(good_bye.due_at(&net.nodes[&1]) <= net.now);
+    assert!(graceful_leave.due_at(&net.nodes[&1]) <= net.now);
 }
 
 #[test]

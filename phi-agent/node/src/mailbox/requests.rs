@@ -123,8 +123,8 @@ impl Requests {
 }
 
 impl New {
-    /// Passes the requests to the core. Removals make room first, and the good-bye comes last.
-    /// Returns the seeds that the driver must look up, if they have changed.
+    /// Passes the requests to the core. Removals make room first, and the graceful leave comes
+    /// last. Returns the seeds that the driver must look up, if they have changed.
     pub(super) fn tell(self, mut tell: impl FnMut(Input<'_>)) -> Option<Seeds> {
         // This comes before any input that could report a join with the old seeds.
         if let Some(seeds) = &self.seeds {

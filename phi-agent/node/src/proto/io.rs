@@ -52,7 +52,7 @@ pub enum Input<'a> {
     },
     /// Use these seeds from now on, at most [`SEEDS_MAX`] of them.
     Seeds(&'a [SocketAddr]),
-    /// Say good-bye. [`Output::Stopped`] follows within about half an interval.
+    /// Leave gracefully. [`Output::Stopped`] follows within about half an interval.
     Leave {
         /// The node will be back within this time, at most [`AWAY_MAX`](super::AWAY_MAX). `None`
         /// means that it leaves for good.

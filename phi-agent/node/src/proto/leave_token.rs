@@ -1,4 +1,4 @@
-//! The hash chain that ties a good-bye to its session, and the keyed hash for all secrets.
+//! The hash chain that ties a graceful leave to its session, and the keyed hash for all secrets.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest as _, Sha256};
@@ -61,7 +61,7 @@ mod tests {
 
     /// Goal: who knows that a member is away cannot say that it has left.
     #[test]
-    fn each_good_bye_has_its_own_leave_token() {
+    fn each_graceful_leave_has_its_own_leave_token() {
         let (farewell, left) = (Farewell([7; 16]), Span::default());
         let session = session_of(farewell);
         let away = hashed(farewell);

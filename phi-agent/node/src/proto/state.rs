@@ -33,7 +33,7 @@ pub enum Liveness {
     Away,
     /// A majority of its observers accused it, or it was not back in time.
     Down,
-    /// It said good-bye.
+    /// It left gracefully.
     Left,
 }
 

@@ -237,7 +237,7 @@ pub(crate) const NEWEST_KEY: Permille = Permille(10_000);
 /// How long a node that leaves passes on what it hears.
 pub(crate) const LEAVE_RELAY: Permille = Permille(500);
 
-/// Between two good-byes.
+/// Between two announcements of a leave.
 pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 
 /// The longest round trip that counts in a roll call.

@@ -65,7 +65,7 @@ pub(super) enum Phase {
     Crashed,
     /// The host is gone as well.
     Dead,
-    /// It said good-bye and ended.
+    /// It left gracefully and ended.
     Left,
 }
 

@@ -22,7 +22,7 @@ pub enum State {
     Away,
     /// A majority of its observers accused it, or it was not back in time.
     Down,
-    /// It said good-bye.
+    /// It left gracefully.
     Left,
 }
 

@@ -33,8 +33,8 @@ pub(super) struct Liar {
     sent: u64,
 }
 
-/// Returns a good-bye without the leave token that belongs to it.
-const fn good_bye(incarnation: Incarnation) -> Leave {
+/// Returns a leave message without the leave token that belongs to it.
+const fn graceful_leave(incarnation: Incarnation) -> Leave {
     Leave { incarnation, back_within: None, farewell: Farewell([0; 16]) }
 }
 
@@ -91,13 +91,13 @@ impl Liar {
         Datagram { session, sequence, pass, message }.encode().ok().map(Packet::Datagram)
     }
 
-    /// Returns something that seems to come from `place`, where `about` is: a good-bye, a refusal
-    /// to let `to` join, or the answer that no process listens there.
+    /// Returns something that seems to come from `place`, where `about` is: a graceful leave, a
+    /// refusal to let `to` join, or the answer that no process listens there.
     fn forgery(&mut self, to: Place, place: Place, about: Target) -> Option<Packet> {
         let Target { incarnation, .. } = about;
         match self.dice.below(3) {
             0 => {
-                let leave = Message::Leave(good_bye(incarnation));
+                let leave = Message::Leave(graceful_leave(incarnation));
                 self.datagram(place.host, Pass::default(), leave)
             }
             1 => {
@@ -133,7 +133,7 @@ impl Liar {
                 rumors: List::default(),
             }),
             2 => self.gossip(later(own), Vec::new()),
-            3 => Message::Leave(good_bye(about.incarnation)),
+            3 => Message::Leave(graceful_leave(about.incarnation)),
             4 => Message::LeaveAck(LeaveAck { incarnation: receiver.incarnation }),
             5 => {
                 let invented = (0..12).filter_map(|_| self.invent());

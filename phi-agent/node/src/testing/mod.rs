@@ -80,7 +80,7 @@ impl Network {
         Ok(cluster)
     }
 
-    /// Kills the process of `member`. It says no good-bye, and its host refuses datagrams to its
+    /// Kills the process of `member`. It announces no leave, and its host refuses datagrams to its
     /// port. For a host that loses power, [`cut`](Self::cut) it off as well.
     pub fn crash(&self, member: &Cluster) {
         member.mailbox().close(End::Crashed);

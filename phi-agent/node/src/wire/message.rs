@@ -90,7 +90,7 @@ messages! {
     Heartbeat = 6;
     /// The sender is about to end.
     Leave = 7;
-    /// The receiver's good-bye was heard.
+    /// The receiver's leave message was heard.
     LeaveAck = 8;
     /// News that does not wait for the next heartbeat.
     Gossip = 9;

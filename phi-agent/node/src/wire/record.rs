@@ -74,7 +74,7 @@ pub(crate) struct Content {
     /// What its program publishes. A `Cluster` always has this field, so that its record is never
     /// bare, and names its start.
     pub(crate) values: Option<Values>,
-    /// Whether its good-bye follows, so that these are its last values.
+    /// Whether its graceful leave follows, so that these are its last values.
     pub(crate) is_last: bool,
     /// The loss that is normal on its links (ppm), if that is above the default.
     pub(crate) normal_loss_ppm: Option<u32>,
@@ -187,7 +187,7 @@ impl Content {
         }
     }
 
-    /// Returns whether it says nothing about hosts, links, maintenance or a good-bye.
+    /// Returns whether it says nothing about hosts, links, maintenance or a graceful leave.
     const fn has_no_evidence(&self) -> bool {
         self.checks.is_empty()
             && self.trials.is_empty()

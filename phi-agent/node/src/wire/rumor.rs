@@ -148,8 +148,8 @@ impl From<Grounds> for Reason {
     }
 }
 
-/// The leave token, which a member reveals when it says good-bye. Its session is a hash of this, so
-/// no other member can say good-bye for it.
+/// The leave token, which a member reveals when it leaves. Its session is a hash of this, so
+/// no other member can announce a leave for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Farewell(pub [u8; 16]);
 
@@ -161,7 +161,7 @@ pub enum Finding {
     Alive,
     /// A majority of its observers accused it, or it was not back in time.
     Down,
-    /// It said good-bye.
+    /// It left gracefully.
     Left {
         /// What it revealed.
         farewell: Farewell,

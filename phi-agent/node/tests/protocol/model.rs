@@ -36,7 +36,7 @@ struct Rules {
     yields: fn(State, State) -> bool,
     /// Members refute claims that they are gone.
     refutes: bool,
-    /// A member that has said good-bye no longer refutes.
+    /// A member that has left gracefully no longer refutes.
     leaver_is_silent: bool,
     /// Incidents happen only to the first member.
     one_subject: bool,
@@ -72,7 +72,7 @@ struct World {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Member {
     own: Incarnation,
-    /// The member has said good-bye.
+    /// The member has left gracefully.
     left: bool,
     table: [Option<Belief>; MEMBERS],
 }

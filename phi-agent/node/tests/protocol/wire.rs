@@ -27,7 +27,7 @@ const BB: &str = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb";
 const PASS: Pass = Pass([0xCC; Pass::LEN]);
 const CC: &str = "cccccccccccccccc";
 
-/// What the sender of the samples reveals when it says good-bye, and its bytes.
+/// What the sender of the samples reveals when it leaves, and its bytes.
 const FAREWELL: Farewell = Farewell([0xDD; 16]);
 const DD: &str = "dddddddddddddddddddddddddddddddd";
 

@@ -1,4 +1,4 @@
-//! A good-bye that is under way: which members were told, and which of them confirmed it.
+//! A graceful leave that is under way: which members were told, and which of them confirmed it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::ident::NodeId;
 /// Confirmations after which the node may end.
 const CONFIRMED_MIN: usize = 2;
 
-/// Whether the node takes part, is saying good-bye, or has ended.
+/// Whether the node takes part, is leaving, or has ended.
 #[derive(Debug)]
 pub(super) enum Phase {
     Running,
@@ -18,7 +18,7 @@ pub(super) enum Phase {
     Stopped,
 }
 
-/// A good-bye.
+/// A graceful leave.
 #[derive(Debug)]
 pub(crate) struct Leaving {
     /// When the node ends, even if no member has confirmed.

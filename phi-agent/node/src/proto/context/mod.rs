@@ -169,7 +169,7 @@ impl Context {
         }
     }
 
-    /// Returns what this node reveals when it says good-bye.
+    /// Returns what this node reveals when it leaves.
     pub(crate) fn leave_token(&self, will_return: bool) -> Farewell {
         if will_return { hashed(self.leave_token) } else { self.leave_token }
     }

@@ -210,7 +210,7 @@ impl Myself {
         matches!(self.phase, Phase::Stopped)
     }
 
-    /// Returns the good-bye that is under way.
+    /// Returns the graceful leave that is under way.
     pub(crate) const fn leaving(&mut self) -> Option<&mut Leaving> {
         match &mut self.phase {
             Phase::Leaving(leaving) => Some(leaving),

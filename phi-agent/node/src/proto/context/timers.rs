@@ -40,7 +40,7 @@ pub(crate) enum Timer {
     Records,
     /// A doubt or a batch of warnings is due.
     Warnings,
-    /// Repeat the good-bye, or stop waiting for its confirmation.
+    /// Repeat the leave message, or stop waiting for its confirmation.
     Leave,
 }
 

@@ -144,7 +144,7 @@ pub(crate) fn on_probe(
     }
     let heard = hear(from, probe.incarnation, true, members, net);
     if !net.cx.me.is_running() {
-        messages::send_leave(from.id, members, net); // it has not heard the good-bye yet
+        messages::send_leave(from.id, members, net); // it has not heard the leave message yet
         return heard;
     }
     // The answer goes out first, also to a stale incarnation: this node is there.

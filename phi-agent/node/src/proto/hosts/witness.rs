@@ -26,7 +26,7 @@ use crate::wire::trial::{PORTS_MAX, Trial};
 const OUTSIDERS: usize = 3;
 /// They are among so many members after the subject, because the others are its neighbours.
 const CANDIDATES: usize = 16;
-/// For so long after its good-bye or the verdict, datagrams of an agent are no sign of life.
+/// For so long after its graceful leave or the verdict, datagrams of an agent are no sign of life.
 const LAST_WORDS: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]

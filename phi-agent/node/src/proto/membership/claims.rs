@@ -50,7 +50,7 @@ pub(crate) fn on_found(
         return Err(DropReason::Stale);
     }
     if !is_own_word(claim.finding(net.cx.now), session) {
-        return Err(DropReason::Proof); // only the member itself can say good-bye
+        return Err(DropReason::Proof); // only the member itself can announce its leave
     }
     if source == id || matches!(claim.liveness, Liveness::Away | Liveness::Left) {
         members.apply(id, claim, Some(source), net); // a member knows best about itself

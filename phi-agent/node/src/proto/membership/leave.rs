@@ -1,10 +1,11 @@
-//! Good-bye: said to the neighbours and some others, confirmed by them, never mistaken for a death.
+//! Graceful leave: announced to the neighbours and some others, confirmed by them, never mistaken
+//! for a death.
 //!
 //! A node that leaves passes on what it hears until two members that stay have confirmed. So many
 //! members can leave at once.
 //!
-//! A good-bye with a time means that the member will be back: it is *away*. Each member waits for
-//! it on its own, and declares it down if it is not back in time.
+//! A graceful leave with a time means that the member will be back: it is *away*. Each member waits
+//! for it on its own, and declares it down if it is not back in time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,28 +29,32 @@ const TOLD_AT_RANDOM: usize = 3;
 
 /// A request to leave, for good or for a restart.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct GoodBye {
+pub(crate) struct GracefulLeave {
     back_within: Option<Duration>,
     latest: Timestamp,
 }
 
-impl GoodBye {
+impl GracefulLeave {
     pub(crate) fn is_due(&self, table: &Table, cx: &Context) -> bool {
         cx.now >= self.latest || table.met().next().is_some()
     }
 }
 
-/// Plans a good-bye. The receiver of a Join lists this node at once, but can only be told after its
-/// Welcome. So a node that has met no member yet waits for that.
-pub(crate) fn plan(back_within: Option<Duration>, is_joining: bool, cx: &mut Context) -> GoodBye {
+/// Plans a graceful leave. The receiver of a Join lists this node at once, but can only be told
+/// after its Welcome. So a node that has met no member yet waits for that.
+pub(crate) fn plan(
+    back_within: Option<Duration>,
+    is_joining: bool,
+    cx: &mut Context,
+) -> GracefulLeave {
     let latest = if is_joining { cx.after(timing::LEAVE_RELAY) } else { cx.now };
     cx.timers.set(Timer::Leave, latest);
-    GoodBye { back_within, latest }
+    GracefulLeave { back_within, latest }
 }
 
 /// Begins to leave.
-pub(crate) fn start(good_bye: GoodBye, members: &mut Membership, net: &mut Transport) {
-    let back_within = good_bye.back_within;
+pub(crate) fn start(graceful_leave: GracefulLeave, members: &mut Membership, net: &mut Transport) {
+    let back_within = graceful_leave.back_within;
     let mut told: BTreeSet<NodeId> = members.watched().into_iter().collect();
     let others = members.present().map(|member| member.id);
     // The neighbours may be leaving, too.
@@ -67,7 +72,7 @@ pub(crate) fn start(good_bye: GoodBye, members: &mut Membership, net: &mut Trans
     repeat(members, net);
 }
 
-/// Says good-bye to all that have not confirmed it, or ends.
+/// Announces the leave to all that have not confirmed it, or ends.
 pub(crate) fn repeat(table: &Table, net: &mut Transport) {
     let Some(leaving) = net.cx.me.leaving() else { return };
     let (until, rest) = (leaving.until(), leaving.unconfirmed());
@@ -100,7 +105,7 @@ pub(crate) fn on_leave(
     if !is_own_word(finding, member.session) {
         return Err(DropReason::Proof); // the others would not believe it
     }
-    // A repeated good-bye changes nothing, but it must be confirmed all the same.
+    // A repeated leave message changes nothing, but it must be confirmed all the same.
     members.apply(id, State::told(finding, incarnation, net.cx.now), Some(id), net);
     // A node that leaves itself cannot pass it on for long, so its word is worth nothing.
     if net.cx.me.is_running() {

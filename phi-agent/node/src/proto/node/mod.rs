@@ -42,8 +42,8 @@ pub struct Node {
     layers: Option<RecordLayers>,
     relays: Relays,
     questions: Questions,
-    /// A good-bye that waits for the first Welcome.
-    good_bye: Option<leave::GoodBye>,
+    /// A graceful leave that waits for the first Welcome.
+    graceful_leave: Option<leave::GracefulLeave>,
     /// The setup of the last process, until its memory arrives.
     earlier_setup: Option<Setup>,
     members: Membership,
@@ -65,7 +65,7 @@ impl Node {
             layers: None,
             relays: Relays::default(),
             questions: Questions::default(),
-            good_bye: None,
+            graceful_leave: None,
             earlier_setup: None,
             members,
             net: Transport::new(cx),
@@ -84,10 +84,10 @@ impl Node {
         if !self.net.cx.me.has_stopped() {
             self.route(input);
         }
-        let Self { good_bye, members, net, .. } = self;
+        let Self { graceful_leave, members, net, .. } = self;
         duties::review(members, net);
-        if let Some(good_bye) = good_bye.take_if(|it| it.is_due(members, &net.cx)) {
-            leave::start(good_bye, members, net);
+        if let Some(graceful_leave) = graceful_leave.take_if(|it| it.is_due(members, &net.cx)) {
+            leave::start(graceful_leave, members, net);
         }
         repair::proceed(members, net);
         majority::keep_up(members, net);
@@ -200,7 +200,7 @@ impl Node {
             Input::Leave { back_within } => {
                 let lately = net.cx.now.saturating_sub(net.cx.me.interval());
                 let is_joining = sessions.paths.has_joined_since(lately);
-                self.good_bye
+                self.graceful_leave
                     .get_or_insert_with(|| leave::plan(back_within, is_joining, &mut net.cx));
             }
         }

@@ -69,7 +69,7 @@ pub(crate) fn send_query(id: NodeId, subject: NodeId, table: &Table, net: &mut T
     send(id, Message::Query(query), table, net);
 }
 
-/// Says good-bye to `id`, if this node is leaving.
+/// Announces the leave to `id`, if this node is leaving.
 pub(crate) fn send_leave(id: NodeId, table: &Table, net: &mut Transport) {
     let Some(leaving) = net.cx.me.leaving() else { return };
     let back_within = leaving.back_within().map(Span::of);

@@ -75,7 +75,7 @@ pub(crate) fn open(
     let body = net.cx.outbox.open(&envelope, bytes.get(1).copied().unwrap_or_default())?;
     let from = Stranger { addr, header, bytes: bytes.len() };
     let is_handshake = header.kind.is_handshake();
-    // A member that cannot open the good-bye says so, and must get it again under another key.
+    // A member that cannot open the leave message says so, and must get it again under another key.
     if is_handshake && header.kind != Kind::Refused && !net.cx.me.is_running() {
         return Err(DropReason::Leaving);
     }

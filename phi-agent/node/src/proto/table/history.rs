@@ -16,7 +16,7 @@ pub(crate) struct History {
     /// In which start its process began to run, and when.
     pub(super) launch: Option<(u64, Age)>,
     /// Whether it has announced its stop, also if it is overdue by now.
-    pub(super) has_said_good_bye: bool,
+    pub(super) has_announced_leave: bool,
 }
 
 /// What this node has observed since a member is down. It can correct the cause.

@@ -79,7 +79,7 @@ impl Member {
                 entered_in: presence.incarnation,
                 account: Account::Unknown,
                 launch: None,
-                has_said_good_bye: is_good_bye(presence.finding, presence.session),
+                has_announced_leave: is_graceful_leave(presence.finding, presence.session),
             },
             since_verdict: SinceVerdict { unrefused: 0, refusable_from: now, heard_again: None },
         }
@@ -126,7 +126,7 @@ impl Member {
     /// that started after the other announced its stop. So a clone hides no death.
     pub(crate) fn replaces(&self, other: &Self, now: Timestamp) -> bool {
         let stopped_for = other.lasted(now).saturating_add(STOP_NEWS);
-        let is_successor = other.history.has_said_good_bye
+        let is_successor = other.history.has_announced_leave
             && self.state.incarnation.start == 1
             && self.runs_for(now).is_some_and(|runs_for| runs_for <= stopped_for);
         self.is_present() && !other.is_present() && (self.addr == other.addr || is_successor)
@@ -182,7 +182,7 @@ impl Member {
         let (Transition { old, new }, now) = (change, origin.now);
         (self.state, self.since_verdict.heard_again) = (new, None);
         if new.liveness != Liveness::Down || change.is_renewed() {
-            self.history.has_said_good_bye = is_good_bye(new.finding(now), self.session);
+            self.history.has_announced_leave = is_graceful_leave(new.finding(now), self.session);
         }
         // A refutation in the same state does not change since when it is there.
         if old.liveness != new.liveness || change.has_restarted() {
@@ -278,6 +278,6 @@ impl Member {
     }
 }
 
-fn is_good_bye(finding: Finding, session: SessionId) -> bool {
+fn is_graceful_leave(finding: Finding, session: SessionId) -> bool {
     matches!(finding, Finding::Away { .. } | Finding::Left { .. }) && is_own_word(finding, session)
 }

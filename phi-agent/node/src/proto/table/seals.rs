@@ -41,7 +41,7 @@ impl Seals {
     }
 
     /// Returns the key for the member, or `None` for the newest one. A key that this node has just
-    /// got is first tried with a probe, so that it costs no heartbeat and no good-bye.
+    /// got is first tried with a probe, so that it costs no heartbeat and no leave message.
     pub(crate) fn key(&self) -> Option<KeyId> {
         self.wanted.or(self.shared)
     }

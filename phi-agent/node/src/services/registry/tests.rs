@@ -509,7 +509,7 @@ fn a_failure_ends_within_three_seconds_of_the_recovery_at_any_interval() {
 fn after_an_announced_reboot_a_service_is_in_maintenance_until_it_is_up_again() {
     let pg = [declared(1, None)];
     let mut host = Host::default();
-    // It is still up while the agent says good-bye.
+    // It is still up while the agent leaves.
     host.port(true).declare(&pg).wait(5).leave(7_200).wait(2).is(Alive, false).port(false);
     for _boot in 0..3 {
         host.reboot(60).is(Maintenance, false).declare(&pg).wait(25).is(Maintenance, false);

@@ -57,7 +57,7 @@ pub(in crate::sim) enum Step {
 /// How a deploy stops its pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum Style {
-    /// All say good-bye.
+    /// All leave gracefully.
     Leave,
     /// None does.
     Kill,

@@ -108,7 +108,7 @@ impl World {
         self.kill(id, phase, name);
     }
 
-    /// Ends a process without a good-bye, because of the fault `name`.
+    /// Ends a process without a graceful leave, because of the fault `name`.
     pub(super) fn kill(&mut self, id: HostId, phase: Phase, name: &'static str) {
         let index = id.index();
         let Some(host) = self.hosts.get_mut(index) else { return };

@@ -1,4 +1,4 @@
-//! Whether a member says good-bye when its program has panicked.
+//! Whether a member leaves gracefully when its program has panicked.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -29,7 +29,7 @@ async fn is_seen_leaving(end: impl AsyncFnOnce(Cluster)) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_drop_says_no_good_bye_for_ten_seconds_after_a_panic() {
+async fn a_drop_announces_no_leave_for_ten_seconds_after_a_panic() {
     for (wait_ms, has_left) in [(0, false), (9_900, false), (10_100, true)] {
         let end = async |cluster: Cluster| {
             drop_in_a_panic(cluster.clone());
@@ -41,7 +41,7 @@ async fn a_drop_says_no_good_bye_for_ten_seconds_after_a_panic() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn leave_says_good_bye_before_and_after_a_panic() {
+async fn leave_is_graceful_before_and_after_a_panic() {
     let after = async |cluster: Cluster| {
         drop_in_a_panic(cluster.clone());
         cluster.leave().await.unwrap();

@@ -332,7 +332,7 @@ fn a_host_that_slept_learns_what_happened_meanwhile() {
         world.run(10 * SECOND);
         let away = (4, Liveness::Away, None);
         let changes = [(5, Liveness::Down, Some(Reason::Refused)), away];
-        // With its cable in, it hears the good-bye itself, but late.
+        // With its cable in, it hears the leave message itself, but late.
         for (subject, state, why) in changes.into_iter().filter(|it| is_cut || *it != away) {
             let events = events_about(&world, 1, subject, awake);
             let event = events.into_iter().find(|event| event.liveness == state).expect("gone");

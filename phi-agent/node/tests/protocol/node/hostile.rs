@@ -151,8 +151,8 @@ fn no_member_is_judged_while_datagrams_are_unread() {
     assert_eq!(world.holds(1, 2), Some(Liveness::Down));
 }
 
-/// Method: forge a good-bye of member 2. First it comes from the address of member 3, then it names
-/// an incarnation that member 2 never had. Node 1 must believe neither.
+/// Method: forge a leave message of member 2. First it comes from the address of member 3, then it
+/// names an incarnation that member 2 never had. Node 1 must believe neither.
 #[test]
 fn no_member_can_leave_for_another() {
     let mut world = World::cluster(3);
@@ -419,7 +419,7 @@ fn false_retractions_do_not_hide_a_death() {
 /// Method: node 1 dies. Meanwhile one member tells all others, again and again, that node 1 has
 /// left or is away. They must still report it down, and keep it down.
 #[test]
-fn no_member_can_say_good_bye_for_a_dead_one() {
+fn no_member_can_announce_a_leave_for_a_dead_one() {
     let mut world = World::cluster(10);
     let liar = non_observers_of_1(&world, 10)[0];
     world.power_off(1);

@@ -69,7 +69,7 @@ fn a_copy_believes_its_only_seed() {
     assert_all_are_members(&world, &[1, 2, 9]);
 }
 
-/// Method: end member 3 without a good-bye, and start it at another address. It must keep its
+/// Method: end member 3 without a graceful leave, and start it at another address. It must keep its
 /// identity, because no process answers for it.
 #[test]
 fn a_member_that_has_moved_keeps_its_identity() {

@@ -296,8 +296,8 @@ fn members_pass_on_the_advertised_address() {
 }
 
 /// Method: one of five members leaves. It stops as soon as two others have confirmed. All know it
-/// within 3 ms, and none reports a failure. Then an isolated member leaves. It repeats its good-bye
-/// for half an interval, and stops.
+/// within 3 ms, and none reports a failure. Then an isolated member leaves. It repeats its leave
+/// message for half an interval, and stops.
 #[test]
 fn leaving_is_confirmed_and_not_reported_as_a_failure() {
     let mut world = World::cluster(5);
@@ -349,7 +349,7 @@ fn many_members_can_leave_at_once() {
 }
 
 /// Method: member 2 leaves, and one of its confirmations is lost, so that it runs a little longer.
-/// A heartbeat from before the good-bye arrives late. It must not bring the member back.
+/// A heartbeat from before the graceful leave arrives late. It must not bring the member back.
 #[test]
 fn a_late_heartbeat_does_not_bring_back_a_member_that_left() {
     let mut world = World::cluster(3);
@@ -362,7 +362,7 @@ fn a_late_heartbeat_does_not_bring_back_a_member_that_left() {
     world.leave(2);
     world.run(50 * MS);
     if let Message::Heartbeat(heartbeat) = &mut late.message {
-        heartbeat.number += 1; // sent just before the good-bye
+        heartbeat.number += 1; // sent just before the graceful leave
     }
     world.deliver(1, addr(2), &late.encode().expect("fits"));
     world.run(5 * SECOND);

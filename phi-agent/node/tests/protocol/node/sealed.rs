@@ -278,7 +278,7 @@ fn a_process_that_was_put_back_returns_and_blames_no_member() {
 
 /// Method: one member gets a new key, and leaves at once or around each of its next heartbeats.
 #[test]
-fn a_good_bye_right_after_a_new_key_is_heard() {
+fn a_graceful_leave_right_after_a_new_key_is_heard() {
     for pause_ms in (0..1_200).step_by(100) {
         let mut world = cluster(None);
         world.handle(addr(5), Input::Keys(&ring(&[1, 2])));

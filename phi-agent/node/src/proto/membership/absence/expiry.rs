@@ -40,7 +40,8 @@ pub(crate) fn schedule(member: &Member, cx: &mut Context) {
     }
 }
 
-/// The age counts from the verdict or the good-bye, also if this process has heard of it later.
+/// The age counts from the verdict or the graceful leave, also if this process has heard of it
+/// later.
 ///
 /// It is measured on monotonic clocks, so time in which all hosts were off does not count. If the
 /// member died during a partition, the other side's verdict can be older than the death.
@@ -59,7 +60,7 @@ fn kept_for(member: &Member, cx: &Context) -> Duration {
     let config = cx.me.config();
     let most = match cx.forget_ephemeral {
         _ if !member.labels.is_ephemeral() => Duration::MAX,
-        // An order to forget that overtook the good-bye would make it look like a death.
+        // An order to forget that overtook the leave message would make it look like a death.
         Some(time) => time.max(settles_in(member, cx)).min(FORGET_EPHEMERAL),
         None => FORGET_EPHEMERAL,
     };

@@ -81,7 +81,7 @@ impl Life {
         self.world.leave(host, None);
     }
 
-    /// Stops a process with or without a good-bye, and starts the next one.
+    /// Stops a process with or without a graceful leave, and starts the next one.
     pub(super) fn restart(&mut self, host: HostId) -> Checked {
         self.note(host, "restarts");
         if self.dice.chance(0.7) {

@@ -72,7 +72,7 @@ impl Alarms {
             let text = format!("n{} has the finding {kind}: {subject:?}", named.observer);
             self.raise("quiet", text, world);
         }
-        // An agent that says good-bye follows the others no more, and ends within a second.
+        // An agent that is leaving follows the others no more, and ends within a second.
         let Some(process) = world.process(host).filter(|it| !it.engine().is_leaving()) else {
             return;
         };

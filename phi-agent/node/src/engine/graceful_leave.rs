@@ -1,4 +1,4 @@
-//! When an agent says good-bye: not before the others will believe it, and not for long.
+//! When an agent leaves gracefully: not before the others will believe it, and not for long.
 
 use std::time::Duration;
 
@@ -8,16 +8,17 @@ use crate::proto::{Node, Reading};
 
 /// The time in which a restarted agent gets its first table, …
 const REJOIN: Duration = Duration::from_millis(250);
-/// … and the longest that a good-bye waits for the handshakes, from the start on.
+/// … and the longest that a graceful leave waits for the handshakes, from the start on.
 const MEETING_MAX: Duration = Duration::from_secs(1);
 /// The longest that it waits for a neighbour to learn of its maintenance, services or values.
 const NOTICE_MAX: Duration = Duration::from_millis(1_500);
-/// The longest time that a good-bye may take. At the default interval, the node repeats its
-/// good-bye for half a second. With longer intervals it would take longer than users want to wait.
+/// The longest time that a graceful leave may take. At the default interval, the node repeats its
+/// leave message for half a second. With longer intervals it would take longer than users want to
+/// wait.
 const LEAVE_MAX: Duration = Duration::from_millis(600);
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum GoodBye {
+pub(super) enum GracefulLeave {
     NotOrdered,
     /// It was ordered. If it is maintenance, or if the node has services or values, it has
     /// `announced` them in its record.
@@ -31,7 +32,7 @@ pub(super) enum GoodBye {
     },
 }
 
-impl GoodBye {
+impl GracefulLeave {
     pub(super) fn order(
         &mut self,
         back_within: Option<Duration>,
@@ -43,7 +44,8 @@ impl GoodBye {
             if is_maintenance {
                 node.edit_record(now).in_maintenance = true;
             }
-            // The good-bye spreads faster than values. With this mark, others know whether to wait.
+            // The graceful leave spreads faster than values. With this mark, others know whether to
+            // wait.
             let has_values = node.records().is_some_and(|it| it.draft().values.is_some());
             if has_values {
                 node.edit_record(now).is_last = true;
@@ -71,8 +73,8 @@ impl GoodBye {
     }
 }
 
-/// Returns when `node` may say good-bye. A member that knows only its last process would reject
-/// that, and a node that leaves does no more handshakes.
+/// Returns when `node` may announce its leave. A member that knows only its last process would
+/// reject that, and a node that leaves does no more handshakes.
 fn believed_from(node: &Node) -> Timestamp {
     let is_meeting = node.members().any(|member| member.is_present() && !member.is_met());
     let has_restarted = node.incarnation().start > 1;
