@@ -97,7 +97,7 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     let others = charges.filter(|(accuser, _)| *accuser != net.cx.me.id());
     let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();
     let patience = net.cx.patience(watch).length;
-    // A member that many others greet may have no address left for this node.
+    // A member that many others contact may have no address left for this node.
     let reachable_from = if member.is_met() {
         member.path.introduced
     } else if !may_be_in_crowd(members, net) {

@@ -10,7 +10,7 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, verify};
-use crate::proto::send::{Limit, Transport, greet, messages};
+use crate::proto::send::{Limit, Transport, hello, messages};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
@@ -99,7 +99,7 @@ pub(crate) fn on_unreachable(
     // Only a datagram of this session can have caused it.
     let own = net.cx.outbox.session();
     if Header::parse_any(quoted).is_ok_and(|header| header.session == own) {
-        greet::on_refusal(to, members, net);
+        hello::on_refusal(to, members, net);
     }
     let there = members.all_at(to).map(|member| member.id);
     let there: Vec<NodeId> = there.filter(|id| is_caused(quoted, *id, members, &net.cx)).collect();

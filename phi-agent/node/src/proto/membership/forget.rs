@@ -10,7 +10,7 @@ use super::{absence, claims, majority};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::{Change, ForgetError, Standing};
-use crate::proto::send::{Transport, greet};
+use crate::proto::send::{Transport, hello};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
@@ -93,7 +93,7 @@ fn remove(
     }
     // Now it may only be a seed that does not answer.
     if let Some(addr) = addr.filter(|_| is_gone) {
-        greet::report(addr, members, net);
+        hello::report(addr, members, net);
     }
     is_gone
 }

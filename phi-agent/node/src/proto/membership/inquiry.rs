@@ -11,7 +11,7 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Presence, Span};
 
-/// The most members at a time. Each takes one of the addresses that this node may greet, and the
+/// The most members at a time. Each takes one of the addresses that this node may contact, and the
 /// living members need those more.
 const INQUIRIES_MAX: usize = 64;
 

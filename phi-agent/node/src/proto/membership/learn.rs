@@ -13,7 +13,7 @@ use super::{absence, claims, evidence, lookup, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Timer;
-use crate::proto::send::{Limit, Purpose, Transport, greet, join, messages, storm, sync};
+use crate::proto::send::{Limit, Purpose, Transport, hello, join, messages, storm, sync};
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, Urgency};
@@ -209,7 +209,7 @@ fn on_second_source(
 }
 
 /// Says hello to an unknown member that `source` lists as down. Returns whether that verdict waits
-/// for the answer. See `a_newcomer_greets_a_member_before_it_adopts_the_verdict_of_a_table`.
+/// for the answer. See `a_newcomer_contacts_a_member_before_it_adopts_the_verdict_of_a_table`.
 fn inquire(
     presence: &Presence,
     source: NodeId,
@@ -222,7 +222,7 @@ fn inquire(
     if members.inquiries.contains(presence.id) {
         return true;
     }
-    if !members.inquiries.has_room() || !greet::try_once(presence.addr, members, net) {
+    if !members.inquiries.has_room() || !hello::try_once(presence.addr, members, net) {
         return false;
     }
     members.inquiries.begin(presence, source, net.cx.now);
@@ -276,10 +276,10 @@ pub(crate) fn on_beat(members: &mut Membership, net: &Transport) {
 
 /// Says hello soon where a process is said to be.
 fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
-    // A lie must not make this node greet a member again and again.
+    // A lie must not make this node contact a member again and again.
     let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_met));
     if there.is_none_or(|id| net.may(Limit::Hello, id, timing::AWAY)) {
-        greet::visit(addr, net);
+        hello::visit(addr, net);
     }
 }
 
@@ -300,6 +300,6 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
     } else if net.may(Limit::Hello, id, timing::NOTICE_SPACING) {
         // If this node has moved as well, the neighbour cannot tell it. So it must not wait for
         // silence.
-        greet::contact(presence.addr, Purpose::Introduced, members, net);
+        hello::contact(presence.addr, Purpose::Introduced, members, net);
     }
 }

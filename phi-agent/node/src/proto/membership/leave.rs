@@ -143,6 +143,6 @@ pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Tran
         verify::check(id, State::down(incarnation), Urgency::Verdict, members, net);
     } else {
         members.apply(id, State::down(incarnation), None, net);
-        net.greet(source); // if its host lives, it refuses this
+        net.start_handshake(source); // if its host lives, it refuses this
     }
 }

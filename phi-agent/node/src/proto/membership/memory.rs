@@ -9,7 +9,7 @@ use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
 use crate::proto::io::{Memory, Output, REMEMBERED_MAX, Standing};
-use crate::proto::send::{Purpose, Transport, greet};
+use crate::proto::send::{Purpose, Transport, hello};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
@@ -44,7 +44,7 @@ pub(crate) fn on_remembered(
     }
     members.expected.expect(restored.remembered.into_iter().cloned());
     for addr in restored.contacts {
-        greet::contact(addr, Purpose::Remembered, members, net);
+        hello::contact(addr, Purpose::Remembered, members, net);
     }
 }
 

@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_greets_a_member_before_it_adopts_the_verdict_of_a_table() {
+    fn a_newcomer_contacts_a_member_before_it_adopts_the_verdict_of_a_table() {
         for answers in [false, true] {
             let (mut members, mut net) = layers(3);
             for by in [1, 2] {
@@ -93,7 +93,7 @@ mod tests {
         learn::learn(from(1), &presence(7), &mut members, &mut net).unwrap();
         for _ in 0..3 {
             assert!(learn::awaits_reported(&members, &net));
-            net.greet(presence(7).addr);
+            net.start_handshake(presence(7).addr);
         }
         assert!(!learn::awaits_reported(&members, &net));
     }
@@ -118,7 +118,7 @@ mod tests {
         let mut queries = |second, is_silent, agrees| {
             net.cx.now = NOW.saturating_add(Duration::from_secs(second));
             for _ in 0..if is_silent { 3 } else { 0 } {
-                net.greet(presence(7).addr);
+                net.start_handshake(presence(7).addr);
             }
             if agrees {
                 sync::on_agreement(&mut net);

@@ -165,7 +165,7 @@ impl Mocks {
         None
     }
 
-    /// Records a handshake. After the first one, all mocks hear of the agent and greet it.
+    /// Records a handshake. After the first one, all mocks hear of the agent and contact it.
     pub(super) fn on_met(&mut self, index: usize, agent: &Identity, now: Timestamp) {
         if self.agent_id.replace(agent.id).is_none() {
             self.rings.insert(agent.id);

@@ -24,7 +24,7 @@ use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
 use crate::proto::records::Reading;
-use crate::proto::send::{Transport, UnknownKey, broadcast, greet, repair};
+use crate::proto::send::{Transport, UnknownKey, broadcast, hello, repair};
 use crate::proto::session::{Sessions, sealing};
 use crate::proto::stats::Stats;
 use crate::proto::table::Member;
@@ -189,7 +189,7 @@ impl Node {
                 if !seeds.is_empty() {
                     members.expect_any();
                 }
-                greet::on_seeds(seeds, members, net);
+                hello::on_seeds(seeds, members, net);
             }
             Input::Remembered(known) => {
                 memory::on_remembered(known, self.earlier_setup.take(), members, net);

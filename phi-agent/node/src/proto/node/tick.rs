@@ -8,7 +8,7 @@ use super::Node;
 use crate::proto::context::Timer;
 use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
 use crate::proto::membership::{forget, learn, leave, lookup, majority, memory, verify};
-use crate::proto::send::{broadcast, greet, sync};
+use crate::proto::send::{broadcast, hello, sync};
 use crate::proto::session::sealing;
 
 /// The wait with a verdict or with news while datagrams that arrived before it are not read.
@@ -57,7 +57,7 @@ impl Node {
             Timer::Collect => broadcast::announce(members, net),
             Timer::Takeover => duties::take_over(members, net),
             Timer::Dead => probe::ask_a_dead(members, net),
-            Timer::Contact(addr) => greet::on_due(addr, members, net),
+            Timer::Contact(addr) => hello::on_due(addr, members, net),
             Timer::Leave => leave::repeat(members, net),
             // These run at the end of this input.
             Timer::Tell | Timer::Repair | Timer::Records | Timer::Warnings => {}

@@ -27,7 +27,7 @@ pub(crate) const REPAIR_MAX: usize = 224;
 #[derive(Debug, Default)]
 pub(crate) struct Addresses {
     recent: BTreeSet<IpAddr>,
-    greeted: VecDeque<(Timestamp, IpAddr)>,
+    contacted: VecDeque<(Timestamp, IpAddr)>,
     challenged: VecDeque<(Timestamp, IpAddr)>,
 }
 
@@ -35,7 +35,7 @@ impl Addresses {
     /// Returns whether `ip` may get a hello now, and counts it.
     pub(crate) fn take_hello(&mut self, ip: IpAddr, now: Timestamp) -> bool {
         self.expire(now);
-        take(&mut self.greeted, &mut self.recent, ip, now)
+        take(&mut self.contacted, &mut self.recent, ip, now)
     }
 
     /// Returns whether `ip` may get a challenge now, and counts it.
@@ -49,19 +49,19 @@ impl Addresses {
     /// that.
     pub(crate) fn on_proven(&mut self, ip: IpAddr, members: usize) {
         if members < NEIGHBOUR_TABLE && self.recent.remove(&ip) {
-            self.greeted.retain(|(_, other)| *other != ip);
+            self.contacted.retain(|(_, other)| *other != ip);
             self.challenged.retain(|(_, other)| *other != ip);
         }
     }
 
     /// Returns when repair may say hello at one more address.
     pub(crate) fn free_at(&self, now: Timestamp) -> Timestamp {
-        let blocking = self.greeted.iter().rev().nth(REPAIR_MAX - 1);
+        let blocking = self.contacted.iter().rev().nth(REPAIR_MAX - 1);
         blocking.map_or(now, |(until, _)| now.max(*until))
     }
 
     fn expire(&mut self, now: Timestamp) {
-        for half in [&mut self.greeted, &mut self.challenged] {
+        for half in [&mut self.contacted, &mut self.challenged] {
             while let Some((_, ip)) = half.front().filter(|(until, _)| *until <= now) {
                 self.recent.remove(ip);
                 half.pop_front();
@@ -90,13 +90,13 @@ mod tests {
     fn a_handshake_frees_its_place_only_if_all_members_fit_into_the_neighbour_table() {
         for (members, expected) in [(1_023, 999), (1_024, 256)] {
             let mut addresses = Addresses::default();
-            let greeted = (0..999_u32).filter(|number| {
+            let contacted = (0..999_u32).filter(|number| {
                 let ip = IpAddr::from(number.to_be_bytes());
-                let is_greeted = addresses.take_hello(ip, Timestamp::ORIGIN);
+                let is_contacted = addresses.take_hello(ip, Timestamp::ORIGIN);
                 addresses.on_proven(ip, members);
-                is_greeted
+                is_contacted
             });
-            assert_eq!(greeted.count(), expected);
+            assert_eq!(contacted.count(), expected);
         }
     }
 

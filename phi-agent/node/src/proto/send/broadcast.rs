@@ -85,17 +85,17 @@ fn is_known_anyway(member: &Member, table: &Table, net: &Transport) -> bool {
     let cx = &net.cx;
     let Some(age) = member.runs_for(cx.now) else { return false };
     let own_age = cx.runs_for().get();
-    // A member that has moved greets no others.
+    // A member that has moved contacts no others.
     let has_stayed = member.path.placed.refutation == 0;
-    // A new process greets all members by itself, and in a small cluster at once.
-    let greets_all = has_stayed && table.len() < addresses::REPAIR_MAX;
+    // A new process contacts all members by itself, and in a small cluster at once.
+    let contacts_all = has_stayed && table.len() < addresses::REPAIR_MAX;
     if has_stayed && net.join.is_forming(table, cx) {
         // The fleet is starting, and all handshakes may take long. A member that started before
         // this node was in the table that this node pulled, and is in that of each later one.
-        return greets_all || age >= own_age;
+        return contacts_all || age >= own_age;
     }
     if join::is_starting(age, cx) {
-        return greets_all && member.is_met();
+        return contacts_all && member.is_met();
     }
     join::is_starting(own_age, cx) // it is news only to this node
 }

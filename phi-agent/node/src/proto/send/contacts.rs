@@ -177,7 +177,7 @@ impl Contacts {
     }
 
     /// Removes one waiting address, and returns it if it still needs a hello. The order is random,
-    /// so that nodes with the same list do not all greet the same member.
+    /// so that nodes with the same list do not all contact the same member.
     pub(crate) fn dequeue(&mut self, rng: &mut Rng) -> Option<SocketAddr> {
         let waiting = self.waiting.iter_mut().find(|waiting| !waiting.is_empty())?;
         let addr = waiting.swap_remove(rng.below(waiting.len()));
@@ -289,7 +289,12 @@ impl Contacts {
 
     /// Returns whether the last hello to this address is older than `spacing`. An address that has
     /// never answered gets fewer.
-    pub(crate) fn may_greet(&self, addr: SocketAddr, spacing: Duration, now: Timestamp) -> bool {
+    pub(crate) fn may_send_hello(
+        &self,
+        addr: SocketAddr,
+        spacing: Duration,
+        now: Timestamp,
+    ) -> bool {
         let contact = self.by_addr.get(&addr);
         contact.is_none_or(|contact| {
             let wait = if contact.has_answered { spacing } else { spacing.max(contact.wait()) };
@@ -341,7 +346,7 @@ mod tests {
     }
 
     /// Says hello as often as allowed, up to 100 times. Returns the waits.
-    fn greet(contacts: &mut Contacts, addr: SocketAddr) -> Vec<Duration> {
+    fn start_handshake(contacts: &mut Contacts, addr: SocketAddr) -> Vec<Duration> {
         let mut waits = Vec::new();
         while waits.len() < 100 && contacts.reason(addr).is_some() {
             waits.push(contacts.on_hello(addr, NOW));
@@ -354,7 +359,7 @@ mod tests {
     fn seeds_are_tried_for_ever() {
         let mut contacts = Contacts::default();
         assert!(contacts.add(addr(1), Purpose::Seed, NOW));
-        let waits = greet(&mut contacts, addr(1));
+        let waits = start_handshake(&mut contacts, addr(1));
         assert_eq!(waits.len(), 100);
         assert_eq!(waits.first(), Some(&BACKOFF_FIRST));
         assert_eq!(waits.iter().max(), Some(&BACKOFF_MAX));
@@ -370,12 +375,12 @@ mod tests {
             [(Purpose::Introduced, 10), (Purpose::Introduced, 0), (Purpose::Remembered, 0)]
         {
             contacts.add(addr(1), reason, NOW);
-            assert_eq!(greet(&mut contacts, addr(1)).len(), expected, "{reason:?}");
+            assert_eq!(start_handshake(&mut contacts, addr(1)).len(), expected, "{reason:?}");
         }
         assert!(contacts.is_silent(addr(1)));
         assert!(contacts.take_answer(addr(1)) && !contacts.take_answer(addr(1)));
         assert!(contacts.add(addr(1), Purpose::Introduced, NOW), "it was only slow");
-        assert_eq!(greet(&mut contacts, addr(1)).len(), 1);
+        assert_eq!(start_handshake(&mut contacts, addr(1)).len(), 1);
     }
 
     /// Goal: a flood of addresses is bounded, leaves room for seeds, and is forgotten after an
@@ -389,8 +394,8 @@ mod tests {
         assert_eq!(contacts.by_addr.len(), CONTACTS_MAX);
         assert!(contacts.add(SocketAddr::from(([127, 0, 0, 2], 1)), Purpose::Seed, NOW));
         assert!(!contacts.add(addr(500), Purpose::Seed, NOW), "known, for a better reason now");
-        assert_eq!(greet(&mut contacts, addr(500)).len(), 100);
-        greet(&mut contacts, addr(1));
+        assert_eq!(start_handshake(&mut contacts, addr(500)).len(), 100);
+        start_handshake(&mut contacts, addr(1));
         let later = NOW.saturating_add(SILENT_FOR * 2);
         assert!(!contacts.add(addr(50_000), Purpose::Introduced, NOW));
         assert!(contacts.add(addr(50_000), Purpose::Introduced, later));

@@ -170,7 +170,7 @@ impl Broadcasts {
 /// concerns.
 fn topic(rumor: &Rumor) -> Option<Topic> {
     match rumor {
-        // A newcomer greets all members by itself. One that has moved does not.
+        // A newcomer contacts all members by itself. One that has moved does not.
         Rumor::Presence(it) => (it.placed.refutation > 0).then_some(Topic::Presence(it.id)),
         Rumor::Found { id, .. } | Rumor::Forget { id, .. } => Some(Topic::State(*id)),
         Rumor::Accusation(accusation) => Some(Topic::Claim(accusation.subject)),

@@ -36,9 +36,9 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
         member.path.is_addr_unverified && net.contacts.is_given_up(member.path.source);
     if is_expected
         && !is_given_up
-        && net.contacts.may_greet(member.path.source, spacing, net.cx.now)
+        && net.contacts.may_send_hello(member.path.source, spacing, net.cx.now)
     {
-        net.greet(member.path.source);
+        net.start_handshake(member.path.source);
     }
 }
 
@@ -125,7 +125,7 @@ pub(crate) fn send_search(id: NodeId, table: &Table, net: &mut Transport) {
     if let Some(addr) = gone.map(|member| member.path.source)
         && net.cx.outbox.sealer().ring().sealing().is_key()
     {
-        net.greet(addr);
+        net.start_handshake(addr);
     }
 }
 

@@ -7,7 +7,7 @@ mod budget;
 mod contacts;
 mod detours;
 mod gossip;
-pub(crate) mod greet;
+pub(crate) mod hello;
 pub(crate) mod join;
 mod keys;
 mod limit;
@@ -36,7 +36,7 @@ mod tests {
     #[test]
     fn probes_do_not_wait_behind_handshakes() {
         let (members, mut net) = layers(1);
-        (100..400).for_each(|number| greet::visit(presence(number).addr, &mut net));
+        (100..400).for_each(|number| hello::visit(presence(number).addr, &mut net));
         repair::proceed(&members, &mut net);
         assert_eq!(drain(&mut net).0.len(), 8);
         repair::proceed(&members, &mut net);

@@ -3,7 +3,7 @@
 use phi_core::Timestamp;
 
 use super::transport::Transport;
-use super::{greet, sync};
+use super::{hello, sync};
 use crate::proto::context::Timer;
 use crate::proto::table::Table;
 
@@ -21,7 +21,7 @@ pub(crate) fn proceed(table: &Table, net: &mut Transport) {
         if pull_at.is_some_and(|at| at <= now) {
             sync::pull_next(table, net);
         } else {
-            greet::visit_next(table, net);
+            hello::visit_next(table, net);
         }
     }
     net.cx.timers.cancel(Timer::Repair);

@@ -1,4 +1,4 @@
-//! The join storm at the seeds: when a fleet starts, all its members greet the same few at once.
+//! The join storm at the seeds: when a fleet starts, all its members contact the same few at once.
 //!
 //! To join through a seed that is behind, a newcomer must get a Hello, a Join and a Pull through
 //! its full socket. So the seed passes the newcomer on to a member that has time, which takes only
@@ -55,7 +55,7 @@ pub(crate) fn spared_until(
 }
 
 /// Handles the Hello of a newcomer that wants to join `cluster`. Returns whether another member was
-/// asked to greet it, in place of an answer.
+/// asked to contact it, in place of an answer.
 ///
 /// NAT may drop that member's Hello. So the next Hellos of the newcomer are handled as usual.
 pub(crate) fn pass_on(
@@ -95,7 +95,7 @@ pub(crate) fn on_introduction(
         return Err(DropReason::Busy);
     }
     if !table.is_met_at(newcomer) && net.contacts.add(newcomer, Purpose::Unproven, now) {
-        net.greet(newcomer);
+        net.start_handshake(newcomer);
     }
     Ok(())
 }

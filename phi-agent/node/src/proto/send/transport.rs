@@ -170,7 +170,7 @@ impl Transport {
     }
 
     /// Says hello at an address. Returns how long to wait for an answer.
-    pub(crate) fn greet(&mut self, addr: SocketAddr) -> Duration {
+    pub(crate) fn start_handshake(&mut self, addr: SocketAddr) -> Duration {
         if !self.addresses.take_hello(addr.ip(), self.cx.now) {
             return contacts::BACKOFF_FIRST;
         }
@@ -181,8 +181,9 @@ impl Transport {
         self.contacts.on_hello(addr, self.cx.now).max(self.slack())
     }
 
-    /// Says hello at an address where `member` may be. Unlike [`greet`](Self::greet), this begins
-    /// no handshake with whatever agent answers. Returns whether the hello was sent.
+    /// Says hello at an address where `member` may be. Unlike
+    /// [`start_handshake`](Self::start_handshake), this begins no handshake with whatever agent
+    /// answers. Returns whether the hello was sent.
     pub(crate) fn probe_address(&mut self, addr: SocketAddr, member: &Member) -> bool {
         let may = self.addresses.take_hello(addr.ip(), self.cx.now);
         if may {

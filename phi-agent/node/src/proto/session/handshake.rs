@@ -26,7 +26,7 @@ use super::{identity, paths};
 use crate::ident::NodeId;
 use crate::proto::detect::{duties, heartbeat};
 use crate::proto::membership::{Membership, claims, lookup, majority, refute};
-use crate::proto::send::{Limit, Transport, greet, messages, sync};
+use crate::proto::send::{Limit, Transport, hello, messages, sync};
 use crate::proto::state::{State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Passes, Table};
@@ -71,20 +71,20 @@ pub(crate) fn on_challenge(
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     if let Some(own) = sessions.translations.on_challenge(from, table, net) {
-        greet::on_established(own, table, net);
+        hello::on_established(own, table, net);
         return Ok(());
     }
     let is_other_path = sessions.reroutes.take_found(from, table);
-    let is_expected = greet::on_challenge(from.addr, net)
+    let is_expected = hello::on_challenge(from.addr, net)
         || is_other_path
         || may_have_restarted(from.addr, table, net);
     // A stranger could make this node send its identity to any address otherwise.
     if !is_expected {
         return Err(DropReason::Unsolicited);
     }
-    greet::report(from.addr, table, net);
+    hello::report(from.addr, table, net);
     if !is_other_path && paths::is_alias(from, table) {
-        greet::on_alias(from.addr, table, net);
+        hello::on_alias(from.addr, table, net);
         return Ok(());
     }
     if sessions.paths.is_joining_elsewhere(from, net.cx.now) {
@@ -175,7 +175,7 @@ fn takes_another_path(
         && join.identity.id != config.identity.id
         && sessions.paths.calls_back(from, net.cx.now);
     if calls_back && !paths::is_alias(from, table) {
-        net.greet(from.addr);
+        net.start_handshake(from.addr);
     }
     calls_back || sessions.paths.loses(from, &net.cx)
 }
@@ -349,7 +349,7 @@ fn meet(
     net: &mut Transport,
 ) -> bool {
     let expected = sessions.secret.pass(from.addr, from.header.session);
-    greet::on_established(from.addr, members, net);
+    hello::on_established(from.addr, members, net);
     sessions.denials.remove(from.addr);
     net.unknown_keys.on_met(from.addr);
     let was_announced = members.get(id).is_some_and(|member| member.claims.is_confirmed);

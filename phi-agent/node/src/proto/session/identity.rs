@@ -15,7 +15,7 @@ use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::{Change, Output};
 use crate::proto::membership::{Membership, evidence};
-use crate::proto::send::{Transport, greet, messages, sync};
+use crate::proto::send::{Transport, hello, messages, sync};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Holder, Member, Table};
@@ -117,7 +117,7 @@ fn become_new(sessions: &mut Sessions, members: &mut Membership, net: &mut Trans
     net.cx.outbox.push(Output::Persist { id, start: net.cx.me.incarnation().start });
     net.cx.emit_own(Change::NewIdentity);
     for addr in members.present().map(|member| member.path.source) {
-        greet::visit(addr, net);
+        hello::visit(addr, net);
     }
-    greet::begin_again(net);
+    hello::begin_again(net);
 }

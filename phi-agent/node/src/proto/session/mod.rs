@@ -19,14 +19,14 @@ pub(crate) use sessions::Sessions;
 mod tests {
     use super::*;
     use crate::proto::fixture::*;
-    use crate::proto::send::{greet, repair};
+    use crate::proto::send::{hello, repair};
     use crate::wire::{Challenge, Datagram, Message, Pass, Proof};
 
     #[test]
     fn a_slow_challenge_still_draws_one_join() {
         let (mut members, mut net) = layers(0);
         let (mut sessions, peer) = (Sessions::new(&[0; 32], NOW), presence(1));
-        greet::visit(peer.addr, &mut net);
+        hello::visit(peer.addr, &mut net);
         repair::proceed(&members, &mut net);
         net.cx.now = NOW.saturating_add(std::time::Duration::from_secs(40));
         let challenge = Challenge { proof: Proof([7; 16]) };

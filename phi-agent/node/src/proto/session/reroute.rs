@@ -106,7 +106,7 @@ impl Reroutes {
     pub(crate) fn on_hint(&mut self, hint: Hint, table: &Table, net: &mut Transport) {
         let Hint { helper, member: id, addr } = hint;
         let Some(search) = self.searches.get_mut(&id) else { return };
-        // A lie must not make this node greet one address after the other.
+        // A lie must not make this node contact one address after the other.
         let Some(place) = search.asked.iter().position(|asked| *asked == helper) else { return };
         search.asked.swap_remove(place);
         // The helper may share a host with the member, or have an IP version that this host lacks.
@@ -145,13 +145,13 @@ impl Reroutes {
         if net.cx.me.addr().is_none() && has_silent_seed() {
             let drawn = table.draw(1, &mut net.cx.rng, is_reached);
             if let Some(member) = drawn.first().and_then(|id| table.get(*id)) {
-                net.greet(member.path.source);
+                net.start_handshake(member.path.source);
             }
         }
         self.switched.retain(|id, since| {
             let is_due = net.cx.since(*since) >= SETTLED;
             if let Some(member) = table.get(*id).filter(|it| is_due && it.is_present()) {
-                net.greet(member.path.source);
+                net.start_handshake(member.path.source);
             }
             !is_due
         });

@@ -197,8 +197,8 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
         }
         // A member that has started again with an old key learns from a hello which one is used.
         let spacing = timing::UNKNOWN_KEY.of(net.cx.me.interval());
-        if table.at(addr).is_some() && net.contacts().may_greet(addr, spacing, net.cx.now) {
-            net.greet(addr);
+        if table.at(addr).is_some() && net.contacts().may_send_hello(addr, spacing, net.cx.now) {
+            net.start_handshake(addr);
         }
         return;
     };

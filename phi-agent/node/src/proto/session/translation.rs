@@ -117,13 +117,13 @@ impl Translations {
             member.host() != addr
                 && (member.path.source.ip().is_loopback() || !addr.ip().is_loopback())
         });
-        // A lie must not make this node greet a silent host again and again.
+        // A lie must not make this node contact a silent host again and again.
         let is_given_up = net.contacts().is_given_up(addr);
         if !is_news || is_given_up {
             self.asked.remove(&id);
         } else {
             (asked.is_open, asked.claimed) = (false, Some(addr));
-            net.greet(addr);
+            net.start_handshake(addr);
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::setup::Setup;
 use crate::ident::NodeId;
-use crate::proto::send::{Transport, greet};
+use crate::proto::send::{Transport, hello};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Presence;
@@ -54,7 +54,7 @@ impl PossibleMove {
         net.join.is_steady()
             && !self.is_disproved(current.table)
             && self.has_new_majority(current.table, current.inquired)
-            && (is_founder || greet::has_joined_at_seed(current.table, net))
+            && (is_founder || hello::has_joined_at_seed(current.table, net))
     }
 
     /// Returns whether members that are new to this node hold a majority of the table. This node

@@ -25,16 +25,16 @@ impl<'a> Restored<'a> {
     /// Sorts the members that were `saved` together with the `earlier` setup.
     pub(crate) fn new(saved: &'a [Presence], earlier: Option<Setup>, current: &Setup) -> Self {
         let has_new_seeds = earlier.as_ref().is_some_and(|earlier| earlier.seeds != current.seeds);
-        let (mut left, mut remembered, mut to_greet) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut left, mut remembered, mut to_contact) = (Vec::new(), Vec::new(), Vec::new());
         for member in saved.iter().take(MembersMax::MAX) {
             match Absent::on_disk(member) {
                 Absent::Left => left.push(member),
                 // The new seeds may be those of another cluster, and this node would merge the two.
                 Absent::Parted if has_new_seeds => {}
-                Absent::Parted => to_greet.push(member),
+                Absent::Parted => to_contact.push(member),
                 Absent::Remembered | Absent::Missing | Absent::Away | Absent::Down { .. } => {
                     remembered.push(member);
-                    to_greet.push(member);
+                    to_contact.push(member);
                 }
             }
         }
@@ -44,8 +44,8 @@ impl<'a> Restored<'a> {
         if possible_move.is_some() {
             left.clear(); // they would spread to a cluster that never knew them
         }
-        to_greet.sort_by_key(|member| member.finding != Finding::Alive);
-        let contacts = to_greet.iter().take(REMEMBERED_MAX).map(|member| member.addr).collect();
+        to_contact.sort_by_key(|member| member.finding != Finding::Alive);
+        let contacts = to_contact.iter().take(REMEMBERED_MAX).map(|member| member.addr).collect();
         Self { left, remembered, contacts, possible_move }
     }
 }

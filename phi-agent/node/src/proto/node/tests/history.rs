@@ -289,7 +289,7 @@ fn a_host_whose_starts_have_jumped_learns_why_it_is_refused() {
     assert_eq!(net.nodes[&4].refusals().count(), 0);
 }
 
-/// Members 1 to 3 are seeds, which are not greeted again once they are met.
+/// Members 1 to 3 are seeds, which are not contacted again once they are met.
 #[test]
 fn all_learn_a_later_start_of_a_process_that_they_have_met() {
     let mut net = cluster(40);

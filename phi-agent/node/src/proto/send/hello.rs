@@ -56,8 +56,8 @@ pub(crate) fn try_once(addr: SocketAddr, table: &Table, net: &mut Transport) -> 
         return false;
     }
     // Otherwise a hello is on its way already, as to a seed.
-    if net.contacts.may_greet(addr, BACKOFF_FIRST, net.cx.now) {
-        net.greet(addr);
+    if net.contacts.may_send_hello(addr, BACKOFF_FIRST, net.cx.now) {
+        net.start_handshake(addr);
     }
     true
 }
@@ -127,7 +127,7 @@ fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
     let wait = if reason != Purpose::Introduced && table.is_met_at(addr) {
         net.contacts.on_settled(addr)
     } else {
-        let backoff = net.greet(addr);
+        let backoff = net.start_handshake(addr);
         // During the join storm, the members' hellos to a silent seed are spread over what is left
         // of it. Otherwise half of the runs of the row `busier-seeds-100` get no full view.
         let left = storm::ends_at(addr, table, net).saturating_since(net.cx.now);
