@@ -14,7 +14,7 @@ use phi_agent::wire::{
 
 use crate::world;
 
-/// The hosts in each world: members, newcomers and addresses without a host.
+/// The hosts in each world: members, joining nodes and addresses without a host.
 pub(crate) const HOSTS: u8 = 9;
 
 /// One of the hosts, as its number from 1.

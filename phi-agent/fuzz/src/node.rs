@@ -1,7 +1,7 @@
 //! Random events in a cluster of three nodes: lies, losses, pauses, restarts and refusals.
 //!
 //! Members and strangers send any bytes and any message. Afterwards each node that still runs must
-//! let a newcomer in. So no event can stop a node, or fill it up.
+//! let a joining node in. So no event can stop a node, or fill it up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -18,8 +18,8 @@ use crate::world::{World, addr, config, id};
 /// The nodes that run from the beginning.
 const MEMBERS: u8 = 3;
 
-/// The number of the newcomer. No message names it.
-const NEWCOMER: u8 = HOSTS + 1;
+/// The number of the joining node. No message names it.
+const JOINER: u8 = HOSTS + 1;
 
 /// The most members in the table of a node, in half of the worlds.
 const FEW: usize = 4;
@@ -122,7 +122,7 @@ pub(crate) fn run(input: Input) {
         stage.world.run(wait.length());
         stage.check_tables();
     }
-    stage.check_newcomer();
+    stage.check_joiner();
 }
 
 impl Stage {
@@ -211,16 +211,16 @@ impl Stage {
         }
     }
 
-    /// Checks that each running node lets a newcomer in, unless its table is full.
-    fn check_newcomer(mut self) {
+    /// Checks that each running node lets a joining node in, unless its table is full.
+    fn check_joiner(mut self) {
         self.world.cuts.clear();
         let hosts = std::mem::take(&mut self.running);
-        self.start(NEWCOMER, 1, &hosts.iter().copied().map(addr).collect::<Vec<_>>());
+        self.start(JOINER, 1, &hosts.iter().copied().map(addr).collect::<Vec<_>>());
         self.world.run(Duration::from_secs(12));
         for host in hosts {
             let node = &self.world.host(host).node;
             let is_full = node.members().count() == self.members_max;
-            assert!(is_full || node.member(id(NEWCOMER)).is_some(), "{host} lets no newcomer in");
+            assert!(is_full || node.member(id(JOINER)).is_some(), "{host} lets no newcomer in");
         }
     }
 }

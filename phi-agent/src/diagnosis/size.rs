@@ -27,7 +27,7 @@ pub(super) fn problems(view: &MembersView, own: &SelfView) -> impl Iterator<Item
     full.into_iter().chain(older(view, own))
 }
 
-/// Warns of a full table that no newcomer has met yet.
+/// Warns of a full table that no joining node has met yet.
 pub(super) fn note(view: &MembersView, own: &SelfView) -> Option<String> {
     let is_new = own.stats.pointer("/dropped/table-full").is_none();
     full(view, own).filter(|_| is_new).map(|(what, advice)| format!("Note: {what}; {advice}"))
@@ -65,8 +65,8 @@ fn has_turnover(view: &MembersView) -> bool {
         it.state_age_s.unwrap_or_default() + if was_away { AWAY_ON_STOP_S } else { 0.0 }
     };
     let first_death_s = dead().map(gone_s).fold(0.0, f64::max);
-    let mut newcomers = view.members.iter().filter(is_new).filter(|it| !names.contains(&it.name));
-    names.len() > 1 && newcomers.any(|it| it.agent_age_s.is_some_and(|age| age < first_death_s))
+    let mut joiners = view.members.iter().filter(is_new).filter(|it| !names.contains(&it.name));
+    names.len() > 1 && joiners.any(|it| it.agent_age_s.is_some_and(|age| age < first_death_s))
 }
 
 /// Says that the own table has no room, and what to do. Members that are gone would make room.

@@ -1,7 +1,8 @@
 //! Decides which members a `Cluster` lists, and when it has joined.
 //!
 //! The state of a member and its record travel separately. Users need both at once, so the list
-//! waits a little: for the first record of a newcomer, and for the last one of a member that left.
+//! waits a little: for the first record of a joining node, and for the last one of a member that
+//! left.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -92,7 +92,7 @@ impl DropReason {
         Self::Busy,
     ];
 
-    /// Returns what a newcomer is told that was dropped for this reason. For some it is told
+    /// Returns what a joining node is told that was dropped for this reason. For some it is told
     /// nothing.
     pub(crate) fn refusal(self) -> Option<Refusal> {
         let refusals = [

@@ -190,7 +190,7 @@ pub(crate) const KNOWN_FOR: Permille = Permille(1_500);
 /// How long this node waits for more suspicions before it looks for members to take over.
 pub(crate) const TAKEOVER_LOOK: Permille = Permille(50);
 
-/// How long newcomers are collected before they are announced together.
+/// How long new members are collected before they are announced together.
 pub(crate) const COLLECT: Permille = Permille(10);
 
 /// Between two vouches for one subject, and between two pulls from one member.
@@ -213,7 +213,7 @@ pub(crate) const PULL_BACKOFF: Permille = Permille(10);
 /// … and the longest pause.
 pub(crate) const PULL_PAUSE_MAX: Permille = Permille(8_000);
 
-/// Between two announcements of newcomers. While many join, each datagram then names many.
+/// Between two announcements of new members. While many join, each datagram then names many.
 pub(crate) const ANNOUNCE_SPACING: Permille = Permille(250);
 
 /// How much of a neighbour's declared stall counts as a part of its round trip.

@@ -5,7 +5,7 @@
 //!
 //! | message | travels as | an older agent |
 //! |---|---|---|
-//! | [`Extension::Newcomer`] | Hello with the padding `newcomer` | sends a Challenge |
+//! | [`Extension::Joiner`] | Hello with the padding `newcomer` | sends a Challenge |
 //! | [`Extension::Introduction`] | Query about id 2⁶⁴, with the tag `greet` | sends a Report |
 //! | [`Extension::Address`] | Query about id 0, with the tag `address` | sends a Report |
 //! | [`Extension::Offer`] | Query about the receiver, with the tag `records` | sends a Report |
@@ -25,7 +25,7 @@ use super::report::Query;
 use super::rumor::Rumor;
 use crate::ident::{Incarnation, Name, NodeId};
 
-const NEWCOMER_PADDING: [u8; 16] = *b"newcomer\0\0\0\0\0\0\0\0";
+const JOINER_PADDING: [u8; 16] = *b"newcomer\0\0\0\0\0\0\0\0";
 const INTRODUCTION_TAG: &[u8] = b"greet";
 const ADDRESS_TAG: &[u8] = b"address";
 const OFFER_TAG: &[u8] = b"records";
@@ -38,9 +38,9 @@ const ADDRESS_SUBJECT: NodeId = NodeId::from_bits(0);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Extension<'a> {
     /// A Hello whose sender has no table yet, and wants to join `cluster`.
-    Newcomer { cluster: &'a Name },
-    /// A busy seed asks the receiver to say hello at `newcomer`.
-    Introduction { incarnation: Incarnation, newcomer: SocketAddr },
+    Joiner { cluster: &'a Name },
+    /// A busy seed asks the receiver to say hello at `joiner`.
+    Introduction { incarnation: Incarnation, joiner: SocketAddr },
     /// A note about the address of the sender or the receiver.
     Address { incarnation: Incarnation, note: Note },
     /// The sender is too old to understand such a note.
@@ -59,8 +59,8 @@ impl<'a> Extension<'a> {
     pub(crate) fn decode(message: &'a Message, records_peer: Option<NodeId>) -> Option<Self> {
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other kind serves as a disguise")]
         match message {
-            Message::Hello(Hello { cluster, padding: NEWCOMER_PADDING }) => {
-                Some(Self::Newcomer { cluster })
+            Message::Hello(Hello { cluster, padding: JOINER_PADDING }) => {
+                Some(Self::Joiner { cluster })
             }
             Message::Query(query) => Self::in_query(query)
                 .filter(|extension| records_peer.is_some() || *extension != Self::Offer),
@@ -81,8 +81,8 @@ impl<'a> Extension<'a> {
         if query.padding.starts_with(OFFER_TAG) {
             return Some(Self::Offer);
         }
-        if let Some(newcomer) = value_after(INTRODUCTION_TAG, query) {
-            return Some(Self::Introduction { incarnation, newcomer });
+        if let Some(joiner) = value_after(INTRODUCTION_TAG, query) {
+            return Some(Self::Introduction { incarnation, joiner });
         }
         value_after(ADDRESS_TAG, query).map(|note| Self::Address { incarnation, note })
     }
@@ -114,15 +114,15 @@ impl Lookup {
     }
 }
 
-/// Returns a Hello, which is an [`Extension::Newcomer`] if the sender `is_newcomer`.
-pub(crate) const fn hello(cluster: Name, is_newcomer: bool) -> Message {
-    let padding = if is_newcomer { NEWCOMER_PADDING } else { [0; 16] };
+/// Returns a Hello, which is an [`Extension::Joiner`] if the sender `is_joiner`.
+pub(crate) const fn hello(cluster: Name, is_joiner: bool) -> Message {
+    let padding = if is_joiner { JOINER_PADDING } else { [0; 16] };
     Message::Hello(Hello { cluster, padding })
 }
 
 /// Encodes an [`Extension::Introduction`].
-pub(crate) fn introduction(newcomer: SocketAddr, incarnation: Incarnation) -> Message {
-    query(INTRODUCTION_SUBJECT, incarnation, &tagged(INTRODUCTION_TAG, &newcomer))
+pub(crate) fn introduction(joiner: SocketAddr, incarnation: Incarnation) -> Message {
+    query(INTRODUCTION_SUBJECT, incarnation, &tagged(INTRODUCTION_TAG, &joiner))
 }
 
 /// Encodes an [`Extension::Address`].
@@ -173,7 +173,7 @@ mod tests {
         let short = as_query(&introduction(([10, 0, 0, 1], 7).into(), FIRST));
         assert!(short.padding.starts_with(b"greet\x06\0\x0a\0\0\x01\x07\0"));
         let longest = ([u16::MAX; 8], u16::MAX).into();
-        let expected = Extension::Introduction { incarnation: FIRST, newcomer: longest };
+        let expected = Extension::Introduction { incarnation: FIRST, joiner: longest };
         assert_eq!(Extension::decode(&introduction(longest, FIRST), None), Some(expected));
     }
 

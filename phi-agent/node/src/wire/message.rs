@@ -84,7 +84,7 @@ messages! {
     Join = 3, handshake;
     /// The other side's challenge comes back: both are proven.
     Welcome = 4, handshake;
-    /// A newcomer is refused.
+    /// A joining node is refused.
     Refused = 5, handshake;
     /// The sender is alive.
     Heartbeat = 6;
@@ -143,7 +143,7 @@ pub struct Join {
     pub runs_for: Span,
 }
 
-/// Proves the sender's session to a newcomer.
+/// Proves the sender's session to a joining node.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Welcome {
     /// The receiver's challenge.
@@ -164,7 +164,7 @@ pub struct Welcome {
     pub table: Digest,
 }
 
-/// Answers the [`Join`] of a newcomer that is refused, or a datagram with an unknown key.
+/// Answers the [`Join`] of a joining node that is refused, or a datagram with an unknown key.
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
 pub struct Refused {
     /// The receiver's challenge. For [`Refusal::UnknownKey`], it is the pass and eight zeros.
@@ -185,10 +185,10 @@ pub enum Refusal {
     TableFull,
     /// Another process has the same identity, because a state directory was copied.
     SameIdentity,
-    /// The newcomer started more often before: its state directory is an old copy.
+    /// The joining node started more often before: its state directory is an old copy.
     OldIncarnation,
-    /// Like [`SameIdentity`](Self::SameIdentity), but the newcomer has the lower session. It keeps
-    /// the identity if some members accept it and others accept the other process.
+    /// Like [`SameIdentity`](Self::SameIdentity), but the joining node has the lower session. It
+    /// keeps the identity if some members accept it and others accept the other process.
     SameIdentityFirst,
     /// The member lacks the key of a datagram. It says so to members that it has met, too.
     UnknownKey,

@@ -117,7 +117,7 @@ pub struct Config {
     /// The protocol rules that are on. Only the simulator switches any off.
     pub safeguards: Safeguards,
     /// The most members that it knows. If the table is full, the member that has been gone for
-    /// longest makes room. If none is gone, newcomers are refused.
+    /// longest makes room. If none is gone, joining nodes are refused.
     pub members_max: MembersMax,
     /// The most members behind one IP address, except loopback.
     pub members_per_address: usize,

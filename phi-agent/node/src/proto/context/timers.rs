@@ -26,7 +26,7 @@ pub(crate) enum Timer {
     Gone(NodeId),
     /// All datagrams that had arrived are read: their news can be told together.
     Tell,
-    /// The newcomers that were collected are told to the neighbours.
+    /// The new members that were collected are told to the neighbours.
     Collect,
     /// Look for members whose observers are suspected themselves.
     Takeover,

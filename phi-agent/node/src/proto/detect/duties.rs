@@ -56,7 +56,7 @@ fn must_continue(watch: &mut Watch, now: Timestamp) -> bool {
     watch.duty.must_continue(watch.accusing.is_some(), now)
 }
 
-/// Records how long `id` took to answer a Join, as its first round trip. Newcomers know few
+/// Records how long `id` took to answer a Join, as its first round trip. Joining nodes know few
 /// members, so all watch the seeds. At the usual pace, their probes would overload a busy one.
 pub(crate) fn on_handshake(
     id: NodeId,

@@ -122,8 +122,8 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     })
 }
 
-/// Returns whether the cluster may be so large that a member runs out of addresses for newcomers.
-/// The test `only_a_cluster_that_may_be_large_waits_for_free_addresses` has its cases.
+/// Returns whether the cluster may be so large that a member runs out of addresses for joining
+/// nodes. The test `only_a_cluster_that_may_be_large_waits_for_free_addresses` has its cases.
 fn may_be_in_crowd(members: &Membership, net: &Transport) -> bool {
     if !net.join.knows_size(&net.cx) {
         return members.len() + members.sources().len() >= CROWD;

@@ -184,7 +184,8 @@ fn on_new_process(
         ask_for_incarnation(id, members, net);
     }
     if is_alive && is_unwatched(id, from.id, members, net) && net.may_question() {
-        // A notice would spread, and members that have not met a slow newcomer would believe it.
+        // A notice would spread, and members that have not met a slow joining node would believe
+        // it.
         messages::send_query(from.id, id, members, net);
     }
     Err(DropReason::Stale)
@@ -209,7 +210,7 @@ fn on_second_source(
 }
 
 /// Says hello to an unknown member that `source` lists as down. Returns whether that verdict waits
-/// for the answer. See `a_newcomer_contacts_a_member_before_it_adopts_the_verdict_of_a_table`.
+/// for the answer. See `a_joiner_contacts_a_member_before_it_adopts_the_verdict_of_a_table`.
 fn inquire(
     presence: &Presence,
     source: NodeId,

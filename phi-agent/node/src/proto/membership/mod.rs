@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newcomer_contacts_a_member_before_it_adopts_the_verdict_of_a_table() {
+    fn a_joiner_contacts_a_member_before_it_adopts_the_verdict_of_a_table() {
         for answers in [false, true] {
             let (mut members, mut net) = layers(3);
             for by in [1, 2] {

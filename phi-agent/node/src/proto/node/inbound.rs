@@ -48,15 +48,15 @@ impl Node {
     ) -> Result<(), DropReason> {
         let Self { sessions, layers, members, net, .. } = self;
         match (opened.member, extension) {
-            (_, Extension::Newcomer { cluster }) => {
+            (_, Extension::Joiner { cluster }) => {
                 if !storm::pass_on(opened.from.addr, cluster, members, net) {
                     handshake::challenge(opened.from, sessions, net)?;
                 }
             }
             (None, _) => return Err(DropReason::Unproven),
-            (Some(from), Extension::Introduction { incarnation, newcomer }) => {
+            (Some(from), Extension::Introduction { incarnation, joiner }) => {
                 hearing::hear(from, incarnation, true, members, net)?;
-                storm::on_introduction(newcomer, members, net)?;
+                storm::on_introduction(joiner, members, net)?;
             }
             (Some(from), Extension::Address { incarnation, note }) => {
                 hearing::hear(from, incarnation, true, members, net)?;

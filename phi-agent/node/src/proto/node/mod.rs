@@ -329,7 +329,7 @@ impl Node {
     /// that within a round trip, and the heartbeats within an interval.
     pub(crate) fn has_agreed(&self) -> bool {
         let is_same = self.net.join.has_agreed() || self.records().is_some_and(Reading::is_synced);
-        // The neighbour may be a newcomer too, which has met the same few members.
+        // The neighbour may be a joining node too, which has met the same few members.
         is_same && self.has_pulled_table() && !learn::awaits_reported(&self.members, &self.net)
     }
 

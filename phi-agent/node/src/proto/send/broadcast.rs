@@ -61,12 +61,12 @@ fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> V
     chosen
 }
 
-/// Tells the neighbours about the newcomers that were collected.
+/// Tells the neighbours about the new members that were collected.
 pub(crate) fn announce(table: &Table, net: &mut Transport) {
     // A node that is behind collects for longer, and so sends fewer datagrams. The test
     // `a_node_that_is_behind_announces_less_often` needs that.
     let next = net.cx.after(timing::ANNOUNCE_SPACING).saturating_add(net.budget.lag(net.cx.now));
-    for (id, sources) in net.gossip.take_newcomers(next) {
+    for (id, sources) in net.gossip.take_joiners(next) {
         let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
         if is_known_anyway(member, table, net) {
             continue;

@@ -123,7 +123,7 @@ impl Budget {
     }
 
     /// Returns whether a request of another node is served, and counts it. All
-    /// newcomers ask the same few members, whose heartbeats must not queue behind them.
+    /// joining nodes ask the same few members, whose heartbeats must not queue behind them.
     /// Without this limit, the row `busier-seeds-100` gets no full view.
     pub(crate) fn take_request(&mut self, now: Timestamp) -> bool {
         if !self.is_behind(now) {

@@ -18,7 +18,7 @@ const RIDES: u8 = 8;
 /// The room for rumors on a message that has something else to say (bytes).
 const RIDING_BYTES: usize = 900;
 
-/// The most members that are remembered to know a newcomer. Only neighbours matter.
+/// The most members that are remembered to know a new member. Only neighbours matter.
 const SOURCES_MAX: usize = 8;
 
 /// What a rumor is about. A newer rumor replaces an older one with the same topic.
@@ -54,8 +54,8 @@ pub(crate) struct Broadcasts {
     order: BTreeSet<(u8, Topic)>,
     /// Told at the end of this input.
     now: Vec<News>,
-    /// Newcomers that are announced together, each with the members that know it already.
-    newcomers: BTreeMap<NodeId, Vec<NodeId>>,
+    /// New members that are announced together, each with the members that know it already.
+    joiners: BTreeMap<NodeId, Vec<NodeId>>,
     /// The next announcement waits until then.
     announce_from: Timestamp,
 }
@@ -88,14 +88,14 @@ impl Broadcasts {
     /// Adds `id` to the next announcement. Returns its earliest time, if `id` is the first one in
     /// it.
     pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) -> Option<Timestamp> {
-        let is_first = self.newcomers.is_empty();
-        self.newcomers.insert(id, source.into_iter().collect());
+        let is_first = self.joiners.is_empty();
+        self.joiners.insert(id, source.into_iter().collect());
         is_first.then_some(self.announce_from)
     }
 
     /// Records that `source` needs no announcement of `id`.
     pub(crate) fn on_known(&mut self, id: NodeId, source: NodeId) {
-        if let Some(sources) = self.newcomers.get_mut(&id).filter(|it| it.len() < SOURCES_MAX) {
+        if let Some(sources) = self.joiners.get_mut(&id).filter(|it| it.len() < SOURCES_MAX) {
             sources.push(source);
         }
     }
@@ -107,12 +107,12 @@ impl Broadcasts {
         }
     }
 
-    /// Returns the newcomers to announce. The next ones wait until `next`.
-    pub(crate) fn take_newcomers(&mut self, next: Timestamp) -> BTreeMap<NodeId, Vec<NodeId>> {
-        if !self.newcomers.is_empty() {
+    /// Returns the new members to announce. The next ones wait until `next`.
+    pub(crate) fn take_joiners(&mut self, next: Timestamp) -> BTreeMap<NodeId, Vec<NodeId>> {
+        if !self.joiners.is_empty() {
             self.announce_from = next;
         }
-        std::mem::take(&mut self.newcomers)
+        std::mem::take(&mut self.joiners)
     }
 
     /// Whether there is anything to tell now.
@@ -170,7 +170,7 @@ impl Broadcasts {
 /// concerns.
 fn topic(rumor: &Rumor) -> Option<Topic> {
     match rumor {
-        // A newcomer contacts all members by itself. One that has moved does not.
+        // A joining node contacts all members by itself. One that has moved does not.
         Rumor::Presence(it) => (it.placed.refutation > 0).then_some(Topic::Presence(it.id)),
         Rumor::Found { id, .. } | Rumor::Forget { id, .. } => Some(Topic::State(*id)),
         Rumor::Accusation(accusation) => Some(Topic::Claim(accusation.subject)),

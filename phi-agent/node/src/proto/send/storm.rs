@@ -1,12 +1,13 @@
 //! The join storm at the seeds: when a fleet starts, all its members contact the same few at once.
 //!
-//! To join through a seed that is behind, a newcomer must get a Hello, a Join and a Pull through
-//! its full socket. So the seed passes the newcomer on to a member that has time, which takes only
-//! the Hello. Members that have joined leave the seed alone until the join storm is over. Without
-//! either rule, the row `busier-seeds-100` has false positives, and never gets a full view.
+//! To join through a seed that is behind, a joining node must get a Hello, a Join and a Pull
+//! through its full socket. So the seed passes the joining node on to a member that has time, which
+//! takes only the Hello. Members that have joined leave the seed alone until the join storm is
+//! over. Without either rule, the row `busier-seeds-100` has false positives, and never gets a full
+//! view.
 //!
 //! ```text
-//! newcomer ── Hello ──▶ seed ── Introduction ──▶ member ── Hello ──▶ newcomer
+//! joiner ── Hello ──▶ seed ── Introduction ──▶ member ── Hello ──▶ joiner
 //! ```
 
 use std::net::SocketAddr;
@@ -25,7 +26,7 @@ use crate::proto::timing;
 use crate::proto::watch::Watch;
 use crate::wire::extension;
 
-/// A newcomer is passed on only once in this time. More of its Hellos wait in the socket.
+/// A joining node is passed on only once in this time. More of its Hellos wait in the socket.
 const INTRODUCED_FOR: Duration = Duration::from_secs(30);
 
 /// Returns until when it is normal that the process at `addr` does not answer this node.
@@ -54,10 +55,10 @@ pub(crate) fn spared_until(
     ends_at(it.path.source, table, net)
 }
 
-/// Handles the Hello of a newcomer that wants to join `cluster`. Returns whether another member was
+/// Handles the Hello of a node that wants to join `cluster`. Returns whether another member was
 /// asked to contact it, in place of an answer.
 ///
-/// NAT may drop that member's Hello. So the next Hellos of the newcomer are handled as usual.
+/// NAT may drop that member's Hello. So the next Hellos of the joining node are handled as usual.
 pub(crate) fn pass_on(
     from: SocketAddr,
     cluster: &Name,
@@ -84,9 +85,9 @@ pub(crate) fn pass_on(
     true
 }
 
-/// Says hello at `newcomer` for a seed. It does so only once, because the address is not proven.
+/// Says hello at `joiner` for a seed. It does so only once, because the address is not proven.
 pub(crate) fn on_introduction(
-    newcomer: SocketAddr,
+    joiner: SocketAddr,
     table: &Table,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
@@ -94,8 +95,8 @@ pub(crate) fn on_introduction(
     if net.budget.is_behind(now) || net.addresses.free_at(now) > now {
         return Err(DropReason::Busy);
     }
-    if !table.is_met_at(newcomer) && net.contacts.add(newcomer, Purpose::Unproven, now) {
-        net.start_handshake(newcomer);
+    if !table.is_met_at(joiner) && net.contacts.add(joiner, Purpose::Unproven, now) {
+        net.start_handshake(joiner);
     }
     Ok(())
 }
@@ -116,11 +117,11 @@ mod tests {
     }
 
     #[test]
-    fn only_a_busy_node_passes_on_and_only_a_newcomer_of_its_cluster_once() {
+    fn only_a_busy_node_passes_on_and_only_a_joiner_of_its_cluster_once() {
         let (members, mut net) = layers(3);
         let cluster = net.cx.me.config().cluster.clone();
         let passes_on = |port, hello: &Message, net: &mut Transport| {
-            let Some(Extension::Newcomer { cluster }) = Extension::decode(hello, None) else {
+            let Some(Extension::Joiner { cluster }) = Extension::decode(hello, None) else {
                 return false;
             };
             pass_on(stranger(port), cluster, &members, net)

@@ -115,7 +115,7 @@ pub(crate) fn on_agreement(net: &mut Transport) {
     net.join.on_agreement(net.cx.now);
 }
 
-/// Lets a newcomer learn the whole table now, not one heartbeat later.
+/// Lets a joining node learn the whole table now, not one heartbeat later.
 /// The row `join-61` needs that.
 pub(crate) fn on_welcome(id: NodeId, is_seed: bool, net: &mut Transport) {
     // A seed may know another part of the cluster. With all others, heartbeats show differences.

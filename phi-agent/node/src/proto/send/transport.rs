@@ -45,7 +45,7 @@ pub(crate) struct Transport {
     pub(super) transfers: Transfers,
     pub(super) budget: Budget,
     pub(super) addresses: Addresses,
-    /// The newcomers that this node has lately passed on.
+    /// The joining nodes that this node has lately passed on.
     pub(super) introduced: Deadlines<SocketAddr>,
     limits: Deadlines<(NodeId, Limit)>,
     /// How long the median neighbour takes to answer, …
@@ -176,8 +176,8 @@ impl Transport {
         }
         // The other side may lack the newest key, so the keys take turns.
         let key = self.cx.outbox.sealer().ring().turn(self.contacts.hellos(addr));
-        let is_newcomer = self.join.is_seeking();
-        self.send_hello(addr, key, is_newcomer);
+        let is_joiner = self.join.is_seeking();
+        self.send_hello(addr, key, is_joiner);
         self.contacts.on_hello(addr, self.cx.now).max(self.slack())
     }
 
@@ -200,11 +200,11 @@ impl Transport {
         self.contacts.take_unverified(addr, self.cx.now)
     }
 
-    /// A busy seed may pass the hello of a newcomer on to another member.
-    fn send_hello(&mut self, addr: SocketAddr, key: KeyId, is_newcomer: bool) {
+    /// A busy seed may pass the hello of a joining node on to another member.
+    fn send_hello(&mut self, addr: SocketAddr, key: KeyId, is_joiner: bool) {
         let session = SessionId::from_bits(0); // not known yet
         let receiver = Receiver { session, key: Some(key), pass: Pass::default() };
-        let hello = extension::hello(self.cx.me.config().cluster.clone(), is_newcomer);
+        let hello = extension::hello(self.cx.me.config().cluster.clone(), is_joiner);
         self.cx.outbox.send(addr, &receiver, hello);
     }
 
@@ -225,10 +225,10 @@ impl Transport {
         self.gossip.tell(News { rumor, sources: source.into_iter().collect() }, until);
     }
 
-    /// Spreads what is known about `id`, soon and together with other newcomers.
+    /// Spreads what is known about `id`, soon and together with other new members.
     pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) {
         if let Some(earliest) = self.gossip.announce(id, source) {
-            // Neighbours that meet a newcomer at the same time need not both tell each other.
+            // Neighbours that meet a new member at the same time need not both tell each other.
             let wait = self.cx.rng.part_of(timing::COLLECT.of(self.cx.me.interval()) * 2);
             self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now).saturating_add(wait));
         }

@@ -1,13 +1,13 @@
 //! How strangers become members: both sides prove that they are alive now, at their address.
 //!
 //! ```text
-//!  newcomer                      member
+//!   joiner                       member
 //!     │ Hello(cluster)             │
 //!     ├───────────────────────────▶│  nothing is stored
 //!     │        Challenge(proof)    │
 //!     │◀───────────────────────────┤  not longer than the Hello
 //!     │ Join(proof, challenge, me) │
-//!     ├───────────────────────────▶│  the proof is valid: the newcomer is a member here
+//!     ├───────────────────────────▶│  the proof is valid: the joining node is a member here
 //!     │   Welcome(challenge, me)   │
 //!     │◀───────────────────────────┤  the challenge came back: the member is one there
 //! ```
@@ -128,7 +128,7 @@ pub(crate) fn on_join(
             reason.refusal()
         };
         if let Some(refusal) = refusal {
-            // The newcomer needs the known incarnation to step over it.
+            // The joining node needs the known incarnation to step over it.
             let known = members.last_incarnation(id);
             let known = known.filter(|_| refusal == Refusal::OldIncarnation);
             let refused = Refused { proof: join.challenge, reason: refusal, known };
@@ -180,7 +180,8 @@ fn takes_another_path(
     calls_back || sessions.paths.loses(from, &net.cx)
 }
 
-/// Makes a newcomer a member, unless there is a reason against it. Returns whether it is new here.
+/// Makes a joining node a member, unless there is a reason against it. Returns whether it is new
+/// here.
 fn accept(
     from: Stranger,
     join: &Join,

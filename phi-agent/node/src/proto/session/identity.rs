@@ -3,7 +3,7 @@
 //! ```text
 //! copy ── Join ──▶ member ── probe ──▶ known process
 //!                                        │ answers:  the copy is refused, becomes a new member
-//!                                        └ is silent: it has moved, the newcomer replaces it
+//!                                        └ is silent: it has moved, the joining node replaces it
 //! ```
 
 use std::net::SocketAddr;
@@ -29,14 +29,14 @@ use crate::wire::{Identity, Refusal};
 /// [`DropReason::SameIdentity`] if it is, and [`DropReason::Busy`] while it may still answer.
 pub(crate) fn contest(
     from: Stranger,
-    newcomer: &Identity,
+    joiner: &Identity,
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
-    let id = newcomer.id;
+    let id = joiner.id;
     let Some(member) = members.get_mut(id) else { return Ok(()) };
     let is_missed = matches!(member.state.liveness, Liveness::Away | Liveness::Down);
-    if is_missed && member.name != newcomer.name && member.path.source != from.addr {
+    if is_missed && member.name != joiner.name && member.path.source != from.addr {
         // A host rarely gets a new name and a new address at once, but a copy does. If the copy
         // took its place, no alarm would say that the host is missing.
         return Err(DropReason::SameIdentity);

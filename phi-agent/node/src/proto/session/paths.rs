@@ -19,7 +19,7 @@ use crate::proto::watch::Watch;
 use crate::wire::path::PathNote;
 use crate::wire::record::Packet;
 
-/// How long Joins at a secondary address are answered by a call back. A newcomer sends two.
+/// How long Joins at a secondary address are answered by a call back. A joining node sends two.
 const CALL_BACK_FOR: Duration = Duration::from_millis(450);
 
 /// How long an attempt is remembered after its end. Meanwhile the session gets no other one, so

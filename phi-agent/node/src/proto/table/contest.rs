@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long the known process has to answer, at least. Newcomers ask again after 0.2 s and 0.6 s.
+/// How long the known process has to answer, at least. Joining nodes ask again after 0.2 s
+/// and 0.6 s.
 const ANSWER_MAX: Duration = Duration::from_millis(500);
 
 /// How often it is asked. One message may be lost.
@@ -13,8 +14,8 @@ const QUESTIONS: u32 = 2;
 /// How long an answer counts. After that, the process may have ended.
 const COUNTS_FOR: Duration = Duration::from_secs(2);
 
-/// How long an answer counts for one more Join. A newcomer that has backed off asks only each 5 s,
-/// and would otherwise never be refused.
+/// How long an answer counts for one more Join. A joining node that has backed off asks only
+/// each 5 s, and would otherwise never be refused.
 const COUNTS_ONCE_FOR: Duration = Duration::from_secs(7);
 
 /// A contest for the identity of one member.

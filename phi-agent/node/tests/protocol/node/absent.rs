@@ -63,9 +63,9 @@ fn a_member_that_does_not_return_is_missed_after_an_upgrade_of_the_others() {
 }
 
 /// Method: one member dies. Shortly before the others forget it, one of them restarts. It must not
-/// keep the dead member for longer, or tell a newcomer about it.
+/// keep the dead member for longer, or tell a joining node about it.
 #[test]
-fn a_newcomer_forgets_a_dead_member_with_the_others() {
+fn a_joiner_forgets_a_dead_member_with_the_others() {
     let configure = |index, start| Config { forget_after: 30 * SECOND, ..config(index, start) };
     let mut world = World::new();
     for index in 1..=5 {
@@ -232,7 +232,7 @@ fn a_second_absence_has_its_own_time() {
 /// Method: a host is cut off for a while, although its process continues. Later, all others start
 /// again, one by one. All must know how long its process runs, and say so from the beginning.
 #[test]
-fn newcomers_learn_how_long_a_process_runs() {
+fn joiners_learn_how_long_a_process_runs() {
     let mut world = World::cluster(5);
     world.run(60 * SECOND);
     world.partition(&[3], &[1, 2, 4, 5], true);

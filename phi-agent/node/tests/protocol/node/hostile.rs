@@ -203,8 +203,8 @@ fn a_session_and_a_false_address_are_not_enough() {
     }
 }
 
-/// Method: a newcomer cannot reach its seed at first. Meanwhile somebody sends it datagrams with
-/// its own session and the address of that seed. It must still join as soon as it can.
+/// Method: a joining node cannot reach its seed at first. Meanwhile somebody sends it datagrams
+/// with its own session and the address of that seed. It must still join as soon as it can.
 #[test]
 fn a_stranger_cannot_keep_a_node_from_its_seed() {
     let mut world = World::cluster(2);
@@ -475,28 +475,28 @@ fn assert_asks_before_believing(stall: Duration) {
     assert_eq!(alarms(&world, told), Vec::<&Event>::new());
 }
 
-/// Method: start newcomers on one side of a partition, together with nodes 1 and 2. They watch
+/// Method: start joining nodes on one side of a partition, together with nodes 1 and 2. They watch
 /// members on the far side, but have never heard them. When the partition ends, such a member tells
-/// a newcomer that node 1 is down. The newcomer must not believe this old verdict.
+/// a joining node that node 1 is down. The joining node must not believe this old verdict.
 #[test]
 fn verdicts_from_the_far_side_of_a_partition_are_not_believed() {
     let mut world = World::cluster(40);
     let far: Vec<u8> = (3..=40).collect();
-    let newcomers: Vec<u8> = (41..=50).collect();
+    let joiners: Vec<u8> = (41..=50).collect();
     world.partition(&[1, 2], &far, true);
-    world.partition(&newcomers, &far, true);
-    for index in &newcomers {
+    world.partition(&joiners, &far, true);
+    for index in &joiners {
         world.start(*index, config(*index, 1), &[addr(1), addr(2)]);
     }
     world.run(3 * SECOND);
     let watched_by_1 = world.host(1).node.observers(id(1));
-    let told = newcomers.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
+    let told = joiners.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
     let told = told.expect("a newcomer that does not watch node 1");
     let watched = world.host(told).node.observers(id(told));
     let watches = |index: &&u8| watched.contains(&id(**index));
     let sender = *far.iter().find(watches).expect("a neighbour on the far side");
     assert_eq!(world.holds(told, 1), Some(Liveness::Up));
-    world.partition(&newcomers, &far, false);
+    world.partition(&joiners, &far, false);
     world.run(SECOND);
     assert!(world.passes.contains_key(&(addr(sender), addr(told))), "they have met");
     let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
@@ -732,7 +732,7 @@ fn one_address_has_few_members() {
         let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
         let Some(Message::Challenge(Challenge { proof })) = send(hello) else { panic!("no proof") };
         let identity = config(100 + number, 1).identity;
-        let newcomer = identity.id;
+        let joiner = identity.id;
         send(Message::Join(Join {
             proof,
             challenge: proof,
@@ -741,13 +741,13 @@ fn one_address_has_few_members() {
             identity,
             runs_for: Span::default(),
         }));
-        assert_eq!(world.host(1).node.member(newcomer).is_some(), number < 8, "{number}");
+        assert_eq!(world.host(1).node.member(joiner).is_some(), number < 8, "{number}");
     }
 }
 
 /// Method: one member tells node 1 of hundreds of members that do not exist, again and again. No
 /// member may list them. Each of their addresses gets at most ten datagrams from each node. A
-/// newcomer gets in at once, and the death of a real member is known within 5 s.
+/// joining node gets in at once, and the death of a real member is known within 5 s.
 #[test]
 fn invented_members_hide_no_death() {
     for (real, invented) in [(8, 500), (8, 2_000), (32, 500), (32, 2_000)] {

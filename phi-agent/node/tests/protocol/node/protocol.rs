@@ -28,11 +28,11 @@ fn link(world: &World) -> &Watch {
     member.watch.as_deref().expect("watched")
 }
 
-/// Method: start eight nodes with the same seed. News about newcomers is collected for a moment and
-/// then sent. Two such collections and a few round trips must be enough, much less than one
+/// Method: start eight nodes with the same seed. News about new members is collected for a moment
+/// and then sent. Two such collections and a few round trips must be enough, much less than one
 /// interval.
 #[test]
-fn newcomers_meet_all_members_through_one_seed_at_once() {
+fn joiners_meet_all_members_through_one_seed_at_once() {
     let mut world = World::new();
     for index in 1..=8 {
         world.start(index, config(index, 1), &[addr(1)]);
@@ -253,7 +253,7 @@ fn an_evicted_member_can_return_in_the_same_session() {
 /// Method: give node 1 a table with room for two other members. It refuses the third one until one
 /// of the two has left.
 #[test]
-fn a_full_table_refuses_newcomers_until_a_member_is_gone() {
+fn a_full_table_refuses_joiners_until_a_member_is_gone() {
     let mut world = World::new();
     world.start(1, Config { members_max: MembersMax::new(2).expect("legal"), ..config(1, 1) }, &[]);
     for index in 2..=4 {
@@ -462,10 +462,10 @@ fn a_new_member_does_not_hide_why_another_one_died_there() {
     assert_refused(&world, &[3, 9]);
 }
 
-/// Method: member 2 goes away for a minute. A newcomer must learn that, with the time that is left.
-/// Without member 2, the newcomer must declare it down at the end of that time.
+/// Method: member 2 goes away for a minute. A joining node must learn that, with the time that is
+/// left. Without member 2, the joining node must declare it down at the end of that time.
 #[test]
-fn a_newcomer_learns_who_is_away_and_for_how_long() {
+fn a_joiner_learns_who_is_away_and_for_how_long() {
     let mut world = World::cluster(4);
     world.restart(2, 60 * SECOND);
     world.run(SECOND);
@@ -522,7 +522,7 @@ fn a_reinstalled_host_leaves_no_ghost() {
 }
 
 /// Method: member 2 is killed, and an operator forgets it on host 1. All others must forget it as
-/// well, also a newcomer. Its next process must be a member again.
+/// well, also a joining node. Its next process must be a member again.
 #[test]
 fn a_forgotten_member_returns_only_by_itself() {
     let mut world = World::cluster(5);

@@ -63,7 +63,7 @@ fn only_ephemeral_members_expire_early_and_only_with_a_majority() {
 
 /// Method: the successor comes at once, later, or when its namesake is overdue.
 #[test]
-fn a_newcomer_replaces_a_namesake_that_announced_its_stop() {
+fn a_joiner_replaces_a_namesake_that_announced_its_stop() {
     let mut world = World::cluster(3);
     for (old, pause, seed) in [(1, 0, 2), (2, 5, 3), (3, 30, 11)] {
         world.restart(old, 20 * SECOND);
@@ -134,7 +134,7 @@ fn an_unresolved_seed_counts_until_it_is_this_host() {
     }
 }
 
-/// Method: the newcomer is told to stop at each moment of its handshake.
+/// Method: the joining node is told to stop at each moment of its handshake.
 #[test]
 fn a_member_that_stops_while_it_joins_is_not_reported_down() {
     let mut listed = 0;
@@ -151,7 +151,7 @@ fn a_member_that_stops_while_it_joins_is_not_reported_down() {
     assert!((1..40).contains(&listed), "{listed}");
 }
 
-/// Method: only member 1 has met the victim. While it accuses it, newcomers change the rings.
+/// Method: only member 1 has met the victim. While it accuses it, joining nodes change the rings.
 #[test]
 fn an_accusation_outlasts_a_change_of_the_rings() {
     for victim in 2..8 {

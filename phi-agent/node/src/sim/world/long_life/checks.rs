@@ -35,7 +35,7 @@ impl Life {
         if let Some(text) = self.ledger.live.iter().find_map(|host| self.miscount(*host)) {
             return Err(self.violation("count", text));
         }
-        self.check_newcomer()
+        self.check_joiner()
     }
 
     /// Says what the member on `host` has wrong about who belongs to the cluster.
@@ -69,9 +69,9 @@ impl Life {
     }
 
     /// A new member must join, and list each member that all others list. Then it leaves.
-    pub(super) fn check_newcomer(&mut self) -> Checked {
+    pub(super) fn check_joiner(&mut self) -> Checked {
         let elders = self.ledger.live.clone();
-        let Some(newcomer) = self.add_members(1)?.pop() else { return Ok(()) };
+        let Some(joiner) = self.add_members(1)?.pop() else { return Ok(()) };
         // A lost page of members that have left is not sent again, because they do not count.
         let is_lossy = self.is_lossy || self.world.scenario.loss > 0.0;
         self.wait_for("newcomer", self.world.scenario.bounds.down_within, |life| {
@@ -81,15 +81,15 @@ impl Life {
             let mut due =
                 known.filter(|member| !is_lossy || member.state.liveness != Liveness::Left);
             let lacking = due.find(|member| {
-                member.id != life.id(newcomer)
-                    && !lists(&newcomer, member.id)
+                member.id != life.id(joiner)
+                    && !lists(&joiner, member.id)
                     && elders.iter().all(|elder| lists(elder, member.id))
             });
-            let lacking = lacking
-                .map(|member| format!("n{} does not list {}", newcomer.index(), member.name));
-            lacking.or_else(|| life.miscount(newcomer))
+            let lacking =
+                lacking.map(|member| format!("n{} does not list {}", joiner.index(), member.name));
+            lacking.or_else(|| life.miscount(joiner))
         })?;
-        self.retire(newcomer);
+        self.retire(joiner);
         // The next episode may be a power cut, so the departure must reach the disks.
         self.pass(self.world.scenario.bounds.calm_for)
     }

@@ -144,7 +144,7 @@ impl Life {
         }
         // After a calm period, many of them would have expired.
         self.pass(5 * SECOND)?;
-        self.check_newcomer()
+        self.check_joiner()
     }
 
     fn power_cut(&mut self) -> Checked {

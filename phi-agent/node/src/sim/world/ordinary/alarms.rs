@@ -91,8 +91,9 @@ impl Alarms {
             self.agreed.insert(host);
         }
         let majority = node.majority();
-        // Until a newcomer has the table of its neighbours, it knows only a part of the members.
-        // Like `Cluster::join`, the checker waits for that before it counts on the majority.
+        // Until a joining node has the table of its neighbours, it knows only a part of the
+        // members. Like `Cluster::join`, the checker waits for that before it counts on the
+        // majority.
         let alarm = if majority.is_held() || !self.agreed.contains(&host) {
             (last_look != Some(events)).then(|| self.false_alarm(process)).flatten()
         } else {
