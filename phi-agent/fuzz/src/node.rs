@@ -1,7 +1,7 @@
 //! Random events in a cluster of three nodes: lies, losses, pauses, restarts and refusals.
 //!
-//! Members and strangers send any bytes and any message. Afterwards each node that still runs must
-//! let a joining node in. So no event can stop a node, or fill it up.
+//! Members and unauthenticated peers send any bytes and any message. Afterwards each node that
+//! still runs must let a joining node in. So no event can stop a node, or fill it up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -38,7 +38,7 @@ enum Event {
         from: Host,
         to: Host,
         lie: Lie,
-        is_stranger: bool,
+        is_unauthenticated: bool,
     },
     /// The same with any body.
     Babble {
@@ -138,9 +138,9 @@ impl Stage {
 
     fn cause(&mut self, event: Event) {
         match event {
-            Event::Say { from, to, lie, is_stranger } => {
+            Event::Say { from, to, lie, is_unauthenticated } => {
                 let message = lie.message(proof(&self.world, from, to));
-                self.say(from, to, message, is_stranger);
+                self.say(from, to, message, is_unauthenticated);
             }
             Event::Babble { from, to, kind, body } => self.babble(from, to, kind, &body),
             Event::Noise { from, to, bytes } => {
@@ -177,8 +177,8 @@ impl Stage {
         }
     }
 
-    fn say(&mut self, from: Host, to: Host, message: Message, is_stranger: bool) {
-        let known = self.world.sessions.get(&from.addr()).filter(|_| !is_stranger);
+    fn say(&mut self, from: Host, to: Host, message: Message, is_unauthenticated: bool) {
+        let known = self.world.sessions.get(&from.addr()).filter(|_| !is_unauthenticated);
         let invented = SessionId::from_bits(from.number().into());
         let (session, pass) = (known.copied().unwrap_or(invented), pass(&self.world, from, to));
         if let Ok(bytes) = (Datagram { session, sequence: 1 << 40, pass, message }).encode() {

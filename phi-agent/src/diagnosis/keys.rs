@@ -235,7 +235,7 @@ mod tests {
             assert!(!wrong_key(&view.members[1], &own).unwrap().1.contains("copy"));
         }
 
-        // This host is alone, and hears from a stranger, an earlier member, or its seed.
+        // This host is alone, and hears from an unknown host, an earlier member, or its seed.
         view.members.truncate(1);
         use_key(&mut own, "00000001");
         assert!(!problems(&view, &own)[0].advice.contains("copy"));

@@ -23,7 +23,7 @@ pub(super) struct Ciphers {
 
 impl Ciphers {
     /// Does `work` with the cipher of `owner`. A new cipher is kept only if that succeeds, so that
-    /// strangers cannot push out those of members.
+    /// unauthenticated peers cannot push out those of members.
     pub(super) fn with<T, E>(
         &mut self,
         owner: Owner,
@@ -64,7 +64,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: the last ciphers are made once. A stranger that fails costs no member its cipher.
+    /// Goal: the last ciphers are made once. An unauthenticated peer that fails costs no member its
+    /// cipher.
     #[test]
     fn ciphers_are_made_once() {
         let owner = |number: u128| (KeyId::PLAINTEXT, SessionId::from_bits(number));
@@ -79,8 +80,8 @@ mod tests {
             made
         };
         assert_eq!([ask(1, Ok(())), ask(1, Ok(())), ask(1, Err(()))], [1; 3]);
-        for stranger in 100..200 {
-            ask(stranger, Err(()));
+        for peer in 100..200 {
+            ask(peer, Err(()));
         }
         assert_eq!(ask(1, Ok(())), 101);
         for member in 2..140 {

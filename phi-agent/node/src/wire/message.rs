@@ -48,7 +48,8 @@ macro_rules! messages {
                 match number { $($number => Some(Self::$name),)* _ => None }
             }
 
-            /// Returns whether a stranger may send this kind. All others need a proven session.
+            /// Returns whether an unauthenticated peer may send this kind. All others need a proven
+            /// session.
             #[must_use]
             pub const fn is_handshake(self) -> bool {
                 match self { $(Self::$name => messages!(@ $($handshake)?),)* }
@@ -76,7 +77,7 @@ macro_rules! messages {
 }
 
 messages! {
-    /// A stranger asks for a challenge.
+    /// An unauthenticated peer asks for a challenge.
     Hello = 1, handshake;
     /// The answer to a session that is not proven.
     Challenge = 2, handshake;
@@ -110,7 +111,7 @@ messages! {
     Report = 16;
 }
 
-/// Asks for a challenge. Its padding makes it as long as any answer to a stranger.
+/// Asks for a challenge. Its padding makes it as long as any answer to an unauthenticated peer.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Hello {
     /// The cluster that the sender wants to join.

@@ -20,7 +20,7 @@ pub(super) struct Tree {
     /// The sessions of the main process that ended last.
     sessions: Vec<Pid>,
     /// Children that `phi beat` had before the program, as after `logger & exec phi beat`.
-    strangers: Vec<Pid>,
+    unrelated: Vec<Pid>,
     /// The main processes that have stopped, for a system that has no table of processes.
     stopped: BTreeSet<Pid>,
     /// The exit status of the last child.
@@ -43,7 +43,7 @@ impl Tree {
     pub(super) fn new() -> Self {
         let mut tree = Self::default();
         if has_children() {
-            tree.strangers = tree.children().map(|it| it.pid).collect();
+            tree.unrelated = tree.children().map(|it| it.pid).collect();
         }
         tree
     }
@@ -73,7 +73,7 @@ impl Tree {
             };
             if matches!(change, Change::Ended(..)) {
                 self.last = status;
-                self.strangers.retain(|it| *it != pid);
+                self.unrelated.retain(|it| *it != pid);
             }
             self.stopped.remove(&pid);
             if self.mains().contains(&pid) {
@@ -111,13 +111,13 @@ impl Tree {
     /// Returns whether no process is left. Each process has an ancestor among the children, and a
     /// child stays listed until it is reaped. So a process that forks cannot be missed.
     pub(super) fn is_empty(&self) -> bool {
-        !has_children() || !self.strangers.is_empty() && self.children().next().is_none()
+        !has_children() || !self.unrelated.is_empty() && self.children().next().is_none()
     }
 
     /// Returns all processes, each after its parent.
     pub(super) fn processes(&self) -> Vec<Process> {
         let mut rest = system::processes();
-        rest.retain(|it| !self.strangers.contains(&it.pid));
+        rest.retain(|it| !self.unrelated.contains(&it.pid));
         let (mut found, mut parents) = (Vec::new(), BTreeSet::from([getpid()]));
         while !parents.is_empty() {
             let next: Vec<_> = rest.extract_if(.., |it| parents.contains(&it.parent)).collect();

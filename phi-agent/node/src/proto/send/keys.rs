@@ -76,7 +76,7 @@ impl UnknownKeys {
 mod tests {
     use super::*;
 
-    /// Goal: the last eight ids are kept, even if a stranger sends many.
+    /// Goal: the last eight ids are kept, even if an unauthenticated peer sends many.
     #[test]
     fn unknown_keys_are_bounded() {
         let from = SocketAddr::from(([10, 0, 0, 1], 7));

@@ -108,7 +108,7 @@ mod tests {
     use crate::wire::extension::Extension;
     use crate::wire::{Kind, Message};
 
-    fn stranger(number: u16) -> SocketAddr {
+    fn peer(number: u16) -> SocketAddr {
         ([192, 0, 2, 1], number).into()
     }
 
@@ -124,7 +124,7 @@ mod tests {
             let Some(Extension::Joiner { cluster }) = Extension::decode(hello, None) else {
                 return false;
             };
-            pass_on(stranger(port), cluster, &members, net)
+            pass_on(peer(port), cluster, &members, net)
         };
         let hello = extension::hello(cluster.clone(), true);
         assert!(!passes_on(1, &hello, &mut net), "it has time");
@@ -153,10 +153,10 @@ mod tests {
     #[test]
     fn an_introduced_address_gets_one_hello() {
         let (members, mut net) = layers(3);
-        for addr in [stranger(1), stranger(1), presence(2).addr] {
+        for addr in [peer(1), peer(1), presence(2).addr] {
             assert_eq!(on_introduction(addr, &members, &mut net), Ok(()));
         }
         assert_eq!(kinds(&mut net), [Kind::Hello]);
-        assert!(!net.cx.timers.contains(crate::proto::context::Timer::Contact(stranger(1))));
+        assert!(!net.cx.timers.contains(crate::proto::context::Timer::Contact(peer(1))));
     }
 }

@@ -1,4 +1,5 @@
-//! How strangers become members: both sides prove that they are alive now, at their address.
+//! How unauthenticated peers become members: both sides prove that they are alive now, at their
+//! address.
 //!
 //! ```text
 //!   joiner                       member
@@ -20,7 +21,7 @@
 
 use std::net::SocketAddr;
 
-use super::peer::Stranger;
+use super::peer::UnauthenticatedPeer;
 use super::sessions::Sessions;
 use super::{identity, paths};
 use crate::ident::NodeId;
@@ -39,12 +40,13 @@ use crate::wire::{
 /// The length of a challenge in plaintext (bytes): header and proof.
 const CHALLENGE_BYTES: usize = 46;
 
-/// Asks a stranger to prove its address. Only a datagram that is at least as long as the challenge
-/// gets one, so that an attacker gains nothing from a forged address.
+/// Asks an unauthenticated peer to prove its address. Only a datagram that is at least as long as
+/// the challenge gets one, so that an attacker gains nothing from a forged address.
 ///
-/// A stranger from another cluster learns that with its Join: only then can it check the refusal.
+/// An unauthenticated peer from another cluster learns that with its Join: only then can it check
+/// the refusal.
 pub(crate) fn challenge(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     sessions: &mut Sessions,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
@@ -54,7 +56,7 @@ pub(crate) fn challenge(
     if from.bytes < CHALLENGE_BYTES + seal {
         return Ok(());
     }
-    // Under a flood of strangers, the members come first.
+    // Under a flood of unauthenticated peers, the members come first.
     if !sessions.take_challenge(net.cx.now) || !net.may_challenge(from.addr) {
         return Err(DropReason::Busy);
     }
@@ -64,7 +66,7 @@ pub(crate) fn challenge(
 }
 
 pub(crate) fn on_challenge(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     challenge: Challenge,
     sessions: &mut Sessions,
     table: &mut Membership,
@@ -78,7 +80,7 @@ pub(crate) fn on_challenge(
     let is_expected = hello::on_challenge(from.addr, net)
         || is_other_path
         || may_have_restarted(from.addr, table, net);
-    // A stranger could make this node send its identity to any address otherwise.
+    // An unauthenticated peer could make this node send its identity to any address otherwise.
     if !is_expected {
         return Err(DropReason::Unsolicited);
     }
@@ -105,7 +107,7 @@ pub(crate) fn on_challenge(
 }
 
 pub(crate) fn on_join(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     join: &Join,
     sessions: &mut Sessions,
     members: &mut Membership,
@@ -163,7 +165,7 @@ pub(crate) fn on_join(
 
 /// Returns whether a proven Join stays unanswered, because the two shall meet at other addresses.
 fn takes_another_path(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     join: &Join,
     sessions: &mut Sessions,
     table: &Table,
@@ -183,7 +185,7 @@ fn takes_another_path(
 /// Makes a joining node a member, unless there is a reason against it. Returns whether it is new
 /// here.
 fn accept(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     join: &Join,
     sessions: &mut Sessions,
     members: &mut Membership,
@@ -202,7 +204,7 @@ fn accept(
 }
 
 pub(crate) fn on_welcome(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     welcome: &Welcome,
     sessions: &mut Sessions,
     members: &mut Membership,
@@ -251,7 +253,7 @@ pub(crate) fn on_welcome(
 /// Handles a refusal. If the cluster knows a later start of this member, the state directory is an
 /// old copy or lost its last write. This node then continues after that start and asks again.
 pub(crate) fn on_refused(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     refused: Refused,
     sessions: &mut Sessions,
     members: &mut Membership,
@@ -280,7 +282,7 @@ pub(crate) fn on_refused(
 
 /// Gives the proven session to the member `identity`.
 fn establish(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     identity: &Identity,
     runs_for: Span,
     members: &mut Membership,
@@ -343,7 +345,7 @@ fn establish(
 /// Records that this node and the process of `id` have proved themselves to each other. From now on
 /// they talk. Returns whether they had not met before.
 fn meet(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     (id, shown): (NodeId, Pass),
     sessions: &mut Sessions,
     members: &mut Membership,

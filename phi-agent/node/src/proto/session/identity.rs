@@ -9,7 +9,7 @@
 use std::net::SocketAddr;
 
 use super::denials::Denials;
-use super::peer::Stranger;
+use super::peer::UnauthenticatedPeer;
 use super::sessions::Sessions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
@@ -28,7 +28,7 @@ use crate::wire::{Identity, Refusal};
 ///
 /// [`DropReason::SameIdentity`] if it is, and [`DropReason::Busy`] while it may still answer.
 pub(crate) fn contest(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     joiner: &Identity,
     members: &mut Membership,
     net: &mut Transport,
@@ -63,7 +63,12 @@ pub(crate) fn contest(
 }
 
 /// Returns how a process is refused whose identity `id` belongs to another one.
-pub(crate) fn refusal(from: Stranger, id: NodeId, table: &Table, cx: &Context) -> Refusal {
+pub(crate) fn refusal(
+    from: UnauthenticatedPeer,
+    id: NodeId,
+    table: &Table,
+    cx: &Context,
+) -> Refusal {
     let holder = table.get(id).map_or_else(|| cx.outbox.session(), |member| member.session);
     if from.header.session < holder { Refusal::SameIdentityFirst } else { Refusal::SameIdentity }
 }

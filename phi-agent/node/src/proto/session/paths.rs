@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::peer::Stranger;
+use super::peer::UnauthenticatedPeer;
 use crate::ident::{NodeId, SessionId};
 use crate::proto::context::Context;
 use crate::proto::io::Standing;
@@ -59,7 +59,12 @@ struct SentJoin {
 
 impl Paths {
     /// Records a Join to `to`, whose answer is due by `until`.
-    pub(super) fn on_join_sent(&mut self, to: Stranger, until: Timestamp, now: Timestamp) {
+    pub(super) fn on_join_sent(
+        &mut self,
+        to: UnauthenticatedPeer,
+        until: Timestamp,
+        now: Timestamp,
+    ) {
         if self.joins.len() < ATTEMPTS_MAX {
             let join = SentJoin { to: to.addr, sent: now, until, is_called_back: false };
             self.joins.entry(to.header.session).or_insert(join);
@@ -68,7 +73,7 @@ impl Paths {
     }
 
     /// Returns when the last Join to the process of `to` was sent.
-    pub(super) fn join_sent(&self, to: Stranger) -> Option<Timestamp> {
+    pub(super) fn join_sent(&self, to: UnauthenticatedPeer) -> Option<Timestamp> {
         self.joins.get(&to.header.session).map(|join| join.sent)
     }
 
@@ -78,18 +83,18 @@ impl Paths {
     }
 
     /// Returns whether this node has just sent a Join to another address of the same process.
-    pub(super) fn is_joining_elsewhere(&self, from: Stranger, now: Timestamp) -> bool {
+    pub(super) fn is_joining_elsewhere(&self, from: UnauthenticatedPeer, now: Timestamp) -> bool {
         let join = self.joins.get(&from.header.session);
         join.is_some_and(|join| join.to != from.addr && now < join.until)
     }
 
-    pub(super) fn on_hello(&mut self, from: Stranger) {
+    pub(super) fn on_hello(&mut self, from: UnauthenticatedPeer) {
         self.joins.entry(from.header.session).and_modify(|join| join.is_called_back = true);
     }
 
     /// Returns whether this Join has crossed one of this node on another path, and must yield to
     /// it. That of the lower session wins.
-    pub(super) fn loses(&self, from: Stranger, cx: &Context) -> bool {
+    pub(super) fn loses(&self, from: UnauthenticatedPeer, cx: &Context) -> bool {
         self.is_joining_elsewhere(from, cx.now)
             && cx.outbox.session() < from.header.session
             && self.joins.get(&from.header.session).is_some_and(|join| !join.is_called_back)
@@ -97,7 +102,7 @@ impl Paths {
 
     /// Returns whether this Join is answered by a Hello from this host's primary address. A
     /// secondary one may float to another host. If NAT drops the Hello, a later Join is accepted.
-    pub(super) fn calls_back(&mut self, from: Stranger, now: Timestamp) -> bool {
+    pub(super) fn calls_back(&mut self, from: UnauthenticatedPeer, now: Timestamp) -> bool {
         let until = now.saturating_add(CALL_BACK_FOR);
         self.is_secondary
             && self.calls.len() < ATTEMPTS_MAX
@@ -111,12 +116,12 @@ impl Paths {
 }
 
 /// Returns the member whose process this is, if this node has met it at any address.
-fn met(from: Stranger, table: &Table) -> Option<&Member> {
+fn met(from: UnauthenticatedPeer, table: &Table) -> Option<&Member> {
     table.get(table.owner(from.header.session)?).filter(|member| member.is_met())
 }
 
 /// Returns whether this is just another address of a member whose known one works.
-pub(super) fn is_alias(from: Stranger, table: &Table) -> bool {
+pub(super) fn is_alias(from: UnauthenticatedPeer, table: &Table) -> bool {
     met(from, table).is_some_and(|member| {
         let probing = member.active_watch().and_then(Watch::probing);
         member.path.source != from.addr
@@ -127,7 +132,7 @@ pub(super) fn is_alias(from: Stranger, table: &Table) -> bool {
 }
 
 /// Returns whether a member has come by another path than the one that it has used for a while.
-pub(super) fn is_new_path(from: Stranger, table: &Table, cx: &Context) -> bool {
+pub(super) fn is_new_path(from: UnauthenticatedPeer, table: &Table, cx: &Context) -> bool {
     met(from, table).is_some_and(|member| {
         member.path.source != from.addr && cx.since(member.path.introduced) >= JUST_MET
     })
@@ -135,7 +140,7 @@ pub(super) fn is_new_path(from: Stranger, table: &Table, cx: &Context) -> bool {
 
 /// Returns whether the sender of a Welcome can tell that this node has moved. A new acquaintance
 /// may only see it on another network than the neighbours do.
-pub(super) fn can_see_move(from: Stranger, table: &Table, cx: &Context) -> bool {
+pub(super) fn can_see_move(from: UnauthenticatedPeer, table: &Table, cx: &Context) -> bool {
     let is_other = |member: &Member| member.is_met() && member.path.source != from.addr;
     met(from, table).is_some_and(|member| cx.since(member.path.introduced) >= JUST_MET)
         || cx.health.standing().0 != Standing::Connected

@@ -6,9 +6,9 @@ use crate::proto::context::Context;
 use crate::seal::Receiver;
 use crate::wire::{Header, Message, Pass};
 
-/// Where a stranger's datagram came from.
+/// Where an unauthenticated peer's datagram came from.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Stranger {
+pub(crate) struct UnauthenticatedPeer {
     pub(crate) addr: SocketAddr,
     /// Its session and its key, among others.
     pub(crate) header: Header,
@@ -16,7 +16,7 @@ pub(crate) struct Stranger {
     pub(crate) bytes: usize,
 }
 
-impl Stranger {
+impl UnauthenticatedPeer {
     /// Sends an answer, under the key of what it answers.
     pub(super) fn answer(self, message: Message, cx: &mut Context) {
         let Header { session, key, .. } = self.header;

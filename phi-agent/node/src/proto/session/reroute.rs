@@ -20,7 +20,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::paths::send_note;
-use super::peer::Stranger;
+use super::peer::UnauthenticatedPeer;
 use crate::ident::NodeId;
 use crate::proto::io::Standing;
 use crate::proto::records::Records;
@@ -123,7 +123,7 @@ impl Reroutes {
 
     /// Returns whether this Challenge shows the process of a lost member at an address on trial.
     /// Any other agent there may belong to another cluster.
-    pub(super) fn take_found(&mut self, from: Stranger, table: &Table) -> bool {
+    pub(super) fn take_found(&mut self, from: UnauthenticatedPeer, table: &Table) -> bool {
         let search = table.owner(from.header.session).and_then(|id| self.searches.get_mut(&id));
         let Some(search) = search else { return false };
         let place = search.tried.iter().position(|tried| *tried == from.addr);

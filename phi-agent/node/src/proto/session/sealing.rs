@@ -15,7 +15,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::handshake;
-use super::peer::Stranger;
+use super::peer::UnauthenticatedPeer;
 use super::sessions::Sessions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
@@ -39,7 +39,7 @@ const RENEW_SPACING: Duration = Duration::from_secs(60);
 /// A datagram that this node may believe, as far as its sender goes.
 #[derive(Debug)]
 pub(crate) struct Opened<T = Message> {
-    pub(crate) from: Stranger,
+    pub(crate) from: UnauthenticatedPeer,
     /// The member that sent it, if it is one.
     pub(crate) member: Option<Sender>,
     pub(crate) message: T,
@@ -52,7 +52,8 @@ pub(crate) enum Body {
     Records(Packet),
 }
 
-/// Opens a datagram. Strangers get no further than the header, unless they say who they are.
+/// Opens a datagram. Unauthenticated peers get no further than the header, unless they say who they
+/// are.
 pub(crate) fn open(
     (addr, arrived): (SocketAddr, Timestamp),
     bytes: &[u8],
@@ -73,7 +74,7 @@ pub(crate) fn open(
         check_copy(header, members)?;
     }
     let body = net.cx.outbox.open(&envelope, bytes.get(1).copied().unwrap_or_default())?;
-    let from = Stranger { addr, header, bytes: bytes.len() };
+    let from = UnauthenticatedPeer { addr, header, bytes: bytes.len() };
     let is_handshake = header.kind.is_handshake();
     // A member that cannot open the leave message says so, and must get it again under another key.
     if is_handshake && header.kind != Kind::Refused && !net.cx.me.is_running() {
@@ -212,7 +213,7 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
 
 /// Uses the key of this answer for a member that lacks the newest one.
 pub(crate) fn on_key_refused(
-    from: Stranger,
+    from: UnauthenticatedPeer,
     refused: Refused,
     members: &mut Membership,
     cx: &Context,

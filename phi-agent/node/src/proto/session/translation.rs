@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::peer::Stranger;
+use super::peer::UnauthenticatedPeer;
 use crate::ident::NodeId;
 use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, messages};
@@ -131,7 +131,7 @@ impl Translations {
     /// returns the address. The network may make the answer seem to come from the seed.
     pub(super) fn on_challenge(
         &mut self,
-        from: Stranger,
+        from: UnauthenticatedPeer,
         members: &mut Membership,
         net: &mut Transport,
     ) -> Option<SocketAddr> {

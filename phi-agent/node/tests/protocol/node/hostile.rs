@@ -1,5 +1,5 @@
-//! Goal: a node survives everything that members and strangers can send. Its memory and traffic
-//! stay limited.
+//! Goal: a node survives everything that members and unauthenticated peers can send. Its memory and
+//! traffic stay limited.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -120,10 +120,10 @@ fn bad_datagrams_are_counted_by_reason() {
     assert_eq!(world.holds(1, 2), Some(Liveness::Up));
 }
 
-/// Method: a stranger sends a page that cannot be decoded. It must be dropped because of its
-/// sender, so that a flood of pages costs little.
+/// Method: an unauthenticated peer sends a page that cannot be decoded. It must be dropped because
+/// of its sender, so that a flood of pages costs little.
 #[test]
-fn strangers_are_dropped_before_their_pages_are_decoded() {
+fn unauthenticated_peers_are_dropped_before_their_pages_are_decoded() {
     let mut world = World::cluster(2);
     let (kind, session) = (Kind::Page, SessionId::from_bits(7));
     let header = Header { kind, key: KeyId::PLAINTEXT, session, sequence: 1 };
@@ -206,7 +206,7 @@ fn a_session_and_a_false_address_are_not_enough() {
 /// Method: a joining node cannot reach its seed at first. Meanwhile somebody sends it datagrams
 /// with its own session and the address of that seed. It must still join as soon as it can.
 #[test]
-fn a_stranger_cannot_keep_a_node_from_its_seed() {
+fn an_unauthenticated_peer_cannot_keep_a_node_from_its_seed() {
     let mut world = World::cluster(2);
     world.partition(&[3], &[1, 2], true);
     world.start(3, config(3, 1), &[addr(1)]);

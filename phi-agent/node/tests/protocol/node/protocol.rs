@@ -857,20 +857,20 @@ fn an_input_before_draining_is_refused() {
 /// replay recorded datagrams from there. An answer must never be longer than its request, and the
 /// table must not change.
 #[test]
-fn strangers_get_no_more_bytes_than_they_send() {
+fn unauthenticated_peers_get_no_more_bytes_than_they_send() {
     let mut world = World::cluster(2);
     world.transmissions.clear();
     world.run(10 * SECOND);
     let captured: BTreeSet<Vec<u8>> =
         std::mem::take(&mut world.transmissions).into_iter().map(|(_, _, bytes)| bytes).collect();
-    let stranger = SocketAddr::from(([10, 9, 9, 9], 1));
+    let peer = SocketAddr::from(([10, 9, 9, 9], 1));
     let mut hello = Datagram::decode(captured.iter().next().expect("captured")).expect("legal");
     hello.session = phi_node::ident::SessionId::from_bits(77);
     for message in handshake_messages() {
         hello.message = message;
         world.transmissions.clear();
         let bytes = hello.encode().expect("fits");
-        world.deliver(1, stranger, &bytes);
+        world.deliver(1, peer, &bytes);
         let answered: usize = world.transmissions.iter().map(|(_, _, bytes)| bytes.len()).sum();
         assert!(
             answered <= bytes.len(),
@@ -882,7 +882,7 @@ fn strangers_get_no_more_bytes_than_they_send() {
     let cut = captured.iter().flat_map(|bytes| [38, 45].map(|len| bytes[..len].to_vec()));
     for bytes in cut.chain(captured.iter().cloned()) {
         world.transmissions.clear();
-        world.deliver(1, stranger, &bytes);
+        world.deliver(1, peer, &bytes);
         let answered: usize = world.transmissions.iter().map(|(_, _, bytes)| bytes.len()).sum();
         assert!(answered <= bytes.len(), "a replay got {answered} bytes for {}", bytes.len());
     }

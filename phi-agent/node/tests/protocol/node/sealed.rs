@@ -103,7 +103,7 @@ fn a_changed_bit_has_no_effect() {
     assert_eq!(world.holds(1, 2), Some(Liveness::Up));
 }
 
-/// What a stranger may be told.
+/// What an unauthenticated peer may be told.
 const ALLOWED: [Kind; 3] = [Kind::Challenge, Kind::Join, Kind::Refused];
 
 /// Gives every running node all datagrams once more, from their real sender and from elsewhere.

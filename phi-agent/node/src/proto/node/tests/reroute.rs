@@ -80,10 +80,10 @@ fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
 /// Method: for both ends, the LAN address of the other one refuses, or leads to another cluster.
 #[test]
 fn another_agent_or_a_refusal_at_the_other_address_changes_nothing() {
-    for stranger in [addr(50), addr(51)] {
+    for peer in [addr(50), addr(51)] {
         let mut net = cluster(3, &Ring::plaintext());
         net.start_with(config(50), &Ring::plaintext(), &[], true);
-        net.mapped.extend([((1, addr(3)), stranger), ((3, addr(1)), stranger)]);
+        net.mapped.extend([((1, addr(3)), peer), ((3, addr(1)), peer)]);
         // The answer of the other agent seems to come from the address that was tried.
         net.mapped.extend([((50, addr(1)), addr(1))]);
         net.refusing.insert(addr(51));
