@@ -106,7 +106,7 @@ pub(crate) const AWAY: Permille = Permille(2_000);
 /// If longer: `host-death-32-loss-40` takes 4.2 s.
 pub(crate) const RETURNED: Permille = Permille(3_000);
 
-/// How long a rumor rides on other messages.
+/// How long a rumor is piggybacked on other messages.
 ///
 /// If shorter: `host-death-32-loss-40` takes 4.1 s, and up to 8.5 s.
 pub(crate) const RUMOR_AGE: Permille = Permille(3_000);

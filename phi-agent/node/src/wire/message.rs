@@ -230,7 +230,7 @@ pub struct Heartbeat {
     pub hello: bool,
     /// A hash over all members that are present in the sender's table, the sender included.
     pub table: u32,
-    /// Rumors that ride on this message.
+    /// Rumors that are piggybacked on this message.
     pub rumors: Rumors,
 }
 
@@ -281,7 +281,7 @@ pub struct Probe {
     pub sent: SentAt,
     /// The incarnation in which the sender believes that the receiver is suspect, down or left.
     pub accused: Option<Incarnation>,
-    /// Rumors that ride on this message.
+    /// Rumors that are piggybacked on this message.
     pub rumors: Rumors,
 }
 
@@ -296,7 +296,7 @@ pub struct Ack {
     pub stall: Span,
     /// The incarnation in which the sender believes that the receiver is suspect, down or left.
     pub accused: Option<Incarnation>,
-    /// Rumors that ride on this message.
+    /// Rumors that are piggybacked on this message.
     pub rumors: Rumors,
 }
 

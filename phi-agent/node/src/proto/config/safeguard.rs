@@ -35,7 +35,7 @@ pub enum Safeguard {
     RandomHelpers,
     /// Other members probe a silent one, too.
     IndirectProbes,
-    /// Rumors ride on all messages.
+    /// Rumors are piggybacked on all messages.
     Riding,
     /// Members that have just met compare their tables at once.
     HelloPull,

@@ -153,7 +153,7 @@ pub(crate) fn on_probe(
         echo: probe.sent,
         stall: Span::of(net.cx.longest_stall()),
         accused: members.get(from.id).and_then(Member::accused),
-        rumors: net.riding(),
+        rumors: net.piggybacked_rumors(),
     };
     messages::send(from.id, Message::Ack(ack), members, net);
     heard?;

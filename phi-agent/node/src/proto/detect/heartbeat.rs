@@ -44,7 +44,7 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
         stall: Span::of(net.cx.longest_stall()),
         hello: is_met && watch.take_hello(),
         table,
-        rumors: if is_met { net.riding() } else { Rumors::default() },
+        rumors: if is_met { net.piggybacked_rumors() } else { Rumors::default() },
     };
     let is_first = heartbeat.hello;
     messages::send(id, Message::Heartbeat(heartbeat), members, net);

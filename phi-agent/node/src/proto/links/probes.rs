@@ -208,7 +208,7 @@ impl Open {
     }
 }
 
-/// Rumors have only a few rides, and must not spend them on a link that may be cut.
+/// Rumors are piggybacked only a few times, and must not waste that on a link that may be cut.
 fn probe(peer: NodeId, table: &Table, net: &mut Transport) {
     messages::send_probe_with(peer, Rumors::default(), table, net);
 }

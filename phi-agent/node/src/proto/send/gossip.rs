@@ -1,4 +1,5 @@
-//! Rumors on their way: first told to the neighbours, then riding on messages that are sent anyway.
+//! Rumors on their way: first told to the neighbours, then piggybacked on messages that are sent
+//! anyway.
 //!
 //! Only the newest rumor of each topic is kept, so the size is bounded by that of the table.
 
@@ -9,14 +10,14 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Rumor, Rumors, fit_rumors};
 
-/// On how many messages a rumor rides.
+/// On how many messages a rumor is piggybacked.
 ///
-/// Under heavy packet loss, probes can use these up before each neighbour has the rumor. More rides
-/// shorten only the slowest runs of the row `host-death-32-loss-40`, and not its median.
-const RIDES: u8 = 8;
+/// Under heavy packet loss, probes can use these up before each neighbour has the rumor. More
+/// piggybacks shorten only the slowest runs of the row `host-death-32-loss-40`, and not its median.
+const PIGGYBACKS: u8 = 8;
 
 /// The room for rumors on a message that has something else to say (bytes).
-const RIDING_BYTES: usize = 900;
+const PIGGYBACK_BYTES: usize = 900;
 
 /// The most members that are remembered to know a new member. Only neighbours matter.
 const SOURCES_MAX: usize = 8;
@@ -33,9 +34,9 @@ enum Topic {
 }
 
 #[derive(Clone, Debug)]
-struct Riding {
+struct Piggybacked {
     rumor: Rumor,
-    rides: u8,
+    piggybacks: u8,
     until: Timestamp,
 }
 
@@ -49,8 +50,8 @@ pub(crate) struct News {
 /// All rumors on their way.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Broadcasts {
-    riding: BTreeMap<Topic, Riding>,
-    /// The topics in `riding`, by their rides so far.
+    piggybacked: BTreeMap<Topic, Piggybacked>,
+    /// The topics in `piggybacked`, by how often they were piggybacked.
     order: BTreeSet<(u8, Topic)>,
     /// Told at the end of this input.
     now: Vec<News>,
@@ -79,9 +80,9 @@ impl News {
 }
 
 impl Broadcasts {
-    /// Tells `news` at the end of this input, and lets it ride until `until`.
+    /// Tells `news` at the end of this input, and piggybacks it until `until`.
     pub(crate) fn tell(&mut self, news: News, until: Timestamp) {
-        self.keep_riding(&news.rumor, until);
+        self.keep_piggybacking(&news.rumor, until);
         self.now.push(news);
     }
 
@@ -125,41 +126,48 @@ impl Broadcasts {
         std::mem::take(&mut self.now)
     }
 
-    fn keep_riding(&mut self, rumor: &Rumor, until: Timestamp) {
+    fn keep_piggybacking(&mut self, rumor: &Rumor, until: Timestamp) {
         if let Some(topic) = topic(rumor) {
             self.remove(topic);
-            self.insert(topic, Riding { rumor: rumor.clone(), rides: 0, until });
+            self.insert(topic, Piggybacked { rumor: rumor.clone(), piggybacks: 0, until });
         }
     }
 
-    fn insert(&mut self, topic: Topic, riding: Riding) {
-        self.order.insert((riding.rides, topic));
-        self.riding.insert(topic, riding);
+    fn insert(&mut self, topic: Topic, piggybacked: Piggybacked) {
+        self.order.insert((piggybacked.piggybacks, topic));
+        self.piggybacked.insert(topic, piggybacked);
     }
 
-    fn remove(&mut self, topic: Topic) -> Option<Riding> {
-        let riding = self.riding.remove(&topic)?;
-        self.order.remove(&(riding.rides, topic));
-        Some(riding)
+    fn remove(&mut self, topic: Topic) -> Option<Piggybacked> {
+        let piggybacked = self.piggybacked.remove(&topic)?;
+        self.order.remove(&(piggybacked.piggybacks, topic));
+        Some(piggybacked)
     }
 
-    /// Returns the rumors for one message. Those that rode least come first.
-    pub(crate) fn ride(&mut self, now: Timestamp) -> Rumors {
-        // Rumors that rode often enough, or are too old, have reached all members by other ways.
+    /// Returns the rumors for one message. Those that were sent least come first.
+    pub(crate) fn piggyback(&mut self, now: Timestamp) -> Rumors {
+        // Rumors that were sent often enough, or are too old, have reached all members by other
+        // ways.
         let (mut fresh, mut old) = (Vec::new(), Vec::new());
         let wanted = self.order.iter().filter_map(|(_, topic)| {
-            let riding = self.riding.get(topic).filter(|riding| riding.until > now);
-            if riding.is_some() { &mut fresh } else { &mut old }.push(*topic);
-            riding.map(|riding| &riding.rumor)
+            let piggybacked =
+                self.piggybacked.get(topic).filter(|piggybacked| piggybacked.until > now);
+            if piggybacked.is_some() { &mut fresh } else { &mut old }.push(*topic);
+            piggybacked.map(|piggybacked| &piggybacked.rumor)
         });
-        let rumors = fit_rumors(wanted, RIDING_BYTES);
+        let rumors = fit_rumors(wanted, PIGGYBACK_BYTES);
         for topic in old {
             self.remove(topic);
         }
-        // Only those that fitted into the message have used up a ride.
+        // Only those that fitted into the message have used up a piggyback.
         for topic in fresh.into_iter().take(rumors.as_slice().len()) {
-            if let Some(riding) = self.remove(topic).filter(|riding| riding.rides + 1 < RIDES) {
-                self.insert(topic, Riding { rides: riding.rides + 1, ..riding });
+            if let Some(piggybacked) =
+                self.remove(topic).filter(|piggybacked| piggybacked.piggybacks + 1 < PIGGYBACKS)
+            {
+                self.insert(
+                    topic,
+                    Piggybacked { piggybacks: piggybacked.piggybacks + 1, ..piggybacked },
+                );
             }
         }
         rumors
@@ -199,18 +207,18 @@ mod tests {
         Timestamp::from_nanos(nanos)
     }
 
-    /// Goal: the newest rumor of a topic rides eight times, and not after its time.
+    /// Goal: the newest rumor of a topic is piggybacked eight times, and not after its time.
     #[test]
-    fn the_newest_rides_eight_times() {
+    fn the_newest_is_piggybacked_eight_times() {
         let mut gossip = Broadcasts::default();
         gossip.tell(found(1, 1), at(100));
         gossip.tell(found(1, 2), at(100));
         assert_eq!(gossip.take().len(), 2);
-        assert_eq!(gossip.ride(at(1)).as_slice(), [found(1, 2).rumor]);
-        let rides = (0..20).filter(|_| !gossip.ride(at(2)).as_slice().is_empty()).count();
-        assert_eq!(rides, 7);
+        assert_eq!(gossip.piggyback(at(1)).as_slice(), [found(1, 2).rumor]);
+        let piggybacks = (0..20).filter(|_| !gossip.piggyback(at(2)).as_slice().is_empty()).count();
+        assert_eq!(piggybacks, 7);
         gossip.tell(found(1, 3), at(100));
-        assert!(gossip.ride(at(100)).as_slice().is_empty(), "too old");
+        assert!(gossip.piggyback(at(100)).as_slice().is_empty(), "too old");
     }
 
     /// Goal: rumors that do not fit into one message take turns.
@@ -220,7 +228,9 @@ mod tests {
         (0..200).for_each(|id| gossip.tell(found(id, 1), at(100)));
         let mut told = BTreeSet::new();
         for _ in 0..6 {
-            told.extend(gossip.ride(at(1)).as_slice().iter().map(|rumor| format!("{rumor:?}")));
+            told.extend(
+                gossip.piggyback(at(1)).as_slice().iter().map(|rumor| format!("{rumor:?}")),
+            );
         }
         assert_eq!(told.len(), 200);
     }

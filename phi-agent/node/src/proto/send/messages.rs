@@ -103,7 +103,7 @@ fn send_all(
 }
 
 pub(crate) fn send_probe(id: NodeId, table: &Table, net: &mut Transport) {
-    send_probe_with(id, net.riding(), table, net);
+    send_probe_with(id, net.piggybacked_rumors(), table, net);
 }
 
 pub(crate) fn send_probe_with(id: NodeId, rumors: Rumors, table: &Table, net: &mut Transport) {

@@ -160,10 +160,10 @@ impl Transport {
         self.cx.now.saturating_add(self.slack().max(contacts::BACKOFF_FIRST))
     }
 
-    /// Returns the rumors that ride on the next message.
-    pub(crate) fn riding(&mut self) -> Rumors {
+    /// Returns the rumors that are piggybacked on the next message.
+    pub(crate) fn piggybacked_rumors(&mut self) -> Rumors {
         if self.cx.has(Safeguard::Riding) {
-            self.gossip.ride(self.cx.now)
+            self.gossip.piggyback(self.cx.now)
         } else {
             Rumors::default()
         }
