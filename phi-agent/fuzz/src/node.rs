@@ -230,7 +230,7 @@ fn pass(world: &World, from: Host, to: Host) -> Pass {
     world.passes.get(&(from.addr(), to.addr())).copied().unwrap_or_default()
 }
 
-/// Returns the last proof that the receiver gave to the sender's address.
+/// Returns the last cookie that the receiver gave to the sender's address.
 fn proof(world: &World, from: Host, to: Host) -> Proof {
     let sent = world.transmissions.iter().rev();
     let mut sent = sent.filter(|(sender, at, _)| (*sender, *at) == (to.addr(), from.addr()));

@@ -36,7 +36,7 @@ pub enum DropReason {
     ForeignSession,
     /// A challenge or refusal that this node did not ask for.
     Unsolicited,
-    /// A proof that this node did not give out, or that is too old.
+    /// A cookie that this node did not give out, or that is too old.
     Proof,
     /// From another cluster.
     ForeignCluster,

@@ -12,8 +12,8 @@ use super::report::{Query, Report};
 use super::rumor::{Farewell, Finding, PRESENCES_MAX, Presence, Rumors};
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
 
-/// Bytes that only the sender of a challenge can make. A member that returns them proves that it
-/// receives datagrams at its address now.
+/// A handshake cookie: bytes that only the sender of a challenge can make. A member that returns
+/// them proves that it receives datagrams at its address now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Proof(pub [u8; 16]);
 

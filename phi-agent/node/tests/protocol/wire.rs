@@ -19,7 +19,7 @@ use proptest::prelude::*;
 
 const SESSION: u128 = 0x0011_2233_4455_6677_8899_aabb_ccdd_eeff;
 
-/// The bytes of the two proofs in the samples.
+/// The bytes of the two cookies in the samples.
 const AA: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 const BB: &str = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb";
 

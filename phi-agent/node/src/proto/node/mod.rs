@@ -52,7 +52,7 @@ pub struct Node {
 
 impl Node {
     /// Creates a node that knows no other member. On a real network `seed` must be unguessable: the
-    /// session and its proofs come from it.
+    /// session and its cookies come from it.
     #[must_use]
     pub fn new(config: Config, seed: &[u8; 32], now: Timestamp) -> Self {
         let members = Membership::new(&config);

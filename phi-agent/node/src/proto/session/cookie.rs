@@ -1,10 +1,10 @@
 //! Challenges that cost no memory until they are answered.
 //!
 //! ```text
-//! proof = first 128 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)
+//! cookie = first 128 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)
 //! ```
 //!
-//! A sender that returns the proof receives datagrams at that address, and did so within the last
+//! A sender that returns the cookie receives datagrams at that address, and did so within the last
 //! two slots. The idea comes from TCP's SYN cookies.
 
 use std::net::SocketAddr;
@@ -16,20 +16,20 @@ use crate::ident::{NodeId, SessionId};
 use crate::proto::leave_token::{first_half, keyed};
 use crate::wire::{Farewell, Pass, Proof};
 
-/// The length of a time slot. A proof is valid for one to two of them.
+/// The length of a time slot. A cookie is valid for one to two of them.
 const SLOT: Duration = Duration::from_secs(60);
 
 /// A secret that only this process knows.
 #[derive(Clone)]
-pub(crate) struct ProofSecret([u8; 32]);
+pub(crate) struct CookieSecret([u8; 32]);
 
-impl std::fmt::Debug for ProofSecret {
+impl std::fmt::Debug for CookieSecret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("ProofSecret(***)")
+        f.write_str("CookieSecret(***)")
     }
 }
 
-impl ProofSecret {
+impl CookieSecret {
     pub(crate) const fn new(secret: [u8; 32]) -> Self {
         Self(secret)
     }
@@ -39,17 +39,17 @@ impl ProofSecret {
         self.of_slot(addr, session, slot(now))
     }
 
-    /// Returns whether this node gave `proof` to `session` at `addr` recently.
+    /// Returns whether this node gave `cookie` to `session` at `addr` recently.
     pub(crate) fn accepts(
         &self,
-        proof: Proof,
+        cookie: Proof,
         addr: SocketAddr,
         session: SessionId,
         now: Timestamp,
     ) -> bool {
         let slot = slot(now);
-        proof == self.of_slot(addr, session, slot)
-            || proof == self.of_slot(addr, session, slot.wrapping_sub(1))
+        cookie == self.of_slot(addr, session, slot)
+            || cookie == self.of_slot(addr, session, slot.wrapping_sub(1))
     }
 
     /// Returns the leave token of a session that follows the one of this process at `now`.
@@ -60,7 +60,7 @@ impl ProofSecret {
 
     /// Returns what `session` at `addr` shows this node, once both have proved themselves.
     pub(crate) fn pass(&self, addr: SocketAddr, session: SessionId) -> Pass {
-        // No time slot has this number, so a pass tells nothing about any proof.
+        // No time slot has this number, so a pass tells nothing about any cookie.
         let Proof(bytes) = self.of_slot(addr, session, u64::MAX);
         Pass(bytes.first_chunk().copied().unwrap_or_default())
     }
@@ -96,20 +96,20 @@ const fn slot(now: Timestamp) -> u64 {
 mod tests {
     use super::*;
 
-    /// Goal: a proof holds for its address, session and time, and for no other.
+    /// Goal: a cookie holds for its address, session and time, and for no other.
     #[test]
-    fn proofs_hold_for_what_they_were_given_for() {
-        let secret = ProofSecret::new([3; 32]);
+    fn cookies_hold_for_what_they_were_given_for() {
+        let secret = CookieSecret::new([3; 32]);
         let (addr, session) = (SocketAddr::from(([10, 0, 0, 1], 7)), SessionId::from_bits(9));
         let now = Timestamp::from_nanos(90_000_000_000);
-        let proof = secret.challenge(addr, session, now);
+        let cookie = secret.challenge(addr, session, now);
         let later = |s| now.saturating_add(Duration::from_secs(s));
-        assert!(secret.accepts(proof, addr, session, now));
-        assert!(secret.accepts(proof, addr, session, later(60)));
-        assert!(!secret.accepts(proof, addr, session, later(120)), "too old");
-        assert!(!secret.accepts(proof, SocketAddr::from(([10, 0, 0, 1], 8)), session, now));
-        assert!(!secret.accepts(proof, addr, SessionId::from_bits(8), now));
-        assert!(!ProofSecret::new([4; 32]).accepts(proof, addr, session, now));
+        assert!(secret.accepts(cookie, addr, session, now));
+        assert!(secret.accepts(cookie, addr, session, later(60)));
+        assert!(!secret.accepts(cookie, addr, session, later(120)), "too old");
+        assert!(!secret.accepts(cookie, SocketAddr::from(([10, 0, 0, 1], 8)), session, now));
+        assert!(!secret.accepts(cookie, addr, SessionId::from_bits(8), now));
+        assert!(!CookieSecret::new([4; 32]).accepts(cookie, addr, session, now));
         assert!(!format!("{secret:?}").contains('3'));
     }
 }

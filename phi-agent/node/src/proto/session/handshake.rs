@@ -5,10 +5,10 @@
 //!   joiner                       member
 //!     │ Hello(cluster)             │
 //!     ├───────────────────────────▶│  nothing is stored
-//!     │        Challenge(proof)    │
+//!     │        Challenge(cookie)   │
 //!     │◀───────────────────────────┤  not longer than the Hello
-//!     │ Join(proof, challenge, me) │
-//!     ├───────────────────────────▶│  the proof is valid: the joining node is a member here
+//!     │ Join(cookie, challenge, me)│
+//!     ├───────────────────────────▶│  the cookie is valid: the joining node is a member here
 //!     │   Welcome(challenge, me)   │
 //!     │◀───────────────────────────┤  the challenge came back: the member is one there
 //! ```
@@ -37,7 +37,7 @@ use crate::wire::{
     Welcome,
 };
 
-/// The length of a challenge in plaintext (bytes): header and proof.
+/// The length of a challenge in plaintext (bytes): header and cookie.
 const CHALLENGE_BYTES: usize = 46;
 
 /// Asks an unauthenticated peer to prove its address. Only a datagram that is at least as long as

@@ -205,7 +205,7 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
     };
     let (id, shown) = (member.id, member.path.passes.map(|passes| passes.shown));
     if net.may(Limit::UnknownKey, id, timing::UNKNOWN_KEY) {
-        let proof = proof_of(shown.unwrap_or_default());
+        let proof = cookie_of(shown.unwrap_or_default());
         let refused = Refused { proof, reason: Refusal::UnknownKey, known: None };
         messages::send(id, Message::Refused(refused), table, net);
     }
@@ -220,7 +220,7 @@ pub(crate) fn on_key_refused(
 ) -> Result<(), DropReason> {
     let member = members.sender(from.header.session, from.addr);
     let member = member.filter(|member| {
-        member.path.passes.is_some_and(|passes| proof_of(passes.expected) == refused.proof)
+        member.path.passes.is_some_and(|passes| cookie_of(passes.expected) == refused.proof)
     });
     let id = member.ok_or(DropReason::Unproven)?.id;
     if let Some(mut member) = members.get_mut(id) {
@@ -229,8 +229,8 @@ pub(crate) fn on_key_refused(
     Ok(())
 }
 
-/// Returns the proof that only the member with this pass can give, also in plaintext.
-fn proof_of(Pass(pass): Pass) -> Proof {
+/// Returns the cookie that only the member with this pass can give, also in plaintext.
+fn cookie_of(Pass(pass): Pass) -> Proof {
     let mut proof = [0; 16];
     proof.iter_mut().zip(pass).for_each(|(place, byte)| *place = byte);
     Proof(proof)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::advertised::{AddressTests, OwnAddress};
-use super::cookie::ProofSecret;
+use super::cookie::CookieSecret;
 use super::denials::Denials;
 use super::paths::Paths;
 use super::reroute::Reroutes;
@@ -18,7 +18,7 @@ const CHALLENGES_MAX: u32 = 1_000;
 /// The secret behind all cookies, and what this node knows about its own identity and keys.
 #[derive(Debug)]
 pub(crate) struct Sessions {
-    pub(super) secret: ProofSecret,
+    pub(super) secret: CookieSecret,
     pub(super) denials: Denials,
     pub(crate) paths: Paths,
     pub(crate) reroutes: Reroutes,
@@ -36,7 +36,7 @@ pub(crate) struct Sessions {
 impl Sessions {
     pub(crate) fn new(seed: &[u8; 32], now: Timestamp) -> Self {
         Self {
-            secret: ProofSecret::new(keyed(seed, &[b"proofs"])),
+            secret: CookieSecret::new(keyed(seed, &[b"proofs"])),
             denials: Denials::default(),
             paths: Paths::default(),
             reroutes: Reroutes::default(),

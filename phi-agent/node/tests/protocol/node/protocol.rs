@@ -853,7 +853,7 @@ fn an_input_before_draining_is_refused() {
     );
 }
 
-/// Method: send every message of a handshake from an unknown address, with invalid proofs. Then
+/// Method: send every message of a handshake from an unknown address, with invalid cookies. Then
 /// replay recorded datagrams from there. An answer must never be longer than its request, and the
 /// table must not change.
 #[test]
@@ -889,7 +889,7 @@ fn unauthenticated_peers_get_no_more_bytes_than_they_send() {
     assert_eq!(world.host(1).node.members().count(), 1);
 }
 
-/// Returns the messages that two nodes of another world exchange when they meet. Their proofs are
+/// Returns the messages that two nodes of another world exchange when they meet. Their cookies are
 /// invalid here.
 fn handshake_messages() -> Vec<Message> {
     let mut world = World::new();
