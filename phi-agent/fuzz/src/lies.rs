@@ -77,7 +77,7 @@ impl Life {
     }
 }
 
-/// A message of any kind. Cookies and passes are added when it is sent.
+/// A message of any kind. Cookies and session tokens are added when it is sent.
 #[derive(Arbitrary, Clone, Debug)]
 pub(crate) struct Lie {
     kind: Kind,

@@ -180,7 +180,8 @@ impl Stage {
     fn say(&mut self, from: Host, to: Host, message: Message, is_unauthenticated: bool) {
         let known = self.world.sessions.get(&from.addr()).filter(|_| !is_unauthenticated);
         let invented = SessionId::from_bits(from.number().into());
-        let (session, pass) = (known.copied().unwrap_or(invented), pass(&self.world, from, to));
+        let (session, pass) =
+            (known.copied().unwrap_or(invented), session_token(&self.world, from, to));
         if let Ok(bytes) = (Datagram { session, sequence: 1 << 40, pass, message }).encode() {
             self.world.deliver(to.number(), from.addr(), &bytes);
         }
@@ -188,7 +189,8 @@ impl Stage {
 
     fn babble(&mut self, from: Host, to: Host, kind: u8, body: &[u8]) {
         let Some(session) = self.world.sessions.get(&from.addr()) else { return };
-        let (session, pass) = (session.to_bits().to_be_bytes(), pass(&self.world, from, to));
+        let (session, pass) =
+            (session.to_bits().to_be_bytes(), session_token(&self.world, from, to));
         let header = &[VERSION, kind, 0, 0, 0, 0][..];
         let bytes = [header, &session, &[0; 8], body, &pass.0].concat();
         self.world.deliver(to.number(), from.addr(), &bytes);
@@ -226,8 +228,8 @@ impl Stage {
 }
 
 /// Returns what the real sender shows this receiver.
-fn pass(world: &World, from: Host, to: Host) -> Pass {
-    world.passes.get(&(from.addr(), to.addr())).copied().unwrap_or_default()
+fn session_token(world: &World, from: Host, to: Host) -> Pass {
+    world.tokens.get(&(from.addr(), to.addr())).copied().unwrap_or_default()
 }
 
 /// Returns the last cookie that the receiver gave to the sender's address.

@@ -9,7 +9,7 @@ use super::context::Context;
 use super::io::{Change, Output};
 use super::membership::Membership;
 use super::send::Transport;
-use super::table::{Passes, Sender};
+use super::table::{Sender, SessionTokens};
 use crate::ident::{Incarnation, NodeId};
 use crate::wire::{self, Datagram, Message, Pass, Presence};
 
@@ -40,7 +40,11 @@ pub(super) fn layers(count: u16) -> (Membership, Transport) {
     let mut net = Transport::new(Context::new(config(0), &[0; 32], NOW));
     for member in (1..=count).map(presence) {
         members.admit(&member, member.addr, None, &mut net).expect("room");
-        members.meet(member.id, Passes { shown: Pass::default(), expected: Pass::default() }, NOW);
+        members.meet(
+            member.id,
+            SessionTokens { shown: Pass::default(), expected: Pass::default() },
+            NOW,
+        );
     }
     drain(&mut net);
     (members, net)

@@ -29,7 +29,7 @@ pub(super) struct Liar {
     /// The session of each member's process. Each datagram shows it.
     sessions: BTreeMap<HostId, SessionId>,
     /// What that process shows each other member.
-    passes: BTreeMap<SocketAddr, Pass>,
+    tokens: BTreeMap<SocketAddr, Pass>,
     sent: u64,
 }
 
@@ -48,7 +48,7 @@ pub(super) struct Target {
 impl Liar {
     pub(super) const fn new(host: HostId, seed: u64) -> Self {
         let dice = Dice::new(seed, 4);
-        Self { dice, host, sessions: BTreeMap::new(), passes: BTreeMap::new(), sent: 0 }
+        Self { dice, host, sessions: BTreeMap::new(), tokens: BTreeMap::new(), sent: 0 }
     }
 
     /// Learns from a datagram of any member: its session, and what the liar's own process shows.
@@ -56,7 +56,7 @@ impl Liar {
         let Ok(envelope) = Envelope::parse(bytes) else { return };
         self.sessions.insert(from.host, envelope.header.session);
         if from.host == self.host && !envelope.header.kind.is_handshake() {
-            self.passes.insert(to, envelope.pass);
+            self.tokens.insert(to, envelope.pass);
         }
     }
 
@@ -74,7 +74,7 @@ impl Liar {
             let from_itself = self.dice.below(4) > 0;
             let lie = if from_itself {
                 let message = self.falsehood(receiver, about, own.1);
-                let pass = self.passes.get(&to.addr()).copied();
+                let pass = self.tokens.get(&to.addr()).copied();
                 pass.and_then(|pass| self.datagram(self.host, pass, message))
                     .map(|lie| (own.0, *to, lie))
             } else {

@@ -24,7 +24,8 @@ use crate::services::{Beat, Calendar, OwnCheck, Saved, ServiceEvent, services_of
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{HEADER_LEN, Header, Labels};
 
-/// The bytes that a seal adds to a datagram in plaintext: the AEAD tag, in place of a pass.
+/// The bytes that a seal adds to a datagram in plaintext: the AEAD tag, in place of a session
+/// token.
 const SEAL_BYTES: usize = crate::wire::SEAL_BYTES - crate::wire::Pass::LEN;
 
 /// The longest datagram.

@@ -17,8 +17,8 @@ use crate::ident::{Incarnation, Name, NodeId, SessionId};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Proof(pub [u8; 16]);
 
-/// Eight bytes that the receiver gave the sender when they met, as plain text. They show that a
-/// datagram does not come from somebody else with the same address.
+/// A session token: eight bytes that the receiver gave the sender when they met, as plain text.
+/// They show that a datagram does not come from somebody else with the same address.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Pass(pub [u8; Self::LEN]);
 
@@ -168,7 +168,8 @@ pub struct Welcome {
 /// Answers the [`Join`] of a joining node that is refused, or a datagram with an unknown key.
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
 pub struct Refused {
-    /// The receiver's challenge. For [`Refusal::UnknownKey`], it is the pass and eight zeros.
+    /// The receiver's challenge. For [`Refusal::UnknownKey`], it is the session token and eight
+    /// zeros.
     pub proof: Proof,
     /// The reason.
     pub reason: Refusal,

@@ -313,7 +313,8 @@ impl<'a> Envelope<'a> {
     }
 }
 
-/// Returns the header and the body of a datagram. There is room for a seal or a pass after them.
+/// Returns the header and the body of a datagram. There is room for a seal or a session token after
+/// them.
 ///
 /// # Errors
 ///

@@ -20,7 +20,7 @@ use crate::proto::io::Change;
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, MemberMut, Origin, Passes, Table, Transition};
+use crate::proto::table::{Member, MemberMut, Origin, SessionTokens, Table, Transition};
 use crate::proto::timing;
 use crate::proto::watch::Watch;
 use crate::wire::{Presence, Rumor};
@@ -350,9 +350,9 @@ impl Membership {
     }
 
     /// Records a handshake with `id`. Returns whether it is the first one with its process.
-    pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
+    pub(crate) fn meet(&mut self, id: NodeId, tokens: SessionTokens, now: Timestamp) -> bool {
         self.sources.forget(id);
-        self.table.meet(id, passes, now)
+        self.table.meet(id, tokens, now)
     }
 
     /// Removes the namesakes that still seem to be where `id` has just proved itself. A clone

@@ -20,9 +20,9 @@ pub(crate) const LIST_BYTES: usize = 1_120;
 /// Sends a message to a member. If the two have not met, it gets a hello instead.
 pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transport) {
     let Some(member) = table.get(id) else { return };
-    if let Some(passes) = member.path.passes {
+    if let Some(tokens) = member.path.tokens {
         let key = member.seals.key();
-        let receiver = Receiver { session: member.session, key, pass: passes.shown };
+        let receiver = Receiver { session: member.session, key, pass: tokens.shown };
         return net.cx.outbox.send(member.path.source, &receiver, message);
     }
     // Another member that is gone may never have been there.

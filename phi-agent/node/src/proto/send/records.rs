@@ -12,10 +12,10 @@ use crate::wire::record::Packet;
 
 /// Sends a packet to a member that this node has met.
 pub(crate) fn send(id: NodeId, packet: &Packet, table: &Table, net: &mut Transport) {
-    let Some((member, passes)) = table.get(id).and_then(|it| Some((it, it.path.passes?))) else {
+    let Some((member, tokens)) = table.get(id).and_then(|it| Some((it, it.path.tokens?))) else {
         return;
     };
-    let to = Receiver { session: member.session, key: member.seals.key(), pass: passes.shown };
+    let to = Receiver { session: member.session, key: member.seals.key(), pass: tokens.shown };
     net.cx.outbox.send_records(member.path.source, &to, packet);
 }
 

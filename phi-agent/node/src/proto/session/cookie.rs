@@ -59,8 +59,8 @@ impl CookieSecret {
     }
 
     /// Returns what `session` at `addr` shows this node, once both have proved themselves.
-    pub(crate) fn pass(&self, addr: SocketAddr, session: SessionId) -> Pass {
-        // No time slot has this number, so a pass tells nothing about any cookie.
+    pub(crate) fn session_token(&self, addr: SocketAddr, session: SessionId) -> Pass {
+        // No time slot has this number, so a session token tells nothing about any cookie.
         let Proof(bytes) = self.of_slot(addr, session, u64::MAX);
         Pass(bytes.first_chunk().copied().unwrap_or_default())
     }

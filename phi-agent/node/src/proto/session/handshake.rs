@@ -16,8 +16,9 @@
 //! A message of an unproven session gets a challenge as well. So a member that restarts is known
 //! again after one round trip.
 //!
-//! Join and Welcome also bring a *pass*: the receiver shows it on all later datagrams. So no host
-//! can speak for a member from a false address, even if it knows the sessions of all members.
+//! Join and Welcome also bring a *session token*: the receiver shows it on all later datagrams. So
+//! no host can speak for a member from a false address, even if it knows the sessions of all
+//! members.
 
 use std::net::SocketAddr;
 
@@ -30,7 +31,7 @@ use crate::proto::membership::{Membership, claims, lookup, majority, refute};
 use crate::proto::send::{Limit, Transport, hello, messages, sync};
 use crate::proto::state::{State, is_far_ahead};
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Passes, Table};
+use crate::proto::table::{Member, SessionTokens, Table};
 use crate::proto::timing;
 use crate::wire::{
     Challenge, Digest, Identity, Join, Message, Pass, Presence, Refusal, Refused, SEAL_BYTES, Span,
@@ -97,7 +98,7 @@ pub(crate) fn on_challenge(
     let join = Join {
         proof: challenge.proof,
         challenge: sessions.secret.challenge(from.addr, from.header.session, net.cx.now),
-        pass: sessions.secret.pass(from.addr, from.header.session),
+        pass: sessions.secret.session_token(from.addr, from.header.session),
         cluster: config.cluster.clone(),
         identity: config.identity.clone(),
         runs_for: net.cx.runs_for(),
@@ -145,7 +146,7 @@ pub(crate) fn on_join(
     }
     let welcome = Welcome {
         proof: join.challenge,
-        pass: sessions.secret.pass(from.addr, from.header.session),
+        pass: sessions.secret.session_token(from.addr, from.header.session),
         identity: net.cx.me.config().identity.clone(),
         runs_for: net.cx.runs_for(),
         accused: members.get(id).and_then(Member::accused).or(before),
@@ -351,12 +352,12 @@ fn meet(
     members: &mut Membership,
     net: &mut Transport,
 ) -> bool {
-    let expected = sessions.secret.pass(from.addr, from.header.session);
+    let expected = sessions.secret.session_token(from.addr, from.header.session);
     hello::on_established(from.addr, members, net);
     sessions.denials.remove(from.addr);
     net.unknown_keys.on_met(from.addr);
     let was_announced = members.get(id).is_some_and(|member| member.claims.is_confirmed);
-    let is_new = members.meet(id, Passes { shown, expected }, net.cx.now);
+    let is_new = members.meet(id, SessionTokens { shown, expected }, net.cx.now);
     if let Some(mut member) = members.get_mut(id) {
         member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }

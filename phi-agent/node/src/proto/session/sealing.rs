@@ -109,12 +109,12 @@ pub(crate) fn open(
 }
 
 /// Returns the member that sent this. Its session and its address are no secrets. A seal shows that
-/// it is a member, and in plaintext only the member itself knows its pass.
+/// it is a member, and in plaintext only the member itself knows its session token.
 fn sender(addr: SocketAddr, envelope: &Envelope<'_>, table: &Table) -> Option<NodeId> {
     let member = table.sender(envelope.header.session, addr)?;
     let is_it = envelope.header.key.is_key()
         || !envelope.header.kind.is_handshake()
-            && member.path.passes.is_some_and(|passes| passes.expected == envelope.pass);
+            && member.path.tokens.is_some_and(|tokens| tokens.expected == envelope.pass);
     is_it.then_some(member.id)
 }
 
@@ -203,7 +203,7 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
         }
         return;
     };
-    let (id, shown) = (member.id, member.path.passes.map(|passes| passes.shown));
+    let (id, shown) = (member.id, member.path.tokens.map(|tokens| tokens.shown));
     if net.may(Limit::UnknownKey, id, timing::UNKNOWN_KEY) {
         let proof = cookie_of(shown.unwrap_or_default());
         let refused = Refused { proof, reason: Refusal::UnknownKey, known: None };
@@ -220,7 +220,7 @@ pub(crate) fn on_key_refused(
 ) -> Result<(), DropReason> {
     let member = members.sender(from.header.session, from.addr);
     let member = member.filter(|member| {
-        member.path.passes.is_some_and(|passes| cookie_of(passes.expected) == refused.proof)
+        member.path.tokens.is_some_and(|tokens| cookie_of(tokens.expected) == refused.proof)
     });
     let id = member.ok_or(DropReason::Unproven)?.id;
     if let Some(mut member) = members.get_mut(id) {
@@ -229,7 +229,7 @@ pub(crate) fn on_key_refused(
     Ok(())
 }
 
-/// Returns the cookie that only the member with this pass can give, also in plaintext.
+/// Returns the cookie that only the member with this session token can give, also in plaintext.
 fn cookie_of(Pass(pass): Pass) -> Proof {
     let mut proof = [0; 16];
     proof.iter_mut().zip(pass).for_each(|(place, byte)| *place = byte);

@@ -145,7 +145,7 @@ impl Member {
 
     /// Returns whether its process has proved itself to this node, at its present address.
     pub(crate) const fn is_met(&self) -> bool {
-        self.path.passes.is_some()
+        self.path.tokens.is_some()
     }
 
     /// Returns whether others are told about it. What one liar says must not come back as a second

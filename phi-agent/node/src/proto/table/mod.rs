@@ -40,8 +40,8 @@ pub(crate) use claim::{Sender, UnconfirmedClaim, Urgency};
 pub(crate) use contest::Holder;
 pub use member::Member;
 pub(crate) use member_mut::MemberMut;
-pub(crate) use seals::Passes;
 pub use seals::Seals;
+pub(crate) use seals::SessionTokens;
 pub(crate) use transition::{Origin, Transition};
 pub(crate) use votes::{Procedure, Verdict};
 
@@ -269,9 +269,9 @@ impl Table {
 
     /// Records that the process of `id` and this node have proved themselves to each other. Returns
     /// whether they had not done so before.
-    pub(crate) fn meet(&mut self, id: NodeId, passes: Passes, now: Timestamp) -> bool {
+    pub(crate) fn meet(&mut self, id: NodeId, tokens: SessionTokens, now: Timestamp) -> bool {
         let Some(member) = self.entries.get_mut(id) else { return false };
-        let is_new = member.path.passes.replace(passes).is_none();
+        let is_new = member.path.tokens.replace(tokens).is_none();
         (member.path.may_have_moved, member.path.is_addr_unverified) = (false, false);
         if is_new {
             member.path.introduced = now;
@@ -286,7 +286,7 @@ impl Table {
         self.rings.insert(new);
         for member in self.entries.iter_mut() {
             member.claims.votes.forget(old);
-            member.path.passes = None;
+            member.path.tokens = None;
         }
     }
 
@@ -456,7 +456,7 @@ impl Table {
         let Some(member) = self.entries.get_mut(id) else { return };
         let is_new_process = member.session != presence.session;
         if is_new_process || member.path.source != source {
-            (member.path.passes, member.claims.is_confirmed, member.path.introduced) =
+            (member.path.tokens, member.claims.is_confirmed, member.path.introduced) =
                 (None, false, now);
             member.path.is_addr_unverified = false;
         }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use phi_core::Timestamp;
 
-use super::seals::Passes;
+use super::seals::SessionTokens;
 use crate::ident::Incarnation;
 
 /// The path to the process of one member.
@@ -18,7 +18,7 @@ pub(crate) struct Path {
     /// When this node learned of its process at this address, or met it there.
     pub(crate) introduced: Timestamp,
     /// What this process and this node show each other. `None` until both have proved themselves.
-    pub(crate) passes: Option<Passes>,
+    pub(crate) tokens: Option<SessionTokens>,
     /// Whether others have reported a later address since the last handshake.
     pub(crate) may_have_moved: bool,
     /// Whether its operator names its address, as with mapped ports.
@@ -37,7 +37,7 @@ impl Path {
             source,
             placed,
             introduced: now,
-            passes: None,
+            tokens: None,
             may_have_moved: false,
             advertises: false,
             is_translated: false,

@@ -20,7 +20,7 @@ pub struct Seals {
 
 /// What two members show each other on every datagram in plaintext.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Passes {
+pub(crate) struct SessionTokens {
     /// What this node shows the member.
     pub(crate) shown: Pass,
     /// What the member shows this node.

@@ -31,7 +31,7 @@ pub(crate) fn from_member(world: &World, index: u8, message: Message) -> Vec<u8>
 /// Returns a datagram that member `from` could have sent to host `to`.
 fn datagram(world: &World, from: u8, to: u8, message: Message) -> Vec<u8> {
     let session = session_of(world, from);
-    let pass = world.passes.get(&(addr(from), addr(to))).copied().unwrap_or_default();
+    let pass = world.tokens.get(&(addr(from), addr(to))).copied().unwrap_or_default();
     Datagram { session, sequence: 1 << 40, pass, message }.encode().expect("fits")
 }
 
@@ -498,7 +498,7 @@ fn verdicts_from_the_far_side_of_a_partition_are_not_believed() {
     assert_eq!(world.holds(told, 1), Some(Liveness::Up));
     world.partition(&joiners, &far, false);
     world.run(SECOND);
-    assert!(world.passes.contains_key(&(addr(sender), addr(told))), "they have met");
+    assert!(world.tokens.contains_key(&(addr(sender), addr(told))), "they have met");
     let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
     send_rumor(&mut world, sender, told, gone);
     assert_eq!(world.holds(told, 1), Some(Liveness::Up));

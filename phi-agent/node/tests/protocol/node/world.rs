@@ -49,7 +49,7 @@ pub(crate) struct World {
     /// Everything that one node was given, to make a copy of it.
     pub(crate) journal: Option<(SocketAddr, Vec<(Timestamp, Entry)>)>,
     /// What each sender shows each receiver.
-    pub(crate) passes: BTreeMap<(SocketAddr, SocketAddr), Pass>,
+    pub(crate) tokens: BTreeMap<(SocketAddr, SocketAddr), Pass>,
     /// Floating addresses, each with the host that has it now.
     pub(crate) floating: BTreeMap<SocketAddr, SocketAddr>,
     /// For a host and a service address, the address that the host translates it to. All datagrams
@@ -430,12 +430,12 @@ impl World {
         self.sessions.insert(from, header.session);
         // Members that are no neighbours may never send each other more than the handshake.
         if !header.kind.is_handshake() {
-            self.passes.insert((from, to), pass);
+            self.tokens.insert((from, to), pass);
         } else if let Ok(
             Message::Join(Join { pass, .. }) | Message::Welcome(Welcome { pass, .. }),
         ) = Datagram::decode(&bytes).map(|it| it.message)
         {
-            self.passes.insert((to, from), pass);
+            self.tokens.insert((to, from), pass);
         }
         self.transmissions.push((from, to, bytes));
     }
