@@ -225,8 +225,8 @@ pub(crate) const REPORT_SPACING: Permille = Permille(5);
 /// Between two refutations.
 pub(crate) const REFUTE_SPACING: Permille = Permille(100);
 
-/// Silence about this node after which it was probably put back with its memory.
-pub(crate) const PUT_BACK: Permille = Permille(10_000);
+/// Silence about this node after which it was probably restored from a memory snapshot.
+pub(crate) const SNAPSHOT_RESTORE: Permille = Permille(10_000);
 
 /// Between two answers to a member that this node lacks its key.
 pub(crate) const UNKNOWN_KEY: Permille = Permille(1_000);

@@ -11,8 +11,8 @@
 //! The session of the receiver keeps others from sending a copy to another process. A [`Window`]
 //! keeps them from sending it twice to the same one.
 //!
-//! A virtual machine can be put back with its memory, and then uses a nonce again. This cipher
-//! bears that: equal datagrams look equal, and nothing else is lost.
+//! A virtual machine can be restored from a memory snapshot, and then uses a nonce again. This
+//! cipher bears that: equal datagrams look equal, and nothing else is lost.
 //!
 //! Source: RFC 8452 (AES-GCM-SIV).
 

@@ -74,7 +74,7 @@ impl Node {
         sync::on_beat(members, net);
         sessions.paths.expire(net.cx.now);
         sessions.translations.on_beat(members, net);
-        sealing::renew_if_put_back(sessions, members, net);
+        sealing::renew_if_restored(sessions, members, net);
         sealing::try_newest(sessions, members, net);
         learn::on_beat(members, net);
         memory::review(members, net);

@@ -160,13 +160,13 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
     }
 }
 
-/// Begins a new session if this process was put back with its memory.
+/// Begins a new session if this process was restored from a memory snapshot.
 ///
 /// A virtual machine can be restored from a snapshot. Then this node uses old sequences again, and
 /// all others take its datagrams for copies. It hears them, but no member shows that it is heard.
-pub(crate) fn renew_if_put_back(sessions: &mut Sessions, table: &Table, net: &mut Transport) {
+pub(crate) fn renew_if_restored(sessions: &mut Sessions, table: &Table, net: &mut Transport) {
     let is_sealed = net.cx.outbox.sealer().ring().sealing().is_key();
-    let patience = timing::PUT_BACK.of(isolation::echo_interval(table, &net.cx).get());
+    let patience = timing::SNAPSHOT_RESTORE.of(isolation::echo_interval(table, &net.cx).get());
     if !is_sealed
         || net.cx.health.standing().0 != Standing::NotHeard
         || !net.cx.health.seems_unheard(patience, net.cx.now)

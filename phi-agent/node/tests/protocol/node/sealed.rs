@@ -1,5 +1,5 @@
-//! Goal: sealed datagrams cannot be changed, copied or made up, and a process that was put back
-//! finds its way into the cluster again.
+//! Goal: sealed datagrams cannot be changed, copied or made up, and a process restored from a
+//! snapshot finds its way into the cluster again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -250,7 +250,7 @@ fn a_member_without_a_common_key_is_told_why() {
 /// Method: put one process back by 10 s, and by 10 minutes, with its memory and its clock. This is
 /// what a virtual machine does when a snapshot is restored.
 #[test]
-fn a_process_that_was_put_back_returns_and_blames_no_member() {
+fn a_process_that_was_restored_returns_and_blames_no_member() {
     for age in [10, 600] {
         let mut world = World::new();
         (world.keys, world.journal) = (Some(ring(&[1])), Some((addr(2), Vec::new())));
@@ -260,7 +260,7 @@ fn a_process_that_was_put_back_returns_and_blames_no_member() {
         world.run(seconds(20));
         let then = world.now;
         world.run(seconds(age));
-        world.put_back(2, config(2, 1), then);
+        world.restore_snapshot(2, config(2, 1), then);
         world.run(seconds(15));
         for observer in [1, 3, 4, 5] {
             assert_eq!(world.holds(observer, 2), Some(Liveness::Up), "{age} s, n{observer}");

@@ -192,7 +192,7 @@ impl World {
 
     /// Puts the process on host `index` back to `then`, with its memory and its clock. The world
     /// must have kept a journal since it started.
-    pub(crate) fn put_back(&mut self, index: u8, config: Config, then: Timestamp) {
+    pub(crate) fn restore_snapshot(&mut self, index: u8, config: Config, then: Timestamp) {
         let (_, journal) = self.journal.take().expect("a journal");
         let started = journal.first().expect("the start").0;
         let mut host = Host::new(index, config, started);
