@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::dice::Dice;
+use super::rng::SimRng;
 
 /// The chance of each trouble, for each process.
 const TROUBLE: f64 = 0.25;
@@ -35,14 +35,14 @@ struct WrongClock {
 impl Boot {
     /// Draws from the `seed` of the process, and so leaves all other draws of a world as they are.
     pub(super) fn draw(seed: &[u8; 32], now: Timestamp) -> Self {
-        let mut dice = Dice::new(seed.first_chunk().copied().map_or(0, u64::from_le_bytes), 0);
-        let origin = dice.between(Duration::ZERO, 2 * ERROR_MAX);
-        let until = now.saturating_add(dice.between(Duration::ZERO, WRONG_MAX));
-        let full_from = now.saturating_add(dice.between(Duration::ZERO, FULL_WITHIN));
+        let mut rng = SimRng::new(seed.first_chunk().copied().map_or(0, u64::from_le_bytes), 0);
+        let origin = rng.between(Duration::ZERO, 2 * ERROR_MAX);
+        let until = now.saturating_add(rng.between(Duration::ZERO, WRONG_MAX));
+        let full_from = now.saturating_add(rng.between(Duration::ZERO, FULL_WITHIN));
         Self {
-            clock: dice.chance(TROUBLE).then_some(WrongClock { origin, until }),
-            full_from: dice.chance(TROUBLE).then_some(full_from),
-            loses_last_writes: dice.chance(TROUBLE),
+            clock: rng.chance(TROUBLE).then_some(WrongClock { origin, until }),
+            full_from: rng.chance(TROUBLE).then_some(full_from),
+            loses_last_writes: rng.chance(TROUBLE),
         }
     }
 

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::dice::Dice;
 use super::host_clock::Clock;
 use super::place::{HostId, Place};
 use super::process::{Packet, Process};
+use super::rng::SimRng;
 use super::workload::Program;
 use crate::engine::{Disk, Input};
 use crate::ident::{Name, NodeId};
@@ -156,9 +156,9 @@ impl Host {
     }
 
     /// Returns the time from being runnable to running.
-    pub(super) fn latency(&self, dice: &mut Dice) -> Duration {
-        let normal = dice.between(Duration::from_micros(20), Duration::from_micros(100));
-        normal + self.lateness.last().map_or(Duration::ZERO, |(_, lateness)| lateness.sample(dice))
+    pub(super) fn latency(&self, rng: &mut SimRng) -> Duration {
+        let normal = rng.between(Duration::from_micros(20), Duration::from_micros(100));
+        normal + self.lateness.last().map_or(Duration::ZERO, |(_, lateness)| lateness.sample(rng))
     }
 
     /// Ends the process. The packets in its socket are lost.
@@ -171,12 +171,12 @@ impl Host {
 }
 
 impl Lateness {
-    fn sample(self, dice: &mut Dice) -> Duration {
+    fn sample(self, rng: &mut SimRng) -> Duration {
         let ms = Duration::from_millis;
         match self {
-            Self::Slow(most) => dice.between(Duration::ZERO, most),
+            Self::Slow(most) => rng.between(Duration::ZERO, most),
             Self::Starved => {
-                let roll = dice.unit();
+                let roll = rng.unit();
                 let (least, most) = if roll < 0.95 {
                     (0, 50)
                 } else if roll < 0.99 {
@@ -184,7 +184,7 @@ impl Lateness {
                 } else {
                     (1_000, 3_000)
                 };
-                dice.between(ms(least), ms(most))
+                rng.between(ms(least), ms(most))
             }
         }
     }
@@ -223,8 +223,8 @@ mod tests {
     /// Goal: the delays of a starved host have the documented distribution.
     #[test]
     fn starvation_has_its_distribution() {
-        let mut dice = Dice::new(1, 0);
-        let all: Vec<_> = (0..10_000).map(|_| Lateness::Starved.sample(&mut dice)).collect();
+        let mut rng = SimRng::new(1, 0);
+        let all: Vec<_> = (0..10_000).map(|_| Lateness::Starved.sample(&mut rng)).collect();
         let above = |ms| all.iter().filter(|late| late.as_millis() >= ms).count();
         assert!((430..570).contains(&above(50)), "{}", above(50));
         assert!((60..140).contains(&above(1_000)) && above(3_000) == 0, "{}", above(1_000));

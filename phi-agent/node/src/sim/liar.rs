@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::dice::Dice;
 use super::place::{Address, HostId, Place};
 use super::process::Packet;
+use super::rng::SimRng;
 use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
 use crate::wire::{
     Accusation, Ack, Datagram, Envelope, Farewell, Finding, Gossip, Grounds, Header, Interval,
@@ -24,7 +24,7 @@ const SEQUENCE_FROM: u64 = 1 << 40;
 /// The liar on one host.
 #[derive(Debug)]
 pub(super) struct Liar {
-    dice: Dice,
+    rng: SimRng,
     host: HostId,
     /// The session of each member's process. Each datagram shows it.
     sessions: BTreeMap<HostId, SessionId>,
@@ -47,8 +47,8 @@ pub(super) struct Target {
 
 impl Liar {
     pub(super) const fn new(host: HostId, seed: u64) -> Self {
-        let dice = Dice::new(seed, 4);
-        Self { dice, host, sessions: BTreeMap::new(), tokens: BTreeMap::new(), sent: 0 }
+        let rng = SimRng::new(seed, 4);
+        Self { rng, host, sessions: BTreeMap::new(), tokens: BTreeMap::new(), sent: 0 }
     }
 
     /// Learns from a datagram of any member: its session, and what the liar's own process shows.
@@ -69,9 +69,9 @@ impl Liar {
     ) -> Vec<(Place, Place, Packet)> {
         let mut round = Vec::new();
         for (to, receiver) in others {
-            let about = others.get(self.dice.below(others.len())).copied();
+            let about = others.get(self.rng.below(others.len())).copied();
             let (place, about) = about.unwrap_or((*to, *receiver));
-            let from_itself = self.dice.below(4) > 0;
+            let from_itself = self.rng.below(4) > 0;
             let lie = if from_itself {
                 let message = self.falsehood(receiver, about, own.1);
                 let pass = self.tokens.get(&to.addr()).copied();
@@ -95,7 +95,7 @@ impl Liar {
     /// refusal to let `to` join, or the answer that no process listens there.
     fn forgery(&mut self, to: Place, place: Place, about: Target) -> Option<Packet> {
         let Target { incarnation, .. } = about;
-        match self.dice.below(3) {
+        match self.rng.below(3) {
             0 => {
                 let leave = Message::Leave(graceful_leave(incarnation));
                 self.datagram(place.host, Pass::default(), leave)
@@ -117,7 +117,7 @@ impl Liar {
     fn falsehood(&mut self, receiver: &Target, about: Target, own: Incarnation) -> Message {
         let later = |own: Incarnation| Incarnation { start: own.start + 7, refutation: 9 };
         let accused = Some(receiver.incarnation);
-        match self.dice.below(8) {
+        match self.rng.below(8) {
             0 => Message::Probe(Probe {
                 subject: receiver.id,
                 incarnation: own,
@@ -127,7 +127,7 @@ impl Liar {
             }),
             1 => Message::Ack(Ack {
                 incarnation: own,
-                echo: SentAt(Span::of(Duration::from_micros(self.dice.bits() >> 20))),
+                echo: SentAt(Span::of(Duration::from_micros(self.rng.bits() >> 20))),
                 stall: Span::MAX,
                 accused: Some(later(receiver.incarnation)),
                 rumors: List::default(),
@@ -159,8 +159,8 @@ impl Liar {
     fn rumors(&mut self, about: Target, own: Incarnation) -> Vec<Rumor> {
         let Target { id, incarnation } = about;
         let later = Incarnation { refutation: incarnation.refutation + 5, ..incarnation };
-        let round = own.start << 32 | self.dice.bits() & u64::from(u32::MAX);
-        let rumor = match self.dice.below(9) {
+        let round = own.start << 32 | self.rng.bits() & u64::from(u32::MAX);
+        let rumor = match self.rng.below(9) {
             0 => Rumor::Found { id, incarnation, finding: Finding::Down },
             1 => Rumor::Found { id, incarnation: later, finding: Finding::Alive },
             2 => Rumor::Found {
@@ -198,12 +198,12 @@ impl Liar {
 
     /// Invents a member at an address that does not exist.
     fn invent(&mut self) -> Option<Presence> {
-        let number = HostId::new(60_000 + self.dice.below(1_000)).0;
+        let number = HostId::new(60_000 + self.rng.below(1_000)).0;
         Some(Presence {
-            id: NodeId::from_bits(u128::from(self.dice.bits()) << 64),
+            id: NodeId::from_bits(u128::from(self.rng.bits()) << 64),
             name: "elsewhere".parse().ok()?,
             addr: Address { number, moves: 9 }.socket_addr(),
-            session: SessionId::from_bits(self.dice.bits().into()),
+            session: SessionId::from_bits(self.rng.bits().into()),
             incarnation: Incarnation::of_start(1),
             interval: Interval::new(Duration::from_secs(1))?,
             labels: Labels::default(),

@@ -148,7 +148,7 @@
 //!
 //! A module imports only from its own line and the lines above:
 //!
-//! 1. `dice`, `host_clock`, `place`, `listing`, `history`, `run_hash`
+//! 1. `rng`, `host_clock`, `place`, `listing`, `history`, `run_hash`
 //! 2. `network`, `process`, `workload`, `embedder`
 //! 3. `fault`, `facts`, `truth`, `host`, `liar`
 //! 4. `scenario`
@@ -158,7 +158,6 @@
 
 mod boot;
 mod checkers;
-mod dice;
 mod embedder;
 mod facts;
 mod fault;
@@ -173,6 +172,7 @@ mod outcome;
 mod place;
 mod process;
 mod replica;
+mod rng;
 mod run_hash;
 mod scenario;
 mod spelling;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::dice::Dice;
+use super::rng::SimRng;
 use crate::ident::Name;
 use crate::services::{
     Beat, Checked, ConnectProbe, Declared, FailedChecks, HostAddresses, OwnCheck, Reporter,
@@ -98,18 +98,18 @@ pub(super) fn check(programs: &[Program], ip: IpAddr, check: &OwnCheck) -> Check
 
 impl Program {
     /// Draws the program with this number on its host, and starts it.
-    pub(super) fn draw(number: u16, dice: &mut Dice, now: Timestamp) -> Option<Self> {
-        let watch = *[Watch::Parent, Watch::Check, Watch::Heartbeats, Watch::Settings]
-            .get(dice.below(4))?;
+    pub(super) fn draw(number: u16, rng: &mut SimRng, now: Timestamp) -> Option<Self> {
+        let watch =
+            *[Watch::Parent, Watch::Check, Watch::Heartbeats, Watch::Settings].get(rng.below(4))?;
         let has_check = matches!(watch, Watch::Check | Watch::Settings);
-        let is_unusual = has_check && dice.chance(0.5);
-        let every = if is_unusual { dice.between(INTERVALS[0], INTERVALS[1]) } else { SECOND };
+        let is_unusual = has_check && rng.chance(0.5);
+        let every = if is_unusual { rng.between(INTERVALS[0], INTERVALS[1]) } else { SECOND };
         let mut program = Self {
             name: format!("s{number}").parse().ok()?,
             watch,
             port: NonZeroU16::new(80 + number)
-                .filter(|_| watch == Watch::Settings || dice.chance(0.5)),
-            grace: dice.chance(0.3).then(|| dice.between(TIMES[0], TIMES[1])),
+                .filter(|_| watch == Watch::Settings || rng.chance(0.5)),
+            grace: rng.chance(0.3).then(|| rng.between(TIMES[0], TIMES[1])),
             every,
             life: Life::Dead,
             since: now,
@@ -123,16 +123,16 @@ impl Program {
             has_check_failed: false,
             flaps_left: 0,
         };
-        program.start(dice, now);
+        program.start(rng, now);
         Some(program)
     }
 
     /// Starts the program and its reporter, as far as they do not run.
-    pub(super) fn start(&mut self, dice: &mut Dice, now: Timestamp) {
+    pub(super) fn start(&mut self, rng: &mut SimRng, now: Timestamp) {
         let must_load = self.grace.is_some() && self.life != Life::Works;
         self.enter(if must_load { Life::Loads } else { Life::Works }, now);
         if self.has_reporter() && self.token.is_none() {
-            self.token = Some(u32::try_from(dice.bits() >> 32).unwrap_or(0));
+            self.token = Some(u32::try_from(rng.bits() >> 32).unwrap_or(0));
             self.check_at = now;
             self.failed_checks = FailedChecks::default();
         }
@@ -148,38 +148,37 @@ impl Program {
 
     /// Lets one second pass, with a chance of trouble. Returns the length of a maintenance, if an
     /// operator wants to begin one.
-    pub(super) fn change(&mut self, dice: &mut Dice, now: Timestamp) -> Option<Duration> {
+    pub(super) fn change(&mut self, rng: &mut SimRng, now: Timestamp) -> Option<Duration> {
         let (works, flaps) = (self.life == Life::Works, self.flaps_left > 0);
         if self.life == Life::Loads {
-            self.enter(if dice.chance(QUICK) { Life::Works } else { Life::Loads }, now);
-        } else if !(works && self.is_reported()) && dice.chance(if flaps { QUICK } else { REPAIR })
-        {
-            self.start(dice, now);
-        } else if works && dice.chance(if flaps { QUICK } else { 2.0 * TROUBLE }) {
+            self.enter(if rng.chance(QUICK) { Life::Works } else { Life::Loads }, now);
+        } else if !(works && self.is_reported()) && rng.chance(if flaps { QUICK } else { REPAIR }) {
+            self.start(rng, now);
+        } else if works && rng.chance(if flaps { QUICK } else { 2.0 * TROUBLE }) {
             // One death in five is the first of a series.
-            let series = if dice.chance(0.2) { FLAPS } else { 1 };
+            let series = if rng.chance(0.2) { FLAPS } else { 1 };
             self.flaps_left = if flaps { self.flaps_left } else { series } - 1;
             self.enter(Life::Dead, now);
         } else if works
             && self.is_reported()
             && self.watch != Watch::Settings
-            && dice.chance(TROUBLE)
+            && rng.chance(TROUBLE)
         {
             self.enter(Life::Ended, now);
         } else if works
             && self.watch == Watch::Parent
             && self.token.is_some()
-            && dice.chance(TROUBLE)
+            && rng.chance(TROUBLE)
         {
             // The main process is killed, and a child works on.
             self.unread = Some((self.beat(ServiceReason::Killed), now.saturating_add(LAST_MAX)));
             self.token = None;
-        } else if self.may_start_by_hand() && dice.chance(REPAIR) {
+        } else if self.may_start_by_hand() && rng.chance(REPAIR) {
             self.enter(Life::Works, now);
-        } else if dice.chance(TROUBLE) {
+        } else if rng.chance(TROUBLE) {
             self.token = None;
         }
-        dice.chance(TROUBLE).then(|| dice.between(TIMES[0], TIMES[1]))
+        rng.chance(TROUBLE).then(|| rng.between(TIMES[0], TIMES[1]))
     }
 
     /// Returns whether it has crashed, and its agent could notice a start without `phi beat`.

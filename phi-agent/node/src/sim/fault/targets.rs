@@ -3,9 +3,9 @@
 use serde::Deserialize;
 
 use super::Keys;
-use crate::sim::dice::Dice;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HOSTS_MAX, Hosts};
+use crate::sim::rng::SimRng;
 
 /// Hosts that a scenario names or leaves to the seed.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -32,13 +32,13 @@ enum RawNodes {
 
 impl Targets {
     /// Returns the hosts of a world with this number of members.
-    pub(in crate::sim) fn resolve(&self, nodes: usize, dice: &mut Dice) -> Hosts {
+    pub(in crate::sim) fn resolve(&self, nodes: usize, rng: &mut SimRng) -> Hosts {
         match self {
             Self::Named(named) => Hosts::of(named.iter().copied()),
             Self::All => Hosts::all(nodes),
             Self::AllHosts => Hosts::all(nodes * 2),
-            Self::Count(count) => Hosts::of(dice.choose(*count, nodes)),
-            Self::Part(part) => Hosts::of(dice.choose(part_of(nodes, *part), nodes)),
+            Self::Count(count) => Hosts::of(rng.choose(*count, nodes)),
+            Self::Part(part) => Hosts::of(rng.choose(part_of(nodes, *part), nodes)),
         }
     }
 

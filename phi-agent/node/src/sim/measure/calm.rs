@@ -11,7 +11,7 @@ use super::layout::Layout;
 use crate::findings::{Who, could_be_named};
 use crate::ident::NodeId;
 use crate::proto::{Detection, Gauge};
-use crate::sim::dice::Dice;
+use crate::sim::rng::SimRng;
 
 /// The members of one cluster. Each has one heartbeat a second on each of its links.
 pub const CALM_HOSTS: u64 = 10;
@@ -22,16 +22,16 @@ const REMEMBERED_S: u64 = 900 + 75;
 /// have begun a finding.
 #[must_use]
 pub fn false_findings(share: f64, seed: u64) -> usize {
-    let mut dice = Dice::new(seed, 6);
-    let mut ids: Vec<_> = (0..CALM_HOSTS).map(|_| NodeId::from_bits(dice.bits().into())).collect();
+    let mut rng = SimRng::new(seed, 6);
+    let mut ids: Vec<_> = (0..CALM_HOSTS).map(|_| NodeId::from_bits(rng.bits().into())).collect();
     ids.sort_unstable();
-    let layout = Layout::draw(&ids, &mut dice);
+    let layout = Layout::draw(&ids, &mut rng);
     let watched: Vec<_> = layout.watched.iter().copied().collect();
     let mut signs = Vec::new();
     for link in &watched {
         let (mut gauge, mut lost) = (Gauge::new(Detection::default().normal_loss_ppm()), 0);
         for second in 0..DAY_S {
-            if dice.chance(share) {
+            if rng.chance(share) {
                 lost += 1;
                 continue;
             }

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use super::grade::{Expected, Grade, Truth};
 use crate::findings::{Direction, Kind};
-use crate::sim::dice::Dice;
 use crate::sim::history::Named;
+use crate::sim::rng::SimRng;
 use crate::sim::scenario::{ParseScenarioError, Scenario};
 use crate::sim::world::World;
 use crate::wire::Labels;
@@ -38,7 +38,7 @@ pub(super) struct Plan {
     pub(super) nodes: usize,
     begin_ms: u64,
     lasts_s: u64,
-    dice: Dice,
+    rng: SimRng,
     text: String,
     pub(super) truth: Truth,
 }
@@ -77,7 +77,7 @@ impl GrayCase {
     /// [`ParseScenarioError`] if the simulator cannot have so many members.
     pub fn run(&self, nodes: usize, seed: u64) -> Result<Grade, ParseScenarioError> {
         let lasts_s = self.goal_s + self.goal_s / 5 + 5;
-        let mut plan = Plan::new(nodes, (1_000 * BEGIN_S, lasts_s), Dice::new(seed, 4));
+        let mut plan = Plan::new(nodes, (1_000 * BEGIN_S, lasts_s), SimRng::new(seed, 4));
         (self.draw)(&mut plan);
         plan.truth.has_ended = nodes <= SMALL;
         let labels = (0..nodes).map(|host| {
@@ -91,8 +91,8 @@ impl GrayCase {
 }
 
 impl Plan {
-    pub(super) fn new(nodes: usize, (begin_ms, lasts_s): (u64, u64), dice: Dice) -> Self {
-        Self { nodes, begin_ms, lasts_s, dice, text: String::new(), truth: Truth::default() }
+    pub(super) fn new(nodes: usize, (begin_ms, lasts_s): (u64, u64), rng: SimRng) -> Self {
+        Self { nodes, begin_ms, lasts_s, rng, text: String::new(), truth: Truth::default() }
     }
 
     /// Runs the faults and then `after_s` more, while all links have a normal `loss`.
@@ -138,7 +138,7 @@ impl Plan {
     fn host(&mut self, kind: Kind, direction: Option<Direction>) -> usize {
         let is_free =
             |it: &usize| self.truth.expected.iter().all(|known| known.subject != format!("n{it}"));
-        let host = self.dice.choose(2, self.nodes).into_iter().find(is_free).unwrap_or(0);
+        let host = self.rng.choose(2, self.nodes).into_iter().find(is_free).unwrap_or(0);
         self.expect(kind, format!("n{host}"), direction);
         host
     }
@@ -149,20 +149,20 @@ impl Plan {
 
     fn lossy_host(&mut self, share: f64) {
         let ways = [("from", Some(Direction::Out)), ("to", Some(Direction::In)), ("nodes", None)];
-        let (key, direction) = ways.get(self.dice.below(3)).copied().unwrap_or_default();
+        let (key, direction) = ways.get(self.rng.below(3)).copied().unwrap_or_default();
         let host = self.host(Kind::Lossy, direction);
         self.fault("loss", &format!("{key} = [{host}]\nshare = {share}"));
     }
 
     fn lost_zone(&mut self) {
-        let zone = self.dice.below(3);
+        let zone = self.rng.below(3);
         self.expect(Kind::Lost, format!("zone={zone}"), None);
         self.truth.excused = self.zone(zone);
         self.fault("host-death", &format!("nodes = {:?}", self.zone(zone)));
     }
 
     fn split(&mut self) {
-        let [a, b] = [[0, 1], [0, 2], [1, 2]].get(self.dice.below(3)).copied().unwrap_or_default();
+        let [a, b] = [[0, 1], [0, 2], [1, 2]].get(self.rng.below(3)).copied().unwrap_or_default();
         self.expect(Kind::Cut, format!("zone={a} and zone={b}"), None);
         for (from, to) in [(a, b), (b, a)] {
             self.fault("cut", &format!("from = {:?}\nto = {:?}", self.zone(from), self.zone(to)));
@@ -170,7 +170,7 @@ impl Plan {
     }
 
     fn lossy_zone(&mut self) {
-        let zone = self.dice.below(3);
+        let zone = self.rng.below(3);
         self.expect(Kind::Lossy, format!("zone={zone}"), None);
         self.fault("loss", &format!("nodes = {:?}\nshare = 0.3", self.zone(zone)));
     }
@@ -208,7 +208,7 @@ impl Plan {
     }
 
     fn far_zone(&mut self) {
-        let zone = self.dice.below(3);
+        let zone = self.rng.below(3);
         self.fault(
             "delay",
             &format!("nodes = {:?}\nmedian = '120ms'\nsigma = 0.05", self.zone(zone)),
@@ -219,7 +219,7 @@ impl Plan {
     fn healthy(&mut self) {
         self.fault("loss", "share = 0.001");
         for round in 0..self.lasts_s / 300 {
-            let host = self.dice.below(self.nodes);
+            let host = self.rng.below(self.nodes);
             self.fault_at("crash", &format!("nodes = [{host}]"), (round * 300_000, 5_000));
         }
         for (round, host) in (0..).zip(0..self.nodes) {
@@ -232,6 +232,6 @@ impl Plan {
         let second: [fn(&mut Self); 4] =
             [|it| it.lossy_host(0.2), Self::split, Self::slow_host, Self::crashing_agent];
         self.lossy_host(0.2);
-        second.get(self.dice.below(second.len())).into_iter().for_each(|draw| draw(self));
+        second.get(self.rng.below(second.len())).into_iter().for_each(|draw| draw(self));
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::findings::Direction;
 use crate::ident::NodeId;
 use crate::proto::{Observers, Rings};
-use crate::sim::dice::Dice;
+use crate::sim::rng::SimRng;
 use crate::wire::Labels;
 
 pub(super) type Links = BTreeSet<(usize, usize)>;
@@ -49,20 +49,20 @@ pub(super) enum Form {
 impl Layout {
     /// Draws the labels of members with these ids: uneven zones, often racks, and labels that are
     /// no places.
-    pub(super) fn draw(ids: &[NodeId], dice: &mut Dice) -> Self {
+    pub(super) fn draw(ids: &[NodeId], rng: &mut SimRng) -> Self {
         let mut labels = vec![BTreeMap::<&str, String>::new(); ids.len()];
-        for (key, values) in [("zone", 1 + dice.below(5)), ("role", 2 + dice.below(2))] {
-            let bag: Vec<usize> = (0..values).flat_map(|it| vec![it; 1 + dice.below(4)]).collect();
+        for (key, values) in [("zone", 1 + rng.below(5)), ("role", 2 + rng.below(2))] {
+            let bag: Vec<usize> = (0..values).flat_map(|it| vec![it; 1 + rng.below(4)]).collect();
             for host in &mut labels {
-                host.extend(bag.get(dice.below(bag.len())).map(|it| (key, it.to_string())));
+                host.extend(bag.get(rng.below(bag.len())).map(|it| (key, it.to_string())));
             }
         }
-        let has_racks = dice.chance(0.4);
+        let has_racks = rng.chance(0.4);
         for host in &mut labels {
-            let rack = host.get("zone").map(|zone| format!("{zone}-{}", dice.below(2)));
+            let rack = host.get("zone").map(|zone| format!("{zone}-{}", rng.below(2)));
             host.extend(rack.filter(|_| has_racks).map(|it| ("rack", it)));
-            host.extend(dice.chance(0.75).then(|| ("os", "debian".to_owned())));
-            host.extend(dice.chance(0.2).then(|| ("phi.ephemeral", "true".to_owned())));
+            host.extend(rng.chance(0.75).then(|| ("os", "debian".to_owned())));
+            host.extend(rng.chance(0.2).then(|| ("phi.ephemeral", "true".to_owned())));
         }
         let mut rings = Rings::new(Observers::default());
         for id in ids {

@@ -7,7 +7,7 @@ use super::grade::{Expected, Grade};
 use super::gray::Plan;
 use super::layout::{Form, Layout, Target};
 use crate::findings::{Direction, Finding, Kind, Subject};
-use crate::sim::dice::Dice;
+use crate::sim::rng::SimRng;
 use crate::sim::scenario::{ParseScenarioError, Scenario};
 use crate::sim::world::World;
 
@@ -89,21 +89,21 @@ impl Trouble {
     ///
     /// [`ParseScenarioError`] if the simulator cannot have so many `nodes`.
     pub fn run(self, nodes: Option<usize>, seed: u64) -> Result<WorldGrade, ParseScenarioError> {
-        let mut dice = Dice::new(seed, 5);
+        let mut rng = SimRng::new(seed, 5);
         // Small clusters have the least evidence, so they get more than their share of the runs.
-        let most = if dice.chance(0.5) { 12 } else { 40 };
-        let nodes = nodes.unwrap_or_else(|| 3 + dice.below(most - 2));
+        let most = if rng.chance(0.5) { 12 } else { 40 };
+        let nodes = nodes.unwrap_or_else(|| 3 + rng.below(most - 2));
         let quiet = Scenario::quiet("", 3, Duration::from_secs(1));
         let layout =
-            Layout::draw(&World::new(&Scenario { nodes, ..quiet }, seed, false).ids(), &mut dice);
-        let faults = self.draw(&layout, &mut dice);
+            Layout::draw(&World::new(&Scenario { nodes, ..quiet }, seed, false).ids(), &mut rng);
+        let faults = self.draw(&layout, &mut rng);
         let goal_s = match self {
             Self::One => faults.iter().map(|it| it.0.goal_s).sum(),
             Self::Two => BOTH_WITHIN_S,
             Self::Steady => 3_600,
         };
-        let begin_ms = 20_000 + dice.below(20_000) as u64;
-        let mut plan = Plan::new(nodes, (begin_ms, goal_s + 15), dice);
+        let begin_ms = 20_000 + rng.below(20_000) as u64;
+        let mut plan = Plan::new(nodes, (begin_ms, goal_s + 15), rng);
         for (fault, target) in &faults {
             fault.plan(target, &mut plan);
         }
@@ -137,17 +137,17 @@ impl Trouble {
         })
     }
 
-    fn draw<'a>(self, layout: &'a Layout, dice: &mut Dice) -> Vec<(Fault, &'a Target)> {
+    fn draw<'a>(self, layout: &'a Layout, rng: &mut SimRng) -> Vec<(Fault, &'a Target)> {
         let mut faults: Vec<(Fault, &Target)> = Vec::new();
         // A lossy host is always possible, so this ends.
         while faults.len() < if self == Self::Two { 2 } else { 1 } {
             let fault = match self {
                 Self::Two if faults.is_empty() => Some(loss(0.2, Form::Host, 0)),
-                Self::One | Self::Two => FAULTS.get(dice.below(FAULTS.len())).copied(),
+                Self::One | Self::Two => FAULTS.get(rng.below(FAULTS.len())).copied(),
                 Self::Steady => {
-                    let share = [0.01, 0.01, 0.01, 0.02, 0.05, 0.2].get(dice.below(6)).copied();
+                    let share = [0.01, 0.01, 0.01, 0.02, 0.05, 0.2].get(rng.below(6)).copied();
                     let form =
-                        [Form::Host, Form::Host, Form::Group, Form::Network].get(dice.below(4));
+                        [Form::Host, Form::Host, Form::Group, Form::Network].get(rng.below(4));
                     share.zip(form).map(|(share, form)| loss(share, *form, 0))
                 }
             };
@@ -158,7 +158,7 @@ impl Trouble {
             };
             let all = layout.targets.iter().filter(|it| fault.fits(it, layout)).filter(is_free);
             let all: Vec<&Target> = all.collect();
-            faults.extend(all.get(dice.below(all.len().max(1))).map(|it| (fault, *it)));
+            faults.extend(all.get(rng.below(all.len().max(1))).map(|it| (fault, *it)));
         }
         faults
     }

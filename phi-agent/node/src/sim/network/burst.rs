@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::sim::dice::Dice;
+use crate::sim::rng::SimRng;
 
 /// The longest period, in means. A longer loss would be a cut, which is another fault.
 const STAY_MAX: f64 = 3.0;
@@ -26,24 +26,24 @@ pub(super) struct BurstState(Option<(bool, Timestamp)>);
 
 impl Bursts {
     /// Returns true if the way is bad at `now`.
-    pub(super) fn is_bad(&self, state: &mut BurstState, now: Timestamp, dice: &mut Dice) -> bool {
+    pub(super) fn is_bad(&self, state: &mut BurstState, now: Timestamp, rng: &mut SimRng) -> bool {
         let (mut bad, mut until) = state.0.unwrap_or_else(|| {
             let share = self.bad.as_secs_f64() / (self.good + self.bad).as_secs_f64();
-            let bad = dice.chance(share);
-            (bad, now.saturating_add(self.stay(bad, dice)))
+            let bad = rng.chance(share);
+            (bad, now.saturating_add(self.stay(bad, rng)))
         });
         while until <= now {
             bad = !bad;
-            until = until.saturating_add(self.stay(bad, dice));
+            until = until.saturating_add(self.stay(bad, rng));
         }
         state.0 = Some((bad, until));
         bad
     }
 
     /// Draws the length of one period. It is exponential, but has a shortest and a longest length.
-    fn stay(&self, bad: bool, dice: &mut Dice) -> Duration {
+    fn stay(&self, bad: bool, rng: &mut SimRng) -> Duration {
         let mean = if bad { self.bad } else { self.good };
-        mean.mul_f64(dice.exponential().min(STAY_MAX)).max(Duration::from_micros(1))
+        mean.mul_f64(rng.exponential().min(STAY_MAX)).max(Duration::from_micros(1))
     }
 }
 
@@ -55,11 +55,11 @@ mod tests {
     #[test]
     fn losses_come_in_bursts() {
         let bursts = Bursts { good: Duration::from_secs(8), bad: Duration::from_secs(2) };
-        let (mut state, mut dice) = (BurstState::default(), Dice::new(5, 0));
+        let (mut state, mut rng) = (BurstState::default(), SimRng::new(5, 0));
         let step = Duration::from_millis(100);
         let moments: Vec<bool> = (0..200_000)
             .map(|n| {
-                bursts.is_bad(&mut state, Timestamp::ORIGIN.saturating_add(step * n), &mut dice)
+                bursts.is_bad(&mut state, Timestamp::ORIGIN.saturating_add(step * n), &mut rng)
             })
             .collect();
         let bad = moments.iter().filter(|bad| **bad).count();

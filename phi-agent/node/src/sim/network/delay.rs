@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::sim::dice::Dice;
+use crate::sim::rng::SimRng;
 
 /// A distribution of delays.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -29,15 +29,15 @@ impl Default for Delay {
 }
 
 impl Delay {
-    pub(in crate::sim) fn sample(&self, dice: &mut Dice) -> Duration {
+    pub(in crate::sim) fn sample(&self, rng: &mut SimRng) -> Duration {
         let (median, factor) = match *self {
-            Self::LogNormal { spikes, .. } if dice.chance(spikes) => {
+            Self::LogNormal { spikes, .. } if rng.chance(spikes) => {
                 let [least, most] = SPIKE;
-                return dice.between(least, most);
+                return rng.between(least, most);
             }
-            Self::LogNormal { median, sigma, .. } => (median, libm::exp(sigma * dice.normal())),
+            Self::LogNormal { median, sigma, .. } => (median, libm::exp(sigma * rng.normal())),
             Self::Heavy { median, alpha } => {
-                let place = 2.0 * (1.0 - dice.unit());
+                let place = 2.0 * (1.0 - rng.unit());
                 (median, libm::pow(place, -1.0 / alpha))
             }
         };
@@ -51,8 +51,8 @@ mod tests {
     use super::*;
 
     fn sorted(delay: Delay) -> Vec<Duration> {
-        let mut dice = Dice::new(1, 0);
-        let mut all: Vec<_> = (0..100_001).map(|_| delay.sample(&mut dice)).collect();
+        let mut rng = SimRng::new(1, 0);
+        let mut all: Vec<_> = (0..100_001).map(|_| delay.sample(&mut rng)).collect();
         all.sort_unstable();
         all
     }

@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::dice::Dice;
 use super::place::HostId;
+use super::rng::SimRng;
 use delay::Delay;
 use passage::{Entering, Passage};
 use recorded::RecordedLink;
@@ -27,7 +27,7 @@ use rule::Rule;
 pub(super) struct Network {
     delay: Delay,
     loss: f64,
-    dice: Dice,
+    rng: SimRng,
     rules: Vec<Rule>,
     pub(super) recorded: RecordedLink,
     pub(super) counts: Counts,
@@ -79,9 +79,9 @@ pub(super) struct Damage {
 }
 
 impl Network {
-    pub(super) fn new(delay: Delay, loss: f64, dice: Dice) -> Self {
+    pub(super) fn new(delay: Delay, loss: f64, rng: SimRng) -> Self {
         let recorded = RecordedLink::default();
-        Self { delay, loss, dice, rules: Vec::new(), recorded, counts: Counts::default() }
+        Self { delay, loss, rng, rules: Vec::new(), recorded, counts: Counts::default() }
     }
 
     pub(super) fn add(&mut self, rule: Rule) {
@@ -99,19 +99,19 @@ impl Network {
         let mut passage = Passage::new(self.delay);
         let datagram = Entering { from, to, bytes, now };
         for rule in self.rules.iter_mut().filter(|rule| rule.ways.contain(from, to)) {
-            let fate = passage.apply(rule, datagram, &mut self.dice, &mut self.counts);
+            let fate = passage.apply(rule, datagram, &mut self.rng, &mut self.counts);
             if let Some(fate) = fate {
                 return fate;
             }
         }
         let sample = self.recorded.sample(from, to, now);
         passage.extra += sample.map_or(Duration::ZERO, |sample| sample.delay);
-        if self.dice.chance(sample.map_or(self.loss, |sample| sample.loss)) {
+        if self.rng.chance(sample.map_or(self.loss, |sample| sample.loss)) {
             self.counts.lost += 1;
             return Fate::Lost;
         }
-        let after = passage.extra + passage.delay.sample(&mut self.dice);
-        let again = passage.copy.map(|later| later + passage.delay.sample(&mut self.dice));
+        let after = passage.extra + passage.delay.sample(&mut self.rng);
+        let again = passage.copy.map(|later| later + passage.delay.sample(&mut self.rng));
         let again_after = again.map(|delay| passage.extra + delay);
         Fate::Arrives { after, again_after, damage: passage.damage }
     }

@@ -8,8 +8,8 @@ use super::delay::Delay;
 use super::effect::Effect;
 use super::rule::Rule;
 use super::{Counts, Damage, Fate};
-use crate::sim::dice::Dice;
 use crate::sim::place::HostId;
+use crate::sim::rng::SimRng;
 
 /// A datagram that enters the network.
 #[derive(Clone, Copy, Debug)]
@@ -41,7 +41,7 @@ impl Passage {
         &mut self,
         rule: &mut Rule,
         datagram: Entering,
-        dice: &mut Dice,
+        rng: &mut SimRng,
         counts: &mut Counts,
     ) -> Option<Fate> {
         let Rule { number, effect, bursts, queues, .. } = rule;
@@ -56,9 +56,9 @@ impl Passage {
                 counts.held += 1;
                 return Some(Fate::Held(*number));
             }
-            Effect::Loss { share } => is_lost = dice.chance(*share),
+            Effect::Loss { share } => is_lost = rng.chance(*share),
             Effect::Bursts(burst) => {
-                is_lost = burst.is_bad(bursts.entry(way).or_default(), datagram.now, dice);
+                is_lost = burst.is_bad(bursts.entry(way).or_default(), datagram.now, rng);
             }
             Effect::Bandwidth(link) => {
                 let queue = queues.entry(way).or_default();
@@ -68,28 +68,28 @@ impl Passage {
             }
             Effect::Delay(delay) => self.delay = *delay,
             Effect::Duplicate { share } => {
-                let twice = dice.chance(*share);
+                let twice = rng.chance(*share);
                 counts.duplicated += u64::from(twice);
                 self.copy = twice.then_some(Duration::ZERO).or(self.copy);
             }
             Effect::LateCopies { share, by } => {
-                if dice.chance(*share) {
+                if rng.chance(*share) {
                     counts.duplicated += 1;
-                    self.copy = Some(dice.between(Duration::ZERO, *by));
+                    self.copy = Some(rng.between(Duration::ZERO, *by));
                 }
             }
             Effect::Reorder { share, by } => {
-                if dice.chance(*share) {
+                if rng.chance(*share) {
                     counts.reordered += 1;
-                    self.extra += dice.between(Duration::ZERO, *by);
+                    self.extra += rng.between(Duration::ZERO, *by);
                 }
             }
             Effect::Flip { share } => {
-                self.damage.flip = dice.chance(*share).then(|| dice.bits()).or(self.damage.flip);
+                self.damage.flip = rng.chance(*share).then(|| rng.bits()).or(self.damage.flip);
                 counts.flipped += u64::from(self.damage.flip.is_some());
             }
             Effect::Truncate { share } => {
-                let end = dice.chance(*share).then(|| dice.bits());
+                let end = rng.chance(*share).then(|| rng.bits());
                 self.damage.truncate = end.or(self.damage.truncate);
                 counts.truncated += u64::from(self.damage.truncate.is_some());
             }

@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
-use crate::sim::dice::Dice;
 use crate::sim::fault::{Action, Fault, FaultKind};
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HOSTS_MAX, HostId, Hosts};
+use crate::sim::rng::SimRng;
 
 /// When the first deploy begins.
 const FIRST_AT: Duration = Duration::from_secs(15);
@@ -89,9 +89,9 @@ struct Draft {
 
 impl Deploys {
     /// Draws as many deploys of about `replicas` pods as fit into the run.
-    pub(super) fn draw(replicas: usize, duration: Duration, dice: &mut Dice) -> Self {
-        let is_short = dice.chance(0.4);
-        let forget_after = is_short.then(|| Duration::from_secs(14 + dice.bits() % 17));
+    pub(super) fn draw(replicas: usize, duration: Duration, rng: &mut SimRng) -> Self {
+        let is_short = rng.chance(0.4);
+        let forget_after = is_short.then(|| Duration::from_secs(14 + rng.bits() % 17));
         let mut draft = Draft {
             deploys: Self { forget_after, ..Self::default() },
             replicas,
@@ -101,7 +101,7 @@ impl Deploys {
         };
         let pods_max = PODS_MAX.max(4 * replicas).min(HOSTS_MAX);
         let fits = |it: &Draft| it.at <= duration && it.pods() <= pods_max;
-        while let Some(next) = (0..DRAWS_MAX).map(|_| draft.clone().with_deploy(dice)).find(fits) {
+        while let Some(next) = (0..DRAWS_MAX).map(|_| draft.clone().with_deploy(rng)).find(fits) {
             draft = next;
         }
         draft.deploys
@@ -113,30 +113,30 @@ impl Draft {
         self.replicas + self.deploys.later_pods
     }
 
-    fn with_deploy(mut self, dice: &mut Dice) -> Self {
+    fn with_deploy(mut self, rng: &mut SimRng) -> Self {
         let may_pace = self.running.len() >= 3 && !self.has_dead;
-        let paced = self.deploys.forget_after.filter(|_| may_pace && dice.chance(0.4));
-        let style = match dice.below(4) {
+        let paced = self.deploys.forget_after.filter(|_| may_pace && rng.chance(0.4));
+        let style = match rng.below(4) {
             _ if paced.is_some() => Style::Paced,
             0 => Style::Kill,
             1 => Style::Mixed,
             _ => Style::Leave,
         };
-        let has_partition = paced.is_none() && dice.chance(0.35);
+        let has_partition = paced.is_none() && rng.chance(0.35);
         let is_harmless = matches!(style, Style::Leave | Style::Paced);
         let keeps_majority = is_harmless && !has_partition && !self.has_dead;
         let began = self.at;
         self.add(Step::Begin { style, keeps_majority });
         match paced {
-            Some(forget_after) => self.kill_at_pace(forget_after + PACE_MARGIN, dice),
-            None => self.roll(style, dice),
+            Some(forget_after) => self.kill_at_pace(forget_after + PACE_MARGIN, rng),
+            None => self.roll(style, rng),
         }
         self.add(Step::End);
         if has_partition {
-            self.partition(began, dice);
+            self.partition(began, rng);
         }
         // Sometimes the next deploy inherits the dead.
-        self.has_dead = !keeps_majority && dice.chance(0.2);
+        self.has_dead = !keeps_majority && rng.chance(0.2);
         let calm_from = self.at;
         if !keeps_majority && !self.has_dead {
             self.at += FORGET_AT;
@@ -150,74 +150,74 @@ impl Draft {
     }
 
     /// Replaces the pods in batches, perhaps by more or fewer. Sometimes it only stops some.
-    fn roll(&mut self, style: Style, dice: &mut Dice) {
+    fn roll(&mut self, style: Style, rng: &mut SimRng) {
         let mut old = self.running.len();
-        let (mut stops, mut starts) = match dice.below(10) {
-            0 if old > 1 => (1 + dice.below(old - 1), 0),
-            1 | 2 => (old, 1 + dice.below(self.replicas + 2)),
+        let (mut stops, mut starts) = match rng.below(10) {
+            0 if old > 1 => (1 + rng.below(old - 1), 0),
+            1 | 2 => (old, 1 + rng.below(self.replicas + 2)),
             _ => (old, self.replicas),
         };
-        let batch = if dice.chance(0.6) { 1 } else { 1 + dice.below(old) };
-        let pause = PAUSE_MIN * (1 << dice.below(9));
-        let mut is_start = dice.chance(0.5);
+        let batch = if rng.chance(0.6) { 1 } else { 1 + rng.below(old) };
+        let pause = PAUSE_MIN * (1 << rng.below(9));
+        let mut is_start = rng.chance(0.5);
         while stops + starts > 0 {
             let left = if is_start { &mut starts } else { &mut stops };
             let count = batch.min(*left);
             *left -= count;
             for _ in 0..count {
-                self.at += dice.between(Duration::ZERO, pause / 10);
-                self.act(is_start, style, &mut old, dice);
+                self.at += rng.between(Duration::ZERO, pause / 10);
+                self.act(is_start, style, &mut old, rng);
             }
-            self.at += dice.between(pause / 2, pause);
+            self.at += rng.between(pause / 2, pause);
             is_start = !is_start;
         }
     }
 
     /// Kills as many pods at once as the documentation allows in each `window`, and replaces them.
-    fn kill_at_pace(&mut self, window: Duration, dice: &mut Dice) {
+    fn kill_at_pace(&mut self, window: Duration, rng: &mut SimRng) {
         let mut old = self.running.len();
         let batch = (old - 1) / 2;
-        let starts_first = dice.chance(0.5);
+        let starts_first = rng.chance(0.5);
         let mut next_at = self.at;
         while old > 0 {
             self.at = next_at;
             next_at += window;
             let count = batch.min(old);
             for _ in 0..count {
-                self.act(starts_first, Style::Paced, &mut old, dice);
+                self.act(starts_first, Style::Paced, &mut old, rng);
             }
             self.at += Duration::from_secs(2);
             for _ in 0..count {
-                self.act(!starts_first, Style::Paced, &mut old, dice);
+                self.act(!starts_first, Style::Paced, &mut old, rng);
             }
         }
     }
 
     /// Starts a pod, or stops one of the `old` ones, which are the first that run.
-    fn act(&mut self, is_start: bool, style: Style, old: &mut usize, dice: &mut Dice) {
+    fn act(&mut self, is_start: bool, style: Style, old: &mut usize, rng: &mut SimRng) {
         if is_start {
             let pod = HostId::new(self.pods());
             self.deploys.later_pods += 1;
             self.running.push(pod);
             return self.add(Step::Start(pod));
         }
-        let pod = self.running.remove(dice.below(*old));
+        let pod = self.running.remove(rng.below(*old));
         *old -= 1;
         let stop = match style {
             Style::Leave => Stop::Leave,
-            Style::Mixed if dice.chance(0.5) => Stop::Leave,
-            Style::Kill | Style::Mixed | Style::Paced if dice.chance(0.5) => Stop::Kill,
+            Style::Mixed if rng.chance(0.5) => Stop::Leave,
+            Style::Kill | Style::Mixed | Style::Paced if rng.chance(0.5) => Stop::Kill,
             Style::Kill | Style::Mixed | Style::Paced => Stop::Vanish,
         };
         self.add(Step::Stop(pod, stop));
     }
 
     /// Splits old and new pods at random, at some time of the deploy that `began` then.
-    fn partition(&mut self, began: Duration, dice: &mut Dice) {
-        let at = dice.between(began, self.at);
-        let lasts = dice.between(Duration::from_secs(1), Duration::from_secs(40));
-        let share = 0.2 + 0.3 * dice.unit();
-        let side = Hosts::of((0..self.pods()).filter(|_| dice.chance(share)));
+    fn partition(&mut self, began: Duration, rng: &mut SimRng) {
+        let at = rng.between(began, self.at);
+        let lasts = rng.between(Duration::from_secs(1), Duration::from_secs(40));
+        let share = 0.2 + 0.3 * rng.unit();
+        let side = Hosts::of((0..self.pods()).filter(|_| rng.chance(share)));
         let action = Action::Network(Ways::Between(vec![side]), Effect::Cut);
         let fault = |kind| Fault { kind, at, lasts: Some(lasts), action };
         self.deploys.partitions.extend(FaultKind::named("partition").map(fault));
@@ -251,7 +251,7 @@ mod tests {
     fn each_pod_starts_and_stops_once_and_every_kind_of_deploy_occurs() {
         let (mut kinds, duration) = (BTreeSet::new(), Duration::from_secs(300));
         for (seed, replicas) in (0..60).zip([1, 2, 3, 6, 40].into_iter().cycle()) {
-            let deploys = Deploys::draw(replicas, duration, &mut Dice::new(seed, 1));
+            let deploys = Deploys::draw(replicas, duration, &mut SimRng::new(seed, 1));
             assert!(deploys.steps.is_sorted_by_key(|(at, _)| *at) && !deploys.steps.is_empty());
             let mut running: BTreeSet<_> = (0..replicas).map(HostId::new).collect();
             for (at, step) in deploys.steps {

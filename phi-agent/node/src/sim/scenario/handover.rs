@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
-use crate::sim::dice::Dice;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault, Random};
 use crate::sim::network::delay::Delay;
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::Hosts;
+use crate::sim::rng::SimRng;
 
 /// When the first outage begins, and the calm after each round (s).
 const CALM_S: u64 = 20;
@@ -32,60 +32,59 @@ const OTHERS: [&str; 7] =
     ["loss", "bursts", "reorder", "heavy-tail", "slow", "crash", "host-death"];
 
 /// Draws as many rounds as fit into the run.
-pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fault> {
+pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fault> {
     let calm = Duration::from_secs(CALM_S);
     let (mut faults, mut at) = (Vec::new(), calm);
     loop {
         let [outage, after] = [OUTAGE_S, AFTER_S].map(|[least, most]| {
-            dice.between(Duration::from_secs(least), Duration::from_secs(most))
+            rng.between(Duration::from_secs(least), Duration::from_secs(most))
         });
         if at + outage + after > duration {
             return faults;
         }
-        let lead =
-            if dice.chance(0.5) { dice.between(Duration::ZERO, LEAD) } else { Duration::ZERO };
+        let lead = if rng.chance(0.5) { rng.between(Duration::ZERO, LEAD) } else { Duration::ZERO };
         let fault = |(kind, action), at, lasts| Fault { kind, at, lasts: Some(lasts), action };
-        faults.extend(first(nodes, dice).map(|it| fault(it, at, outage)));
+        faults.extend(first(nodes, rng).map(|it| fault(it, at, outage)));
         at += outage;
         faults
-            .extend(second(nodes, dice).map(|it| fault(it, at.saturating_sub(lead), lead + after)));
+            .extend(second(nodes, rng).map(|it| fault(it, at.saturating_sub(lead), lead + after)));
         at += after + calm;
     }
 }
 
 /// Draws the outage. It hits up to a third of the members.
-fn first(nodes: usize, dice: &mut Dice) -> Option<(&'static FaultKind, Action)> {
-    if dice.chance(0.5) {
-        return one_of(&OUTAGES, nodes, dice);
+fn first(nodes: usize, rng: &mut SimRng) -> Option<(&'static FaultKind, Action)> {
+    if rng.chance(0.5) {
+        return one_of(&OUTAGES, nodes, rng);
     }
-    let count = 1 + dice.below((nodes / 3).max(1));
-    let minority = dice.choose(count, nodes);
+    let count = 1 + rng.below((nodes / 3).max(1));
+    let minority = rng.choose(count, nodes);
     let majority = Hosts::of((0..nodes).filter(|node| !minority.contains(node)));
     let ways = Ways::Between(vec![Hosts::of(minority), majority]);
     Some((FaultKind::named("partition").ok()?, Action::Network(ways, Effect::Cut)))
 }
 
 /// Draws the fault that meets the members when they return.
-fn second(nodes: usize, dice: &mut Dice) -> Option<(&'static FaultKind, Action)> {
+fn second(nodes: usize, rng: &mut SimRng) -> Option<(&'static FaultKind, Action)> {
     let (all, ms) = (Hosts::all(nodes), Duration::from_millis);
-    match dice.below(3) {
+    match rng.below(3) {
         0 => {
-            let busy = HostFault::Busy { cost: dice.between(ms(1), ms(5)) };
+            let busy = HostFault::Busy { cost: rng.between(ms(1), ms(5)) };
             Some((FaultKind::named("busy").ok()?, Action::Host(all, busy)))
         }
         1 => {
-            let median = dice.between(ms(50), ms(400));
+            let median = rng.between(ms(50), ms(400));
             let delay = Effect::Delay(Delay::LogNormal { median, sigma: 0.5, spikes: 0.0 });
             let ways = Ways::Both(all.clone(), all);
             Some((FaultKind::named("delay").ok()?, Action::Network(ways, delay)))
         }
-        _ => one_of(&OTHERS, nodes, dice),
+        _ => one_of(&OTHERS, nodes, rng),
     }
 }
 
-fn one_of(names: &[&str], nodes: usize, dice: &mut Dice) -> Option<(&'static FaultKind, Action)> {
-    let kind = FaultKind::named(names.get(dice.below(names.len()))?).ok()?;
-    Some((kind, kind.random?(&mut Random::new(nodes, dice))))
+fn one_of(names: &[&str], nodes: usize, rng: &mut SimRng) -> Option<(&'static FaultKind, Action)> {
+    let kind = FaultKind::named(names.get(rng.below(names.len()))?).ok()?;
+    Some((kind, kind.random?(&mut Random::new(nodes, rng))))
 }
 
 #[cfg(test)]
@@ -97,7 +96,7 @@ mod tests {
         let end = |fault: &Fault| fault.at + fault.lasts.expect("it ends");
         let mut seen = Vec::new();
         for seed in 0..20 {
-            let faults = draw(40, Duration::from_secs(600), &mut Dice::new(seed, 1));
+            let faults = draw(40, Duration::from_secs(600), &mut SimRng::new(seed, 1));
             assert!(faults.len() >= 16, "{faults:?}");
             for round in faults.chunks(2) {
                 assert!((round[1].at..end(&round[1])).contains(&end(&round[0])), "{round:?}");

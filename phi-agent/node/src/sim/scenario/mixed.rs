@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::sim::dice::Dice;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault, Random, faults};
 use crate::sim::place::Hosts;
+use crate::sim::rng::SimRng;
 
 /// The time in which members meet. It has at most one fault.
 const START: Duration = Duration::from_secs(15);
@@ -33,48 +33,48 @@ fn drawn() -> impl Iterator<Item = (&'static FaultKind, fn(&mut Random<'_>) -> A
 }
 
 /// Draws the faults of a run.
-pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fault> {
+pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fault> {
     let quiet_from = duration.saturating_sub(CALM_LAST.min(duration / 4));
     let mut faults = Vec::new();
     let mut at = START.min(duration / 4);
     let [least, most] = GAP;
-    if nodes > 2 && dice.chance(0.5) {
-        let at = dice.between(at, quiet_from);
+    if nodes > 2 && rng.chance(0.5) {
+        let at = rng.between(at, quiet_from);
         let action = Action::Host(Hosts::of([nodes - 1]), HostFault::Join);
         faults.extend(FaultKind::named(JOIN).map(|kind| Fault { kind, at, lasts: None, action }));
     }
     // One death may last to the end of the run.
-    let mut one_stays_dead = nodes > 3 && dice.chance(0.3);
+    let mut one_stays_dead = nodes > 3 && rng.chance(0.3);
     let drawn: Vec<_> = drawn().collect();
     while at < quiet_from {
-        let Some((kind, draw)) = drawn.get(dice.below(drawn.len())) else { break };
-        let length = Duration::from_secs_f64(2.0 + 10.0 * dice.exponential());
-        let action = draw(&mut Random::new(nodes, dice));
+        let Some((kind, draw)) = drawn.get(rng.below(drawn.len())) else { break };
+        let length = Duration::from_secs_f64(2.0 + 10.0 * rng.exponential());
+        let action = draw(&mut Random::new(nodes, rng));
         let is_death = matches!(action, Action::Host(_, HostFault::Crash | HostFault::HostDeath));
         let stays = one_stays_dead && is_death;
         one_stays_dead &= !stays;
         let lasts = (!stays).then(|| length.min(quiet_from.saturating_sub(at)));
         faults.push(Fault { kind, at, lasts, action });
-        at += dice.between(least, most);
+        at += rng.between(least, most);
     }
-    faults.extend(during_start(nodes, START.min(duration / 4), dice));
+    faults.extend(during_start(nodes, START.min(duration / 4), rng));
     faults
 }
 
 /// Draws a fault that begins while the members meet, and ends by `end`. Half of the runs have one.
-fn during_start(nodes: usize, end: Duration, dice: &mut Dice) -> Option<Fault> {
-    if dice.chance(0.5) {
+fn during_start(nodes: usize, end: Duration, rng: &mut SimRng) -> Option<Fault> {
+    if rng.chance(0.5) {
         return None;
     }
-    let (kind, action) = if dice.chance(0.25) {
-        let cost = dice.between(Duration::from_micros(100), Duration::from_millis(5));
+    let (kind, action) = if rng.chance(0.25) {
+        let cost = rng.between(Duration::from_micros(100), Duration::from_millis(5));
         (FaultKind::named(BUSY).ok()?, Action::Host(Hosts::all(nodes), HostFault::Busy { cost }))
     } else {
-        let (kind, draw) = drawn().nth(dice.below(drawn().count()))?;
-        (kind, draw(&mut Random::new(nodes, dice)))
+        let (kind, draw) = drawn().nth(rng.below(drawn().count()))?;
+        (kind, draw(&mut Random::new(nodes, rng)))
     };
-    let at = dice.between(Duration::ZERO, end / 15);
-    Some(Fault { kind, at, lasts: Some(dice.between(end / 5, end.saturating_sub(at))), action })
+    let at = rng.between(Duration::ZERO, end / 15);
+    Some(Fault { kind, at, lasts: Some(rng.between(end / 5, end.saturating_sub(at))), action })
 }
 
 #[cfg(test)]
@@ -87,7 +87,7 @@ mod tests {
         let duration = Duration::from_secs(600);
         let mut seen: Vec<&str> = Vec::new();
         for seed in 0..20 {
-            for fault in draw(5, duration, &mut Dice::new(seed, 1)) {
+            for fault in draw(5, duration, &mut SimRng::new(seed, 1)) {
                 let end = fault.at + fault.lasts.unwrap_or_default();
                 assert!(end <= Duration::from_secs(540), "{fault:?}");
                 assert!(fault.at >= START || end <= START, "{fault:?}");

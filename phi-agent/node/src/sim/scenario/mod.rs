@@ -14,12 +14,12 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::dice::Dice;
 use super::fault::{Action, Fault, HostFault, Targets};
 use super::network::delay::Delay;
 use super::network::recorded::{LinkSample, RecordedLink};
 use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
+use super::rng::SimRng;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::{Config, Detection, FORGET_AFTER, Profile};
 use crate::sim::spelling::nearest;
@@ -238,7 +238,7 @@ impl Scenario {
         if !matches!(self.faults, Faults::Random(Draw::Partitions)) {
             return Cow::Borrowed(self);
         }
-        let nodes = partitions::draw_size(self.nodes, &mut Dice::new(seed, 6));
+        let nodes = partitions::draw_size(self.nodes, &mut SimRng::new(seed, 6));
         Cow::Owned(Self { nodes, ..self.clone() })
     }
 
@@ -264,7 +264,7 @@ impl Scenario {
         if !self.has_deploys() {
             return Deploys::default();
         }
-        Deploys::draw(self.nodes, self.duration, &mut Dice::new(seed, 1))
+        Deploys::draw(self.nodes, self.duration, &mut SimRng::new(seed, 1))
     }
 
     /// Returns whether keys are added or removed.
@@ -361,20 +361,20 @@ impl Scenario {
 
     /// Returns the faults of one seed, in order of time.
     pub(super) fn faults(&self, seed: u64) -> Vec<Fault> {
-        let mut dice = Dice::new(seed, 1);
+        let mut rng = SimRng::new(seed, 1);
         let mut faults = match &self.faults {
             Faults::Random(Draw::Mixed | Draw::Embedded) => {
-                mixed::draw(self.nodes, self.duration, &mut dice)
+                mixed::draw(self.nodes, self.duration, &mut rng)
             }
             Faults::Random(Draw::Deploys) => self.deploys(seed).partitions,
-            Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut dice),
+            Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut rng),
             Faults::Random(Draw::Partitions) => {
-                partitions::draw(self.nodes, self.duration, self.tolerated_pause(), &mut dice)
+                partitions::draw(self.nodes, self.duration, self.tolerated_pause(), &mut rng)
             }
-            Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut dice),
+            Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut rng),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife) => Vec::new(),
             Faults::Planned(planned) => {
-                let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut dice);
+                let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut rng);
                 planned.iter().map(|fault| fault.map(&mut resolve)).collect()
             }
         };

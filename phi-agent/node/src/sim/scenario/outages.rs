@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use super::mixed;
-use crate::sim::dice::Dice;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
 use crate::sim::place::Hosts;
+use crate::sim::rng::SimRng;
 
 /// The shortest and the longest outage (s), …
 const OUTAGE_S: [u64; 2] = [20, 50];
@@ -35,12 +35,12 @@ const OUTAGES: [&[(&str, HostFault)]; 9] = [
     &[("cut-from-its-ring", HostFault::CutFromRing), STOP],
 ];
 
-pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fault> {
-    let mut faults = if dice.chance(0.5) { mixed::draw(nodes, duration, dice) } else { Vec::new() };
+pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fault> {
+    let mut faults = if rng.chance(0.5) { mixed::draw(nodes, duration, rng) } else { Vec::new() };
     let mut end = Duration::ZERO;
     loop {
         let [calm, outage] = [CALM_S, OUTAGE_S].map(|[least, most]| {
-            dice.between(Duration::from_secs(least), Duration::from_secs(most))
+            rng.between(Duration::from_secs(least), Duration::from_secs(most))
         });
         let mut at = end + calm;
         end = at + outage;
@@ -48,16 +48,16 @@ pub(super) fn draw(nodes: usize, duration: Duration, dice: &mut Dice) -> Vec<Fau
             return faults;
         }
         // A zone is just under half of all hosts, so that some die with all their neighbours.
-        let (steps, count) = match OUTAGES.get(dice.below(OUTAGES.len() + 2)) {
+        let (steps, count) = match OUTAGES.get(rng.below(OUTAGES.len() + 2)) {
             Some(steps) => (*steps, 1),
             None => (&[DEATH][..], (nodes - 1) / 2),
         };
-        let hosts = Hosts::of(dice.choose(count, nodes));
+        let hosts = Hosts::of(rng.choose(count, nodes));
         for (name, what) in steps {
             let (action, lasts) =
                 (Action::Host(hosts.clone(), *what), Some(end.saturating_sub(at)));
             faults.extend(FaultKind::named(name).map(|kind| Fault { kind, at, lasts, action }));
-            at += dice.between(Duration::ZERO, LEAD);
+            at += rng.between(Duration::ZERO, LEAD);
         }
     }
 }

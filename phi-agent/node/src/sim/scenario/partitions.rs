@@ -6,11 +6,11 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::sim::dice::Dice;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::Hosts;
+use crate::sim::rng::SimRng;
 
 /// The smallest cluster in which a side can have a majority.
 const MEMBERS_MIN: usize = 3;
@@ -29,10 +29,10 @@ const FIRST_PARTITION: Duration = Duration::from_secs(22);
 const CALM_LAST: Duration = Duration::from_secs(35);
 
 /// Draws the number of members, up to `most`.
-pub(super) fn draw_size(most: usize, dice: &mut Dice) -> usize {
-    let most = if dice.chance(0.5) { most.min(SMALL) } else { most };
+pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
+    let most = if rng.chance(0.5) { most.min(SMALL) } else { most };
     let least = MEMBERS_MIN.min(most);
-    least + dice.below(most - least + 1)
+    least + rng.below(most - least + 1)
 }
 
 /// Draws the faults of a run. `tolerated` is the longest pause that is no failure.
@@ -40,17 +40,17 @@ pub(super) fn draw(
     nodes: usize,
     duration: Duration,
     tolerated: Duration,
-    dice: &mut Dice,
+    rng: &mut SimRng,
 ) -> Vec<Fault> {
     let end = duration.saturating_sub(CALM_LAST);
-    let mut plan = Plan { nodes, end, dice, faults: Vec::new() };
+    let mut plan = Plan { nodes, end, rng, faults: Vec::new() };
     plan.pause_during_takeover(tolerated);
     let mut at = FIRST_PARTITION;
     while at < end {
         let lasts = plan.seconds(30..90);
         plan.partition(at, lasts);
         // The next partition follows at once, or after a heal that may not be complete.
-        at += lasts + if plan.dice.chance(0.5) { Duration::ZERO } else { plan.seconds(0..10) };
+        at += lasts + if plan.rng.chance(0.5) { Duration::ZERO } else { plan.seconds(0..10) };
     }
     let mut at = FIRST_PARTITION;
     while at < end {
@@ -65,7 +65,7 @@ struct Plan<'a> {
     nodes: usize,
     /// All faults are over by then.
     end: Duration,
-    dice: &'a mut Dice,
+    rng: &'a mut SimRng,
     faults: Vec<Fault>,
 }
 
@@ -76,7 +76,7 @@ impl Plan<'_> {
         self.add("host-death", dead, FORMED, FIRST_PARTITION.saturating_sub(FORMED));
         for host in self.some_hosts(self.nodes / 2).iter() {
             let at = FORMED + self.seconds(0..5);
-            let lasts = self.dice.between(tolerated / 2, tolerated);
+            let lasts = self.rng.between(tolerated / 2, tolerated);
             self.add("pause", Action::Host(Hosts::of([host]), HostFault::Pause), at, lasts);
         }
     }
@@ -85,7 +85,7 @@ impl Plan<'_> {
     /// in both.
     fn partition(&mut self, at: Duration, lasts: Duration) {
         let mut groups = self.split(&Hosts::all(self.nodes)).to_vec();
-        if self.dice.chance(0.25)
+        if self.rng.chance(0.25)
             && let Some(last) = groups.pop_if(|group| group.len() > 1)
         {
             groups.extend(self.split(&last));
@@ -100,20 +100,19 @@ impl Plan<'_> {
 
     /// Cuts the ways from some hosts to others, and perhaps the ways back.
     fn cut(&mut self, from: Hosts, to: Hosts, at: Duration, lasts: Duration) {
-        let ways =
-            if self.dice.chance(0.5) { Ways::OneWay(from, to) } else { Ways::Both(from, to) };
+        let ways = if self.rng.chance(0.5) { Ways::OneWay(from, to) } else { Ways::Both(from, to) };
         self.add("cut", Action::Network(ways, Effect::Cut), at, lasts);
     }
 
     /// Splits hosts into two groups. Two of nearly the same size are the hardest case.
     fn split(&mut self, hosts: &Hosts) -> [Hosts; 2] {
         let count = hosts.len();
-        let size = if self.dice.chance(0.5) {
-            count.midpoint(self.dice.below(2)) // an odd number is rounded either way
+        let size = if self.rng.chance(0.5) {
+            count.midpoint(self.rng.below(2)) // an odd number is rounded either way
         } else {
-            1 + self.dice.below(count.saturating_sub(1))
+            1 + self.rng.below(count.saturating_sub(1))
         };
-        let chosen = self.dice.choose(size, count);
+        let chosen = self.rng.choose(size, count);
         [true, false].map(|is_chosen| {
             let numbered = hosts.iter().enumerate();
             let group = numbered.filter(|(place, _)| chosen.contains(place) == is_chosen);
@@ -124,8 +123,8 @@ impl Plan<'_> {
     fn host_fault(&mut self, at: Duration) {
         let hosts = self.some_hosts(self.nodes / 4);
         // Short stops stretch the timeouts, and long ones let a host miss a whole partition.
-        let lasts = if self.dice.chance(0.5) { self.seconds(0..5) } else { self.seconds(5..30) };
-        let (name, fault) = match self.dice.below(10) {
+        let lasts = if self.rng.chance(0.5) { self.seconds(0..5) } else { self.seconds(5..30) };
+        let (name, fault) = match self.rng.below(10) {
             0..=2 => ("pause", HostFault::Pause),
             3 => ("suspend", HostFault::Suspend),
             4 | 5 => ("crash", HostFault::Crash),
@@ -151,8 +150,8 @@ impl Plan<'_> {
     }
 
     fn swap_addresses(&mut self, at: Duration) {
-        let count = 2 + self.dice.below(self.nodes.saturating_sub(1));
-        let hosts = Hosts::of(self.dice.choose(count, self.nodes));
+        let count = 2 + self.rng.below(self.nodes.saturating_sub(1));
+        let hosts = Hosts::of(self.rng.choose(count, self.nodes));
         self.add(
             "swap-addresses",
             Action::Host(hosts, HostFault::SwapAddresses),
@@ -163,12 +162,12 @@ impl Plan<'_> {
 
     /// Draws at least one host, and up to `most`.
     fn some_hosts(&mut self, most: usize) -> Hosts {
-        let count = 1 + self.dice.below(most);
-        Hosts::of(self.dice.choose(count, self.nodes))
+        let count = 1 + self.rng.below(most);
+        Hosts::of(self.rng.choose(count, self.nodes))
     }
 
     fn seconds(&mut self, range: Range<u64>) -> Duration {
-        self.dice.between(Duration::from_secs(range.start), Duration::from_secs(range.end))
+        self.rng.between(Duration::from_secs(range.start), Duration::from_secs(range.end))
     }
 
     fn add(&mut self, name: &str, action: Action, at: Duration, lasts: Duration) {
@@ -188,10 +187,10 @@ mod tests {
     fn all_sizes_and_faults_occur_and_end_in_time() {
         let (mut sizes, mut names) = (BTreeSet::new(), BTreeSet::new());
         for seed in 0..200 {
-            let dice = &mut Dice::new(seed, 1);
-            let nodes = draw_size(16, dice);
+            let rng = &mut SimRng::new(seed, 1);
+            let nodes = draw_size(16, rng);
             sizes.insert(nodes);
-            for fault in draw(nodes, Duration::from_secs(180), Duration::from_secs(2), dice) {
+            for fault in draw(nodes, Duration::from_secs(180), Duration::from_secs(2), rng) {
                 assert!(fault.at + fault.lasts.unwrap() <= Duration::from_secs(145), "{fault:?}");
                 names.insert(fault.kind.name);
             }

@@ -50,7 +50,7 @@ impl World {
             return;
         }
         let share = if forget_after.is_some() { 1.0 } else { SHARE };
-        self.embedded.hosts = Hosts::of((0..self.hosts.len()).filter(|_| self.dice.chance(share)));
+        self.embedded.hosts = Hosts::of((0..self.hosts.len()).filter(|_| self.rng.chance(share)));
         self.embedded.forget_after = forget_after;
         self.agenda.schedule(self.now, Event::RunEmbedders);
     }
@@ -77,7 +77,7 @@ impl World {
             }
         }
         if !self.truth.is_quiet(Duration::ZERO)
-            && let Some(id) = running.get(self.dice.below(running.len()))
+            && let Some(id) = running.get(self.rng.below(running.len()))
         {
             self.publish(*id);
         }
@@ -86,7 +86,7 @@ impl World {
     fn publish(&mut self, id: HostId) {
         self.embedded.number += 1;
         let number = self.embedded.number;
-        let filling = if self.dice.chance(0.2) { self.dice.below(FILLING_BYTES_MAX) } else { 0 };
+        let filling = if self.rng.chance(0.2) { self.rng.below(FILLING_BYTES_MAX) } else { 0 };
         if let Some(program) = self.embedded.program(id) {
             program.publish(number, filling);
         }

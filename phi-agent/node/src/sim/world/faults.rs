@@ -112,7 +112,7 @@ impl World {
                 self.truth.unaccountable(id.index());
             }
             (HostFault::ChangeKey { change, within }, true) => {
-                let at = self.now.saturating_add(self.dice.between(Duration::ZERO, within));
+                let at = self.now.saturating_add(self.rng.between(Duration::ZERO, within));
                 self.agenda.schedule(at, Event::ChangeKey(id, change));
             }
             // Nothing reads a wall clock. `repeat_fault` restarts the members of a storm.

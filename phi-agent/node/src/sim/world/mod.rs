@@ -19,7 +19,6 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::checkers::Checkers;
-use super::dice::Dice;
 use super::fault::{Fault, HostFault};
 use super::history::{Moment, Named};
 use super::host::Host;
@@ -30,6 +29,7 @@ use super::network::rule::Ways;
 use super::outcome::{Outcome, Tally};
 use super::place::{HostId, Hosts};
 use super::process::{Outputs, Process};
+use super::rng::SimRng;
 use super::run_hash::Trace;
 use super::scenario::Scenario;
 use super::truth::Truth;
@@ -62,7 +62,7 @@ pub(super) struct World {
     rings: BTreeMap<usize, Ways>,
     liars: BTreeMap<HostId, Liar>,
     embedded: Embedded,
-    dice: Dice,
+    rng: SimRng,
     outputs: Outputs,
     truth: Truth,
     checkers: Checkers,
@@ -79,9 +79,9 @@ impl World {
         let copied = |fault| Fault::hosts_of(fault, HostFault::CopyIdentity);
         let copies = faults.iter().filter_map(copied).map(Hosts::len).sum::<usize>();
         let deploys = scenario.deploys(seed);
-        let mut dice = Dice::new(seed, 2);
+        let mut rng = SimRng::new(seed, 2);
         let mut hosts: Vec<Host> = (0..scenario.nodes + copies + deploys.later_pods)
-            .map(|index| host(index, scenario.drift_ppm_max, &mut dice))
+            .map(|index| host(index, scenario.drift_ppm_max, &mut rng))
             .collect();
         let originals: Vec<NodeId> = faults
             .iter()
@@ -101,13 +101,13 @@ impl World {
             end: START.saturating_add(scenario.duration),
             seed,
             agenda: Agenda::default(),
-            network: Network::new(scenario.delay, scenario.loss, Dice::new(seed, 3)),
+            network: Network::new(scenario.delay, scenario.loss, SimRng::new(seed, 3)),
             swapped: BTreeMap::new(),
             held: BTreeMap::new(),
             rings: BTreeMap::new(),
             liars: BTreeMap::new(),
             embedded: Embedded::default(),
-            dice,
+            rng,
             outputs: Outputs::default(),
             truth: Truth::new(&ids, START),
             checkers: Checkers::new(scenario, hosts.len()),
@@ -141,7 +141,7 @@ impl World {
         let later: Vec<Hosts> = joins.cloned().collect();
         for index in 0..self.scenario.nodes {
             let host = HostId::new(index);
-            let wait = self.dice.between(Duration::ZERO, STARTS_WITHIN);
+            let wait = self.rng.between(Duration::ZERO, STARTS_WITHIN);
             if !later.iter().any(|hosts| hosts.contains(host)) {
                 self.agenda.schedule(self.now.saturating_add(wait), Event::Start(host));
             }
@@ -242,12 +242,12 @@ fn since_start(at: Timestamp) -> Timestamp {
 }
 
 /// Creates a host. Its clock shows any time below a year, and drifts a little.
-fn host(index: usize, drift_ppm_max: u32, dice: &mut Dice) -> Host {
-    let id = NodeId::from_bits(u128::from(dice.bits()) << 64 | u128::from(dice.bits()));
+fn host(index: usize, drift_ppm_max: u32, rng: &mut SimRng) -> Host {
+    let id = NodeId::from_bits(u128::from(rng.bits()) << 64 | u128::from(rng.bits()));
     let width = usize::try_from(drift_ppm_max).unwrap_or(0) * 2 + 1;
-    let roll = i32::try_from(dice.below(width)).unwrap_or(0);
+    let roll = i32::try_from(rng.below(width)).unwrap_or(0);
     let drift_ppm = roll - i32::try_from(drift_ppm_max).unwrap_or(0);
-    let uptime = dice.between(Duration::from_secs(10), Duration::from_secs(31_536_000));
+    let uptime = rng.between(Duration::from_secs(10), Duration::from_secs(31_536_000));
     let shown = Timestamp::ORIGIN.saturating_add(uptime);
     Host::new(HostId::new(index), id, Clock::new(START, shown, drift_ppm), drift_ppm)
 }

@@ -14,10 +14,10 @@ impl World {
             matches!(self.scenario.faults, Faults::Random(_)) && !self.scenario.has_programs();
         // New labels would replace the one that makes a pod ephemeral.
         let is_random = is_random && !self.scenario.has_deploys();
-        if !is_random || self.truth.is_quiet(Duration::ZERO) || !self.dice.chance(0.2) {
+        if !is_random || self.truth.is_quiet(Duration::ZERO) || !self.rng.chance(0.2) {
             return;
         }
-        let (index, roll) = (self.dice.below(self.hosts.len()), self.dice.below(256));
+        let (index, roll) = (self.rng.below(self.hosts.len()), self.rng.below(256));
         if self.hosts.get(index).is_some_and(crate::sim::host::Host::can_run) {
             let id = HostId::new(index);
             self.with_process(id, |process, now, outputs| {

@@ -25,9 +25,9 @@ impl World {
             return;
         }
         for host in &mut self.hosts {
-            let draw = |number| Program::draw(number, &mut self.dice, self.now);
+            let draw = |number| Program::draw(number, &mut self.rng, self.now);
             host.programs = (0..PROGRAMS).filter_map(draw).collect();
-            let at = self.now.saturating_add(self.dice.between(Duration::ZERO, SECOND));
+            let at = self.now.saturating_add(self.rng.between(Duration::ZERO, SECOND));
             self.agenda.schedule(at, Event::Work(host.place.host));
         }
     }
@@ -44,7 +44,7 @@ impl World {
         for program in host.programs.iter_mut().filter(|_| runs) {
             let before = (program.life, program.token);
             let is_calm = self.now.saturating_add(CALM) >= self.end;
-            let wanted = if is_calm { None } else { program.change(&mut self.dice, self.now) };
+            let wanted = if is_calm { None } else { program.change(&mut self.rng, self.now) };
             program.report(host.process.is_some(), self.now);
             let is_changed = before != (program.life, program.token);
             news.extend(is_changed.then(|| format!("n{}/{program}", id.index())));

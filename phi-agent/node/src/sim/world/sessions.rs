@@ -26,12 +26,12 @@ impl World {
             return;
         };
         if !std::mem::replace(&mut host.powered, true) {
-            host.programs.iter_mut().for_each(|program| program.start(&mut self.dice, self.now));
+            host.programs.iter_mut().for_each(|program| program.start(&mut self.rng, self.now));
         }
         (host.starts, host.maintenance) = (host.starts + 1, None);
         host.programs.iter_mut().for_each(|program| program.is_end_known = false);
         let (start, now) = (Incarnation::of_start(host.starts), host.clock.shown(self.now));
-        let (mut config, seed) = (self.scenario.config(index, host.id, start), self.dice.seed());
+        let (mut config, seed) = (self.scenario.config(index, host.id, start), self.rng.seed());
         if let Some((config, name)) = config.as_mut().zip(host.name.clone()) {
             config.identity.name = name;
         }
@@ -95,8 +95,7 @@ impl World {
         }
         self.truth.leaves(id.index());
         // `phi leave --back-within` is maintenance, and a stop by SIGTERM is not.
-        let maintenance =
-            back_within.filter(|_| !host.programs.is_empty() && self.dice.chance(0.5));
+        let maintenance = back_within.filter(|_| !host.programs.is_empty() && self.rng.chance(0.5));
         host.maintenance = maintenance.map(|time| self.now.saturating_add(time));
         host.told_to_leave =
             Some(Input::Leave { back_within, is_maintenance: maintenance.is_some() });
@@ -136,7 +135,7 @@ impl World {
         host.end();
         self.truth.ended(id.index(), Phase::Crashed);
         let [least, most] = RESTART;
-        let wait = self.dice.between(least, most);
+        let wait = self.rng.between(least, most);
         self.agenda.schedule(self.now.saturating_add(wait), Event::Start(id));
     }
 

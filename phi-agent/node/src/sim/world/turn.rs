@@ -103,7 +103,7 @@ impl World {
         host.wake.token += 1;
         let token = host.wake.token;
         if runnable_at < Timestamp::MAX {
-            let at = runnable_at.max(host.busy_until).saturating_add(host.latency(&mut self.dice));
+            let at = runnable_at.max(host.busy_until).saturating_add(host.latency(&mut self.rng));
             self.agenda.schedule(at, Event::Run(id, token));
         }
     }

@@ -52,7 +52,7 @@ impl Life {
                 Ok(())
             }),
         ];
-        let roll = self.dice.below(all.iter().map(|episode| episode.weight).sum());
+        let roll = self.rng.below(all.iter().map(|episode| episode.weight).sum());
         let mut lots = all.iter().flat_map(|episode| std::iter::repeat_n(episode, episode.weight));
         let Some(drawn) = lots.nth(roll) else { return Ok(()) };
         *self.world.tally.occurred.entry(drawn.name).or_default() += 1;
@@ -68,7 +68,7 @@ impl Life {
         }
         // A minority must not gain by a restart either. One that stays up keeps its old table.
         for host in self.ledger.cut_off().to_vec() {
-            if self.dice.chance(0.3) {
+            if self.rng.chance(0.3) {
                 self.restart(host)?;
             }
         }
@@ -77,9 +77,9 @@ impl Life {
 
     /// Replaces some or all members with new ones, in batches.
     fn deploy(&mut self) -> Checked {
-        let count = 1 + self.dice.below(2 * self.ledger.live.len());
+        let count = 1 + self.rng.below(2 * self.ledger.live.len());
         let old = self.draw_live(count);
-        for batch in old.chunks(1 + self.dice.below(3)) {
+        for batch in old.chunks(1 + self.rng.below(3)) {
             self.add_members(batch.len())?;
             self.pass_up_to(4 * SECOND)?;
             for host in batch {
@@ -91,7 +91,7 @@ impl Life {
     }
 
     fn death(&mut self) -> Checked {
-        let count = 1 + self.dice.below(self.ledger.losable().min(2));
+        let count = 1 + self.rng.below(self.ledger.losable().min(2));
         for host in self.draw_live(count) {
             self.kill(host);
             self.ledger.sleeper.get_or_insert(host);
@@ -107,13 +107,13 @@ impl Life {
     }
 
     fn growth(&mut self) -> Checked {
-        let count = 1 + self.dice.below(self.members_max - self.ledger.live.len());
+        let count = 1 + self.rng.below(self.members_max - self.ledger.live.len());
         self.add_members(count).map(drop)
     }
 
     fn shrinking(&mut self) -> Checked {
         let fewest = MEMBERS_MIN.max(self.ledger.absent.len() + 1);
-        let count = 1 + self.dice.below(self.ledger.live.len() - fewest);
+        let count = 1 + self.rng.below(self.ledger.live.len() - fewest);
         for host in self.draw_live(count) {
             self.retire(host);
             self.pass_up_to(2 * SECOND)?;
@@ -123,9 +123,9 @@ impl Life {
 
     /// Lets up to hundreds of labelled workers come and go, well within `forget-after`.
     fn burst(&mut self) -> Checked {
-        let batches = (4 + self.dice.below(37)).min((WORKERS_MAX - self.ledger.workers) / BATCH);
+        let batches = (4 + self.rng.below(37)).min((WORKERS_MAX - self.ledger.workers) / BATCH);
         self.ledger.workers += batches * BATCH;
-        let label = "job".parse().ok().map(|key| (key, "x".repeat(1 + self.dice.below(240))));
+        let label = "job".parse().ok().map(|key| (key, "x".repeat(1 + self.rng.below(240))));
         let labels = Labels::new(BTreeMap::from_iter(label)).unwrap_or_default();
         for _ in 0..batches {
             let mut workers = Vec::new();
@@ -154,16 +154,16 @@ impl Life {
         for host in &hosts {
             self.world.kill(*host, Phase::Dead, "power-cut");
         }
-        if self.ledger.losable() > 0 && self.dice.chance(0.5) {
+        if self.ledger.losable() > 0 && self.rng.chance(0.5) {
             let lost = hosts.remove(0);
             self.note(lost, "stays off");
             self.mark_absent(lost, true);
             self.ledger.sleeper.get_or_insert(lost);
         }
-        let off = self.dice.between(SECOND, 2 * self.world.scenario.forget_after);
+        let off = self.rng.between(SECOND, 2 * self.world.scenario.forget_after);
         self.pass(off)?;
         // In half of the power cuts, the hosts are alike and start within the same second.
-        let booting = if self.dice.chance(0.5) { BOOTING } else { SECOND };
+        let booting = if self.rng.chance(0.5) { BOOTING } else { SECOND };
         let gap_max = booting / u32::try_from(hosts.len()).unwrap_or(u32::MAX);
         for host in hosts {
             self.note(host, "boots");
@@ -189,7 +189,7 @@ impl Life {
         for host in others {
             self.world.kill(host, Phase::Dead, "power-cut");
         }
-        if self.dice.chance(0.5)
+        if self.rng.chance(0.5)
             && let Some(host) = self.world.hosts.get_mut(founder.index())
         {
             host.cluster = None;
@@ -235,7 +235,7 @@ impl Life {
     }
 
     fn partition(&mut self) -> Checked {
-        let count = 1 + self.dice.below(self.ledger.losable());
+        let count = 1 + self.rng.below(self.ledger.losable());
         let hosts = self.draw_live(count);
         self.switch_partition(&hosts, true);
         for host in &hosts {

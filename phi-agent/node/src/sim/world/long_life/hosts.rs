@@ -24,8 +24,7 @@ const LOSS_RULE: usize = 1;
 impl Life {
     /// Gives an unused host a new identity, name and address, and an empty disk.
     pub(super) fn install(&mut self, labels: Labels) -> Checked<HostId> {
-        let id =
-            NodeId::from_bits(u128::from(self.dice.bits()) << 64 | u128::from(self.dice.bits()));
+        let id = NodeId::from_bits(u128::from(self.rng.bits()) << 64 | u128::from(self.rng.bits()));
         let seeds = self.seeds();
         let sleeper = self.ledger.sleeper;
         let hosts = self.world.hosts.iter_mut();
@@ -55,7 +54,7 @@ impl Life {
     pub(super) fn add_members(&mut self, count: usize) -> Checked<Vec<HostId>> {
         let mut added = Vec::new();
         for _ in 0..count {
-            let is_ephemeral = self.dice.chance(0.3);
+            let is_ephemeral = self.rng.chance(0.3);
             let ephemeral = Labels::default().ephemeral().ok().filter(|_| is_ephemeral);
             let host = self.install(ephemeral.unwrap_or_default())?;
             self.note(host, "joins");
@@ -84,7 +83,7 @@ impl Life {
     /// Stops a process with or without a graceful leave, and starts the next one.
     pub(super) fn restart(&mut self, host: HostId) -> Checked {
         self.note(host, "restarts");
-        if self.dice.chance(0.7) {
+        if self.rng.chance(0.7) {
             self.world.leave(host, Some(AWAY_ON_STOP));
             self.wait_for("progress", self.world.scenario.bounds.calm_for, |life| {
                 life.world.process(host).map(|_| format!("n{} does not stop", host.index()))
@@ -175,7 +174,7 @@ impl Life {
     /// Draws up to `count` live members, in a random order.
     pub(super) fn draw_live(&mut self, count: usize) -> Vec<HostId> {
         let mut hosts: Vec<HostId> = self.ledger.live.iter().copied().collect();
-        hosts.sort_by_cached_key(|_| self.dice.bits());
+        hosts.sort_by_cached_key(|_| self.rng.bits());
         hosts.truncate(count);
         hosts
     }

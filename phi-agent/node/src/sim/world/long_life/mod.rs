@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use super::World;
 use super::agenda::Agenda;
-use crate::sim::dice::Dice;
 use crate::sim::history::{Finding, Moment};
 use crate::sim::outcome::Outcome;
+use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 use crate::wire::Labels;
 use ledger::{Ledger, MEMBERS_MIN};
@@ -33,7 +33,7 @@ struct Life {
     members_max: usize,
     is_lossy: bool,
     /// The draws of the history. The world has its own.
-    dice: Dice,
+    rng: SimRng,
 }
 
 /// The first broken promise ends a history, because the ledger is of no use after it.
@@ -58,7 +58,7 @@ pub(in crate::sim) fn run(
 
 impl Life {
     fn new(scenario: &Scenario, seed: u64, with_story: bool) -> Self {
-        let dice = Dice::new(seed, 1);
+        let rng = SimRng::new(seed, 1);
         let members_max = scenario.nodes.max(MEMBERS_MIN + 2);
         let mut empty = scenario.clone();
         empty.nodes = 2 * members_max + SPARE_HOSTS;
@@ -69,16 +69,16 @@ impl Life {
         for host in &mut world.hosts {
             host.powered = false;
         }
-        Self { world, ledger: Ledger::default(), members_max, is_lossy: false, dice }
+        Self { world, ledger: Ledger::default(), members_max, is_lossy: false, rng }
     }
 
     fn live(&mut self, length: Duration) -> Checked {
-        let members = MEMBERS_MIN + 1 + self.dice.below(self.members_max - MEMBERS_MIN);
+        let members = MEMBERS_MIN + 1 + self.rng.below(self.members_max - MEMBERS_MIN);
         self.add_members(members)?;
         self.calm_period()?;
         let young = self.measure_vitals()?;
-        let has_partitions = self.dice.chance(0.5);
-        let is_lossy = self.dice.below(3) == 0;
+        let has_partitions = self.rng.chance(0.5);
+        let is_lossy = self.rng.below(3) == 0;
         self.set_lossy(is_lossy);
         while self.world.elapsed() < length {
             self.calm_period()?;
@@ -104,7 +104,7 @@ impl Life {
     }
 
     fn pass_up_to(&mut self, most: Duration) -> Checked {
-        let time = self.dice.between(Duration::ZERO, most);
+        let time = self.rng.between(Duration::ZERO, most);
         self.pass(time)
     }
 }

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::services::ServiceState;
-use crate::sim::dice::Dice;
 use crate::sim::place::HostId;
 use crate::sim::process::Process;
+use crate::sim::rng::SimRng;
 use crate::sim::world::World;
 
 /// With fewer members, none can be taken out, and no host can be found to have failed.
@@ -35,27 +35,27 @@ pub(super) struct Member {
 
 impl Fleet {
     /// Draws a cluster of so many members. Its first hosts are durable, and some of them are seeds.
-    pub(super) fn draw(members: usize, members_max: usize, dice: &mut Dice) -> Self {
+    pub(super) fn draw(members: usize, members_max: usize, rng: &mut SimRng) -> Self {
         let mut fleet = Self {
             members: BTreeMap::new(),
             members_max,
-            seeds: (0..=dice.below(MEMBERS_MIN)).map(HostId::new).collect(),
+            seeds: (0..=rng.below(MEMBERS_MIN)).map(HostId::new).collect(),
             keys: BTreeSet::from([1]),
-            ephemeral_share: if dice.chance(0.5) { dice.unit() } else { 0.0 },
-            zones: 1 + dice.below(3),
+            ephemeral_share: if rng.chance(0.5) { rng.unit() } else { 0.0 },
+            zones: 1 + rng.below(3),
             hosts_used: 0,
         };
         for _ in 0..members {
             let host = fleet.unused_host();
-            let mut member = fleet.draw_member(dice);
+            let mut member = fleet.draw_member(rng);
             member.is_ephemeral &= !fleet.seeds.contains(&host);
             fleet.members.insert(host, member);
         }
         fleet
     }
 
-    pub(super) fn draw_member(&self, dice: &mut Dice) -> Member {
-        Member { is_ephemeral: dice.chance(self.ephemeral_share), zone: dice.below(self.zones) }
+    pub(super) fn draw_member(&self, rng: &mut SimRng) -> Member {
+        Member { is_ephemeral: rng.chance(self.ephemeral_share), zone: rng.below(self.zones) }
     }
 
     /// Returns whether `world` has an address that no host has had yet.

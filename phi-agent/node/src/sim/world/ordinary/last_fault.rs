@@ -28,7 +28,7 @@ struct Expected {
 
 impl Days {
     pub(super) fn end_with_a_fault(&mut self) {
-        let pause = self.dice.between(Duration::ZERO, PAUSE_MAX);
+        let pause = self.rng.between(Duration::ZERO, PAUSE_MAX);
         self.pass(pause);
         let Some(host) = self.pick(&self.fleet.hosts()).filter(|_| self.alarms.is_quiet()) else {
             return;
@@ -56,10 +56,10 @@ impl Days {
     /// Kills a program on the host `id`, or its agent, or the whole host.
     fn break_something(&mut self, id: HostId) -> Option<Expected> {
         let host = self.world.hosts.get_mut(id.index())?;
-        let (member, roll) = (host.id, self.dice.below(3));
+        let (member, roll) = (host.id, self.rng.below(3));
         let all: Vec<Name> = host.programs.iter().map(|it| it.name.clone()).collect();
         if roll == 0
-            && let Some(program) = host.programs.get_mut(self.dice.below(all.len()))
+            && let Some(program) = host.programs.get_mut(self.rng.below(all.len()))
         {
             program.life = Life::Dead;
             let (name, delay) = (program.name.clone(), program.delay());

@@ -16,9 +16,9 @@ use phi_core::Timestamp;
 
 use super::World;
 use super::agenda::{Agenda, Event};
-use crate::sim::dice::Dice;
 use crate::sim::history::Moment;
 use crate::sim::outcome::Outcome;
+use crate::sim::rng::SimRng;
 use crate::sim::scenario::{Faults, Scenario};
 use alarms::Alarms;
 use fleet::{Fleet, MEMBERS_MIN};
@@ -43,7 +43,7 @@ struct Days {
     jobs: Vec<Job>,
     alarms: Alarms,
     /// The draws of the operators. The world has its own.
-    dice: Dice,
+    rng: SimRng,
     /// When the programs report next.
     next_second: Timestamp,
 }
@@ -63,10 +63,10 @@ pub(in crate::sim) fn run(
 
 impl Days {
     fn new(scenario: &Scenario, seed: u64, with_story: bool) -> Self {
-        let mut dice = Dice::new(seed, 1);
+        let mut rng = SimRng::new(seed, 1);
         let members_max = scenario.nodes.max(MEMBERS_MIN);
-        let most = if dice.chance(0.5) { members_max.min(SMALL) } else { members_max };
-        let members = MEMBERS_MIN + dice.below(most - MEMBERS_MIN + 1);
+        let most = if rng.chance(0.5) { members_max.min(SMALL) } else { members_max };
+        let members = MEMBERS_MIN + rng.below(most - MEMBERS_MIN + 1);
         let mut empty = scenario.clone();
         empty.nodes = members + SPARE_HOSTS;
         empty.faults = Faults::Planned(Vec::new());
@@ -77,12 +77,12 @@ impl Days {
             host.powered = false;
         }
         let mut days = Self {
-            fleet: Fleet::draw(members, members_max, &mut dice),
+            fleet: Fleet::draw(members, members_max, &mut rng),
             jobs: Vec::new(),
             alarms: Alarms::default(),
             next_second: world.now,
             world,
-            dice,
+            rng,
         };
         days.found_cluster();
         days
@@ -92,10 +92,10 @@ impl Days {
     fn work_for(&mut self, length: Duration) {
         let last_begin = self.world.now.saturating_add(length);
         let [fastest, slowest] = PACE;
-        let pace = self.dice.between(fastest, slowest);
+        let pace = self.rng.between(fastest, slowest);
         while self.world.now < last_begin && self.alarms.is_quiet() {
-            let mean = if self.dice.chance(0.5) { pace } else { SCRIPT_PACE };
-            let pause = mean.mul_f64(self.dice.exponential());
+            let mean = if self.rng.chance(0.5) { pace } else { SCRIPT_PACE };
+            let pause = mean.mul_f64(self.rng.exponential());
             self.pass(pause);
             self.begin_work();
         }

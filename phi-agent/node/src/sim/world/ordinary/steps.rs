@@ -175,9 +175,9 @@ impl Days {
 
     fn install(&mut self, id: HostId, name: Option<Name>) {
         let member =
-            NodeId::from_bits(u128::from(self.dice.bits()) << 64 | u128::from(self.dice.bits()));
-        let (count, now) = (self.dice.below(PROGRAMS_MAX + 1), self.world.now);
-        let draw = |number| Program::draw(number, &mut self.dice, now);
+            NodeId::from_bits(u128::from(self.rng.bits()) << 64 | u128::from(self.rng.bits()));
+        let (count, now) = (self.rng.below(PROGRAMS_MAX + 1), self.world.now);
+        let draw = |number| Program::draw(number, &mut self.rng, now);
         let mut programs: Vec<Program> = (0..).take(count).filter_map(draw).collect();
         for program in &mut programs {
             program.life = Life::Works; // a service is watched only once it has been set up
@@ -221,7 +221,7 @@ impl Days {
 
     fn give_labels(&mut self, id: HostId) {
         let Some(member) = self.fleet.members.get(&id) else { return };
-        let all = [("zone", member.zone), ("release", self.dice.below(3))];
+        let all = [("zone", member.zone), ("release", self.rng.below(3))];
         let all =
             all.iter().filter_map(|(key, value)| Some((key.parse().ok()?, value.to_string())));
         let labels = Labels::new(all.collect::<BTreeMap<_, _>>());
@@ -309,7 +309,7 @@ impl Days {
                 continue;
             }
             if matches!(life, Life::Loads | Life::Works) {
-                program.start(&mut self.dice, now);
+                program.start(&mut self.rng, now);
             }
             program.life = life;
             program.since = now;

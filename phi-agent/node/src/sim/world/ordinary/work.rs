@@ -70,7 +70,7 @@ impl Days {
     pub(super) fn begin_work(&mut self) {
         // Work gets in the way of other work mostly on the same host.
         let busy = self.jobs.last().map(|job| job.host);
-        let busy = busy.filter(|it| self.fleet.members.contains_key(it) && self.dice.chance(0.5));
+        let busy = busy.filter(|it| self.fleet.members.contains_key(it) && self.rng.chance(0.5));
         let Some(mut host) = busy.or_else(|| self.pick(&self.fleet.hosts())) else { return };
         let Some((name, work)) = self.pick(&BEGUN) else { return };
         let is_about_service = matches!(work, Work::Maintenance | Work::Deploy);
@@ -83,12 +83,12 @@ impl Days {
             (Work::Reboot, _) => self.reboot(),
             (Work::Maintenance, Some(service)) => self.maintenance(service),
             (Work::Deploy, Some(service)) => self.deploy(service),
-            (Work::Reload, _) if self.dice.chance(0.5) => vec![Step::Relabel, Step::Reload(host)],
+            (Work::Reload, _) if self.rng.chance(0.5) => vec![Step::Relabel, Step::Reload(host)],
             (Work::Reload, _) => vec![Step::Reload(host)],
             (Work::KeyChange, _) => self.key_change(),
             (Work::Join, _) => {
                 host = self.fleet.unused_host();
-                self.fleet.members.insert(host, self.fleet.draw_member(&mut self.dice));
+                self.fleet.members.insert(host, self.fleet.draw_member(&mut self.rng));
                 Self::join(None)
             }
             (Work::Retire, _) => self.retire(host),
@@ -153,7 +153,7 @@ impl Days {
 
     /// `phi leave --back-within`, and a reboot. A few take longer than `away-on-stop`.
     fn reboot(&mut self) -> Vec<Step> {
-        let off_s = if self.dice.chance(0.03) { 400 } else { 60 };
+        let off_s = if self.rng.chance(0.03) { 400 } else { 60 };
         let [stop_s, shutdown_s, boot_s] = [10, 10, 3];
         let needed = Duration::from_secs(stop_s + shutdown_s + off_s + boot_s) + START_MAX + MARGIN;
         let back_within = self.pick(&[needed, Duration::from_secs(7_200)]);
@@ -181,8 +181,8 @@ impl Days {
     }
 
     fn start(&mut self, service: &Service) -> Vec<Step> {
-        let up_after = self.dice.between(Duration::ZERO, service.start_max());
-        let launched_after = self.dice.between(Duration::ZERO, up_after);
+        let up_after = self.rng.between(Duration::ZERO, service.start_max());
+        let launched_after = self.rng.between(Duration::ZERO, up_after);
         vec![
             Step::Wait(launched_after),
             Step::Launch,
@@ -196,10 +196,10 @@ impl Days {
         let stop_s = 3;
         let time = Duration::from_secs(stop_s) + service.start_max() + MARGIN;
         let stop =
-            if service.ends_cleanly() && self.dice.chance(0.5) { Step::End } else { Step::Kill };
+            if service.ends_cleanly() && self.rng.chance(0.5) { Step::End } else { Step::Kill };
         let mut steps = vec![Step::Maintain(time), self.pause(stop_s), stop];
         steps.extend(self.start(service));
-        if self.dice.chance(0.5) {
+        if self.rng.chance(0.5) {
             steps.extend([self.pause(5), Step::Maintain(Duration::ZERO)]);
         } else {
             steps.push(Step::Wait(time));
@@ -228,7 +228,7 @@ impl Days {
         let apart_s = (60 / hosts.len() as u64).min(self.pick(&[1, 10]).unwrap_or(1));
         let mut steps = Vec::new();
         while !hosts.is_empty() {
-            let host = hosts.swap_remove(self.dice.below(hosts.len()));
+            let host = hosts.swap_remove(self.rng.below(hosts.len()));
             steps.extend([change(host), Step::Reload(host), self.pause(apart_s)]);
         }
         steps
@@ -258,9 +258,9 @@ impl Days {
         // Without a check, a service may end before its agent as well as after it.
         let ends_first = self.services(host).iter().all(Service::ends_cleanly);
         let mut steps =
-            Vec::from_iter((ends_first && self.dice.chance(0.5)).then_some(Step::EndReported));
+            Vec::from_iter((ends_first && self.rng.chance(0.5)).then_some(Step::EndReported));
         steps.extend(self.leave_for_good());
-        let (keeps_name, keeps_address) = (self.dice.chance(0.3), self.dice.chance(0.3));
+        let (keeps_name, keeps_address) = (self.rng.chance(0.3), self.rng.chance(0.3));
         steps.extend([self.pause(20), Step::Succeed(Successor { keeps_name, keeps_address })]);
         steps
     }
@@ -293,12 +293,12 @@ impl Days {
 
     /// Draws a pause. Scripts are quick and people are slow, so short pauses are more likely.
     fn pause(&mut self, longest_s: u64) -> Step {
-        let share = self.dice.unit();
+        let share = self.rng.unit();
         Step::Wait(Duration::from_secs(longest_s).mul_f64(share * share))
     }
 
     pub(super) fn pick<T: Clone>(&mut self, choices: &[T]) -> Option<T> {
-        choices.get(self.dice.below(choices.len())).cloned()
+        choices.get(self.rng.below(choices.len())).cloned()
     }
 
     /// Counts something that happens, and adds it to the story.

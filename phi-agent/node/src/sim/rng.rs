@@ -8,9 +8,9 @@ use crate::proto::Rng;
 
 /// A stream of random numbers. Streams with different labels are independent.
 #[derive(Clone, Debug)]
-pub(super) struct Dice(Rng);
+pub(super) struct SimRng(Rng);
 
-impl Dice {
+impl SimRng {
     /// Creates the stream `label` of the world `seed`.
     pub(super) const fn new(seed: u64, label: u64) -> Self {
         let mut rng = Rng::new(seed ^ label.wrapping_mul(0xd6e8_feb8_6659_fd93));
@@ -86,32 +86,32 @@ mod tests {
     /// Goal: each distribution has the right mean and variance.
     #[test]
     fn distributions_have_their_moments() {
-        let mut dice = Dice::new(1, 2);
+        let mut rng = SimRng::new(1, 2);
         let count = 100_000_u32;
         let mean = |values: &mut dyn FnMut() -> f64| {
             (0..count).map(|_| values()).sum::<f64>() / f64::from(count)
         };
-        assert!((mean(&mut || dice.unit()) - 0.5).abs() < 0.01);
-        assert!(mean(&mut || dice.normal()).abs() < 0.02);
-        assert!((mean(&mut || libm::pow(dice.normal(), 2.0)) - 1.0).abs() < 0.03);
-        assert!((mean(&mut || dice.exponential()) - 1.0).abs() < 0.02);
-        assert!((mean(&mut || f64::from(u8::from(dice.chance(0.3)))) - 0.3).abs() < 0.01);
+        assert!((mean(&mut || rng.unit()) - 0.5).abs() < 0.01);
+        assert!(mean(&mut || rng.normal()).abs() < 0.02);
+        assert!((mean(&mut || libm::pow(rng.normal(), 2.0)) - 1.0).abs() < 0.03);
+        assert!((mean(&mut || rng.exponential()) - 1.0).abs() < 0.02);
+        assert!((mean(&mut || f64::from(u8::from(rng.chance(0.3)))) - 0.3).abs() < 0.01);
     }
 
     /// Goal: a choice holds different numbers in order, and each number is chosen equally often.
     #[test]
     fn choices_are_fair() {
-        let mut dice = Dice::new(3, 4);
+        let mut rng = SimRng::new(3, 4);
         let mut seen = [0; 9];
         for _ in 0..900 {
-            let some = dice.choose(3, 9);
+            let some = rng.choose(3, 9);
             assert!(some.len() == 3 && some.is_sorted_by(|a, b| a < b), "{some:?}");
             for index in some {
                 seen[index] += 1;
             }
         }
         assert!(seen.iter().all(|count| (230..370).contains(count)), "{seen:?}");
-        assert_eq!(dice.choose(5, 2), [0, 1]);
-        assert_ne!(Dice::new(1, 0).bits(), Dice::new(1, 1).bits());
+        assert_eq!(rng.choose(5, 2), [0, 1]);
+        assert_ne!(SimRng::new(1, 0).bits(), SimRng::new(1, 1).bits());
     }
 }
