@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::agenda::{Event, Flight};
+use super::event_queue::{Event, Flight};
 use super::{PAIRS_OFTEN_MAX, World, since_start};
 use crate::engine::Input;
 use crate::proto::Suspicion;
@@ -50,7 +50,7 @@ impl World {
         self.look_at_all();
         let [often, seldom] = TICK;
         let wait = if self.hosts.len() <= PAIRS_OFTEN_MAX { often } else { seldom };
-        self.agenda.schedule(self.now.saturating_add(wait), Event::Tick);
+        self.event_queue.schedule(self.now.saturating_add(wait), Event::Tick);
     }
 
     /// Shows all tables to the checkers.

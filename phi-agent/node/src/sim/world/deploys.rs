@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::World;
-use super::agenda::Event;
+use super::event_queue::Event;
 use crate::engine::Input;
 use crate::ident::NodeId;
 use crate::sim::facts::Phase;
@@ -25,9 +25,9 @@ impl World {
         let ephemeral = Labels::default().ephemeral().unwrap_or_default();
         self.scenario.labels = vec![ephemeral; self.hosts.len()];
         for (at, step) in deploys.steps {
-            self.agenda.schedule(self.now.saturating_add(at), Event::Deploy(step));
+            self.event_queue.schedule(self.now.saturating_add(at), Event::Deploy(step));
         }
-        self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpPods);
+        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpPods);
     }
 
     pub(super) fn deploy(&mut self, step: Step) {
@@ -62,7 +62,7 @@ impl World {
     }
 
     pub(super) fn look_up_pods(&mut self) {
-        self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpPods);
+        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpPods);
         let all = self.pod_addrs();
         for id in self.running_pods() {
             let own = self.hosts.get(id.index()).map(|host| host.place.addr());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::World;
-use super::agenda::Event;
+use super::event_queue::Event;
 use crate::engine::Update;
 use crate::sim::embedder::Embedder;
 use crate::sim::history::Observation;
@@ -52,7 +52,7 @@ impl World {
         let share = if forget_after.is_some() { 1.0 } else { SHARE };
         self.embedded.hosts = Hosts::of((0..self.hosts.len()).filter(|_| self.rng.chance(share)));
         self.embedded.forget_after = forget_after;
-        self.agenda.schedule(self.now, Event::RunEmbedders);
+        self.event_queue.schedule(self.now, Event::RunEmbedders);
     }
 
     /// Gives the new process on `id` its program, if its member is embedded.
@@ -68,7 +68,7 @@ impl World {
 
     /// Shows all lists to the checkers. While a fault lasts, one program changes its values.
     pub(super) fn run_embedders(&mut self) {
-        self.agenda.schedule(self.now.saturating_add(EVERY), Event::RunEmbedders);
+        self.event_queue.schedule(self.now.saturating_add(EVERY), Event::RunEmbedders);
         let runs = |id: &HostId| self.truth.runs(id.index());
         let running: Vec<HostId> = self.embedded.programs.keys().copied().filter(runs).collect();
         for id in &running {

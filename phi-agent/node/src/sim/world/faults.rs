@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::World;
-use super::agenda::Event;
+use super::event_queue::Event;
 use crate::engine::Input;
 use crate::sim::facts::Phase;
 use crate::sim::fault::{Action, HostFault};
@@ -66,7 +66,7 @@ impl World {
         for id in hosts.clone().iter().map(HostId::new) {
             if lies { self.lie(id) } else { self.restart(id) }
         }
-        self.agenda.schedule(self.now.saturating_add(every), Event::RepeatFault(number));
+        self.event_queue.schedule(self.now.saturating_add(every), Event::RepeatFault(number));
     }
 
     /// Begins (`true`) or ends (`false`) a fault on one host.
@@ -113,7 +113,7 @@ impl World {
             }
             (HostFault::ChangeKey { change, within }, true) => {
                 let at = self.now.saturating_add(self.rng.between(Duration::ZERO, within));
-                self.agenda.schedule(at, Event::ChangeKey(id, change));
+                self.event_queue.schedule(at, Event::ChangeKey(id, change));
             }
             // Nothing reads a wall clock. `repeat_fault` restarts the members of a storm.
             (HostFault::ClockStep | HostFault::RestartStorm { .. }, _)
@@ -286,7 +286,7 @@ impl World {
         if let Some(host) = self.hosts.get_mut(id.index()) {
             host.place.move_on();
         }
-        self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
+        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
     }
 
     /// Swaps the address of `id` with that of the first host of the fault. Once all its hosts have
@@ -304,7 +304,7 @@ impl World {
             self.truth.close(from, to, true);
             self.truth.close(from, to, false);
         }
-        self.agenda.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
+        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
     }
 
     /// Starts a process that is still in the phase that its fault left it in.

@@ -1,8 +1,8 @@
 //! The world: hosts, the network and the faults. It handles one event after the other.
 
-mod agenda;
 mod deploys;
 mod embedded;
+mod event_queue;
 mod faults;
 
 mod checks;
@@ -34,8 +34,8 @@ use super::run_hash::Trace;
 use super::scenario::Scenario;
 use super::truth::Truth;
 use crate::ident::NodeId;
-use agenda::{Agenda, Event, Flight};
 use embedded::Embedded;
+use event_queue::{Event, EventQueue, Flight};
 
 /// All members start within this time.
 const STARTS_WITHIN: Duration = Duration::from_secs(1);
@@ -50,7 +50,7 @@ pub(super) struct World {
     end: Timestamp,
     seed: u64,
     scenario: Scenario,
-    agenda: Agenda,
+    event_queue: EventQueue,
     hosts: Vec<Host>,
     /// The hosts that have got the address of another one, by the number of that address.
     swapped: BTreeMap<u16, HostId>,
@@ -100,7 +100,7 @@ impl World {
             now: START,
             end: START.saturating_add(scenario.duration),
             seed,
-            agenda: Agenda::default(),
+            event_queue: EventQueue::default(),
             network: Network::new(scenario.delay, scenario.loss, SimRng::new(seed, 3)),
             swapped: BTreeMap::new(),
             held: BTreeMap::new(),
@@ -143,20 +143,20 @@ impl World {
             let host = HostId::new(index);
             let wait = self.rng.between(Duration::ZERO, STARTS_WITHIN);
             if !later.iter().any(|hosts| hosts.contains(host)) {
-                self.agenda.schedule(self.now.saturating_add(wait), Event::Start(host));
+                self.event_queue.schedule(self.now.saturating_add(wait), Event::Start(host));
             }
         }
         for (number, fault) in self.faults.iter().enumerate() {
             let at = self.now.saturating_add(fault.at);
-            self.agenda.schedule(at, Event::BeginFault(number));
+            self.event_queue.schedule(at, Event::BeginFault(number));
             if let Some(lasts) = fault.lasts {
-                self.agenda.schedule(at.saturating_add(lasts), Event::EndFault(number));
+                self.event_queue.schedule(at.saturating_add(lasts), Event::EndFault(number));
             }
         }
         self.start_programs();
-        self.agenda.schedule(self.now, Event::Tick);
+        self.event_queue.schedule(self.now, Event::Tick);
         let measured = self.now.saturating_add(self.scenario.measure_from);
-        self.agenda.schedule(measured, Event::CountTraffic);
+        self.event_queue.schedule(measured, Event::CountTraffic);
     }
 
     /// Handles all events. Returns the outcome and the story.
@@ -177,7 +177,7 @@ impl World {
     }
 
     fn run_until(&mut self, end: Timestamp) {
-        while let Some((at, what)) = self.agenda.next(end) {
+        while let Some((at, what)) = self.event_queue.next(end) {
             (self.now, self.truth.now) = (at, at);
             self.handle(what);
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::World;
-use super::agenda::Event;
+use super::event_queue::Event;
 use crate::engine::Input;
 use crate::services::verdict::Who;
 use crate::services::{ServiceEvent, ServiceReason};
@@ -28,13 +28,13 @@ impl World {
             let draw = |number| Program::draw(number, &mut self.rng, self.now);
             host.programs = (0..PROGRAMS).filter_map(draw).collect();
             let at = self.now.saturating_add(self.rng.between(Duration::ZERO, SECOND));
-            self.agenda.schedule(at, Event::Work(host.place.host));
+            self.event_queue.schedule(at, Event::Work(host.place.host));
         }
     }
 
     /// Lets one second pass for the programs of a host.
     pub(super) fn work(&mut self, id: HostId) {
-        self.agenda.schedule(self.now.saturating_add(SECOND), Event::Work(id));
+        self.event_queue.schedule(self.now.saturating_add(SECOND), Event::Work(id));
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         let runs = host.powered && host.suspended == 0;
         let (mut news, clock) = (Vec::new(), host.clock.shown(self.now));

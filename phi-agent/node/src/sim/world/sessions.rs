@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::agenda::Event;
+use super::event_queue::Event;
 use super::{PAIRS_OFTEN_MAX, World};
 use crate::engine::Input;
 use crate::ident::Incarnation;
@@ -136,7 +136,7 @@ impl World {
         self.truth.ended(id.index(), Phase::Crashed);
         let [least, most] = RESTART;
         let wait = self.rng.between(least, most);
-        self.agenda.schedule(self.now.saturating_add(wait), Event::Start(id));
+        self.event_queue.schedule(self.now.saturating_add(wait), Event::Start(id));
     }
 
     /// Lets the first member that can do so forget the member on `id`.

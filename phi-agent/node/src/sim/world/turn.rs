@@ -5,7 +5,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::World;
-use super::agenda::{Event, Flight};
+use super::event_queue::{Event, Flight};
 use crate::engine::{Answer, Connect, Input};
 use crate::proto;
 use crate::sim::facts::Phase;
@@ -104,7 +104,7 @@ impl World {
         let token = host.wake.token;
         if runnable_at < Timestamp::MAX {
             let at = runnable_at.max(host.busy_until).saturating_add(host.latency(&mut self.rng));
-            self.agenda.schedule(at, Event::Run(id, token));
+            self.event_queue.schedule(at, Event::Run(id, token));
         }
     }
 
@@ -302,10 +302,10 @@ impl World {
                 damage_packet(&mut packet, damage);
                 if let Some(again) = again_after {
                     let copy = Flight { from, to, sent, packet: packet.clone() };
-                    self.agenda.schedule(now.saturating_add(again), Event::Arrive(copy));
+                    self.event_queue.schedule(now.saturating_add(again), Event::Arrive(copy));
                 }
                 let flight = Flight { from, to, sent, packet };
-                self.agenda.schedule(now.saturating_add(after), Event::Arrive(flight));
+                self.event_queue.schedule(now.saturating_add(after), Event::Arrive(flight));
             }
         }
     }

@@ -11,7 +11,7 @@ mod ledger;
 use std::time::Duration;
 
 use super::World;
-use super::agenda::Agenda;
+use super::event_queue::EventQueue;
 use crate::sim::history::{Finding, Moment};
 use crate::sim::outcome::Outcome;
 use crate::sim::rng::SimRng;
@@ -65,7 +65,7 @@ impl Life {
         empty.labels = vec![Labels::default(); empty.nodes];
         let mut world = World::new(&empty, seed, with_story).without_checkers();
         // Here it is the history that switches hosts on.
-        world.agenda = Agenda::default();
+        world.event_queue = EventQueue::default();
         for host in &mut world.hosts {
             host.powered = false;
         }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::World;
-use super::agenda::{Agenda, Event};
+use super::event_queue::{Event, EventQueue};
 use crate::sim::history::Moment;
 use crate::sim::outcome::Outcome;
 use crate::sim::rng::SimRng;
@@ -72,7 +72,7 @@ impl Days {
         empty.faults = Faults::Planned(Vec::new());
         let mut world = World::new(&empty, seed, with_story).without_checkers();
         // Here it is the operators who switch hosts on and start their agents.
-        world.agenda = Agenda::default();
+        world.event_queue = EventQueue::default();
         for host in &mut world.hosts {
             host.powered = false;
         }
@@ -133,7 +133,7 @@ impl Days {
     }
 
     fn run_agents(&mut self, until: Timestamp) {
-        while let Some((at, event)) = self.world.agenda.next(until) {
+        while let Some((at, event)) = self.world.event_queue.next(until) {
             self.world.set_time(at);
             let host = if let Event::Run(host, _) = event { Some(host) } else { None };
             self.world.handle(event);

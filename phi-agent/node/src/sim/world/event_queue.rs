@@ -56,12 +56,12 @@ struct Entry {
 
 /// All events to come.
 #[derive(Debug, Default)]
-pub(super) struct Agenda {
+pub(super) struct EventQueue {
     entries: BinaryHeap<Reverse<Entry>>,
     noted: u64,
 }
 
-impl Agenda {
+impl EventQueue {
     pub(super) fn schedule(&mut self, at: Timestamp, what: Event) {
         self.noted += 1;
         self.entries.push(Reverse(Entry { at, number: self.noted, what }));
@@ -102,12 +102,12 @@ mod tests {
     #[test]
     fn things_happen_in_order() {
         let at = Timestamp::from_nanos;
-        let mut agenda = Agenda::default();
+        let mut event_queue = EventQueue::default();
         for (time, fault) in [(5, 0), (3, 1), (5, 2), (9, 3)] {
-            agenda.schedule(at(time), Event::BeginFault(fault));
+            event_queue.schedule(at(time), Event::BeginFault(fault));
         }
         let mut order = Vec::new();
-        while let Some((time, Event::BeginFault(fault))) = agenda.next(at(8)) {
+        while let Some((time, Event::BeginFault(fault))) = event_queue.next(at(8)) {
             order.push((time.as_nanos(), fault));
         }
         assert_eq!(order, [(3, 1), (5, 0), (5, 2)]);
