@@ -750,7 +750,7 @@ fn wrong_usage_is_exit_code_2() {
     }
 }
 
-/// Method: a settings file, with variables and flags that take precedence, as text and as JSON.
+/// Method: a config file, with variables and flags that take precedence, as text and as JSON.
 #[test]
 fn check_config_prints_values_and_origins() {
     let dir = tempfile::tempdir().expect("a directory");
@@ -784,9 +784,9 @@ fn check_config_prints_values_and_origins() {
     assert!(text.contains("# tolerate-pause: 2 intervals"), "{text}");
 }
 
-/// Goal: an invalid settings file is exit code 78, and the message names the place.
+/// Goal: an invalid config file is exit code 78, and the message names the place.
 #[test]
-fn invalid_settings_files_are_exit_code_78() {
+fn invalid_config_files_are_exit_code_78() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("phi.toml");
     let path = file.display().to_string();
@@ -895,7 +895,7 @@ fn doubtful_input_gets_a_warning_and_succeeds() {
     assert!(code == 0 && why.contains("2m never happens: it is after the duration"), "{why}");
 }
 
-/// Goal: all hosts can share one settings file.
+/// Goal: all hosts can share one config file.
 ///
 /// Method: `bind` names a network, and the name of an interface.
 #[test]
@@ -949,7 +949,7 @@ fn a_lack_of_file_descriptors_does_not_stop_the_heartbeats() {
     assert!(one.events.try_recv().is_err(), "there is no further event");
 }
 
-/// Method: an agent gets SIGHUP after its settings file names a seed and another log level. It must
+/// Method: an agent gets SIGHUP after its config file names a seed and another log level. It must
 /// join that seed and log less, and say that the interval needs a restart. A broken file changes
 /// nothing.
 #[test]

@@ -8,7 +8,7 @@ use super::exit::Exit;
 use super::named;
 use crate::settings::{FILE_DEFAULT, Layer, Sources, unknown_variables};
 
-/// Collects the settings of the flags, the environment and the settings file. Without `config`,
+/// Collects the settings of the flags, the environment and the config file. Without `config`,
 /// that is the file of this host, if it has one.
 pub(super) fn sources(config: Option<&PathBuf>, flags: Layer) -> Result<Sources, Exit> {
     let sources = Sources::of(flags).over_env(|name| std::env::var(name).ok())?;

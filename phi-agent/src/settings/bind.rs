@@ -1,5 +1,5 @@
 //! The setting `bind`: an address, a network or an interface. With the last two, all hosts can
-//! share one settings file.
+//! share one config file.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};

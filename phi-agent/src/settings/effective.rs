@@ -165,7 +165,7 @@ fn problem_of(ip: IpAddr) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::settings_file::parse;
+    use super::super::config_file::parse;
     use super::*;
     use crate::driver::LocalAddr;
 

@@ -58,7 +58,7 @@ pub(super) fn collect(labels: Vec<Label>) -> Result<Labels, CollectLabelsError> 
     Ok(Labels::new(table)?)
 }
 
-/// Reads and writes labels as a table of the settings file.
+/// Reads and writes labels as a table of the config file.
 pub(super) mod as_table {
     use std::collections::BTreeMap;
 

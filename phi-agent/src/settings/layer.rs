@@ -46,7 +46,7 @@ macro_rules! layer {
 }
 
 layer! {
-    /// The settings of one source: of the command line, the environment or the settings file.
+    /// The settings of one source: of the command line, the environment or the config file.
     ///
     /// The names of flags, variables and keys follow from the fields, and the comments are the help
     /// of `phi run`.

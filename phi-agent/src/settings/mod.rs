@@ -16,6 +16,7 @@
 //! If the new setting can contradict another one, add a check to `effective.rs`.
 
 mod bind;
+mod config_file;
 mod effective;
 mod environment;
 mod error;
@@ -26,7 +27,6 @@ mod log;
 mod names;
 mod services;
 mod services_folder;
-mod settings_file;
 mod socket_path;
 mod sources;
 mod suggest;
@@ -35,6 +35,9 @@ mod value;
 mod warnings;
 
 pub use bind::Bind;
+pub use config_file::ReadError;
+#[cfg(feature = "sim")]
+pub(crate) use config_file::read_text;
 pub use effective::Settings;
 pub use environment::{EnvError, unknown_variables};
 pub use error::SettingsError;
@@ -45,9 +48,6 @@ pub use layer::Layer;
 pub use log::{LogFormat, LogLevels, ParseLevelError};
 pub use names::{Key, changed_keys, keys};
 pub use services::Services;
-pub use settings_file::ReadError;
-#[cfg(feature = "sim")]
-pub(crate) use settings_file::read_text;
 pub(crate) use socket_path::HOST_SOCKET;
 pub use socket_path::{PrivateDirError, check_private_dir, create_private_dir};
 pub use sources::{FILE_DEFAULT, Origin, SourcedError, Sources};

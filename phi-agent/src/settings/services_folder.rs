@@ -1,4 +1,4 @@
-//! The folder `services.d` next to the settings file, into which a configuration tool can drop one
+//! The folder `services.d` next to the config file, into which a configuration tool can drop one
 //! file for each service.
 
 use std::path::{Path, PathBuf};
@@ -17,9 +17,9 @@ pub(super) struct Files {
     pub(super) skipped: Vec<PathBuf>,
 }
 
-/// Returns the folder that belongs to a settings file.
-pub(super) fn next_to(settings_file: &Path) -> PathBuf {
-    settings_file.with_file_name(FOLDER)
+/// Returns the folder that belongs to a config file.
+pub(super) fn next_to(config_file: &Path) -> PathBuf {
+    config_file.with_file_name(FOLDER)
 }
 
 /// Returns whether `file` is in such a folder.
@@ -30,7 +30,7 @@ pub(super) fn contains(file: &Path) -> bool {
 /// Returns the files in `folder`.
 pub(super) fn files(folder: &Path) -> io::Result<Files> {
     let entries = match fs::read_dir(folder) {
-        // Most hosts have no such folder. A settings file that is a pipe has nothing next to it.
+        // Most hosts have no such folder. A config file that is a pipe has nothing next to it.
         Err(error)
             if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) =>
         {

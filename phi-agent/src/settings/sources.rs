@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-use super::settings_file::{self, Places};
+use super::config_file::{self, Places};
 use super::{
     EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment, keys, warnings,
 };
 use crate::proto::Profile;
 
-/// The settings file of a host. It is read if no other one is named.
+/// The config file of a host. It is read if no other one is named.
 pub const FILE_DEFAULT: &str = "/etc/phi/phi.toml";
 
 /// The settings of each source. Flags take precedence over variables, and variables over the file.
@@ -32,7 +32,7 @@ pub enum Origin {
     Flag(String),
     /// A variable of the environment.
     Variable(String),
-    /// A key of the settings file.
+    /// A key of the config file.
     File {
         /// The file.
         path: PathBuf,
@@ -73,19 +73,19 @@ impl Sources {
         Ok(Self { env: environment::read(variable)?, ..self })
     }
 
-    /// Adds the settings file at `path`, and the services in the folder `services.d` next to it.
+    /// Adds the config file at `path`, and the services in the folder `services.d` next to it.
     ///
     /// # Errors
     ///
     /// [`ReadError`] names the file, and the line and column of the mistake.
     pub fn over_file(self, path: &Path) -> Result<Self, ReadError> {
-        let (file, places) = settings_file::read(path)?;
+        let (file, places) = config_file::read(path)?;
         Ok(Self { file, places, ..self })
     }
 
-    /// Adds only the folder `services.d` next to `path`, for a host without a settings file.
+    /// Adds only the folder `services.d` next to `path`, for a host without a config file.
     pub(crate) fn over_folder_of(mut self, path: &Path) -> Result<Self, ReadError> {
-        settings_file::add_folder(path, &mut self.file, &mut self.places)?;
+        config_file::add_folder(path, &mut self.file, &mut self.places)?;
         Ok(self)
     }
 

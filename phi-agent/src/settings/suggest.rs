@@ -1,4 +1,4 @@
-//! Guesses what a wrong line of the settings file was meant to say.
+//! Guesses what a wrong line of the config file was meant to say.
 
 use super::services::slips;
 use super::{Layer, keys};

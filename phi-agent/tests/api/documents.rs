@@ -163,7 +163,7 @@ const SAMPLE_HEAD: &str = "\
 
 /// Goal: the sample has each setting with its meaning and its default, and each line is legal.
 #[test]
-fn the_sample_of_the_settings_file_is_complete() {
+fn the_sample_of_the_config_file_is_complete() {
     let mut sample = SAMPLE_HEAD.to_owned();
     for Key { name, help, default, .. } in settings() {
         let example = EXAMPLES.iter().find(|(known, _)| *known == name);

@@ -1,4 +1,4 @@
-//! Goal: a service in the settings file needs no other process.
+//! Goal: a service in the config file needs no other process.
 #![expect(clippy::indexing_slicing, reason = "a test may fail with a panic")]
 
 use std::net::TcpListener;
@@ -128,7 +128,7 @@ fn a_mistake_in_a_declaration_is_named_with_its_line() {
         let (code, _, why) = outcome(&["check-config", &file]);
         assert!(code == 78 && words.iter().all(|word| why.contains(word)), "{text}: {why}");
     }
-    // What it prints is a settings file with the same services.
+    // What it prints is a config file with the same services.
     fs::write(&file, "[services.'a.b']\nport = 1\nhttp = '/'\ngrace = '2m'").expect("writable");
     fs::write(&file, outcome(&["check-config", &file]).1).expect("writable");
     let again: Value =

@@ -1,4 +1,4 @@
-//! Services that the settings file declares, each as a table `[services.NAME]`.
+//! Services that the config file declares, each as a table `[services.NAME]`.
 
 mod http;
 pub(super) mod slips;

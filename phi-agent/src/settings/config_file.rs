@@ -1,4 +1,4 @@
-//! The settings file: TOML, with errors that name the line and column.
+//! The config file: TOML, with errors that name the line and column.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -13,14 +13,14 @@ use super::services::{self, slips};
 use super::{Layer, Services, keys, services_folder, suggest};
 use crate::services::SERVICES_MAX;
 
-/// The maximum length of a settings file (bytes).
+/// The maximum length of a config file (bytes).
 const FILE_BYTES_MAX: u64 = 1 << 20;
 /// Each of these can begin a table or a value, for which the parser needs up to a kilobyte.
 const SEPARATORS: [char; 4] = ['{', '[', '.', ','];
 /// The most of them in a file. 64 services with all their headers need about 2,000.
 const SEPARATORS_MAX: usize = 50_000;
 
-/// Why a settings file could not be used.
+/// Why a config file could not be used.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum ReadError {
@@ -52,7 +52,7 @@ pub enum ReadError {
     },
 }
 
-/// The places of all keys in a settings file.
+/// The places of all keys in a config file.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Places {
     path: PathBuf,
@@ -108,7 +108,7 @@ pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
     Ok((layer, places))
 }
 
-/// Adds the services of the folder next to the settings file at `path`, which need not exist.
+/// Adds the services of the folder next to the config file at `path`, which need not exist.
 pub(super) fn add_folder(
     path: &Path,
     layer: &mut Layer,
