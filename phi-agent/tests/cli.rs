@@ -487,8 +487,8 @@ fn a_dead_member_and_its_namesake_are_told_apart() {
 fn a_member_with_another_key_is_explained() {
     let dir = tempfile::tempdir().expect("a directory");
     let keys = ["a", "b"].map(|name| dir.path().join(name).display().to_string());
-    for folder in &keys {
-        assert_eq!(outcome(&["key", "new", "--keys", folder]).0, 0);
+    for key_dir in &keys {
+        assert_eq!(outcome(&["key", "new", "--keys", key_dir]).0, 0);
     }
     let one = Running::start("one", &["--keys", &keys[0]]);
     let two = Running::start("two", &["--keys", &keys[1], "--seed", &one.addr()]);
@@ -506,8 +506,8 @@ fn a_member_with_another_key_is_explained() {
 fn a_member_that_has_left_needs_no_key() {
     let dir = tempfile::tempdir().expect("a directory");
     let [old, both] = ["a", "b"].map(|name| dir.path().join(name));
-    let new_key = |folder: &Path| {
-        assert_eq!(outcome(&["key", "new", "--keys", &folder.display().to_string()]).0, 0);
+    let new_key = |key_dir: &Path| {
+        assert_eq!(outcome(&["key", "new", "--keys", &key_dir.display().to_string()]).0, 0);
     };
     new_key(&old);
     fs::create_dir(&both).expect("a folder");

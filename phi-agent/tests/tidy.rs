@@ -53,8 +53,8 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace").to_owned()
 }
 
-/// `CARGO_TARGET_DIR` may give the folder any name. Cargo marks those that it creates.
-fn is_build_folder(path: &Path) -> bool {
+/// `CARGO_TARGET_DIR` may give the directory any name. Cargo marks those that it creates.
+fn is_build_dir(path: &Path) -> bool {
     path.ends_with("target") || path.join("CACHEDIR.TAG").exists()
 }
 
@@ -66,7 +66,7 @@ fn sources(dir: &Path) -> Vec<(PathBuf, String)> {
         for entry in fs::read_dir(&dir).expect("readable").map(|entry| entry.expect("readable")) {
             let path = entry.path();
             let name = entry.file_name();
-            let is_foreign = name == "node_modules" || is_build_folder(&path);
+            let is_foreign = name == "node_modules" || is_build_dir(&path);
             if path.is_dir() && !is_foreign && !name.to_string_lossy().starts_with('.') {
                 dirs.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
@@ -200,7 +200,7 @@ fn no_file_imports_from_a_higher_floor() {
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
 
-/// The path of a module or an item. Its first part is the `src` folder of the crate.
+/// The path of a module or an item. Its first part is the `src` directory of the crate.
 type ItemPath = Vec<String>;
 
 /// Returns the paths in `code`. `a::{b, c::d}` gives `a::b` and `a::c::d`.
@@ -243,7 +243,7 @@ fn absolute(module: &[String], path: ItemPath) -> ItemPath {
     full
 }
 
-/// Returns which modules import which of their siblings. A folder counts as one module with the
+/// Returns which modules import which of their siblings. A directory counts as one module with the
 /// imports of all its files. Re-exports are followed. A module may use what its parent defines.
 fn sibling_imports(files: &[(PathBuf, String)]) -> BTreeSet<(String, String)> {
     let (mut modules, mut aliases) = (BTreeMap::<ItemPath, Vec<ItemPath>>::new(), BTreeMap::new());
@@ -295,7 +295,7 @@ fn cyclic_imports(files: &[(PathBuf, String)]) -> Vec<String> {
     cyclic.map(|(own, other)| format!("{own} imports {other}")).collect()
 }
 
-/// Method: build the graph of imports in each folder of each crate.
+/// Method: build the graph of imports in each directory of each crate.
 #[test]
 fn imports_form_no_cycle() {
     let files = sources(&root());

@@ -109,7 +109,7 @@ struct Served {
     runtime: Runtime,
     agents: [Agent; 2],
     socket: PathBuf,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 thread_local! {
@@ -146,8 +146,8 @@ impl Served {
     fn start() -> Self {
         let runtime = runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.expect("a runtime");
-        let folder = tempfile::tempdir().expect("a folder");
-        let socket = folder.path().join("phi.sock");
+        let dir = tempfile::tempdir().expect("a folder");
+        let socket = dir.path().join("phi.sock");
         let agents = runtime.block_on(async {
             let a = Agent::start(options("a")).expect("it starts");
             let mut b = options("b");
@@ -161,7 +161,7 @@ impl Served {
             tokio::spawn(server::serve(listener, a.handle(), std::future::pending()));
             [a, b]
         });
-        Self { runtime, agents, socket, _folder: folder }
+        Self { runtime, agents, socket, _dir: dir }
     }
 
     /// Sends a request and returns the beginning of the response, because some responses never end.

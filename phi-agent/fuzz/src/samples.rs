@@ -6,10 +6,10 @@
 use std::{fs, io, path::Path};
 
 fn main() -> io::Result<()> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus/fuzz_datagram");
-    fs::create_dir_all(&folder)?;
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus/fuzz_datagram");
+    fs::create_dir_all(&dir)?;
     for (kind, bytes) in phi_agent_fuzz::samples() {
-        fs::write(folder.join(format!("{kind:?}").to_lowercase()), bytes)?;
+        fs::write(dir.join(format!("{kind:?}").to_lowercase()), bytes)?;
     }
     Ok(())
 }

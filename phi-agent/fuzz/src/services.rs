@@ -123,8 +123,8 @@ fn pick<T: Copy>(all: &[T], number: u8) -> T {
 }
 
 pub(crate) fn run(input: Input) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (dir, socket) = (folder.path(), folder.path().join("phi.sock"));
+    let temporary = tempfile::tempdir().expect("a folder");
+    let (dir, socket) = (temporary.path(), temporary.path().join("phi.sock"));
     let service = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = service.local_addr().expect("bound").port().to_string();
     fs::write(dir.join("services.json"), input.file(&port)).expect("writable");

@@ -7,11 +7,11 @@ use phi_agent_fuzz::{TARGETS, Target};
 
 /// Runs all files in the corpus of a target, and prints the name of each one first.
 fn replay(target: &str, run: Target) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target);
-    let files = std::fs::read_dir(&folder).expect("the corpus is committed");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target);
+    let files = std::fs::read_dir(&dir).expect("the corpus is committed");
     let mut inputs: Vec<_> = files.map(|file| file.expect("it was listed").path()).collect();
     inputs.sort();
-    assert!(inputs.len() >= 10, "{}: only {} inputs", folder.display(), inputs.len());
+    assert!(inputs.len() >= 10, "{}: only {} inputs", dir.display(), inputs.len());
     for input in inputs {
         println!("{}", input.display());
         run(&std::fs::read(&input).expect("it was listed"));

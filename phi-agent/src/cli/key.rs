@@ -66,10 +66,10 @@ pub(super) async fn run(args: &KeyArgs) -> Exit {
     }
 }
 
-fn make(folder: Option<&PathBuf>) -> Result<String, Exit> {
-    let folder = named(folder).cloned().unwrap_or_else(|| KEYS_DEFAULT.into());
+fn make(dir: Option<&PathBuf>) -> Result<String, Exit> {
+    let dir = named(dir).cloned().unwrap_or_else(|| KEYS_DEFAULT.into());
     let key = new_key().map_err(|error| Exit::Failed(format!("no random bytes: {error}")))?;
-    let path = add_key(&folder, &key).map_err(|error| Exit::Failed(error.to_string()))?;
+    let path = add_key(&dir, &key).map_err(|error| Exit::Failed(error.to_string()))?;
     Ok(format!("{}\n", path.display()))
 }
 

@@ -12,17 +12,17 @@ use crate::settings::{is_secret_volume, read_keys};
 /// The time between two looks. The kubelet itself needs up to a minute to deliver a change.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Reports each change of the `keys` in `folder`. For an ordinary folder, the channel closes at
+/// Reports each change of the `keys` in `dir`. For an ordinary directory, the channel closes at
 /// once: an operator who edits files says when they are complete.
-pub(super) fn changes(folder: Option<PathBuf>, keys: Vec<Key>) -> mpsc::Receiver<()> {
+pub(super) fn changes(dir: Option<PathBuf>, keys: Vec<Key>) -> mpsc::Receiver<()> {
     let (changed, changes) = mpsc::channel(1);
-    let Some(folder) = folder.filter(|folder| is_secret_volume(folder)) else { return changes };
+    let Some(dir) = dir.filter(|dir| is_secret_volume(dir)) else { return changes };
     let watch = move || {
         // The kubelet changes several links in turn, so only the keys show that it is done.
         let mut last = Ok(keys);
         while !changed.is_closed() {
             thread::sleep(INTERVAL);
-            let keys = read_keys(&folder).map_err(|error| error.to_string());
+            let keys = read_keys(&dir).map_err(|error| error.to_string());
             if keys != last {
                 last = keys;
                 let _reported_already = changed.try_send(());

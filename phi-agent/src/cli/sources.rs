@@ -16,15 +16,15 @@ pub(super) fn sources(config: Option<&PathBuf>, flags: Layer) -> Result<Sources,
     Ok(match named(config) {
         Some(path) => sources.over_file(path)?,
         None if usual.exists() => sources.over_file(usual)?,
-        None if is_readable(usual.parent()) => sources.over_folder_of(usual)?,
+        None if is_readable(usual.parent()) => sources.over_dir_of(usual)?,
         None => sources,
     })
 }
 
-/// Returns whether this user can list a folder. The agent of a user must start on a host whose own
-/// settings are private.
-fn is_readable(folder: Option<&Path>) -> bool {
-    folder.is_some_and(|it| it.read_dir().is_ok())
+/// Returns whether this user can list a directory. The agent of a user must start on a host whose
+/// own settings are private.
+fn is_readable(dir: Option<&Path>) -> bool {
+    dir.is_some_and(|it| it.read_dir().is_ok())
 }
 
 /// Returns the variables that look like settings but are not.

@@ -10,7 +10,7 @@ use thiserror::Error;
 use toml::de::DeTable;
 
 use super::services::{self, slips};
-use super::{Layer, Services, keys, services_folder, suggest};
+use super::{Layer, Services, keys, services_dir, suggest};
 use crate::services::SERVICES_MAX;
 
 /// The maximum length of a config file (bytes).
@@ -100,23 +100,23 @@ impl Places {
     }
 }
 
-/// Returns the settings of the file at `path` and of the folder `services.d` next to it, and the
+/// Returns the settings of the file at `path` and of the directory `services.d` next to it, and the
 /// places of their keys.
 pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
     let (mut layer, mut places) = read_one(path)?;
-    add_folder(path, &mut layer, &mut places)?;
+    add_dir(path, &mut layer, &mut places)?;
     Ok((layer, places))
 }
 
-/// Adds the services of the folder next to the config file at `path`, which need not exist.
-pub(super) fn add_folder(
+/// Adds the services of the directory next to the config file at `path`, which need not exist.
+pub(super) fn add_dir(
     path: &Path,
     layer: &mut Layer,
     places: &mut Places,
 ) -> Result<(), ReadError> {
-    let folder = services_folder::next_to(path);
-    let files = services_folder::files(&folder);
-    let files = files.map_err(|source| ReadError::Io { path: folder, source })?;
+    let dir = services_dir::next_to(path);
+    let files = services_dir::files(&dir);
+    let files = files.map_err(|source| ReadError::Io { path: dir, source })?;
     places.skipped = files.skipped;
     for path in files.toml {
         let (more, more_places) = read_one(&path)?;
@@ -182,8 +182,7 @@ fn read_one(path: &Path) -> Result<(Layer, Places), ReadError> {
     let first_unknown =
         offsets(&table).filter(|it| !is_known(it.0) && it.0 != "services").min_by_key(|it| it.1);
     if let Some((name, place)) = first_unknown.map(place) {
-        let is_bare_service =
-            services_folder::contains(path) && slips::KEYS.contains(&name.as_str());
+        let is_bare_service = services_dir::contains(path) && slips::KEYS.contains(&name.as_str());
         let advice = if is_bare_service {
             format!("`{name}` needs a heading such as [services.web] above it")
         } else {

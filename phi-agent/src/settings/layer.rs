@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::key_folder::read_keys;
+use super::key_dir::read_keys;
 use super::labels::{self, Label};
 use super::{
     Advertise, Bind, HumanDuration, Level, LogFormat, LogLevels, Loss, ModelName, ProfileName,

@@ -1,10 +1,10 @@
-//! The default socket of an agent, and the private folder that it may need.
+//! The default socket of an agent, and the private directory that it may need.
 //!
 //! The agent and the client commands follow the same rules. So `phi members` finds the agent
 //! without flags.
 //!
-//! A user without a runtime directory gets a folder in the temporary directory. Every user can
-//! write there. So the folder is used only if it is closed to all others: otherwise another user
+//! A user without a runtime directory gets one inside the temporary directory. Every user can
+//! write there. So the directory is used only if it is closed to all others: otherwise another user
 //! could answer in the agent's place.
 
 use std::env;
@@ -31,14 +31,14 @@ const FILE_NAME: &str = "phi.sock";
 pub(crate) const HOST_SOCKET: &str =
     if cfg!(target_os = "macos") { "/var/run/phi/phi.sock" } else { "/run/phi/phi.sock" };
 
-/// Why the private folder of the default socket cannot be used.
+/// Why the private directory of the default socket cannot be used.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum PrivateDirError {
-    /// The folder cannot be created or examined.
+    /// The directory cannot be created or examined.
     #[error("cannot use {}: {source}; choose another socket with --socket", dir.display())]
     Io {
-        /// The folder.
+        /// The directory.
         dir: PathBuf,
         /// The reason that the kernel gives.
         source: io::Error,
@@ -50,7 +50,7 @@ pub enum PrivateDirError {
         dir.display()
     )]
     NotPrivate {
-        /// The folder.
+        /// The directory.
         dir: PathBuf,
         /// What is wrong with it.
         problem: &'static str,
@@ -73,20 +73,20 @@ pub(super) fn default_for(user: Uid) -> PathBuf {
     })
 }
 
-/// Creates the folder of `socket`, if that is the private one of this user, and checks it.
+/// Creates the directory of `socket`, if that is the private one of this user, and checks it.
 ///
 /// # Errors
 ///
-/// [`PrivateDirError`] when the folder cannot be created, or is not private.
+/// [`PrivateDirError`] when the directory cannot be created, or is not private.
 pub fn create_private_dir(socket: &Path) -> Result<(), PrivateDirError> {
     private_dir_of(socket).map_or(Ok(()), |dir| create(&dir, geteuid()))
 }
 
-/// Checks the folder of `socket`, if that is the private one of this user and exists.
+/// Checks the directory of `socket`, if that is the private one of this user and exists.
 ///
 /// # Errors
 ///
-/// [`PrivateDirError`] when the folder is not private.
+/// [`PrivateDirError`] when the directory is not private.
 pub fn check_private_dir(socket: &Path) -> Result<(), PrivateDirError> {
     private_dir_of(socket).filter(|dir| dir.exists()).map_or(Ok(()), |dir| check(&dir, geteuid()))
 }
@@ -96,7 +96,7 @@ fn private_dir_of(socket: &Path) -> Option<PathBuf> {
     (socket.parent() == Some(&dir)).then_some(dir)
 }
 
-/// The folder for the socket of `user` below `temporary`, or below `/tmp` if that is too long.
+/// The directory for the socket of `user` below `temporary`, or below `/tmp` if that is too long.
 fn private_dir(temporary: &Path, user: Uid) -> PathBuf {
     let name = format!("phi-{user}");
     let dir = temporary.join(&name);
@@ -142,9 +142,9 @@ mod tests {
 
     use super::*;
 
-    /// Goal: the folder is created for this user alone, and can be used again.
+    /// Goal: the directory is created for this user alone, and can be used again.
     #[test]
-    fn the_private_folder_is_closed_to_others() {
+    fn the_private_directory_is_closed_to_others() {
         let temporary = tempfile::tempdir().expect("a folder");
         let dir = private_dir(temporary.path(), geteuid());
         create(&dir, geteuid()).expect("it is missing");
@@ -152,9 +152,9 @@ mod tests {
         create(&dir, geteuid()).expect("it is private");
     }
 
-    /// Goal: a folder that another user could control is refused.
+    /// Goal: a directory that another user could control is refused.
     #[test]
-    fn a_folder_that_others_control_is_refused() {
+    fn a_directory_that_others_control_is_refused() {
         let temporary = tempfile::tempdir().expect("a folder");
         let dir = temporary.path().join("socket");
         let error = |user| create(&dir, user).expect_err("not private").to_string();

@@ -73,7 +73,7 @@ impl Sources {
         Ok(Self { env: environment::read(variable)?, ..self })
     }
 
-    /// Adds the config file at `path`, and the services in the folder `services.d` next to it.
+    /// Adds the config file at `path`, and the services in the directory `services.d` next to it.
     ///
     /// # Errors
     ///
@@ -83,9 +83,9 @@ impl Sources {
         Ok(Self { file, places, ..self })
     }
 
-    /// Adds only the folder `services.d` next to `path`, for a host without a config file.
-    pub(crate) fn over_folder_of(mut self, path: &Path) -> Result<Self, ReadError> {
-        config_file::add_folder(path, &mut self.file, &mut self.places)?;
+    /// Adds only the directory `services.d` next to `path`, for a host without a config file.
+    pub(crate) fn over_dir_of(mut self, path: &Path) -> Result<Self, ReadError> {
+        config_file::add_dir(path, &mut self.file, &mut self.places)?;
         Ok(self)
     }
 

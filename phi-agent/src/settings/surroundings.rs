@@ -19,7 +19,7 @@ pub struct Surroundings {
     pub socket: PathBuf,
     /// The default state directory, if the user has a home directory.
     pub state_dir: Option<PathBuf>,
-    /// The default key folder.
+    /// The default key directory.
     pub keys: PathBuf,
     /// The addresses of this host.
     pub addrs: Vec<LocalAddr>,

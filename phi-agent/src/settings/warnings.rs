@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::key_folder::ignored_file;
+use super::key_dir::ignored_file;
 use super::value::MONTH;
 use super::{Label, Layer, Settings};
 
@@ -21,12 +21,12 @@ pub(super) fn all(set: &Layer, settings: &Settings) -> Vec<Warning> {
 }
 
 fn no_keys(set: &Layer, settings: &Settings) -> Option<Warning> {
-    let folder = settings.values.keys.as_ref().filter(|_| settings.options.keys.is_empty())?;
-    let cause = match ignored_file(folder) {
+    let dir = settings.values.keys.as_ref().filter(|_| settings.options.keys.is_empty())?;
+    let cause = match ignored_file(dir) {
         Some(file) => format!("{} is ignored: only valid files *.key count", file.display()),
         None if set.keys.is_none() || settings.options.insecure_plaintext => return None,
-        None if folder.exists() => format!("the folder {} is empty", folder.display()),
-        None => format!("the folder {} does not exist", folder.display()),
+        None if dir.exists() => format!("the folder {} is empty", dir.display()),
+        None => format!("the folder {} does not exist", dir.display()),
     };
     Some(("keys", format!("the agent has no key, because {cause}")))
 }
@@ -86,9 +86,9 @@ mod tests {
 
     #[test]
     fn doubtful_values_are_accepted_with_one_warning() {
-        let folder = tempfile::tempdir().expect("a folder");
-        fs::write(folder.path().join("cluster-key"), "").expect("writable");
-        let misnamed = format!("keys = '{}'", folder.path().display());
+        let dir = tempfile::tempdir().expect("a folder");
+        fs::write(dir.path().join("cluster-key"), "").expect("writable");
+        let misnamed = format!("keys = '{}'", dir.path().display());
         for (text, cause) in [
             (misnamed.as_str(), "cluster-key is ignored: only valid files *.key"),
             ("keys = 'no-such-folder'", "no-such-folder does not exist"),

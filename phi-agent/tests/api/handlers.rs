@@ -23,7 +23,8 @@ use tokio::time::{sleep, timeout};
 use crate::agents::{LIMIT, serve, start, until_up};
 
 const ECHO: &str = "echo $PHI_EVENT:$PHI_EVENT_SERVICE";
-/// Reports its start, and finishes when the file `go` exists, or the test has removed its folder.
+/// Reports its start, and finishes when the file `go` exists, or the test has removed its
+/// directory.
 const SLOW: &str = "echo begun; until [ -e go ] || [ ! -e handler ]; do sleep 0.05; done; \
                     echo finished";
 

@@ -79,7 +79,7 @@ fn assert_accepted(text: &str, sample: &str, settings: usize) {
 
 /// Method: 0e5c395 wrote the same `state.json` as b5d95de, and one address per line in `members`.
 #[tokio::test]
-async fn state_of_0e5c395_is_taken_from_its_default_folder() {
+async fn state_of_0e5c395_is_taken_from_its_default_directory() {
     let other = start("other", None);
     let home = tempfile::tempdir().expect("a directory");
     let old = home.path().join("phi-agent");

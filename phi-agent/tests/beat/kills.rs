@@ -58,8 +58,8 @@ fn counters() -> Vec<String> {
     groups.lines().filter_map(file).collect()
 }
 
-/// Method: in a mount namespace, a plain folder stands in for the control groups. The program exits
-/// with 0 at each signal. As `ExecStop=` does, the test also stops it unseen by `phi beat`.
+/// Method: in a mount namespace, a plain directory stands in for the control groups. The program
+/// exits with 0 at each signal. As `ExecStop=` does, the test also stops it unseen by `phi beat`.
 #[test]
 fn a_stop_just_after_the_counter_of_kills_rose_is_a_failure() {
     let cases = [

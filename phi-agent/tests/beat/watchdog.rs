@@ -78,7 +78,7 @@ fn another_user_cannot_notify() {
     beat.say("print(os.environ['NOTIFY_SOCKET'], flush=True)");
     let mut other = host.command("python3");
     let mut other = Run::start(other.args(["-c", PROGRAM]).env("NOTIFY_SOCKET", beat.line()));
-    // With the fallbacks, the folder keeps other users out.
+    // With the fallbacks, the directory keeps other users out.
     run(&mut other, "os.setuid(65534)");
     run(&mut other, "os.path.exists(os.environ['NOTIFY_SOCKET']) and notify('WATCHDOG=trigger')");
     host.stays("up");
@@ -86,7 +86,7 @@ fn another_user_cannot_notify() {
 
 #[test]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
-fn the_watchdog_needs_no_temporary_folder() {
+fn the_watchdog_needs_no_temporary_directory() {
     let host = Host::start();
     let mut beat = Run::start(host.phi(WORDS).arg(PROGRAM).env("TMPDIR", "/proc"));
     run(&mut beat, "notify('READY=1'); feeds = True");

@@ -23,7 +23,7 @@ pub(super) fn serve(status: Arc<AtomicU16>) -> u16 {
     port
 }
 
-/// Starts an agent with these settings. Its file is `phi.toml` in its folder.
+/// Starts an agent with these settings. Its file is `phi.toml` in its directory.
 pub(super) fn with_settings(name: &str, text: &str, args: &[&str]) -> Running {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("phi.toml").display().to_string();
@@ -204,15 +204,15 @@ fn an_address_that_the_host_lacks_is_never_tried() {
 }
 
 #[test]
-fn each_file_in_the_folder_declares_services() {
+fn each_file_in_the_directory_declares_services() {
     let port = serve(Arc::default());
     let table = |name: &str| format!("[services.{name}]\nport = {port}\n");
     let agent = with_settings("one", &table("a"), &[]);
     until(&agent, |all| all.len() == 1);
-    let folder = agent.dir.path().join("services.d");
-    fs::create_dir(&folder).expect("writable");
+    let services_dir = agent.dir.path().join("services.d");
+    fs::create_dir(&services_dir).expect("writable");
     for (file, name) in [("b.toml", "b"), ("c.toml~", "c"), (".d.toml", "d")] {
-        fs::write(folder.join(file), table(name)).expect("writable");
+        fs::write(services_dir.join(file), table(name)).expect("writable");
     }
     send(&agent.child, Signal::SIGHUP);
     until(&agent, |all| all.iter().map(|it| &it["service"]).eq(["a", "b"]));
@@ -226,7 +226,7 @@ fn each_file_in_the_folder_declares_services() {
         ("port = 80".to_owned(), "needs a heading"),
         (many, "64 services at most"),
     ] {
-        fs::write(folder.join("e.toml"), text).expect("writable");
+        fs::write(services_dir.join("e.toml"), text).expect("writable");
         let (code, _, why) = outcome(&["check-config", &file]);
         assert!(code == 78 && why.contains("e.toml:") && why.contains(words), "{why}");
     }

@@ -16,7 +16,7 @@ fn shell(dir: &Path, script: &str) {
 
 /// Method: build and change the volume as a kubelet does, with its default modes.
 #[test]
-fn a_secret_volume_is_read_and_followed_but_an_open_folder_is_refused() {
+fn a_secret_volume_is_read_and_followed_but_an_open_directory_is_refused() {
     if !is_in_namespace() {
         return;
     }

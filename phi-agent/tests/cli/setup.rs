@@ -11,11 +11,11 @@ use super::declared::{ask, serve, until, with_settings};
 use super::lists::wait_for;
 use super::*;
 
-/// Returns a folder with a new key.
+/// Returns a directory with a new key.
 fn new_key(dir: &TempDir, name: &str) -> String {
-    let folder = dir.path().join(name).display().to_string();
-    assert_eq!(outcome(&["key", "new", "--keys", &folder]).0, 0);
-    folder
+    let key_dir = dir.path().join(name).display().to_string();
+    assert_eq!(outcome(&["key", "new", "--keys", &key_dir]).0, 0);
+    key_dir
 }
 
 /// Waits until `phi` says `words`. Returns its exit code and its text.
@@ -28,8 +28,8 @@ fn says(agent: &Running, words: &str) -> (i32, String) {
     (answer.0, answer.1)
 }
 
-/// Waits for the end of an agent, and returns its folder.
-fn folder_of(mut agent: Running) -> TempDir {
+/// Waits for the end of an agent, and returns its directory.
+fn dir_of(mut agent: Running) -> TempDir {
     agent.child.wait().expect("it ends");
     std::mem::replace(&mut agent.dir, tempfile::tempdir().expect("a directory"))
 }
@@ -56,7 +56,7 @@ fn a_host_that_moves_leaves_its_old_cluster_behind() {
             send(&host.child, Signal::SIGTERM);
         }
         let args = ["--keys", key, "--seed", &production.addr()];
-        let host = Running::start_in(folder_of(host), "host", &args);
+        let host = Running::start_in(dir_of(host), "host", &args);
         says(&host, "All is well: 2 up");
         for agent in [&host, &production] {
             assert!(!ask(agent, "events").1.contains("staging"));
@@ -92,7 +92,7 @@ fn forget_names_the_flag_that_removes_a_remembered_member() {
     wait_for("the saved members", || one.dir.path().join("members").exists());
     drop(two);
     send(&one.child, Signal::SIGKILL);
-    let one = Running::start_in(folder_of(one), "one", &[]);
+    let one = Running::start_in(dir_of(one), "one", &[]);
     one.addr();
 
     let (code, _, why) = ask(&one, "forget two");

@@ -174,8 +174,8 @@ impl StateDir {
         Ok(Self { path: path.to_owned(), _lock: lock, unread: Vec::new() })
     }
 
-    /// Moves the state of the folder `phi-agent` into a new folder `phi` next to it. These are the
-    /// defaults of release 0e5c395 and of today.
+    /// Moves the state of the directory `phi-agent` into a new directory `phi` next to it. These
+    /// are the defaults of release 0e5c395 and of today.
     fn adopt_predecessor(&self) -> io::Result<()> {
         let old = self.path.with_file_name("phi-agent");
         let has_state = |dir: &Path| dir.join(STATE_FILE).exists();
@@ -484,8 +484,8 @@ mod tests {
     /// Goal: an agent starts although the disk takes no data. Two of them still cannot share the
     /// directory.
     ///
-    /// Method: a folder has the name of the file that is written first. So writing fails for root,
-    /// too.
+    /// Method: a directory has the name of the file that is written first. So writing fails for
+    /// root, too.
     #[test]
     fn a_disk_that_cannot_be_written_is_no_obstacle() {
         let dir = dir();

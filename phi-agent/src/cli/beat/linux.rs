@@ -59,8 +59,8 @@ fn field(pid: Pid, file: &str, key: &str, radix: u32) -> Option<u64> {
     u64::from_str_radix(rest.split_whitespace().next()?, radix).ok()
 }
 
-fn numbers_in(folder: &str) -> Vec<i32> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+fn numbers_in(dir: &str) -> Vec<i32> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 

@@ -58,7 +58,7 @@ impl Notifications {
         }
         let sender = UnixDatagram::unbound()?;
         sender.set_write_timeout(Some(SEND_MAX))?;
-        let (socket, name, dir) = bind_file().or_else(|_no_folder| bind_abstract())?;
+        let (socket, name, dir) = bind_file().or_else(|_no_dir| bind_abstract())?;
         Ok(Some(Self {
             arrival: Arrival::at(&socket)?,
             socket,

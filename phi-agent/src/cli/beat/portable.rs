@@ -158,7 +158,7 @@ impl Datagram {
         Ok(Self { bytes })
     }
 
-    /// Only this user can enter the folder of the socket.
+    /// Only this user can enter the directory of the socket.
     pub(super) fn sender(&self) -> Option<(Pid, u32)> {
         Some((SOME_PROCESS, geteuid().as_raw()))
     }

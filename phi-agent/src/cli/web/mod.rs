@@ -1,4 +1,4 @@
-//! `phi web`: serves a web UI for the cluster. The page itself is in the folder `web`.
+//! `phi web`: serves a web UI for the cluster. The page itself is in the directory `web`.
 //!
 //! ```text
 //! agent ─ local socket ─▶ feed ─▶ model ─▶ server ─ one stream per browser ─▶ tabs

@@ -1,4 +1,4 @@
-//! Fallbacks for what only Linux has. The folder `linux` describes each item.
+//! Fallbacks for what only Linux has. The directory `linux` describes each item.
 #![expect(
     clippy::unnecessary_wraps,
     clippy::unused_self,

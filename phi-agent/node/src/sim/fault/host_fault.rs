@@ -36,7 +36,7 @@ pub(in crate::sim) enum HostFault {
     ChangeKey { change: KeyChange, within: Duration },
 }
 
-/// A change of the key folder.
+/// A change of the key directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum KeyChange {
     Add(u8),

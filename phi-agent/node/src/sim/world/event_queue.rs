@@ -24,7 +24,7 @@ pub(super) enum Event {
     EndFault(usize),
     /// All members look up the addresses of the seeds.
     LookUpSeeds,
-    /// The key folder of a host changes.
+    /// The key directory of a host changes.
     ChangeKey(HostId, KeyChange),
     /// A second passes for the programs of a host.
     Work(HostId),

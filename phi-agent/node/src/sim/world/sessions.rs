@@ -65,16 +65,16 @@ impl World {
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
     }
 
-    /// Lets a process read its key folder. Like the real agent, it keeps its keys if the new ones
-    /// are wrong.
+    /// Lets a process read its key directory. Like the real agent, it keeps its keys if the new
+    /// ones are wrong.
     pub(super) fn read_keys(&mut self, id: HostId) {
         if let Some(ring) = self.hosts.get(id.index()).and_then(|host| ring(&host.keys)) {
             self.tell(id, Input::Node(proto::Input::Keys(&ring)));
         }
     }
 
-    /// Adds or removes a key, and lets the process read the folder again. A host that is switched
-    /// off misses the change.
+    /// Adds or removes a key, and lets the process read the directory again. A host that is
+    /// switched off misses the change.
     pub(super) fn change_key(&mut self, id: HostId, change: KeyChange) {
         let Some(host) = self.hosts.get_mut(id.index()).filter(|host| host.powered) else { return };
         match change {

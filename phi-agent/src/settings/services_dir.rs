@@ -1,36 +1,36 @@
-//! The folder `services.d` next to the config file, into which a configuration tool can drop one
+//! The directory `services.d` next to the config file, into which a configuration tool can drop one
 //! file for each service.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-const FOLDER: &str = "services.d";
+const DIR: &str = "services.d";
 /// The most files that are read. Each can declare a service, and a host has at most 64.
 const FILES_MAX: usize = 256;
 /// The most skipped files that get a warning.
 const SKIPPED_MAX: usize = 16;
 
-/// The files of the folder that are not hidden, sorted by name.
+/// The files of the directory that are not hidden, sorted by name.
 #[derive(Debug, Default)]
 pub(super) struct Files {
     pub(super) toml: Vec<PathBuf>,
     pub(super) skipped: Vec<PathBuf>,
 }
 
-/// Returns the folder that belongs to a config file.
+/// Returns the directory that belongs to a config file.
 pub(super) fn next_to(config_file: &Path) -> PathBuf {
-    config_file.with_file_name(FOLDER)
+    config_file.with_file_name(DIR)
 }
 
-/// Returns whether `file` is in such a folder.
+/// Returns whether `file` is in such a directory.
 pub(super) fn contains(file: &Path) -> bool {
-    file.parent().is_some_and(|folder| folder.ends_with(FOLDER))
+    file.parent().is_some_and(|dir| dir.ends_with(DIR))
 }
 
-/// Returns the files in `folder`.
-pub(super) fn files(folder: &Path) -> io::Result<Files> {
-    let entries = match fs::read_dir(folder) {
-        // Most hosts have no such folder. A config file that is a pipe has nothing next to it.
+/// Returns the files in `dir`.
+pub(super) fn files(dir: &Path) -> io::Result<Files> {
+    let entries = match fs::read_dir(dir) {
+        // Most hosts have no such directory. A config file that is a pipe has nothing next to it.
         Err(error)
             if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) =>
         {

@@ -1,4 +1,4 @@
-//! The key folder: reads the keys of the cluster, and adds new ones.
+//! The key directory: reads the keys of the cluster, and adds new ones.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Read, Write};
@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 
 use crate::seal::{Key, ParseKeyError, Ring, RingError};
 
-/// The default folder.
+/// The default directory.
 pub const KEYS_DEFAULT: &str = "/etc/phi/keys.d";
 
 /// How much of a key file is read (bytes). A key takes 62, and the rest is for comments.
@@ -23,15 +23,15 @@ const FILE_BYTES_MAX: u16 = 4_096;
 /// The group of the packaged agent. It may read the keys.
 const AGENT_GROUP: &str = "phi";
 
-/// Reads all files `*.key` in `folder`, in order of their names. A missing folder has no keys.
+/// Reads all files `*.key` in `dir`, in order of their names. A missing directory has no keys.
 /// Hidden files that hold no key are skipped: editors and macOS leave such files behind.
 ///
 /// # Errors
 ///
 /// [`KeyFolderError`] if one of them cannot be used. Then none is.
-pub fn read_keys(folder: &Path) -> Result<Vec<Key>, KeyFolderError> {
+pub fn read_keys(dir: &Path) -> Result<Vec<Key>, KeyFolderError> {
     let mut keys = Vec::new();
-    for path in files(folder)? {
+    for path in files(dir)? {
         match read_key(&path) {
             Err(KeyFolderError::Key { .. }) if is_hidden(&path) => {}
             // The lock file of Emacs is a link that leads nowhere.
@@ -39,28 +39,28 @@ pub fn read_keys(folder: &Path) -> Result<Vec<Key>, KeyFolderError> {
             read => keys.push(read?),
         }
     }
-    let folder = || folder.to_owned();
+    let dir = || dir.to_owned();
     Ring::new(keys.clone(), true)
-        .map_err(|source| KeyFolderError::Ring { folder: folder(), source })?;
+        .map_err(|source| KeyFolderError::Ring { folder: dir(), source })?;
     Ok(keys)
 }
 
-/// Writes `key` to a new file, which comes last in `folder`. Returns its path.
+/// Writes `key` to a new file, which comes last in `dir`. Returns its path.
 ///
 /// # Errors
 ///
 /// [`KeyFolderError`] if it cannot be written, or if no number comes after the names of all other
 /// files.
-pub fn add_key(folder: &Path, key: &Key) -> Result<PathBuf, KeyFolderError> {
-    let failed = |source| KeyFolderError::Write { folder: folder.to_owned(), source };
-    if !folder.exists() {
-        DirBuilder::new().recursive(true).mode(0o750).create(folder).map_err(failed)?;
+pub fn add_key(dir: &Path, key: &Key) -> Result<PathBuf, KeyFolderError> {
+    let failed = |source| KeyFolderError::Write { folder: dir.to_owned(), source };
+    if !dir.exists() {
+        DirBuilder::new().recursive(true).mode(0o750).create(dir).map_err(failed)?;
         // Only root can give it to the agent's group. Other users run the agent themselves.
         if let Ok(Some(group)) = Group::from_name(AGENT_GROUP) {
-            let _may_not = std::os::unix::fs::chown(folder, None, Some(group.gid.as_raw()));
+            let _may_not = std::os::unix::fs::chown(dir, None, Some(group.gid.as_raw()));
         }
     }
-    let last = files(folder)?.pop();
+    let last = files(dir)?.pop();
     let last_name = last.as_deref().and_then(Path::file_name).map(|name| name.to_string_lossy());
     let last_name = last_name.unwrap_or_default();
     let number = last_name.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default();
@@ -71,28 +71,28 @@ pub fn add_key(folder: &Path, key: &Key) -> Result<PathBuf, KeyFolderError> {
     }
     // A reader sees the whole file or none.
     let write = || {
-        let mut file = NamedTempFile::new_in(folder)?;
+        let mut file = NamedTempFile::new_in(dir)?;
         file.write_all(key.to_line().as_bytes())?;
-        fchown(file.as_file(), None, Some(fs::metadata(folder)?.gid()))?;
+        fchown(file.as_file(), None, Some(fs::metadata(dir)?.gid()))?;
         file.as_file().set_permissions(Permissions::from_mode(0o640))?;
         file.as_file().sync_all()?;
-        let path = folder.join(&name);
+        let path = dir.join(&name);
         file.persist_noclobber(&path)?;
         Ok(path)
     };
     write().map_err(failed)
 }
 
-/// Returns the key files in `folder`, in order of their names.
-fn files(folder: &Path) -> Result<Vec<PathBuf>, KeyFolderError> {
-    let failed = |source| KeyFolderError::Read { path: folder.to_owned(), source };
-    let entries = match fs::read_dir(folder) {
+/// Returns the key files in `dir`, in order of their names.
+fn files(dir: &Path) -> Result<Vec<PathBuf>, KeyFolderError> {
+    let failed = |source| KeyFolderError::Read { path: dir.to_owned(), source };
+    let entries = match fs::read_dir(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(failed(error)),
     };
-    if fs::metadata(folder).map_err(failed)?.mode() & 0o002 != 0 && !is_secret_volume(folder) {
-        return Err(KeyFolderError::Open { folder: folder.to_owned() });
+    if fs::metadata(dir).map_err(failed)?.mode() & 0o002 != 0 && !is_secret_volume(dir) {
+        return Err(KeyFolderError::Open { folder: dir.to_owned() });
     }
     let paths = entries.map(|entry| entry.map(|entry| entry.path()));
     let mut paths: Vec<PathBuf> = paths.collect::<io::Result<_>>().map_err(failed)?;
@@ -101,9 +101,9 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, KeyFolderError> {
     Ok(paths)
 }
 
-/// Returns a file that may be meant as a key, in a folder that has no keys.
-pub(super) fn ignored_file(folder: &Path) -> Option<PathBuf> {
-    let paths = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path());
+/// Returns a file that may be meant as a key, in a directory that has no keys.
+pub(super) fn ignored_file(dir: &Path) -> Option<PathBuf> {
+    let paths = fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path());
     paths.map(|path| (is_hidden(&path), path)).min().map(|(_, path)| path)
 }
 
@@ -111,14 +111,14 @@ fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
 }
 
-/// Returns whether Kubernetes has mounted `folder`. Its modes, 1777 and 0644, then mean nothing:
+/// Returns whether Kubernetes has mounted `dir`. Its modes, 1777 and 0644, then mean nothing:
 /// only this container sees it, and cannot write.
 ///
 /// A read-only mount alone proves nothing, because systemd shows all of `/etc` like that.
-pub(crate) fn is_secret_volume(folder: &Path) -> bool {
-    let link = fs::symlink_metadata(folder.join("..data"));
+pub(crate) fn is_secret_volume(dir: &Path) -> bool {
+    let link = fs::symlink_metadata(dir.join("..data"));
     link.is_ok_and(|link| link.is_symlink() && link.uid() == 0)
-        && statvfs(folder).is_ok_and(|mount| mount.flags().contains(FsFlags::ST_RDONLY))
+        && statvfs(dir).is_ok_and(|mount| mount.flags().contains(FsFlags::ST_RDONLY))
 }
 
 fn read_key(path: &Path) -> Result<Key, KeyFolderError> {
@@ -163,14 +163,14 @@ fn read_advice(path: &Path, error: &io::Error) -> String {
     }
 }
 
-/// The keys in a folder cannot be used. Each text says what to do.
+/// The keys in a directory cannot be used. Each text says what to do.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum KeyFolderError {
-    /// A file or the folder cannot be read.
+    /// A file or the directory cannot be read.
     #[error("cannot read {path}: {source}{}", read_advice(path, source))]
     Read {
-        /// The file or the folder.
+        /// The file or the directory.
         path: PathBuf,
         /// The cause.
         source: io::Error,
@@ -178,7 +178,7 @@ pub enum KeyFolderError {
     /// A new key cannot be written.
     #[error("cannot write to {folder}: {source}")]
     Write {
-        /// The folder.
+        /// The directory.
         folder: PathBuf,
         /// The cause.
         source: io::Error,
@@ -195,7 +195,7 @@ pub enum KeyFolderError {
     /// Every user can add a key.
     #[error("{folder}: other users can add keys here; run `chmod 750 {folder}`")]
     Open {
-        /// The folder.
+        /// The directory.
         folder: PathBuf,
     },
     /// A file does not hold a key.
@@ -209,7 +209,7 @@ pub enum KeyFolderError {
     /// The keys do not fit together.
     #[error("{folder}: {source}")]
     Ring {
-        /// The folder.
+        /// The directory.
         folder: PathBuf,
         /// What is wrong.
         source: RingError,
@@ -230,51 +230,51 @@ mod tests {
         Key::from_bytes(Zeroizing::new([byte; 32])).expect("has an id")
     }
 
-    fn error(folder: &Path) -> String {
-        read_keys(folder).expect_err("illegal").to_string()
+    fn error(key_dir: &Path) -> String {
+        read_keys(key_dir).expect_err("illegal").to_string()
     }
 
     /// Goal: each new key comes last, and only its owner and its group can read it.
     #[test]
     fn new_keys_seal() {
         let dir = tempfile::tempdir().expect("a directory");
-        let folder = dir.path().join("phi/keys.d");
-        assert_eq!(read_keys(&folder).expect("no folder"), []);
+        let key_dir = dir.path().join("phi/keys.d");
+        assert_eq!(read_keys(&key_dir).expect("no folder"), []);
         for byte in 1..=3 {
-            let path = add_key(&folder, &key(byte)).expect("writable");
+            let path = add_key(&key_dir, &key(byte)).expect("writable");
             assert_eq!(fs::metadata(&path).expect("there").mode() & 0o777, 0o640);
         }
-        assert_eq!(read_keys(&folder).expect("legal"), [1, 2, 3].map(key));
-        fs::write(folder.join("notes.txt"), "no key").expect("writable");
-        assert_eq!(read_keys(&folder).expect("legal").len(), 3);
+        assert_eq!(read_keys(&key_dir).expect("legal"), [1, 2, 3].map(key));
+        fs::write(key_dir.join("notes.txt"), "no key").expect("writable");
+        assert_eq!(read_keys(&key_dir).expect("legal").len(), 3);
     }
 
     /// Goal: every file that cannot be used is an error that names it, and no key is used then.
     #[test]
     fn unusable_keys_are_named() {
         let dir = tempfile::tempdir().expect("a directory");
-        let folder = dir.path();
-        let path = add_key(folder, &key(1)).expect("writable");
+        let key_dir = dir.path();
+        let path = add_key(key_dir, &key(1)).expect("writable");
         for mode in [0o644, 0o660, 0o602] {
             fs::set_permissions(&path, Permissions::from_mode(mode)).expect("own file");
-            assert!(error(folder).contains(&format!("chmod 640 {}", path.display())));
+            assert!(error(key_dir).contains(&format!("chmod 640 {}", path.display())));
         }
         fs::set_permissions(&path, Permissions::from_mode(0o400)).expect("own file");
-        assert!(read_keys(folder).is_ok());
-        let twice = folder.join("x.key");
+        assert!(read_keys(key_dir).is_ok());
+        let twice = key_dir.join("x.key");
         fs::copy(&path, &twice).expect("writable");
-        assert!(error(folder).contains("twice"), "{}", error(folder));
-        assert!(add_key(folder, &key(2)).is_err(), "no number comes after x.key");
+        assert!(error(key_dir).contains("twice"), "{}", error(key_dir));
+        assert!(add_key(key_dir, &key(2)).is_err(), "no number comes after x.key");
         fs::remove_file(&twice).expect("own file");
         let damaged = key(1).to_line().replace("AQ", "BQ");
         fs::set_permissions(&path, Permissions::from_mode(0o600)).expect("own file");
         fs::write(&path, damaged).expect("own file");
-        assert!(error(folder).contains("damaged"), "{}", error(folder));
+        assert!(error(key_dir).contains("damaged"), "{}", error(key_dir));
     }
 
-    fn put(folder: &Path, name: &str, bytes: &[u8], mode: u32) {
-        fs::write(folder.join(name), bytes).expect("writable");
-        fs::set_permissions(folder.join(name), Permissions::from_mode(mode)).expect("own file");
+    fn put(key_dir: &Path, name: &str, bytes: &[u8], mode: u32) {
+        fs::write(key_dir.join(name), bytes).expect("writable");
+        fs::set_permissions(key_dir.join(name), Permissions::from_mode(mode)).expect("own file");
     }
 
     #[test]
