@@ -13,7 +13,7 @@ use crate::wire::service::{Service, ServiceState};
 pub(super) enum Evidence<'a> {
     /// Its program has crashed. `is_gone` says whether no process is left.
     Crash { is_gone: bool, has_port_closed: bool, has_port_reopened: bool },
-    /// Its check fails. While it `warms_up`, it has a grace time, and has not passed a check yet.
+    /// Its check fails. While it `warms_up`, it has a grace period, and has not passed a check yet.
     Check { is_confirmed: bool, warms_up: bool },
     /// `phi beat` runs its program, and knows whether that hangs.
     Reporter { says_failed: bool },

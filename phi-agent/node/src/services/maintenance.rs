@@ -174,7 +174,7 @@ impl Maintenance {
         self.wait.take_if(|it| !it.is_ahead).is_some() || was_stored
     }
 
-    /// Ends what is over. `grace` is the grace time of the service.
+    /// Ends what is over. `grace` is the grace period of the service.
     pub(super) fn expire(&mut self, grace: Option<Duration>, now: Timestamp) {
         self.back_by.take_if(|at| now >= *at);
         self.wait.take_if(|it| now >= it.ends_at(grace));
@@ -210,7 +210,7 @@ impl Earlier {
 }
 
 impl Wait {
-    /// The grace time counts from each start of the agent, because the host may boot again.
+    /// The grace period counts from each start of the agent, because the host may boot again.
     fn ends_at(self, grace: Option<Duration>) -> Timestamp {
         match (self.since, grace) {
             (Some(since), Some(grace)) => self.back_by.min(since.saturating_add(grace)),

@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::ident::Name;
 use crate::wire::service::{SERVICES_MAX, ServiceReason};
 
-/// The longest interval, grace time and maintenance. A monthly job fits.
+/// The longest interval, grace period and maintenance. A monthly job fits.
 #[doc(hidden)]
 pub const TIME_MAX: Duration = Duration::from_secs(32 * 86_400);
 /// The time between two heartbeats of a service that names none.

@@ -22,7 +22,7 @@ const REPAIR: f64 = 1.0 / 60.0;
 const QUICK: f64 = 1.0 / 5.0;
 /// How often a flapping program dies.
 const FLAPS: u8 = 5;
-/// The shortest and the longest grace time, and maintenance.
+/// The shortest and the longest grace period, and maintenance.
 const TIMES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(40)];
 /// The shortest and the longest time between two checks, where that is not the usual second.
 const INTERVALS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(40)];
@@ -46,7 +46,7 @@ pub(super) enum Watch {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Life {
-    /// It has started, and does not work yet. Only programs with a grace time say so.
+    /// It has started, and does not work yet. Only programs with a grace period say so.
     Loads,
     Works,
     Dead,

@@ -71,7 +71,7 @@ pub enum ServiceReason {
     Detached,
     /// Its `phi beat` is silent, but its port may still answer.
     Unreported,
-    /// It is still starting or ended after its interval and its grace time.
+    /// It is still starting or ended after its interval and its grace period.
     Overdue,
     /// Its agent is absent, and its port takes no connections although it did before.
     PortClosed,

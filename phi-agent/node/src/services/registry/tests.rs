@@ -373,7 +373,7 @@ fn a_port_never_overrules_a_check() {
 }
 
 #[test]
-fn failed_checks_count_from_the_first_success_or_the_end_of_the_grace_time() {
+fn failed_checks_count_from_the_first_success_or_the_end_of_the_grace_period() {
     let alive = Beat { grace: Some(Duration::from_secs(300)), ..reported(1, Alive) };
     let failed = Beat { reason: CheckFailed, is_evidence: true, ..alive.clone() };
     Host::default()
@@ -527,7 +527,7 @@ fn after_an_announced_reboot_a_service_is_in_maintenance_until_it_is_up_again() 
 }
 
 #[test]
-fn the_wait_after_a_reboot_ends_with_the_grace_time_the_announced_time_or_a_command() {
+fn the_wait_after_a_reboot_ends_with_the_grace_period_the_announced_time_or_a_command() {
     let rebooted = |grace| {
         let pg = [declared(1, grace)];
         let mut host = Host::default();

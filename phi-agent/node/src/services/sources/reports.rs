@@ -56,7 +56,7 @@ struct Schedule {
     comeback: Comeback,
 }
 
-/// When a service that is starting or has ended must be up. Only a grace time sets that.
+/// When a service that is starting or has ended must be up. Only a grace period sets that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Comeback {
     NotExpected,
@@ -74,7 +74,7 @@ pub(super) struct Terms {
     pub(super) is_new_port: bool,
     /// Whether it reports the end of another run than the last report did.
     pub(super) is_new_end: bool,
-    /// Whether the grace time of a slow start begins with it.
+    /// Whether the grace period of a slow start begins with it.
     pub(super) may_warm_up: bool,
 }
 

@@ -303,7 +303,7 @@ impl Days {
         let Some(host) = self.world.hosts.get_mut(id.index()) else { return };
         let is_meant = |it: &&mut Program| service.is_none_or(|name| *name == it.name);
         for program in host.programs.iter_mut().filter(is_meant) {
-            // Without a grace time, only a check tells a program that loads from one that works.
+            // Without a grace period, only a check tells a program that loads from one that works.
             let is_seen_loading = program.grace.is_some() || program.watch == Watch::Check;
             if life == Life::Loads && !is_seen_loading {
                 continue;

@@ -13,9 +13,9 @@ use crate::sim::workload::{Program, Watch};
 
 /// The default of `away-on-stop`.
 const AWAY_ON_STOP: Duration = Duration::from_secs(300);
-/// The longest start of a service that has no grace time.
+/// The longest start of a service that has no grace period.
 const START_MAX: Duration = Duration::from_secs(60);
-/// Operators announce at least so much more time than they need, and so long a grace time.
+/// Operators announce at least so much more time than they need, and so long a grace period.
 const MARGIN: Duration = Duration::from_secs(3);
 
 /// What operators begin, with its name in the outcome.
