@@ -10,7 +10,7 @@ use crate::proto::config::{Config, Safeguard};
 use crate::proto::timing;
 use crate::wire::{Interval, Stall, Staller};
 
-/// How long a member may be silent now before its silence counts.
+/// The suspicion timeout: how long a member may be silent now before its silence counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Patience {
     /// The shortest silence that counts.
