@@ -14,8 +14,6 @@ use crate::services::{SERVICES_MAX, Saved};
 
 const FILE: &str = "services.json";
 const DAMAGED: &str = "services.json.damaged";
-/// More than the longest file.
-const BYTES_MAX: u64 = 64 << 10;
 
 #[derive(Debug, Default)]
 pub(super) struct Loaded {
@@ -25,14 +23,15 @@ pub(super) struct Loaded {
 }
 
 pub(super) fn save(dir: &StateDir, services: &[Saved]) -> io::Result<()> {
-    dir.replace(FILE, &serde_json::to_vec(services)?)
+    dir.replace(FILE, &Saved::encode_all(services)?)
 }
 
 /// Returns the saved services. A damaged file is set aside, and one that cannot be read is kept.
 pub(super) fn load(dir: &mut StateDir) -> Result<Loaded, StateError> {
     let (path, aside) = (dir.path.join(FILE), dir.path.join(DAMAGED));
     let mut bytes = Vec::new();
-    let read = File::open(&path).and_then(|file| file.take(BYTES_MAX).read_to_end(&mut bytes));
+    let read =
+        File::open(&path).and_then(|file| file.take(Saved::FILE_BYTES_MAX).read_to_end(&mut bytes));
     let (services, error) = match unless_exhausted(read, &dir.path)?.map(|_| parse(&bytes)) {
         Ok((services, None)) => (services, None),
         Err(error) if error.kind() == io::ErrorKind::NotFound => (Vec::new(), None),

@@ -128,6 +128,20 @@ impl Stored {
 }
 
 impl Saved {
+    /// More than the longest file. Released agents read no more than this.
+    pub(crate) const FILE_BYTES_MAX: u64 = 64 << 10;
+
+    /// Returns the content of the file.
+    pub(crate) fn encode_all(services: &[Self]) -> serde_json::Result<Vec<u8>> {
+        let whole = serde_json::to_vec(services)?;
+        if u64::try_from(whole.len()).is_ok_and(|len| len < Self::FILE_BYTES_MAX) {
+            return Ok(whole);
+        }
+        // The longest files have no room for this length, and it only limits a wrong clock.
+        let shorten = |service: &Self| Self { back_within_s: None, ..service.clone() };
+        serde_json::to_vec(&services.iter().map(shorten).collect::<Vec<_>>())
+    }
+
     pub(super) const fn new(name: Name, uid: u32) -> Self {
         Self {
             name,

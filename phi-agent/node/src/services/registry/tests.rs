@@ -639,7 +639,7 @@ fn the_longest_file_is_one_that_released_agents_read() {
         it.warms_up_ms = it.back_by_ms;
         it.back_within_s = Some(32 * 86_400);
     }
-    let len = serde_json::to_vec(&saved).unwrap().len();
+    let len = Saved::encode_all(&saved).unwrap().len();
     assert!(len < 64 << 10, "{len}");
 }
 
