@@ -46,10 +46,6 @@ impl Boot {
         }
     }
 
-    pub(super) const fn with_good_disk(self) -> Self {
-        Self { full_from: None, loses_last_writes: false, ..self }
-    }
-
     /// Returns what the wall clock shows.
     pub(super) fn unix(self, now: Timestamp) -> Duration {
         let wrong = self.clock.filter(|clock| now < clock.until);

@@ -49,6 +49,12 @@ const QUESTIONS: u32 = 32;
 /// … and then one in this time.
 const QUESTION_REFILL: Duration = Duration::from_millis(125);
 
+/// The datagrams with gossip for suspects: so many at once, …
+const FOR_SUSPECTS: u32 = 512;
+
+/// … and then 128 a second.
+const FOR_SUSPECTS_REFILL: Duration = Duration::from_nanos(7_812_500);
+
 /// A request that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
@@ -67,6 +73,8 @@ pub(crate) struct Budget {
     values_full_at: Timestamp,
     /// When the budget for probes to members that may be back is full again.
     questions_full_at: Timestamp,
+    /// When the budget for gossip to suspects is full again.
+    for_suspects_full_at: Timestamp,
     /// Until when the requests count that this node has served late.
     behind_until: Timestamp,
     /// How long the last datagram had waited in the socket, pauses aside, …
@@ -153,6 +161,11 @@ impl Budget {
     /// Returns whether one more datagram with values may be sent, and counts it.
     pub(crate) fn take_values(&mut self, now: Timestamp) -> bool {
         take(&mut self.values_full_at, BURST, VALUES_REFILL, now)
+    }
+
+    /// Returns whether one more datagram with gossip may go to a suspect, and counts it.
+    pub(crate) fn take_for_suspect(&mut self, now: Timestamp) -> bool {
+        take(&mut self.for_suspects_full_at, FOR_SUSPECTS, FOR_SUSPECTS_REFILL, now)
     }
 
     /// Returns whether one more member that may be back gets a probe at once, and counts it.

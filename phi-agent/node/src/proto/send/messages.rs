@@ -6,6 +6,7 @@ use super::budget::Budget;
 use super::transport::Transport;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::absent::Absent;
+use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::seal::Receiver;
@@ -48,6 +49,12 @@ pub(crate) fn send_rumor(id: NodeId, rumor: Rumor, table: &Table, net: &mut Tran
 }
 
 pub(crate) fn send_rumors(id: NodeId, rumors: Rumors, table: &Table, net: &mut Transport) {
+    // A few members that have lost a large cluster accuse all of it, and would tell each suspect
+    // about each other one. A suspect that runs also learns of its accusation from the probes.
+    let is_suspect = table.get(id).is_some_and(|it| it.state.liveness == Liveness::Suspect);
+    if is_suspect && !net.budget.take_for_suspect(net.cx.now) {
+        return;
+    }
     let incarnation = net.cx.me.incarnation();
     send(id, Message::Gossip(Gossip { incarnation, rumors }), table, net);
 }

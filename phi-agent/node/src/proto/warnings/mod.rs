@@ -42,6 +42,8 @@ pub(crate) struct Warnings {
     generation: u64,
     queue: Queue,
     budget: Budget,
+    /// Doubts have their own, so that they cannot use up that of the warnings.
+    doubt_budget: Budget,
     /// For each neighbour in doubt, the probe after which this node last told the other observers.
     doubts_told: BTreeMap<NodeId, Timestamp>,
 }
@@ -183,7 +185,8 @@ impl Warnings {
         let doubt = Notice::issue(member, NoteKind::Doubt, 0, watch.signs.last(), net.cx.now);
         let note = doubt.to_note(member.id, &net.cx);
         for id in table.observers(member.id) {
-            if id != net.cx.me.id() && records.read(table, &net.cx).warns(id) {
+            let understands = id != net.cx.me.id() && records.read(table, &net.cx).warns(id);
+            if understands && self.doubt_budget.take(1, net.cx.now) {
                 send_notes(id, &[note], records, table, net);
             }
         }

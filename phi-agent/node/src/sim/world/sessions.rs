@@ -39,9 +39,9 @@ impl World {
             config.cluster = cluster;
         }
         let seeds = host.seeds.clone().unwrap_or(seeds);
-        let boot = if host.programs.is_empty() { Boot::default() } else { Boot::draw(&seed, now) };
-        // A disk that loses writes is a fault, and may rightly cause an alert.
-        let boot = if self.scenario.is_ordinary() { boot.with_good_disk() } else { boot };
+        // Ordinary days have programs too, but no faults.
+        let has_troubles = self.scenario.has_programs() && !host.programs.is_empty();
+        let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };
         host.process = config.map(|config| {
             let mut process = Process::start(config, &seed, host.disk.clone(), boot, now);
             if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {

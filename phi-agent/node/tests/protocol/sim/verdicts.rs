@@ -27,6 +27,17 @@ fn a_one_way_partition_leaves_one_majority() {
     }
 }
 
+/// Method: the checkers of traffic and of the majority judge the pair.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_pair_that_loses_a_large_cluster_gives_up_the_majority_with_bounded_traffic() {
+    let text = "nodes = 80\nduration = '40s'
+        fault = [{ at = '20s', fault = 'partition', nodes = [29, 57] }]";
+    for (outcome, _) in runs(text, 3, 0) {
+        assert!(outcome.in_force_s["split-brain"] > 0.0, "{:?}", outcome.in_force_s);
+    }
+}
+
 #[test]
 fn halves_that_boot_with_swapped_addresses_hold_no_majority() {
     let text = "nodes = 4\nduration = '70s'\nfault = [
