@@ -1,6 +1,9 @@
 //! The checker: what a member must not report once it has joined, as long as nothing has failed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use phi_core::Timestamp;
 
 use crate::ident::{Name, NodeId};
 use crate::proto::{Absent, Liveness, Member, Node};
@@ -12,13 +15,15 @@ use crate::sim::world::World;
 
 /// The most violations of one run. The first ones matter.
 const VIOLATIONS_MAX: usize = 5;
+/// A joining node counts only members that have answered it. Its table can agree before that.
+const ROLL_CALL_MAX: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Default)]
 pub(super) struct Alarms {
     /// The hosts whose running process has joined, and its events at the last look.
     joined: BTreeMap<HostId, Events>,
-    /// Those among them whose process has had the table of its neighbours.
-    agreed: BTreeSet<HostId>,
+    /// From when each process must hold the majority. Before its table agrees, it has no entry.
+    majority_from: BTreeMap<HostId, Timestamp>,
     /// What has really failed. Alarms about that are right.
     pub(super) victim: Option<Victim>,
     violations: Vec<Finding>,
@@ -62,7 +67,7 @@ impl Alarms {
     /// Records that `host` has a new process, which has not joined yet.
     pub(super) fn on_start(&mut self, host: HostId) {
         self.joined.remove(&host);
-        self.agreed.remove(&host);
+        self.majority_from.remove(&host);
     }
 
     /// Checks the process on `host`, which has just had a turn.
@@ -87,14 +92,18 @@ impl Alarms {
             of_services: services.back().map(|event| event.number),
         };
         self.joined.insert(host, events);
-        if node.has_agreed() {
-            self.agreed.insert(host);
-        }
         let majority = node.majority();
+        if node.has_agreed() {
+            self.majority_from.entry(host).or_insert(world.now.saturating_add(ROLL_CALL_MAX));
+        }
+        if let Some(from) = self.majority_from.get_mut(&host).filter(|_| majority.is_held()) {
+            *from = world.now;
+        }
+        let needs_majority = self.majority_from.get(&host).is_some_and(|from| world.now >= *from);
         // Until a joining node has the table of its neighbours, it knows only a part of the
         // members. Like `Cluster::join`, the checker waits for that before it counts on the
         // majority.
-        let alarm = if majority.is_held() || !self.agreed.contains(&host) {
+        let alarm = if majority.is_held() || !needs_majority {
             (last_look != Some(events)).then(|| self.false_alarm(process)).flatten()
         } else {
             Some(format!("has lost the majority: {} of {}", majority.present, majority.known))
