@@ -94,7 +94,8 @@ impl Alarms {
         self.joined.insert(host, events);
         let majority = node.majority();
         if node.has_agreed() {
-            self.majority_from.entry(host).or_insert(world.now.saturating_add(ROLL_CALL_MAX));
+            let latest = world.now.saturating_add(ROLL_CALL_MAX);
+            self.majority_from.entry(host).or_insert(latest);
         }
         if let Some(from) = self.majority_from.get_mut(&host).filter(|_| majority.is_held()) {
             *from = world.now;
