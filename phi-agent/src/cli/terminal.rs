@@ -84,6 +84,12 @@ pub(super) fn bar(phi: f64, threshold: f64) -> String {
     format!("{}{}", "█".repeat(filled), "·".repeat(BAR_CELLS.saturating_sub(filled)))
 }
 
+/// Draws a level of suspicion. The bar is full for an absent member.
+pub(super) fn suspicion_bar(level: f64) -> String {
+    const ABSENT: f64 = 10.0;
+    bar(level, ABSENT)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

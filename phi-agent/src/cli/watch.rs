@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::exit::Exit;
 use super::members::{sort, suspicion};
-use super::terminal::{Screen, bar, length, level};
+use super::terminal::{Screen, length, level, suspicion_bar};
 use super::{SocketArg, connect, keyboard};
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
@@ -44,9 +44,6 @@ Example:
 The most suspected members come first. The level is 0 while a member is heard, 2 to 8 while it is
 silent, and 10 when it is absent. φ is the raw level of the link, if this host monitors the member.
 If you name a member, the command queries its observers. Press q to quit.";
-
-/// The level at which the bar is full.
-const ABSENT: f64 = 10.0;
 
 pub(super) async fn run(args: &WatchArgs) -> Exit {
     tokio::select! {
@@ -120,7 +117,7 @@ fn line(member: &MemberView, width: usize) -> String {
         name(member),
         words::state_of(member),
         suspicion(member),
-        bar(member.suspicion.unwrap_or(0.0), ABSENT),
+        suspicion_bar(member.suspicion.unwrap_or(0.0)),
         here.or(link).unwrap_or_default(),
     );
     text.trim_end().to_owned()

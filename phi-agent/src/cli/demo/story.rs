@@ -3,10 +3,7 @@
 use std::io;
 
 use super::reactions::{Figures, Reports};
-use crate::cli::terminal::{Screen, bar, length, level};
-
-/// The level of suspicion at which a bar is full.
-const ABSENT: f64 = 10.0;
+use crate::cli::terminal::{Screen, length, level, suspicion_bar};
 
 /// What the other agents say about a silent one.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +33,9 @@ impl Story {
 
     pub(super) fn reading(&mut self, reading: Reading) -> io::Result<()> {
         let Reading { silence_s, phi, suspicion } = reading;
-        let (silence, phi, bar) = (length(silence_s), level(phi), bar(suspicion, ABSENT));
+        let silence = length(silence_s);
+        let phi = level(phi);
+        let bar = suspicion_bar(suspicion);
         self.say(&format!("  silent for {silence:>6}   φ = {phi}   suspicion {suspicion:.1} {bar}"))
     }
 
