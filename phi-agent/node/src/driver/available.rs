@@ -8,12 +8,9 @@ use super::agent::{Handle, Stopped};
 use super::followers::Basis;
 use super::runner::Runner;
 use super::{clock, interfaces};
-use crate::engine::{Input, Stale, Target};
+use crate::engine::{Input, Stale, Target, level_step};
 use crate::ident::Name;
 use crate::proto::Majority;
-
-/// While a level rises, a follower looks so many times in an interval.
-const LOOKS_PER_INTERVAL: u32 = 10;
 
 /// The list at one instant.
 #[derive(Debug)]
@@ -37,7 +34,7 @@ impl Availability {
         let own_addr = interfaces::own_addr(node, bound).unwrap_or(bound);
         let targets = engine.available(service, own_addr, now);
         let changes_with_time = targets.is_err() || node.warned(now).next().is_some();
-        let pause = node.config().identity.interval.get() / LOOKS_PER_INTERVAL;
+        let pause = level_step(node);
         Self {
             targets,
             majority: node.majority(),

@@ -132,7 +132,7 @@ impl Runner {
             }
             let read_until = unread_since.unwrap_or(now);
             self.tell(Input::Proceed { read_until, unix: clock::wall() });
-            self.live.update(self.engine.node(), self.inbox.socket().local_addr());
+            self.live.update(self.engine.node(), self.local_addr());
             self.followers.update(&self.engine);
             self.outputs.news.update(&self.engine);
             self.report_to_mailbox();
@@ -147,7 +147,7 @@ impl Runner {
 
     /// Makes this agent the node of a `Cluster`, which lists its own member from now on.
     pub(super) fn attach(&mut self, mailbox: Arc<Mailbox>, has_seeds: bool) {
-        self.engine.keep_roster(self.inbox.socket().local_addr(), has_seeds);
+        self.engine.keep_roster(self.local_addr(), has_seeds);
         self.outputs.mailbox = Some(mailbox);
         self.serve_mailbox();
     }
@@ -267,12 +267,12 @@ impl Runner {
     }
 
     pub(super) fn watch(&mut self) -> watch::Receiver<Vec<LiveMember>> {
-        self.live.subscribe(self.engine.node(), self.inbox.socket().local_addr())
+        self.live.subscribe(self.engine.node(), self.local_addr())
     }
 
     pub(super) fn services(&mut self) -> ServiceSnapshot {
         self.tell(Input::Look { has_failed: None });
-        ServiceSnapshot::of(&self.engine, self.inbox.socket().local_addr(), self.damaged.clone())
+        ServiceSnapshot::of(&self.engine, self.local_addr(), self.damaged.clone())
     }
 
     pub(super) fn observe(&self) -> Observation {

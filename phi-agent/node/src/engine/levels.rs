@@ -1,6 +1,7 @@
 //! Follows the levels of suspicion for the users of a `Cluster`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use phi_core::Timestamp;
 
@@ -9,6 +10,11 @@ use crate::proto::{Node, Suspicion};
 
 /// While a level rises, it is reported so many times in an interval.
 const REPORTS_PER_INTERVAL: u32 = 10;
+
+/// Returns the time between two reports of a level that rises.
+pub(crate) fn level_step(node: &Node) -> Duration {
+    node.config().identity.interval.get() / REPORTS_PER_INTERVAL
+}
 
 /// The levels at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -50,7 +56,7 @@ impl LevelWatch {
             return None;
         }
         self.generation = generation;
-        let pause = node.config().identity.interval.get() / REPORTS_PER_INTERVAL;
+        let pause = level_step(node);
         let is_rising = node.warned(now).next().is_some();
         self.due_at = if is_rising { now.saturating_add(pause) } else { Timestamp::MAX };
         let present = node.members().filter(|member| member.state.liveness.is_present());

@@ -37,7 +37,7 @@ pub(crate) use headcount::Count;
 pub(crate) use io::{Answer, Connect, Input, Output};
 use labels::LabelWatch;
 pub use labels::Relabelled;
-pub(crate) use levels::Levels;
+pub(crate) use levels::{Levels, level_step};
 pub use member::{Event, Member};
 use roster::Roster;
 pub(crate) use roster::Update;

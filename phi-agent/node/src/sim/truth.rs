@@ -296,8 +296,8 @@ impl Truth {
         })
     }
 
-    /// Returns true if a process runs now, and nothing but pauses has disturbed its host for this
-    /// long. It may have started just now.
+    /// Returns true if a process runs now, and its host has had no fault for this long, apart from
+    /// pauses. The process may have started just now.
     pub(super) fn is_awake(&self, host: usize, length: Duration) -> bool {
         self.fact(host).is_some_and(|fact| {
             fact.phase == Phase::Running

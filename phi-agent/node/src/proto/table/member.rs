@@ -180,7 +180,8 @@ impl Member {
     /// no other member is present that could confirm it.
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
-        (self.state, self.since_verdict.heard_again) = (new, None);
+        self.state = new;
+        self.since_verdict.heard_again = None;
         if new.liveness != Liveness::Down || change.is_renewed() {
             self.history.has_announced_leave = is_graceful_leave(new.finding(now), self.session);
         }
