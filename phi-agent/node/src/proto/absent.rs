@@ -14,7 +14,8 @@ use crate::wire::{Cause, Farewell, Finding, Presence, Span};
 pub(crate) enum Absent {
     /// An earlier process of this node has saved it. It is not in the table yet.
     Remembered,
-    /// All hosts have restarted, as after a power cut, and this one is not back.
+    /// It was remembered, and is not back. Either all hosts have restarted, as after a power cut,
+    /// or another member still lists it.
     Missing,
     /// It has announced a restart, and still has time to return.
     Away,

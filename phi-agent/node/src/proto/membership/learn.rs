@@ -65,6 +65,7 @@ pub(crate) fn learn(
     if members.has_forgotten(id, incarnation) {
         return Err(DropReason::Unknown);
     }
+    members.expected.on_reported(id);
     let known = members.get(id).filter(|known| known.state.incarnation.start >= incarnation.start);
     let Some(&Member { state, session, .. }) = known else {
         return on_new_process(from, presence, members, net);

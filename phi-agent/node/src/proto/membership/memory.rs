@@ -74,7 +74,8 @@ pub(crate) fn on_new_setup(members: &mut Membership) {
 }
 
 /// Stops counting the remembered members once the table knows better than the disk: after a lasting
-/// majority, or a move to another cluster.
+/// majority, or a move to another cluster. One that another member has listed still belongs to the
+/// cluster, and is missing instead.
 pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     let remembers_any = members.expected.remembered().next().is_some();
     let has_moved = remembers_any && has_moved(members, net);
@@ -82,6 +83,8 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
         log!(info, "This host has joined another cluster: forgetting the members of the old one");
     }
     if has_moved || absence::is_settled(members.footing(net), &net.cx) {
+        let reported = members.expected.take_reported();
+        enter_as_missing(reported, members, net);
         members.expected.trust_table();
         if remembers_any {
             net.forget_remembered();
@@ -162,8 +165,13 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
         return; // they still count, but another cluster must not hear of them
     }
     let wait = timing::MISSED.of(net.cx.me.interval());
+    let missing = members.expected.take_missing(wait, net.cx.now);
+    enter_as_missing(missing, members, net);
+}
+
+fn enter_as_missing(missing: Vec<Presence>, members: &mut Membership, net: &mut Transport) {
     let up_for = net.cx.since(net.cx.started());
-    for member in members.expected.take_missing(wait, net.cx.now) {
+    for member in missing {
         let member = absence::as_missing(member, up_for);
         let is_taken = members.owner(member.session).is_some() || member.id == net.cx.me.id();
         // In a full table, those that are there come first.

@@ -1,7 +1,7 @@
 //! The members that this node expects, and that are not in its table: those that it remembers
 //! from before its start, and the one that its seeds stand for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -22,6 +22,8 @@ const START_MAX: Duration = Duration::from_secs(300);
 pub(crate) struct Expected {
     /// Members from before this start that are not in the table yet.
     remembered: BTreeMap<NodeId, Presence>,
+    /// The remembered members that the table of another member has listed since this start.
+    reported: BTreeSet<NodeId>,
     /// A seed counts as one member until any is known.
     has_seeds: bool,
     /// So does one without an address, until it turns out to be this node itself.
@@ -104,6 +106,13 @@ impl Expected {
         }
     }
 
+    /// Records that the table of another member lists `id`.
+    pub(crate) fn on_reported(&mut self, id: NodeId) {
+        if self.misses(id) {
+            self.reported.insert(id);
+        }
+    }
+
     /// Records that a member has known this node before its start.
     pub(crate) const fn on_survivor(&mut self) {
         self.has_survivor = true;
@@ -129,6 +138,7 @@ impl Expected {
     /// Counts only the members in the table from now on.
     pub(crate) fn trust_table(&mut self) {
         self.remembered.clear();
+        self.reported.clear();
         (self.has_seeds, self.has_unresolved_seeds) = (false, false);
     }
 
@@ -142,6 +152,15 @@ impl Expected {
             return Vec::new();
         }
         std::mem::take(&mut self.remembered).into_values().collect()
+    }
+
+    /// Returns the members that did not come into the table, although another member lists them.
+    ///
+    /// That happens if a partition has just begun: the only member that was running still lists the
+    /// other side as up, and a single source is not believed.
+    pub(crate) fn take_reported(&mut self) -> Vec<Presence> {
+        let reported = std::mem::take(&mut self.reported);
+        reported.iter().filter_map(|id| self.remembered.remove(id)).collect()
     }
 
     /// Returns whether this node expects others, and has met none.

@@ -1,7 +1,8 @@
 //! Decides what becomes of a member that is not present. `memory` and `forget` carry that out.
 //!
 //! ```text
-//!  remembered ── all hosts have restarted ──▶ missing ── five minutes ──▶ down       left
+//!              all hosts have restarted, or
+//!  remembered ── another member lists it ───▶ missing ── five minutes ──▶ down       left
 //!      │                                                                    │          │
 //!      │ a tombstone, a lasting majority,                     forget-after, │          │
 //!      │ or a move to another cluster                       with a majority ▼          │
