@@ -18,7 +18,7 @@ fn engine() -> Engine {
 
 fn start(checks_hosts: bool) -> Engine {
     let launch = Launch {
-        config: config(1),
+        config: config(1, 1),
         entropy: [1; 32],
         seed_names: BTreeSet::new(),
         has_unresolved_seeds: false,
@@ -76,17 +76,17 @@ fn only_a_permanent_leave_is_noted_on_the_disk() {
 /// Method: the second of two calm records in a row waits for a quiet moment.
 #[test]
 fn a_graceful_leave_waits_until_a_neighbour_knows_that_a_service_has_ended() {
-    let (mut net, mut graceful_leave) = (Net::new(3, |_| true), GracefulLeave::NotOrdered);
-    net.run(5_000);
+    let (mut net, mut graceful_leave) = (Net::agents(3, |_| true), GracefulLeave::NotOrdered);
+    net.run_ms(5_000);
     for reason in [ServiceReason::Alive, ServiceReason::Ended] {
-        net.run(10);
+        net.run_ms(10);
         let service = Service::new("a".parse().unwrap(), reason);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
     }
     let back_within = Some(Duration::from_secs(300));
     graceful_leave.order(back_within, false, net.nodes.get_mut(&1).unwrap(), net.now);
     assert!(graceful_leave.due_at(&net.nodes[&1]) > net.now);
-    net.run(1_000);
+    net.run_ms(1_000);
     assert!(graceful_leave.due_at(&net.nodes[&1]) <= net.now);
 }
 
@@ -95,7 +95,7 @@ fn an_agent_without_the_host_check_is_no_witness() {
     for checks_hosts in [false, true] {
         let mut engine = start(checks_hosts);
         turn(&mut engine, None, at(0));
-        let own = engine.node().records().unwrap().current(config(1).identity.id).unwrap();
+        let own = engine.node().records().unwrap().current(config(1, 1).identity.id).unwrap();
         assert_eq!(own.is_witness, checks_hosts);
     }
 }
@@ -125,7 +125,7 @@ fn saved_deadlines_follow_a_step_of_the_wall_clock() {
 /// Method: node 3 is of version 0.1.0, which has no records. The two others have bare ones.
 #[test]
 fn a_member_without_a_record_is_listed_after_three_intervals() {
-    let net = Net::new(3, |number| number != 3);
+    let net = Net::agents(3, |number| number != 3);
     let mut roster = Roster::new(addr(1), true);
     let steps = [0, 2_999, 3_000].map(|millis| {
         let now = net.now.saturating_add(Duration::from_millis(millis));

@@ -140,14 +140,14 @@ mod tests {
 
     /// Lets member 1 report these reasons three times over. Returns whether member 2 sees it flap.
     fn flaps(round: &[(ServiceReason, bool)]) -> bool {
-        let (mut net, mut flaps) = (Net::new(3, |_| true), Flaps::default());
+        let (mut net, mut flaps) = (Net::agents(3, |_| true), Flaps::default());
         let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
         let steps = [(ServiceReason::Alive, false)].iter().chain(round);
         for (changes, &(reason, failed)) in (0..).zip(steps.cycle().take(3 * (round.len() + 1))) {
             net.report(1, reason);
             let service = &mut net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0];
             (service.failed, service.changes) = (Some(failed), changes);
-            net.run(5_000);
+            net.run_ms(5_000);
             for event in layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now) {
                 flaps.on_service(&event.service, event.at);
             }

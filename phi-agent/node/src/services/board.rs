@@ -348,16 +348,16 @@ mod tests {
 
     #[test]
     fn the_maintenance_of_an_absent_member_has_a_deadline() {
-        let (mut net, mut board) = (Net::new(3, |_| true), Board::default());
+        let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
         let service =
             Service { maintenance_s: 30, ..Service::new("a".parse().unwrap(), Maintenance) };
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
-        net.run(5_000);
+        net.run_ms(5_000);
         net.nodes.remove(&1);
-        net.run(20_000);
+        net.run_ms(20_000);
         board.update(id(1), &net.nodes[&2], net.now);
         assert_eq!(board.due(net.now).next(), None);
-        net.run(6_000);
+        net.run_ms(6_000);
         assert!(board.due(net.now).eq([id(1)]) && board.due_at() <= net.now);
         board.update(id(1), &net.nodes[&2], net.now);
         assert_eq!(board.due_at(), Timestamp::MAX);
@@ -365,12 +365,12 @@ mod tests {
 
     #[test]
     fn only_the_first_failure_of_an_outage_is_new() {
-        let (mut net, mut board) = (Net::new(3, |_| true), Board::default());
+        let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
         let mut is_new = |(reason, failed)| {
             let service =
                 Service { failed: Some(failed), ..Service::new("a".parse().unwrap(), reason) };
             net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
-            net.run(2_000);
+            net.run_ms(2_000);
             let events = board.update(id(1), &net.nodes[&2], net.now);
             assert_eq!(events.len(), 1);
             events[0].is_newly_failed
@@ -391,16 +391,16 @@ mod tests {
     #[test]
     fn an_outage_outlasts_a_restart_of_the_agent_unless_the_service_was_up_in_between() {
         for (changes_after_restart, expected) in [(0, 1), (1, 1), (2, 2)] {
-            let (mut net, mut board) = (Net::new(3, |_| true), Board::default());
+            let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
             let mut events = Vec::new();
             for (start, changes) in [(2, 6), (3, changes_after_restart)] {
-                net.start(1, start, true);
+                net.start_agent(1, start, true);
                 let down = Service::new("a".parse().unwrap(), CheckFailed);
                 net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
                     vec![Service { changes, failed: Some(true), ..down }];
                 // The handshake is done, and the new record is not written yet.
                 events.extend(board.update(id(1), &net.nodes[&2], net.now));
-                net.run(5_000);
+                net.run_ms(5_000);
                 events.extend(board.update(id(1), &net.nodes[&2], net.now));
             }
             assert_eq!(events.iter().filter(|event| event.is_newly_failed).count(), expected);
@@ -409,9 +409,9 @@ mod tests {
 
     #[test]
     fn a_late_record_of_a_dead_host_begins_no_second_outage() {
-        let mut net = Net::new(3, |_| true);
+        let mut net = Net::agents(3, |_| true);
         net.report(1, Alive);
-        net.run(1_000);
+        net.run_ms(1_000);
         let up = observe(id(1), &net.nodes[&2], net.now).remove(0);
         for (before, is_same_outage) in [(HostUnreachable, true), (Killed, false)] {
             let down = ServiceObservation { state: ServiceState::Down, failed: true, ..up.clone() };

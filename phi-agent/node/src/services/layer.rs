@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn the_list_is_current_again_a_second_after_a_cut_from_all_neighbours() {
-        let net = Net::new(3, |_| true);
+        let net = Net::agents(3, |_| true);
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
         assert!(layer.is_current(&net.nodes[&1], net.now));
         layer.registry.freshness.on_cut_from_news(net.now);
@@ -182,13 +182,13 @@ mod tests {
 
     #[test]
     fn after_a_suspend_there_is_no_verdict_until_a_neighbour_has_confirmed_the_records() {
-        let mut net = Net::new(3, |_| true);
+        let mut net = Net::agents(3, |_| true);
         let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
         net.nodes.get_mut(&2).unwrap().edit_record(net.now).services =
             vec![Service { failed: Some(true), ..killed }];
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
         let has_failed_after = |millis, layer: &mut Layer, net: &mut Net| {
-            net.run(millis);
+            net.run_ms(millis);
             let node = net.nodes.get_mut(&1).unwrap();
             layer.take_events(node, net.now);
             layer.verdict(Some(&"/pg".parse().unwrap()), Question::Failure, node, net.now).failed()
@@ -209,20 +209,20 @@ mod tests {
     #[test]
     fn a_new_minority_gives_no_verdict_about_a_host_whose_agent_was_absent_before() {
         for phase in (0..1_000).step_by(100) {
-            let mut net = Net::new(5, |_| true);
+            let mut net = Net::agents(5, |_| true);
             net.report(1, ServiceReason::Alive);
-            net.run(5_000);
+            net.run_ms(5_000);
             let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
             layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
             net.nodes.remove(&1);
-            net.run(20_000 + phase);
+            net.run_ms(20_000 + phase);
             net.blocked.extend([(2, 1), (3, 1)]);
             net.cuts.extend([(2, 4), (2, 5), (3, 4), (3, 5), (4, 2), (5, 2), (4, 3), (5, 3)]);
             for _ in 0..500 {
-                net.run(20);
+                net.run_ms(20);
                 let node = net.nodes.get_mut(&2).unwrap();
                 layer.take_events(node, net.now);
-                let who = Who { host: Some(config(1).identity.name), service: None };
+                let who = Who { host: Some(config(1, 1).identity.name), service: None };
                 let verdict = layer.verdict(Some(&who), Question::Failure, node, net.now);
                 assert_ne!(verdict.failed(), Some(true));
             }
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn other_members_learn_of_a_maintenance_that_is_extended_by_the_same_time() {
-        let mut net = Net::new(3, |_| true);
+        let mut net = Net::agents(3, |_| true);
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
         let beat = Beat::own("pg".parse().unwrap(), 1, ServiceReason::Alive);
         layer.registry.beat(&beat, |_| true, net.now).unwrap();
@@ -240,7 +240,7 @@ mod tests {
             let promised = net.now.saturating_add(time);
             layer.registry.maintain(&beat.name, 1, time, net.now).unwrap();
             layer.judge(net.nodes.get_mut(&1).unwrap(), calendar(net.now));
-            net.run(20_000);
+            net.run_ms(20_000);
             let record = net.nodes[&2].records().unwrap().get(id(1)).unwrap();
             assert!(record.maintenance_ends(&record.body.content.services[0]) >= Some(promised));
         }
@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn an_outage_outlasts_a_later_start_of_the_same_process() {
         use ServiceReason::{Alive, Exited, Killed};
-        let mut net = Net::new(3, |_| true);
+        let mut net = Net::agents(3, |_| true);
         let mut own = Layer::new(Registry::default(), &net.nodes[&1]);
         let mut other = Layer::new(Registry::default(), &net.nodes[&2]);
         let mut new_failures = |report: Option<ServiceReason>| {
@@ -260,7 +260,7 @@ mod tests {
             } else {
                 net.step_over(1);
             }
-            net.run(3_000);
+            net.run_ms(3_000);
             let events = other.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
             events.iter().filter(|event| event.is_newly_failed).count()
         };
@@ -271,19 +271,19 @@ mod tests {
     #[test]
     fn a_node_that_was_deaf_takes_no_old_failure_from_a_member_that_others_have_lost() {
         for phase in (0..1_000).step_by(200) {
-            let mut net = Net::new(5, |_| true);
+            let mut net = Net::agents(5, |_| true);
             let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
             net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
                 vec![Service { failed: Some(true), ..killed }];
-            net.run(5_000);
+            net.run_ms(5_000);
             let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
             net.cuts.extend((1..=5).map(|from| (from, 2)));
             net.nodes.remove(&1);
-            net.run(20_000 + phase);
+            net.run_ms(20_000 + phase);
             layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
             net.cuts.clear();
             for _ in 0..200 {
-                net.run(50);
+                net.run_ms(50);
                 let events = layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now);
                 assert!(events.iter().all(|event| !event.service.failed));
             }

@@ -318,14 +318,14 @@ mod tests {
         use crate::proto::test_network::{Net, id};
         use crate::wire::service::Service;
 
-        let (mut net, mut board) = (Net::new(3, |_| true), Board::default());
+        let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
         let mut publish = |host: u16, names: &[String], reason: ServiceReason| {
             let failed = Some(reason == Killed);
             let service =
                 |name: &String| Service { failed, ..Service::new(name.parse().unwrap(), reason) };
             let services = names.iter().map(service).collect();
             net.nodes.get_mut(&host).unwrap().edit_record(net.now).services = services;
-            net.run(2_000);
+            net.run_ms(2_000);
             board.update(id(host), &net.nodes[&3], net.now);
             let who = "/pg".parse::<Who>().unwrap();
             who.look_up(Question::Failure, &net.nodes[&3], &board).unwrap().failed()

@@ -3,6 +3,5 @@
 
 mod cluster;
 mod model;
-mod node;
 mod sim;
 mod wire;

@@ -18,20 +18,20 @@ struct Watched {
 impl Watched {
     /// The members above `plain` have the labels `labels`.
     fn new(count: u16, plain: u16, labels: &[(&str, &str)]) -> Self {
-        let mut net = Net::new(count, |_| true);
+        let mut net = Net::agents(count, |_| true);
         let labels = labels.iter().map(|(key, it)| (key.parse().unwrap(), (*it).to_owned()));
         let labels = Labels::new(labels.collect()).unwrap();
         for (_, node) in net.nodes.range_mut(plain + 1..) {
             node.set_labels(labels.clone(), net.now);
         }
-        net.run(5_000);
+        net.run_ms(5_000);
         Self { net, board: Board::default() }
     }
 
     /// Returns the events of the next `seconds`, with `+` for a beginning and `-` for an end.
     fn run(&mut self, seconds: u64) -> Vec<String> {
         let events = (0..seconds).flat_map(|_| {
-            self.net.run(1_000);
+            self.net.run_ms(1_000);
             self.board.changed = self.net.now; // in place of the events of the node
             self.board.update(&self.net.nodes[&1], self.net.now)
         });
@@ -66,7 +66,7 @@ impl Watched {
 fn a_lost_zone_is_named_however_late_the_next_update_comes() {
     let mut it = Watched::new(7, 5, &[("zone", "b")]);
     it.power_off(&[6, 7]);
-    it.net.run(60_000);
+    it.net.run_ms(60_000);
     let events = it.board.update(&it.net.nodes[&1], it.net.now);
     let subjects: Vec<_> = events.iter().map(|it| it.finding.subject.to_string()).collect();
     assert_eq!(subjects, ["zone=b"]);
@@ -142,7 +142,7 @@ fn links_that_are_cut_do_not_speak_for_a_lossy_host() {
 fn a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
     let mut it = Watched::new(12, 12, &[]);
     it.net.detection = it.net.detection.with_roving_probes(true);
-    (1..=12).for_each(|number| it.net.start(number, 2, true));
+    (1..=12).for_each(|number| it.net.start_agent(number, 2, true));
     it.run(15);
     let links = it.net.nodes[&1].links();
     let is_far = |number: &u16| *number != 1 && !links.contains(&(id(1), id(*number)));

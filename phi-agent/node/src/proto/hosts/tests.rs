@@ -10,14 +10,14 @@ use crate::wire::service::ServiceReason::Alive;
 #[test]
 fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
     for (blocked_for, is_lost) in [(0, true), (75_000, false)] {
-        let mut net = Net::new(3, |_| true);
+        let mut net = Net::agents(3, |_| true);
         net.report(1, Alive);
-        net.run(5_000);
+        net.run_ms(5_000);
         net.blocked.extend([(2, 1), (3, 1)]);
-        net.run(blocked_for);
+        net.run_ms(blocked_for);
         assert_eq!(is_check_blocked(net.nodes[&1].records().unwrap(), id(1)), !is_lost);
         net.nodes.remove(&1);
-        net.run(20_000);
+        net.run_ms(20_000);
         for node in net.nodes.values() {
             let results = CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap());
             assert_eq!((results.is_lost(None), results.has_sign_of_life()), (is_lost, false));
@@ -27,7 +27,7 @@ fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
 
 #[test]
 fn a_host_behind_a_slow_link_gets_longer_for_its_check() {
-    let mut net = Net::new(3, |_| true);
+    let mut net = Net::agents(3, |_| true);
     let waits = [1, 900, 9_000].map(|rtt| {
         net.parts(1).1.watch_mut(id(2)).unwrap().rtt = Some(Duration::from_millis(rtt));
         [2, 3].map(|host| net.nodes[&1].host_check_wait(addr(host)).as_millis())
@@ -37,7 +37,7 @@ fn a_host_behind_a_slow_link_gets_longer_for_its_check() {
 
 #[test]
 fn without_services_no_round_runs_between_two_checks() {
-    let mut net = Net::new(3, |_| true);
+    let mut net = Net::agents(3, |_| true);
     let (records, members, transport) = net.parts(1);
     let mut checks = HostChecks::default();
     checks.proceed(records, members, transport);
@@ -53,15 +53,15 @@ fn without_services_no_round_runs_between_two_checks() {
 #[test]
 fn idle_witnesses_check_a_new_neighbour_and_notice_a_new_firewall() {
     for (blocked_for, is_lost) in [(0, true), (320_000, false)] {
-        let mut net = Net::new(3, |_| true);
-        net.start(4, 1, true);
-        net.run(20_000);
+        let mut net = Net::agents(3, |_| true);
+        net.start_agent(4, 1, true);
+        net.run_ms(20_000);
         net.blocked.extend([(1, 4), (2, 4), (3, 4)]);
-        net.run(blocked_for);
+        net.run_ms(blocked_for);
         net.nodes.remove(&4);
-        net.run(20_000);
+        net.run_ms(20_000);
         net.nodes.get_mut(&1).unwrap().ask_for_check(id(4), net.now);
-        net.run(5_000);
+        net.run_ms(5_000);
         let node = &net.nodes[&1];
         let results = CheckResults::of(node.member(id(4)).unwrap(), node.records().unwrap());
         assert_eq!(results.is_lost(None), is_lost);
@@ -72,20 +72,20 @@ fn idle_witnesses_check_a_new_neighbour_and_notice_a_new_firewall() {
 fn an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
     let mut rng = fastrand::Rng::with_seed(1);
     for (does_host_die, within) in [(false, 13_500), (true, 5_000)].repeat(4) {
-        let (mut net, port) = (Net::new(8, |_| true), 22.try_into().ok());
+        let (mut net, port) = (Net::agents(8, |_| true), 22.try_into().ok());
         net.is_open = true;
         net.report(1, Alive);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = port;
-        net.run(5_000);
+        net.run_ms(5_000);
         // Only the agent is lost: its host still answers.
         net.cuts.extend((2..=8).flat_map(|other| [(1, other), (other, 1)]));
-        net.run(rng.u64(30_000..40_000));
+        net.run_ms(rng.u64(30_000..40_000));
         let count = |witness| net.connections.iter().filter(|from| **from == witness).count();
         assert!((4..=5).contains(&(2..=8).map(count).max().unwrap()));
 
         net.is_open = false;
         net.blocked.extend((2..=8).filter(|_| does_host_die).map(|witness| (witness, 1)));
-        net.run(within);
+        net.run_ms(within);
         let node = &net.nodes[&2];
         assert!(
             CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap()).is_lost(port)
@@ -95,15 +95,15 @@ fn an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
 
 #[test]
 fn good_news_is_out_before_the_other_witnesses_have_given_up() {
-    let mut net = Net::new(11, |_| true);
+    let mut net = Net::agents(11, |_| true);
     net.report(1, Alive);
-    net.run(5_000);
+    net.run_ms(5_000);
     net.nodes.remove(&1);
-    net.run(20_000);
+    net.run_ms(20_000);
     let cut_off = outsiders(net.nodes[&2].records().unwrap(), id(1), 2);
     net.blocked
         .extend((2..=11).filter(|number| cut_off.contains(&id(*number))).map(|number| (number, 1)));
-    net.run(2_400); // ten tries take longer
+    net.run_ms(2_400); // ten tries take longer
     for node in net.nodes.values() {
         assert!(
             CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap())
@@ -114,17 +114,17 @@ fn good_news_is_out_before_the_other_witnesses_have_given_up() {
 
 #[test]
 fn good_news_stays_until_the_witnesses_that_are_cut_off_know_of_a_return() {
-    let mut net = Net::new(4, |_| true);
+    let mut net = Net::agents(4, |_| true);
     net.report(1, Alive);
-    net.run(5_000);
+    net.run_ms(5_000);
     net.nodes.remove(&1);
     net.blocked.extend([(3, 1), (4, 1)]);
     net.cuts.extend([(3, 1), (4, 1), (1, 3), (1, 4)]);
-    net.run(20_000);
-    net.start(1, 2, true);
+    net.run_ms(20_000);
+    net.start_agent(1, 2, true);
     net.report(1, Alive);
     for _ in 0..200 {
-        net.run(10);
+        net.run_ms(10);
         let node = &net.nodes[&3];
         assert!(
             !CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap()).is_lost(None)
@@ -132,6 +132,6 @@ fn good_news_stays_until_the_witnesses_that_are_cut_off_know_of_a_return() {
     }
     net.cuts.clear();
     net.blocked.clear();
-    net.run(30_000);
+    net.run_ms(30_000);
     assert!(net.nodes.values().all(|node| node.records().unwrap().draft().trials.is_empty()));
 }

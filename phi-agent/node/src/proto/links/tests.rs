@@ -6,42 +6,42 @@ use crate::wire::link_report::Symptom;
 
 #[test]
 fn roving_probes_send_no_records_after_a_rollback() {
-    let mut net = Net::new(12, |_| true);
+    let mut net = Net::agents(12, |_| true);
     net.detection = net.detection.with_roving_probes(true);
-    (1..=12).for_each(|number| net.start(number, 2, true));
-    net.run(100_000);
-    assert!(net.run(20_000) > 200, "surveys are under way");
+    (1..=12).for_each(|number| net.start_agent(number, 2, true));
+    net.run_ms(100_000);
+    assert!(net.run_ms(20_000) > 200, "surveys are under way");
     for number in 3..=10 {
-        net.start(number, 3, false);
-        net.run(15_000);
+        net.start_agent(number, 3, false);
+        net.run_ms(15_000);
     }
-    net.run(100_000);
+    net.run_ms(100_000);
     assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
 }
 
 #[test]
 fn a_cut_link_is_reported_by_its_receiver_and_a_healthy_cluster_reports_nothing() {
-    let mut net = Net::new(5, |_| true);
+    let mut net = Net::agents(5, |_| true);
     let link_reports = |net: &Net| {
         let all = net.nodes[&3].records().unwrap().link_reports(net.now);
         all.map(|(owner, it)| (owner, it.peer, it.symptom)).collect::<Vec<_>>()
     };
-    net.run(60_000);
+    net.run_ms(60_000);
     assert_eq!(link_reports(&net), []);
     net.cuts.insert((1, 4));
-    net.run(30_000);
+    net.run_ms(30_000);
     assert_eq!(link_reports(&net), [(id(4), id(1), Symptom::Silent)]);
 }
 
 /// Method: all links lose 5 %, and only member 3 calls that normal.
 #[test]
 fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
-    let mut net = Net::new(5, |_| true);
+    let mut net = Net::agents(5, |_| true);
     net.detection = net.detection.with_normal_loss_ppm(80_000);
-    net.start(3, 2, true);
-    net.run(15_000);
+    net.start_agent(3, 2, true);
+    net.run_ms(15_000);
     net.loss_percent = 5;
-    net.run(400_000);
+    net.run_ms(400_000);
     let all = net.nodes[&1].records().unwrap().link_reports(net.now);
     let links: Vec<_> = all.map(|(owner, it)| [owner, it.peer]).collect();
     assert!(links.len() >= 10 && links.iter().all(|it| !it.contains(&id(3))), "{links:?}");
@@ -50,10 +50,10 @@ fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
 /// Method: in a cluster of 30, a member draws a given other one only once in four minutes.
 #[test]
 fn a_member_probes_one_that_reports_their_link() {
-    let mut net = Net::new(30, |_| true);
+    let mut net = Net::agents(30, |_| true);
     net.detection = net.detection.with_roving_probes(true);
-    (1..=30).for_each(|number| net.start(number, 2, true));
-    net.run(15_000);
+    (1..=30).for_each(|number| net.start_agent(number, 2, true));
+    net.run_ms(15_000);
     let others = (2..=30).filter(|it| !net.nodes[&1].member(id(*it)).unwrap().is_observed());
     net.cuts = others.take(6).map(|it| (it, 1)).collect();
     let unanswered = |net: &Net| {
@@ -62,10 +62,10 @@ fn a_member_probes_one_that_reports_their_link() {
         all.map(|(owner, it)| (owner, it.peer)).collect::<Vec<_>>()
     };
     let first = (0..300).find_map(|_| {
-        net.run(1_000);
+        net.run_ms(1_000);
         unanswered(&net).first().copied()
     });
     let (owner, peer) = first.unwrap();
-    net.run(25_000);
+    net.run_ms(25_000);
     assert!(unanswered(&net).contains(&(peer, owner)));
 }

@@ -10,111 +10,111 @@ use crate::wire::service::ServiceReason as Reason;
 
 #[test]
 fn the_longest_record_arrives_at_once_and_despite_loss() {
-    let mut net = Net::new(12, |_| true);
+    let mut net = Net::agents(12, |_| true);
     net.report(64, Reason::Alive);
-    net.run(0);
+    net.run_ms(0);
     net.assert_all_see(64, Reason::Alive);
     net.loss_percent = 30;
     net.report(64, Reason::Killed);
-    net.run(1_000);
+    net.run_ms(1_000);
     net.assert_all_see(64, Reason::Killed);
 }
 
 #[test]
 fn calm_records_go_together_and_a_failure_does_not_wait() {
-    let mut net = Net::new(12, |_| true);
+    let mut net = Net::agents(12, |_| true);
     let mut burst = |reason| {
-        net.run(10_000);
+        net.run_ms(10_000);
         let mut bytes = 0;
         for count in 1..=6 {
             net.report(count, reason);
-            bytes += net.run(10);
+            bytes += net.run_ms(10);
         }
-        bytes += net.run(250);
+        bytes += net.run_ms(250);
         net.assert_all_see(6, reason);
         bytes
     };
     let (urgent, calm) = (burst(Reason::Failed), burst(Reason::Alive));
     assert!(3 * calm < 2 * urgent, "{calm} and {urgent} bytes");
     net.report(4, Reason::Killed);
-    net.run(0);
+    net.run_ms(0);
     net.assert_all_see(4, Reason::Killed);
 }
 
 #[test]
 fn versions_cost_nothing_when_idle_and_little_at_a_restart() {
-    let mut net = Net::new(32, |_| true);
+    let mut net = Net::agents(32, |_| true);
     assert!((1..=32).all(|number| net.knowing_version_of(number) == 32));
-    assert_eq!(net.run(10_000), 0);
-    net.start(1, 2, true);
-    let bytes = net.run(10_000);
+    assert_eq!(net.run_ms(10_000), 0);
+    net.start_agent(1, 2, true);
+    let bytes = net.run_ms(10_000);
     assert!(bytes < 250, "{bytes}");
     assert_eq!(net.knowing_version_of(9), 32);
 }
 
 #[test]
 fn records_pass_older_agents_and_never_reach_them() {
-    let mut net = Net::new(20, |number| number % 8 == 1);
+    let mut net = Net::agents(20, |number| number % 8 == 1);
     net.report(1, Reason::Alive);
-    net.run(0);
+    net.run_ms(0);
     net.assert_all_see(1, Reason::Alive);
     assert_eq!(net.knowing_version_of(9), 3);
-    net.start(9, 2, false);
-    net.run(10_000);
+    net.start_agent(9, 2, false);
+    net.run_ms(10_000);
     assert_eq!(net.knowing_version_of(9), 0, "after a rollback");
     assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
 }
 
 #[test]
 fn a_member_that_was_cut_off_gets_the_last_record_of_one_that_is_absent() {
-    let mut net = Net::new(6, |_| true);
+    let mut net = Net::agents(6, |_| true);
     net.report(1, Reason::Alive);
-    net.run(5_000);
+    net.run_ms(5_000);
     net.cuts.extend((1..6).flat_map(|other| [(6, other), (other, 6)]));
-    net.run(10_000);
+    net.run_ms(10_000);
     net.report(1, Reason::Ended);
-    net.run(1_000);
+    net.run_ms(1_000);
     net.nodes.remove(&1);
-    net.run(10_000);
+    net.run_ms(10_000);
     net.cuts.clear();
-    net.run(20_000);
+    net.run_ms(20_000);
     net.assert_all_see(1, Reason::Ended);
 }
 
 #[test]
 fn a_member_that_is_cut_from_its_neighbours_sends_its_record_around_them() {
     for size in [12, 20, 33] {
-        let mut net = Net::new(size, |_| true);
+        let mut net = Net::agents(size, |_| true);
         net.report(1, Reason::Failed);
-        net.run(5_000);
+        net.run_ms(5_000);
         let (records, ..) = net.parts(1);
         let neighbours: Vec<_> = records.neighbours().collect();
         let cut = (2..=size).filter(|number| neighbours.contains(&id(*number)));
         net.cuts.extend(cut.flat_map(|other| [(1, other), (other, 1)]));
         net.report(1, Reason::Alive);
-        net.run(5_000);
+        net.run_ms(5_000);
         net.assert_all_see(1, Reason::Alive);
     }
 }
 
 #[test]
 fn a_flapping_service_sends_one_record_a_second() {
-    let mut net = Net::new(8, |_| true);
+    let mut net = Net::agents(8, |_| true);
     net.report(1, Reason::Alive);
-    let once = net.run(2_000);
+    let once = net.run_ms(2_000);
     let flap = |reason| {
         net.report(1, reason);
-        net.run(10)
+        net.run_ms(10)
     };
     let bytes: usize = [Reason::Alive, Reason::Failed].repeat(500).into_iter().map(flap).sum();
     assert!(bytes <= 20 * once, "{bytes} for 1,000 changes, {once} for one");
-    net.run(1_000);
+    net.run_ms(1_000);
     net.assert_all_see(1, Reason::Failed);
 }
 
 #[test]
 fn the_owner_overwrites_a_wrong_record_of_any_version() {
-    let mut net = Net::new(4, |_| true);
+    let mut net = Net::agents(4, |_| true);
     net.report(1, Reason::Alive);
     for (start, counter) in [(1, 7), (1, u32::MAX), (u64::MAX, 1)] {
         let owners = vec![(id(1), Version { incarnation: Incarnation::of_start(start), counter })];
@@ -122,18 +122,18 @@ fn the_owner_overwrites_a_wrong_record_of_any_version() {
         let packet = Packet { chunks, ..Packet::default() };
         let (records, members, transport) = net.parts(2);
         records.on_packet(id(3), &packet, members, transport).unwrap();
-        net.run(3_000);
+        net.run_ms(3_000);
         net.assert_all_see(1, Reason::Alive);
     }
 }
 
 #[test]
 fn a_refutation_that_nobody_waits_for_reaches_all_members() {
-    let mut net = Net::new(60, |_| true);
+    let mut net = Net::agents(60, |_| true);
     net.report(1, Reason::Alive);
     let (_, members, transport) = net.parts(1);
     assert!(refute(Incarnation::of_start(1), None, members, transport));
-    net.run(25_000);
+    net.run_ms(25_000);
     let own = net.nodes[&1].incarnation();
     assert!(
         net.nodes.values().filter_map(|it| it.member(id(1))).all(|it| it.state.incarnation == own)
@@ -143,13 +143,13 @@ fn a_refutation_that_nobody_waits_for_reaches_all_members() {
 
 #[test]
 fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
-    let mut net = Net::new(24, |_| true);
+    let mut net = Net::agents(24, |_| true);
     let text = |round: usize| Values::new([("k", &*format!("{round:02047}"))]).ok();
     let change_all = |net: &mut Net, round| {
         for node in net.nodes.values_mut() {
             node.edit_record(net.now).values = text(round);
         }
-        net.run(100)
+        net.run_ms(100)
     };
     // A failure that lasts must not open the budget for alarms to the values.
     net.report(1, Reason::Failed);
@@ -158,10 +158,10 @@ fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
     for (round, reason) in (150..).zip([Reason::Killed, Reason::Exited].repeat(3)) {
         change_all(&mut net, round);
         net.report(1, reason);
-        net.run(0);
+        net.run_ms(0);
         net.assert_all_see(1, reason);
     }
-    net.run(5_000);
+    net.run_ms(5_000);
     for node in net.nodes.values() {
         let records = node.records().unwrap();
         assert!((1..=24).all(|number| records.current(id(number)).unwrap().values == text(155)));

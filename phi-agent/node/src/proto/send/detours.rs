@@ -65,9 +65,9 @@ mod tests {
     #[test]
     fn a_node_keeps_its_helper_whichever_direction_is_broken() {
         for cut in [(1, 2), (2, 1)] {
-            let mut net = Net::new(5, |_| true);
+            let mut net = Net::agents(5, |_| true);
             net.cuts.insert(cut);
-            net.run(15_000);
+            net.run_ms(15_000);
             let (_, members, transport) = net.parts(1);
             assert!(transport.bridge(members).is_some(), "{cut:?}");
         }

@@ -17,13 +17,13 @@ fn cut_off_member_1(net: &mut Net) {
 #[test]
 fn all_members_learn_of_a_silence_early_and_the_level_never_falls() {
     for (size, phase) in [(3, 0), (5, 300), (12, 600), (20, 900)] {
-        let mut net = Net::new(size, |_| true);
-        net.run(phase);
+        let mut net = Net::agents(size, |_| true);
+        net.run_ms(phase);
         let mut before = levels(&net);
         assert!(before.iter().all(|level| *level == Suspicion::NONE));
         net.nodes.remove(&1);
         for elapsed in (50..=6_000).step_by(50) {
-            net.run(50);
+            net.run_ms(50);
             let after = levels(&net);
             assert!(before.iter().zip(&after).all(|(old, new)| old <= new), "{before:?} {after:?}");
             assert!(elapsed < 1_800 || after.iter().all(|level| *level >= Suspicion::WARNED));
@@ -35,45 +35,45 @@ fn all_members_learn_of_a_silence_early_and_the_level_never_falls() {
 
 #[test]
 fn a_sign_of_life_clears_the_warning_everywhere() {
-    let mut net = Net::new(12, |_| true);
+    let mut net = Net::agents(12, |_| true);
     cut_off_member_1(&mut net);
-    net.run(1_800);
+    net.run_ms(1_800);
     assert!(levels(&net).iter().all(|level| *level >= Suspicion::WARNED));
     net.cuts.clear();
-    net.run(300);
+    net.run_ms(300);
     assert_eq!(levels(&net), [Suspicion::NONE; 11]);
 }
 
 #[test]
 fn a_member_that_is_cut_off_warns_of_nobody() {
-    let mut net = Net::new(8, |_| true);
+    let mut net = Net::agents(8, |_| true);
     cut_off_member_1(&mut net);
     for _ in 0..100 {
-        net.run(100);
+        net.run_ms(100);
         assert_eq!(net.nodes[&1].warned(net.now).count(), 0);
     }
 }
 
 #[test]
 fn a_warning_expires_if_the_all_clear_is_lost() {
-    let mut net = Net::new(12, |_| true);
+    let mut net = Net::agents(12, |_| true);
     cut_off_member_1(&mut net);
-    net.run(1_800);
+    net.run_ms(1_800);
     let observers = net.nodes[&1].observers(id(1));
     let number = (2..=12).find(|number| !observers.contains(&id(*number))).unwrap();
     let reader = net.nodes.remove(&number).unwrap();
     assert!(reader.suspicion(id(1), net.now) >= Suspicion::WARNED);
-    net.run(4_000);
+    net.run_ms(4_000);
     assert_eq!(reader.suspicion(id(1), net.now), Suspicion::NONE);
 }
 
 #[test]
 fn new_members_are_warned_among_older_ones() {
-    let mut net = Net::new(12, |number| number % 3 != 0);
+    let mut net = Net::agents(12, |number| number % 3 != 0);
     net.nodes.remove(&1);
     let mut warned = std::collections::BTreeSet::new();
     for _ in 0..60 {
-        net.run(50);
+        net.run_ms(50);
         let is_warned = |node: &crate::proto::Node| node.warned(net.now).eq([id(1)]);
         warned.extend(net.nodes.iter().filter(|it| is_warned(it.1)).map(|it| *it.0));
     }
@@ -82,7 +82,7 @@ fn new_members_are_warned_among_older_ones() {
 
 #[test]
 fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
-    let net = Net::new(3, |_| true);
+    let net = Net::agents(3, |_| true);
     let member = net.nodes[&2].member(id(1)).unwrap();
     let mut warnings = Warnings::default();
     let mut is_stored = |kind, round, millis| {

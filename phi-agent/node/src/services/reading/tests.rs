@@ -12,12 +12,12 @@ use crate::proto::{Input, is_check_blocked};
 
 impl Net {
     fn with_service(count: u16, change: impl FnOnce(&mut Service)) -> Self {
-        let mut net = Self::new(count, |_| true);
+        let mut net = Self::agents(count, |_| true);
         let mut service = Service::new("a".parse().unwrap(), Alive);
         change(&mut service);
         net.is_open = true;
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
-        net.run(5_000);
+        net.run_ms(5_000);
         net
     }
 
@@ -46,7 +46,7 @@ fn a_host_that_only_its_neighbours_cannot_reach_is_never_down() {
     net.blocked.extend(net.neighbours().into_iter().map(|from| (from, 1)));
     net.nodes.remove(&1);
     for _ in 0..400 {
-        net.run(50);
+        net.run_ms(50);
         let mut seen = net.nodes.values().flat_map(|it| services_of(id(1), it, net.now));
         assert!(seen.all(|it| it.reason != HostUnreachable));
     }
@@ -59,15 +59,15 @@ fn a_host_has_failed_also_if_all_its_neighbours_are_lost_or_restart() {
     for host in net.neighbours().into_iter().chain([1]) {
         net.lose_host(host);
     }
-    net.run(20_000);
+    net.run_ms(20_000);
     net.assert_verdict(HostUnreachable, true);
     let mut net = Net::with_service(4, |_| {});
     net.lose_host(1);
     for host in [3, 4] {
-        net.run(10_000);
-        net.start(host, 2, true);
+        net.run_ms(10_000);
+        net.start_agent(host, 2, true);
     }
-    net.run(15_000);
+    net.run_ms(15_000);
     net.assert_verdict(HostUnreachable, true);
 }
 
@@ -75,13 +75,13 @@ fn a_host_has_failed_also_if_all_its_neighbours_are_lost_or_restart() {
 fn the_port_decides_when_the_agent_is_lost() {
     let mut net = Net::with_service(8, |it| it.port = NonZeroU16::new(80));
     net.lose_host(1);
-    net.run(20_000);
+    net.run_ms(20_000);
     net.assert_verdict(AgentAbsent, false);
     net.is_open = false;
-    net.run(15_000);
+    net.run_ms(15_000);
     net.assert_verdict(HostUnreachable, true);
     net.blocked.clear();
-    net.run(3_000);
+    net.run_ms(3_000);
     net.assert_verdict(PortClosed, true);
 }
 
@@ -89,13 +89,13 @@ fn the_port_decides_when_the_agent_is_lost() {
 fn a_planned_end_is_no_failure_and_maintenance_ends_without_the_agent() {
     let mut net = Net::with_service(3, |it| it.reason = Ended);
     net.lose_host(1);
-    net.run(20_000);
+    net.run_ms(20_000);
     net.assert_verdict(Ended, false);
     let mut net = Net::with_service(3, |it| (it.reason, it.maintenance_s) = (Maintenance, 30));
     net.lose_host(1);
-    net.run(20_000);
+    net.run_ms(20_000);
     net.assert_verdict(Maintenance, false);
-    net.run(6_000);
+    net.run_ms(6_000);
     net.assert_verdict(HostUnreachable, true);
 }
 
@@ -107,9 +107,9 @@ fn a_service_that_ended_in_its_maintenance_does_not_fail_with_its_host() {
         });
         net.assert_verdict(Maintenance, false);
         net.lose_host(1);
-        net.run(20_000);
+        net.run_ms(20_000);
         net.assert_verdict(Maintenance, false);
-        net.run(10_000);
+        net.run_ms(10_000);
         net.assert_verdict(after, false);
     }
 }
@@ -118,29 +118,29 @@ fn a_service_that_ended_in_its_maintenance_does_not_fail_with_its_host() {
 fn a_host_in_maintenance_has_failed_only_when_it_is_overdue() {
     let mut net = Net::with_service(5, |_| {});
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).in_maintenance = true;
-    net.run(0);
+    net.run_ms(0);
     assert!(net.nodes[&1].records().unwrap().is_delivered());
     net.handle(1, Input::Leave { back_within: Some(Duration::from_secs(30)) });
     net.lose_host(1);
-    net.run(20_000);
+    net.run_ms(20_000);
     net.assert_verdict(HostUnreachable, false);
-    net.run(15_000);
+    net.run_ms(15_000);
     net.assert_verdict(HostUnreachable, true);
 }
 
 #[test]
 fn a_host_without_services_costs_nothing_until_someone_asks() {
     for is_host_lost in [false, true] {
-        let mut net = Net::new(9, |_| true);
+        let mut net = Net::agents(9, |_| true);
         if is_host_lost {
             net.lose_host(1);
         } else {
             net.nodes.remove(&1);
         }
-        net.run(20_000);
-        assert_eq!(net.run(20_000), 0);
+        net.run_ms(20_000);
+        assert_eq!(net.run_ms(20_000), 0);
         net.nodes.get_mut(&2).unwrap().ask_for_check(id(1), net.now);
-        net.run(4_000);
+        net.run_ms(4_000);
         let node = &net.nodes[&2];
         let failed = failure::of_host(node.member(id(1)).unwrap(), node.records().unwrap());
         assert_eq!(failed, Some(is_host_lost));
@@ -151,9 +151,9 @@ fn a_host_without_services_costs_nothing_until_someone_asks() {
 fn neighbours_remind_an_agent_of_the_services_that_its_disk_has_lost() {
     for kept in [0, 1] {
         let mut net = Net::with_service(8, |_| {});
-        net.start(1, 2, true);
+        net.start_agent(1, 2, true);
         net.report(kept, AgentRestarted);
-        net.run(10_000);
+        net.run_ms(10_000);
         let reminder = net.nodes.get_mut(&1).unwrap().take_inherited().unwrap();
         assert_eq!(reminder.content.services[0].name.as_str(), "a");
     }
@@ -164,11 +164,11 @@ fn neighbours_promise_to_keep_an_announced_maintenance_and_count_its_time() {
     let mut net = Net::with_service(8, |_| {});
     assert!(!net.nodes[&1].records().unwrap().is_remembered());
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).back_within_s = Some(600);
-    net.run(300_000);
+    net.run_ms(300_000);
     assert!(net.nodes[&1].records().unwrap().is_remembered());
-    net.start(1, 2, true);
+    net.start_agent(1, 2, true);
     net.report(1, AgentRestarted);
-    net.run(10_000);
+    net.run_ms(10_000);
     let reminder = net.nodes.get_mut(&1).unwrap().take_inherited().unwrap();
     assert_eq!(reminder.content.back_within_s, Some(600));
     assert!((299..=310).contains(&reminder.age.unwrap().as_secs()), "{reminder:?}");
@@ -176,34 +176,34 @@ fn neighbours_promise_to_keep_an_announced_maintenance_and_count_its_time() {
 
 #[test]
 fn services_are_down_only_when_no_neighbour_reaches_the_host() {
-    let mut net = Net::new(5, |_| true);
+    let mut net = Net::agents(5, |_| true);
     net.report(1, Alive);
-    net.run(1_000);
+    net.run_ms(1_000);
     net.nodes.remove(&1);
     for (witness, reason) in (2..).zip([AgentAbsent; 3].into_iter().chain([HostUnreachable])) {
         net.blocked.insert((witness, 1));
-        net.run(10_000);
+        net.run_ms(10_000);
         net.assert_verdict(reason, reason == HostUnreachable);
     }
-    net.start(5, 2, true);
-    net.run(10_000);
+    net.start_agent(5, 2, true);
+    net.run_ms(10_000);
     net.assert_verdict(HostUnreachable, true);
     net.blocked.clear();
-    net.run(2_000);
+    net.run_ms(2_000);
     net.assert_verdict(AgentAbsent, false);
 }
 
 #[test]
 fn a_check_that_a_firewall_blocks_proves_nothing() {
     for worked_for in [None, Some(5_000)] {
-        let mut net = Net::new(3, |_| true);
+        let mut net = Net::agents(3, |_| true);
         net.report(1, Alive);
-        let _bytes = worked_for.map(|millis| net.run(millis));
+        let _bytes = worked_for.map(|millis| net.run_ms(millis));
         net.blocked.extend([(2, 1), (3, 1)]);
-        net.run(75_000);
+        net.run_ms(75_000);
         assert!(is_check_blocked(net.nodes[&1].records().unwrap(), id(1)));
         net.nodes.remove(&1);
-        net.run(20_000);
+        net.run_ms(20_000);
         net.assert_verdict(AgentAbsent, false);
     }
 }
@@ -212,14 +212,14 @@ fn a_check_that_a_firewall_blocks_proves_nothing() {
 fn a_new_process_catches_up_before_it_says_failed() {
     let mut net = Net::with_service(5, |it| (it.reason, it.failed) = (CheckFailed, Some(true)));
     for start in 2..8 {
-        net.start(5, start, true);
+        net.start_agent(5, start, true);
         for _ in 0..99 {
-            net.run(10);
+            net.run_ms(10);
             assert!(
                 services_of(id(1), &net.nodes[&5], net.now).iter().all(|it| it.failed.is_none())
             );
         }
-        net.run(3_000);
+        net.run_ms(3_000);
         net.assert_verdict(CheckFailed, true);
     }
 }
@@ -228,10 +228,10 @@ fn a_new_process_catches_up_before_it_says_failed() {
 fn a_member_that_regains_the_majority_catches_up_before_it_says_failed() {
     let mut net = Net::with_service(5, |it| (it.reason, it.failed) = (CheckFailed, Some(true)));
     net.cuts.extend((1..5).flat_map(|other| [(5, other), (other, 5)]));
-    net.run(10_000);
+    net.run_ms(10_000);
     net.cuts.clear();
     let regains_majority = (0..3_000).any(|_| {
-        net.run(10);
+        net.run_ms(10);
         net.nodes[&5].majority().is_held()
     });
     assert!(regains_majority, "not within 30 s");
@@ -245,14 +245,13 @@ fn a_member_that_regains_the_majority_catches_up_before_it_says_failed() {
 fn a_service_stays_failed_while_its_host_moves() {
     let mut net = Net::with_service(5, |it| (it.reason, it.failed) = (Killed, Some(true)));
     net.assert_verdict(Killed, true);
-    let moved = SocketAddr::from(([127, 0, 9, 1], 1));
+    let moved = SocketAddr::from(([192, 0, 2, 1], 1));
     net.mapped.extend((2..=5).map(|other| ((other, addr(1)), addr(99))));
-    net.mapped.extend((2..=5).map(|other| ((other, moved), addr(1))));
-    net.seen_at.extend((2..=5).map(|other| ((1, other), moved)));
+    (2..=5).for_each(|other| net.translate(other, moved, 1));
     // Some records are late with this loss, so the new incarnation is known before them.
     net.loss_percent = 10;
     for _ in 0..500 {
-        net.run(10);
+        net.run_ms(10);
         net.assert_verdict(Killed, true);
     }
     let member = net.nodes[&2].member(id(1)).unwrap();

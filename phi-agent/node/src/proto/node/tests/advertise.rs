@@ -2,19 +2,17 @@
 
 use std::net::SocketAddr;
 
-use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::test_network::{NOWHERE, Net, addr, config, id};
 use crate::proto::{Change, Output};
 use crate::seal::Ring;
 use crate::wire::path::PathNote;
 
-/// The member that advertises, and an address at which no node listens.
+/// The member that advertises.
 const OWN: u16 = 50;
-const NOWHERE: SocketAddr =
-    SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 99);
 
 fn join(net: &mut Net, advertise: SocketAddr) {
-    net.start_with(
-        config(OWN).with_advertise(Some(advertise)),
+    net.start_from_disk(
+        config(OWN, 1).with_advertise(Some(advertise)),
         &Ring::plaintext(),
         &[addr(1)],
         true,
@@ -28,29 +26,29 @@ fn is_wrong(net: &Net) -> bool {
 #[test]
 fn a_mistyped_or_copied_address_is_found() {
     for (others, advertise) in [(1, NOWHERE), (1, addr(1)), (4, addr(3)), (12, NOWHERE)] {
-        let mut net = Net::new(others, |_| true);
+        let mut net = Net::agents(others, |_| true);
         join(&mut net, advertise);
-        net.run(20_000);
+        net.run_ms(20_000);
         assert!(is_wrong(&net), "{advertise} among {others}");
         net.events.clear();
-        net.sent.clear();
-        assert!(net.run(100_000) < 2_500, "the test goes on slowly");
+        net.transmissions.clear();
+        assert!(net.run_ms(100_000) < 2_500, "the test goes on slowly");
         assert!(net.events.iter().all(|it| matches!(it.1.change, Change::Majority(_))));
     }
 }
 
 #[test]
 fn a_port_that_is_mapped_later_ends_the_alarm_and_the_test() {
-    let mut net = Net::new(3, |_| true);
+    let mut net = Net::agents(3, |_| true);
     join(&mut net, NOWHERE);
-    net.run(20_000);
+    net.run_ms(20_000);
     assert!(is_wrong(&net));
     net.mapped.extend((1..=3).map(|number| ((number, NOWHERE), addr(OWN))));
-    net.run(12_000);
+    net.run_ms(12_000);
     assert!(!is_wrong(&net));
-    net.sent.clear();
-    net.run(60_000);
-    assert!(net.sent.iter().all(|(_, to)| *to != NOWHERE));
+    net.transmissions.clear();
+    net.run_ms(60_000);
+    assert!(net.transmissions.iter().all(|(_, to, _)| *to != NOWHERE));
 }
 
 /// Method: like NAT without hairpinning, the mapped port works for only one member. That one may
@@ -61,12 +59,12 @@ fn an_address_that_one_member_reaches_is_never_named() {
     for (outside, is_new, loss_percent) in
         [(1, all_new, 0), (12, all_new, 0), (7, all_new, 5), (5, |number| number != 5, 0)]
     {
-        let mut net = Net::new(12, is_new);
+        let mut net = Net::agents(12, is_new);
         net.mapped.insert((outside, NOWHERE), addr(OWN));
         join(&mut net, NOWHERE);
         net.loss_percent = loss_percent;
         for _ in 0..60 {
-            net.run(1_000);
+            net.run_ms(1_000);
             assert!(!is_wrong(&net), "member {outside}");
         }
     }
@@ -75,21 +73,21 @@ fn an_address_that_one_member_reaches_is_never_named() {
 #[test]
 fn a_node_that_is_alone_or_cut_off_blames_no_address() {
     for others in [0, 3] {
-        let mut net = Net::new(others, |_| true);
+        let mut net = Net::agents(others, |_| true);
         join(&mut net, NOWHERE);
-        net.run(1_000);
+        net.run_ms(1_000);
         net.cuts.extend((1..=others).map(|number| (number, OWN)));
-        net.run(60_000);
+        net.run_ms(60_000);
         assert!(!is_wrong(&net));
     }
 }
 
 #[test]
 fn a_liar_causes_few_hellos() {
-    let mut net = Net::new(2, |_| true);
+    let mut net = Net::agents(2, |_| true);
     join(&mut net, NOWHERE);
-    net.run(35_000);
-    net.sent.clear();
+    net.run_ms(35_000);
+    net.transmissions.clear();
     let node = net.nodes.get_mut(&1).unwrap();
     for _ in 0..100 {
         node.on_path_note(id(OWN), PathNote::Test);

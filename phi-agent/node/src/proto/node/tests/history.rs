@@ -14,25 +14,24 @@ const FORGET_AFTER_MS: u64 = 60_000;
 
 /// Starts the process with this number of starts. Members 1 to 3 and 201 are the seeds.
 fn start(net: &mut Net, number: u16, start: u64) {
-    let mut config =
-        Config { forget_after: Duration::from_millis(FORGET_AFTER_MS), ..config(number) };
-    config.identity.incarnation = Incarnation::of_start(start);
+    let config =
+        Config { forget_after: Duration::from_millis(FORGET_AFTER_MS), ..config(number, start) };
     let seeds: Vec<_> =
         [1, 2, 3, 201].into_iter().filter(|seed| *seed != number).map(addr).collect();
-    net.start_with(config, &Ring::plaintext(), &seeds, true);
+    net.start_from_disk(config, &Ring::plaintext(), &seeds, true);
 }
 
 fn cluster(size: u16) -> Net {
-    let mut net = Net::new(0, |_| true);
+    let mut net = Net::agents(0, |_| true);
     (1..=size).for_each(|number| start(&mut net, number, 1));
-    net.run(15_000);
+    net.run_ms(15_000);
     net
 }
 
 fn stop(net: &mut Net, number: u16, back_within: Option<Duration>) {
     net.handle(number, Input::Leave { back_within });
     net.nodes.remove(&number);
-    net.run(100);
+    net.run_ms(100);
 }
 
 fn rolling_restart(net: &mut Net, numbers: impl IntoIterator<Item = u16>) {
@@ -40,14 +39,14 @@ fn rolling_restart(net: &mut Net, numbers: impl IntoIterator<Item = u16>) {
         let next = net.nodes[&number].incarnation().start + 1;
         stop(net, number, Some(Duration::from_secs(60)));
         start(net, number, next);
-        net.run(2_000);
+        net.run_ms(2_000);
     }
 }
 
 fn come_and_go(net: &mut Net, numbers: RangeInclusive<u16>) {
     for number in numbers {
         start(net, number, 1);
-        net.run(100);
+        net.run_ms(100);
         stop(net, number, None);
     }
 }
@@ -75,17 +74,17 @@ fn a_dead_member_expires_on_time_whichever_members_restart_or_are_replaced() {
         let mut net = cluster(4);
         net.nodes.remove(&4);
         let first_wait = rng.u64(20_000..40_000);
-        net.run(first_wait);
+        net.run_ms(first_wait);
         if is_deploy {
             (201..=203).for_each(|number| start(&mut net, number, 1));
-            net.run(6_000);
+            net.run_ms(6_000);
             (1..=3).for_each(|number| stop(&mut net, number, None));
         } else {
             rolling_restart(&mut net, 1..=3);
         }
-        net.run(FORGET_AFTER_MS - first_wait - 6_000);
+        net.run_ms(FORGET_AFTER_MS - first_wait - 6_000);
         assert_all_count(&net, (3, 4));
-        net.run(5_000);
+        net.run_ms(5_000);
         assert_all_count(&net, (3, 3));
     }
 }
@@ -95,13 +94,13 @@ fn the_age_survives_power_cuts_but_does_not_grow_in_them() {
     let mut net = cluster(4);
     net.nodes.remove(&4);
     for next_start in 2..=3 {
-        net.run(25_000);
+        net.run_ms(25_000);
         assert_all_count(&net, (3, 4));
         net.nodes.clear();
-        net.run(10 * FORGET_AFTER_MS);
+        net.run_ms(10 * FORGET_AFTER_MS);
         (1..=3).for_each(|number| start(&mut net, number, next_start));
     }
-    net.run(25_000);
+    net.run_ms(25_000);
     assert_all_count(&net, (3, 3));
 }
 
@@ -109,11 +108,11 @@ fn the_age_survives_power_cuts_but_does_not_grow_in_them() {
 fn an_overdue_member_expires_only_after_a_lasting_majority() {
     let mut net = cluster(5);
     net.nodes.retain(|number, _| *number <= 2);
-    net.run(2 * FORGET_AFTER_MS);
+    net.run_ms(2 * FORGET_AFTER_MS);
     start(&mut net, 3, 2);
-    net.run(13_000);
+    net.run_ms(13_000);
     assert_all_count(&net, (3, 5));
-    net.run(7_000);
+    net.run_ms(7_000);
     assert_all_count(&net, (3, 3));
 }
 
@@ -122,10 +121,10 @@ fn history_without_10(is_off: bool, workers: u16) -> Net {
     let mut net = cluster(10);
     cut_off(&mut net, 10);
     net.nodes.retain(|number, _| !is_off || *number != 10);
-    net.run(10_000);
+    net.run_ms(10_000);
     (4..=9).for_each(|number| stop(&mut net, number, None));
     come_and_go(&mut net, 100..=100 + workers);
-    net.run(FORGET_AFTER_MS + 10_000);
+    net.run_ms(FORGET_AFTER_MS + 10_000);
     rolling_restart(&mut net, 1..=3);
     net
 }
@@ -136,12 +135,12 @@ fn bring_back_10(net: &mut Net) {
     if !net.nodes.contains_key(&10) {
         start(net, 10, 2);
     }
-    net.run(30_000);
+    net.run_ms(30_000);
 }
 
 #[track_caller]
 fn assert_no_retired_member_has_spread(net: &Net) {
-    let retired = id(4)..=id(9);
+    let retired: Vec<_> = (4..=9).map(id).collect();
     assert_eq!(
         net.events.iter().find(|(at, event)| *at != 10 && retired.contains(&event.id)),
         None
@@ -155,7 +154,7 @@ fn a_host_that_was_off_or_cut_off_counts_as_the_others_do() {
         let mut net = history_without_10(is_off, rng.u16(40..90));
         if is_deployed {
             (201..=203).for_each(|number| start(&mut net, number, 1));
-            net.run(500);
+            net.run_ms(500);
             (1..=3).for_each(|number| stop(&mut net, number, None));
         }
         bring_back_10(&mut net);
@@ -176,12 +175,12 @@ fn without_tombstones_a_stale_host_costs_only_itself_the_majority() {
             net.disks.get_mut(&number).unwrap().0.forgotten.clear();
             start(&mut net, number, 3);
         }
-        net.run(5_000);
+        net.run_ms(5_000);
         bring_back_10(&mut net);
         rolling_restart(&mut net, [1, 2, 3]);
         come_and_go(&mut net, 300..=303);
         rolling_restart(&mut net, [10, 1, 2, 3]);
-        net.run(2 * FORGET_AFTER_MS);
+        net.run_ms(2 * FORGET_AFTER_MS);
         assert_eq!(
             [1, 2, 3, 10].map(|number| count(&net, number)),
             [(4, 4), (4, 4), (4, 4), (4, 10)]
@@ -202,16 +201,16 @@ fn after_a_power_cut_four_of_ten_drop_no_member_although_three_have_old_disks() 
         let mut net = cluster(size_then);
         let old_disks = [1, 2, 3].map(|number| (number, net.disks[&number].clone()));
         (size_then + 1..=10).for_each(|number| start(&mut net, number, 1));
-        net.run(5_000);
+        net.run_ms(5_000);
         rolling_restart(&mut net, 1..=3);
         net.nodes.clear();
         net.disks.extend(old_disks);
         for number in order {
             start(&mut net, number, 2);
-            net.run(2_000);
+            net.run_ms(2_000);
         }
         for _ in 0..40 {
-            net.run(10_000);
+            net.run_ms(10_000);
             assert_eq!(count(&net, 4), (4, 10), "{size_then} {order:?}");
             assert!((1..=3).all(|number| count(&net, number).1 >= size_then.into()));
         }
@@ -220,7 +219,7 @@ fn after_a_power_cut_four_of_ten_drop_no_member_although_three_have_old_disks() 
 
 /// Gives three members so many that are gone, with the longest labels, and lets a fourth join.
 fn assert_sync_finishes(down: u16, left: u16, within_ms: u64) {
-    let mut net = Net::new(3, |_| true);
+    let mut net = Net::agents(3, |_| true);
     let mut rng = fastrand::Rng::with_seed(left.into());
     let labels = Labels::new([("job".parse().unwrap(), "x".repeat(240))].into()).unwrap();
     for number in 0..down + left {
@@ -234,17 +233,17 @@ fn assert_sync_finishes(down: u16, left: u16, within_ms: u64) {
             while transport.cx.outbox.poll().is_some() {}
         }
     }
-    net.start(4, 1, true);
-    net.run(3_000);
+    net.start_agent(4, 1, true);
+    net.run_ms(3_000);
     assert!(down > 100 || net.nodes[&4].has_agreed(), "members that have left delay no join");
-    net.run(within_ms);
+    net.run_ms(within_ms);
     assert!(net.nodes[&4].has_agreed());
     assert_all_count(&net, (4, 4 + usize::from(down)));
     assert_eq!(net.nodes[&4].members().count(), usize::from(3 + down + left));
-    net.sent.clear();
-    net.run(10_000);
+    net.transmissions.clear();
+    net.run_ms(10_000);
     // Each has three neighbours. Without a majority, it adds a lookup and an answer in each second.
-    assert!(net.sent.len() <= 4 * 10 * 6, "{} datagrams", net.sent.len());
+    assert!(net.transmissions.len() <= 4 * 10 * 6, "{} datagrams", net.transmissions.len());
 }
 
 #[test]
@@ -265,11 +264,11 @@ fn long_a_sync_finishes_with_a_full_table() {
 fn new_members_list_a_dead_host_that_has_had_many_starts() {
     let mut net = cluster(3);
     start(&mut net, 4, 70_000);
-    net.run(5_000);
+    net.run_ms(5_000);
     net.nodes.remove(&4);
-    net.run(10_000);
+    net.run_ms(10_000);
     start(&mut net, 5, 1);
-    net.run(3_000);
+    net.run_ms(3_000);
     assert_eq!(net.nodes[&5].member(id(4)).unwrap().state.liveness, Liveness::Down);
 }
 
@@ -277,14 +276,14 @@ fn new_members_list_a_dead_host_that_has_had_many_starts() {
 fn a_host_whose_starts_have_jumped_learns_why_it_is_refused() {
     let mut net = cluster(4);
     start(&mut net, 4, 70_000);
-    net.run(5_000);
+    net.run_ms(5_000);
     // The others keep joining it, which must not hide their refusals.
     for _ in 0..40 {
-        net.run(250);
+        net.run_ms(250);
         assert_eq!(net.nodes[&4].refusals().next(), Some((addr(1), Refusal::OldIncarnation)));
     }
     net.handle(1, Input::Forget(id(4)));
-    net.run(15_000);
+    net.run_ms(15_000);
     assert_all_count(&net, (4, 4));
     assert_eq!(net.nodes[&4].refusals().count(), 0);
 }
@@ -296,7 +295,7 @@ fn all_learn_a_later_start_of_a_process_that_they_have_met() {
     for number in 1..=5 {
         net.step_over(number);
     }
-    net.run(15_000);
+    net.run_ms(15_000);
     for subject in 1..=5 {
         let own = net.nodes[&subject].incarnation();
         for (observer, node) in net.nodes.iter().filter(|(number, _)| **number != subject) {
@@ -311,7 +310,13 @@ fn an_invented_start_shuts_no_member_out() {
     for is_tombstone in [false, true] {
         let mut net = cluster(3);
         let incarnation = Incarnation::of_start(u64::MAX);
-        let invented = Presence { incarnation, finding: Finding::Down, ..presence(4) };
+        let invented = Presence {
+            id: id(4),
+            addr: addr(4),
+            incarnation,
+            finding: Finding::Down,
+            ..presence(4)
+        };
         let (_, members, transport) = net.parts(1);
         members.admit(&invented, invented.addr, Some(id(2)), transport).unwrap();
         while transport.cx.outbox.poll().is_some() {}
@@ -319,7 +324,7 @@ fn an_invented_start_shuts_no_member_out() {
             net.handle(1, Input::Forget(id(4)));
         }
         start(&mut net, 4, 1);
-        net.run(10_000);
+        net.run_ms(10_000);
         assert_all_count(&net, (4, 4));
     }
 }
@@ -328,9 +333,9 @@ fn an_invented_start_shuts_no_member_out() {
 fn a_node_that_hears_no_member_sends_each_record_once() {
     let mut net = cluster(4);
     cut_off(&mut net, 1);
-    net.run(30_000);
+    net.run_ms(30_000);
     assert_eq!(net.nodes[&1].standing().0, Standing::CutOff);
     net.report(10, crate::wire::service::ServiceReason::Alive);
-    let bytes = 4 * net.run(2_000);
+    let bytes = 4 * net.run_ms(2_000);
     assert!((3 * 640..6 * 1_200).contains(&bytes), "{bytes} bytes to three neighbours");
 }

@@ -2,7 +2,6 @@
 
 use std::ops::RangeInclusive;
 
-use crate::ident::Incarnation;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Input, Liveness};
 use crate::seal::Ring;
@@ -26,18 +25,18 @@ fn holders(net: &Net) -> Vec<u16> {
 fn assert_holders_stay(net: &mut Net, expected: &[u16]) {
     for step in 0..600 {
         assert_eq!(holders(net), expected, "after {} ms", 50 * step);
-        net.run(50);
+        net.run_ms(50);
     }
 }
 
 #[test]
 fn hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf() {
     for (count, heard) in [(5, 3), (7, 4), (7, 5), (12, 7)] {
-        let mut net = Net::new(count, |_| true);
+        let mut net = Net::agents(count, |_| true);
         cut(&mut net, heard + 1..=count, &(1..=heard));
-        net.run(10_000);
+        net.run_ms(10_000);
         assert_holders_stay(&mut net, &(1..=heard).collect::<Vec<_>>());
-        net.run(30_000);
+        net.run_ms(30_000);
         for deaf in 1..=heard {
             let cause = net.nodes[&count].member(id(deaf)).unwrap().known_cause();
             assert_eq!(cause.map(|it| it.reason), Some(Reason::Deaf), "{deaf} of {count}");
@@ -48,14 +47,14 @@ fn hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf() {
 /// Method: a member of the other side refutes a verdict, so its datagrams show it as up again.
 #[test]
 fn a_member_that_is_only_heard_again_brings_no_majority_back() {
-    let mut net = Net::new(5, |_| true);
+    let mut net = Net::agents(5, |_| true);
     cut(&mut net, 4..=5, &(1..=3));
-    net.run(20_000);
+    net.run_ms(20_000);
     let paused = net.nodes.remove(&1).unwrap();
-    net.run(8_000);
+    net.run_ms(8_000);
     net.nodes.insert(1, paused);
     net.events.clear();
-    net.run(100);
+    net.run_ms(100);
     assert_holders_stay(&mut net, &[1, 2, 3]);
     assert!(
         net.events.iter().any(|(at, it)| *at > 3 && (it.id, it.liveness) == (id(1), Liveness::Up))
@@ -64,23 +63,47 @@ fn a_member_that_is_only_heard_again_brings_no_majority_back() {
 
 #[test]
 fn a_node_that_boots_takes_no_majority_from_the_table_of_one_that_was_cut_off() {
-    let mut net = Net::new(5, |_| true);
+    let mut net = Net::agents(5, |_| true);
     net.nodes.remove(&5);
     partition(&mut net, 1..=3, 4..=5);
-    net.run(25_000);
-    net.start(5, 2, true);
+    net.run_ms(25_000);
+    net.start_agent(5, 2, true);
     assert_holders_stay(&mut net, &[1, 2, 3]);
+}
+
+/// Method: a majority boots just as a partition begins. Its one running member still lists the other
+/// side as up, and in half of the cases dies before its verdict.
+#[test]
+fn nodes_that_boot_into_a_new_partition_keep_counting_the_other_side() {
+    for (count, side, is_source_lost) in [(5, 3, false), (7, 5, true), (7, 4, false), (9, 6, true)]
+    {
+        let mut net = Net::agents(count, |_| true);
+        let booting = (1..=side).filter(|number| *number != 2);
+        net.nodes.retain(|number, _| *number == 2 || *number > side);
+        net.run_ms(9_000);
+        partition(&mut net, 1..=side, side + 1..=count);
+        booting.clone().for_each(|number| net.start_agent(number, 2, true));
+        net.run_ms(1_500);
+        net.nodes.retain(|number, _| !is_source_lost || *number != 2);
+        for _ in 0..60 {
+            net.run_ms(1_000);
+            for number in booting.clone() {
+                let known = net.nodes[&number].majority().known;
+                assert_eq!(known, usize::from(count), "n{number} of {count}");
+            }
+        }
+    }
 }
 
 #[test]
 fn a_node_that_resumes_counts_only_the_members_that_answer() {
     for (is_partitioned, expected) in [(true, &[1, 2, 3][..]), (false, &[1, 2, 3, 4, 5])] {
-        let mut net = Net::new(5, |_| true);
+        let mut net = Net::agents(5, |_| true);
         let mut frozen = net.nodes.remove(&5).unwrap();
         if is_partitioned {
             partition(&mut net, 1..=3, 4..=5);
         }
-        net.run(25_000);
+        net.run_ms(25_000);
         frozen.wake(net.now);
         assert!(!frozen.majority().is_held(), "before any input");
         net.nodes.insert(5, frozen);
@@ -91,22 +114,21 @@ fn a_node_that_resumes_counts_only_the_members_that_answer() {
 
 #[test]
 fn a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
-    let mut net = Net::new(40, |_| true);
-    let mut config = config(7);
-    config.identity.incarnation = Incarnation::of_start(2);
-    net.start_with(config, &Ring::plaintext(), &[addr(2)], true);
+    let mut net = Net::agents(40, |_| true);
+    let config = config(7, 2);
+    net.start_from_disk(config, &Ring::plaintext(), &[addr(2)], true);
     assert!(net.nodes[&7].majority().is_held());
 }
 
 /// Method: one host connects two sites, and a member that reaches only its own site resumes.
 #[test]
 fn members_behind_broken_links_count_once_the_table_has_settled() {
-    let mut net = Net::new(7, |_| true);
+    let mut net = Net::agents(7, |_| true);
     partition(&mut net, 1..=2, 4..=7);
-    net.run(15_000);
+    net.run_ms(15_000);
     let frozen = net.nodes.remove(&1).unwrap();
-    net.run(3_300);
+    net.run_ms(3_300);
     net.nodes.insert(1, frozen);
-    net.run(30_000);
+    net.run_ms(30_000);
     assert_eq!(holders(&net), [1, 2, 3, 4, 5, 6, 7]);
 }

@@ -1,8 +1,19 @@
-//! Whole nodes whose setup is wrong, or changes.
+//! Tests of whole nodes in simulated time. Each module states its goal.
 
+mod absent;
+mod addresses;
 mod advertise;
+mod faults;
 mod history;
+mod hostile;
+mod identity;
 mod majority;
 mod moves;
 mod nat;
+mod protocol;
 mod reroute;
+mod sealed;
+mod standing;
+mod told;
+mod turnover;
+mod unlike;

@@ -4,8 +4,7 @@
 
 use std::time::Duration;
 
-use crate::ident::Incarnation;
-use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::test_network::{Net, addr, config, host_at, id};
 use crate::proto::{Input, Liveness, Majority};
 use crate::seal::{Key, Ring};
 
@@ -27,24 +26,23 @@ fn ring(keys: &[u8]) -> Ring {
 }
 
 fn start(net: &mut Net, number: u16, start: u64, settings: Settings) {
-    let mut config = config(number);
+    let mut config = config(number, start);
     config.cluster = settings.cluster.parse().unwrap();
-    config.identity.incarnation = Incarnation::of_start(start);
     let seeds = Vec::from_iter((number != settings.seed).then_some(addr(settings.seed)));
-    net.start_with(config, &ring(&[settings.key]), &seeds, true);
+    net.start_from_disk(config, &ring(&[settings.key]), &seeds, true);
 }
 
 fn two_clusters(staging: u16, production: u16, settings: Settings) -> Net {
-    let mut net = Net::new(0, |_| true);
+    let mut net = Net::agents(0, |_| true);
     (1..=staging).for_each(|number| start(&mut net, number, 1, STAGING));
     (101..=100 + production).for_each(|number| start(&mut net, number, 1, settings));
-    net.run(15_000);
+    net.run_ms(15_000);
     net
 }
 
 fn stop(net: &mut Net, number: u16, back_within: Option<Duration>) {
     net.handle(number, Input::Leave { back_within });
-    net.run(1_000);
+    net.run_ms(1_000);
     net.nodes.remove(&number);
 }
 
@@ -56,7 +54,7 @@ fn majority(net: &Net, number: u16) -> (usize, usize) {
 /// Checks that production has never heard of a member of staging, except for those that moved.
 #[track_caller]
 fn assert_apart(net: &Net, moved: &[u16]) {
-    let is_of_staging = |it| it < id(100) && !moved.iter().any(|moved| it == id(*moved));
+    let is_of_staging = |it| (1..100).any(|number| it == id(number) && !moved.contains(&number));
     let wrong = net.events.iter().find(|(at, event)| *at > 100 && is_of_staging(event.id));
     assert_eq!(wrong, None);
 }
@@ -66,12 +64,12 @@ fn after_a_departure_new_seeds_replace_the_remembered_addresses() {
     for settings in [SAME_KEY, OTHER_KEY, OTHER_NAME] {
         let mut net = two_clusters(3, 2, settings);
         stop(&mut net, 3, None);
-        net.sent.clear();
+        net.transmissions.clear();
         start(&mut net, 3, 2, settings);
-        net.run(40_000);
+        net.run_ms(40_000);
         assert_apart(&net, &[3]);
         assert_eq!([majority(&net, 3), majority(&net, 1)], [(3, 3), (2, 2)]);
-        assert!(net.sent.iter().all(|(from, to)| *from != 3 || to.port() > 100), "{settings:?}");
+        assert!(net.sent_by(3).all(|to| host_at(to) > Some(100)), "{settings:?}");
     }
 }
 
@@ -81,7 +79,7 @@ fn after_a_departure_the_remembered_addresses_replace_a_dead_seed() {
     stop(&mut net, 3, None);
     net.nodes.remove(&1);
     start(&mut net, 3, 2, STAGING);
-    net.run(15_000);
+    net.run_ms(15_000);
     assert_eq!(majority(&net, 3), (3, 4));
 }
 
@@ -93,7 +91,7 @@ fn a_restart_with_new_seeds_forgets_no_member() {
     start(&mut net, 3, 2, Settings { seed: 50, ..STAGING });
     assert_eq!(majority(&net, 3), (1, 3));
     net.cuts.clear();
-    net.run(5_000);
+    net.run_ms(5_000);
     assert_eq!(majority(&net, 3), (3, 3));
 }
 
@@ -106,13 +104,13 @@ fn hosts_that_move_without_a_departure_forget_the_old_members_in_the_new_majorit
         for (moved, number) in [(1, 2), (2, 3)] {
             stop(&mut net, number, Some(Duration::from_secs(60)));
             start(&mut net, number, 2, settings);
-            net.run(8_000);
+            net.run_ms(8_000);
             let all = usize::from(production) + moved;
             assert_eq!(majority(&net, number), (all, all), "{settings:?}");
             assert_eq!(net.nodes[&number].refusals().count(), 0);
             assert_eq!(net.disks[&number].0.members.len(), all - 1);
         }
-        net.run(20_000);
+        net.run_ms(20_000);
         assert_apart(&net, &[2, 3]);
     }
 }
@@ -124,10 +122,10 @@ fn a_host_that_founds_its_new_cluster_is_refused_by_none() {
         let mut net = two_clusters(staging, 0, STAGING);
         stop(&mut net, 3, Some(Duration::from_secs(60)));
         start(&mut net, 3, 2, settings);
-        net.run(5_000);
+        net.run_ms(5_000);
         assert_eq!(majority(&net, 3), (1, staging.into()), "alone, it has no evidence of a move");
         (101..=102).for_each(|number| start(&mut net, number, 1, settings));
-        net.run(10_000);
+        net.run_ms(10_000);
         assert_eq!(majority(&net, 3), (3, 3), "{settings:?}");
         assert_eq!(net.nodes[&3].refusals().count(), 0);
         assert_apart(&net, &[3]);
@@ -150,15 +148,15 @@ fn long_the_old_members_count_whenever_the_host_arrives() {
 fn move_to_a_minority(step: u64) {
     let mut net = two_clusters(6, 4, OTHER_KEY);
     net.nodes.retain(|number, _| *number <= 102);
-    net.run(30_000 + 430 * step);
+    net.run_ms(30_000 + 430 * step);
     for start_number in [2, 3] {
         stop(&mut net, 3, Some(Duration::from_secs(60)));
         start(&mut net, 3, start_number, OTHER_KEY);
-        net.run(20_000);
+        net.run_ms(20_000);
         assert_eq!(majority(&net, 3), (3, 10), "step {step}, start {start_number}");
     }
     start(&mut net, 103, 2, OTHER_KEY);
-    net.run(10_000);
+    net.run_ms(10_000);
     assert_eq!(majority(&net, 3), (4, 5));
     assert_apart(&net, &[3]);
 }
@@ -181,7 +179,7 @@ fn a_host_with_a_wrong_key_gets_no_majority_by_forgetting() {
         for number in [101, 102] {
             start(&mut net, number, 1, Settings { key, seed: 7, ..STAGING });
         }
-        net.run(60_000);
+        net.run_ms(60_000);
         assert_eq!(majority(&net, 7), (pair.len() + 2, 9), "key {key}");
     }
 }
@@ -195,15 +193,15 @@ fn a_minority_that_knows_the_old_members_is_no_other_cluster() {
     for number in [101, 102] {
         start(&mut net, number, 1, STAGING);
     }
-    net.run(10_000);
+    net.run_ms(10_000);
     net.nodes.retain(|number, _| *number > 100);
     for number in [101, 102] {
         net.handle(number, Input::Keys(&ring(&[1, 2])));
     }
-    net.run(30_000);
+    net.run_ms(30_000);
     start(&mut net, 6, 2, OTHER_KEY);
     for _ in 0..300 {
-        net.run(100);
+        net.run_ms(100);
         assert!(!net.nodes[&6].majority().is_held());
     }
     assert_eq!(majority(&net, 6), (3, 8));
@@ -214,7 +212,7 @@ fn a_host_is_missed_after_a_power_cut_with_a_new_key() {
     let mut net = two_clusters(4, 0, STAGING);
     net.nodes.clear();
     (1..=3).for_each(|number| start(&mut net, number, 2, Settings { key: 2, ..STAGING }));
-    net.run(10_000);
+    net.run_ms(10_000);
     assert_eq!(net.nodes[&2].member(id(4)).map(|it| it.state.liveness), Some(Liveness::Away));
 }
 
@@ -222,9 +220,9 @@ fn a_host_is_missed_after_a_power_cut_with_a_new_key() {
 fn a_reload_saves_the_new_setup() {
     let mut net = two_clusters(2, 0, STAGING);
     net.handle(2, Input::Keys(&ring(&[1, 2])));
-    net.run(2_000);
+    net.run_ms(2_000);
     assert_eq!(net.disks[&2].1.keys.len(), 2);
     net.nodes.get_mut(&2).unwrap().set_seed_names(["db:1".to_owned()].into());
-    net.run(2_000);
+    net.run_ms(2_000);
     assert_eq!(net.disks[&2].1.seeds, ["db:1".to_owned()].into());
 }

@@ -3,28 +3,23 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::ident::Incarnation;
-use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::test_network::{NOWHERE, Net, addr, config, id, vpn};
 use crate::proto::{Change, Event, Input, Liveness};
 use crate::seal::{Key, Ring};
 
-fn vpn(number: u16) -> SocketAddr {
-    ([127, 0, 8, 1], number).into()
-}
-
 /// Starts members on the LAN. Only the last one joins member 1 over the VPN.
 fn cluster(count: u16, keys: &Ring) -> Net {
-    let mut net = Net::new(0, |_| true);
+    let mut net = Net::agents(0, |_| true);
     net.tells_local_addr = true;
     net.detection = net.detection.with_roving_probes(true);
     for number in 1..count {
-        net.start_with(config(number), keys, &[addr(1)], true);
+        net.start_from_disk(config(number, 1), keys, &[addr(1)], true);
     }
-    net.run(3_000);
+    net.run_ms(3_000);
     // No other host has the VPN.
-    net.mapped.extend((2..count).map(|number| ((number, vpn(count)), addr(999))));
-    net.start_with(config(count), keys, &[vpn(1)], true);
-    net.run(15_000);
+    net.mapped.extend((2..count).map(|number| ((number, vpn(count)), NOWHERE)));
+    net.start_from_disk(config(count, 1), keys, &[vpn(1)], true);
+    net.run_ms(15_000);
     assert_eq!(paths(&net, count), [vpn(count), vpn(1)]);
     net.events.clear();
     net
@@ -47,9 +42,9 @@ fn a_pair_moves_to_the_path_that_others_use() {
         let mut net = cluster(count, keys);
         let are_neighbours = net.nodes[&1].member(id(count)).unwrap().is_observed();
         were_neighbours.push(are_neighbours);
-        net.dead_networks.insert(vpn(1).ip());
+        net.dead_addresses.insert(vpn(1));
         // Other pairs notice the loss only at a random probe.
-        net.run(if are_neighbours { 10_000 } else { 200_000 });
+        net.run_ms(if are_neighbours { 10_000 } else { 200_000 });
         assert_eq!(paths(&net, count), [addr(count), addr(1)], "{count} members");
         assert_eq!(verdicts(&net), 0);
         for (at, node) in &net.nodes {
@@ -64,15 +59,14 @@ fn a_pair_moves_to_the_path_that_others_use() {
 fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
     let mut net = cluster(3, &Ring::plaintext());
     net.handle(2, Input::Leave { back_within: Some(Duration::from_secs(600)) });
-    net.run(1_000);
+    net.run_ms(1_000);
     net.nodes.remove(&2);
-    net.dead_networks.insert(vpn(1).ip());
-    net.run(30_000);
+    net.dead_addresses.insert(vpn(1));
+    net.run_ms(30_000);
     assert!(!net.nodes[&1].member(id(3)).unwrap().is_present());
-    let mut config = config(2);
-    config.identity.incarnation = Incarnation::of_start(2);
-    net.start_with(config, &Ring::plaintext(), &[addr(1)], true);
-    net.run(30_000);
+    let config = config(2, 2);
+    net.start_from_disk(config, &Ring::plaintext(), &[addr(1)], true);
+    net.run_ms(30_000);
     assert_eq!(paths(&net, 3), [addr(3), addr(1)]);
     assert!(net.nodes.values().all(|node| node.majority().present == 3));
 }
@@ -82,17 +76,17 @@ fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
 fn another_agent_or_a_refusal_at_the_other_address_changes_nothing() {
     for peer in [addr(50), addr(51)] {
         let mut net = cluster(3, &Ring::plaintext());
-        net.start_with(config(50), &Ring::plaintext(), &[], true);
+        net.start_from_disk(config(50, 1), &Ring::plaintext(), &[], true);
         net.mapped.extend([((1, addr(3)), peer), ((3, addr(1)), peer)]);
         // The answer of the other agent seems to come from the address that was tried.
-        net.mapped.extend([((50, addr(1)), addr(1))]);
-        net.refusing.insert(addr(51));
-        net.dead_networks.insert(vpn(1).ip());
-        net.run(300_000);
+        net.seen_at.extend([((50, 1), addr(3)), ((50, 3), addr(1))]);
+        net.kill(51);
+        net.dead_addresses.insert(vpn(1));
+        net.run_ms(300_000);
         assert_eq!(paths(&net, 3), [vpn(3), vpn(1)]);
         assert_eq!((verdicts(&net), net.nodes[&50].members().count()), (0, 0));
         assert_eq!(net.nodes[&1].stats().refusals, 0);
-        let tries = net.sent.iter().filter(|sent| **sent == (1, addr(3))).count();
+        let tries = net.count_sent(1, addr(3));
         assert!((5..20).contains(&tries), "{tries}");
     }
 }
@@ -102,11 +96,11 @@ fn another_agent_or_a_refusal_at_the_other_address_changes_nothing() {
 fn a_search_delays_no_verdict() {
     let mut net = cluster(4, &Ring::plaintext());
     net.cuts.extend([(1, 4), (4, 1)]);
-    net.run(8_000);
-    assert!(net.sent.contains(&(1, addr(4))), "the search is under way");
+    net.run_ms(8_000);
+    assert!(net.count_sent(1, addr(4)) > 0, "the search is under way");
     net.nodes.remove(&4);
     let died = net.now;
-    net.run(20_000);
+    net.run_ms(20_000);
     let is_verdict =
         |event: &Event| (event.change, event.liveness) == (Change::State, Liveness::Down);
     let times: Vec<_> =

@@ -5,33 +5,34 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use proptest::prelude::*;
+
 use super::faults::{alarms, assert_all_up};
-use super::world::{World, addr, config, id};
-use phi_node::ident::{Incarnation, KeyId, NodeId, SessionId};
-use phi_node::proto::{DropReason, Event, Liveness};
-use phi_node::wire::{
+use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{DropReason, Event, Liveness};
+use crate::wire::{
     Accusation, Challenge, Datagram, Digest, Echo, Farewell, Finding, Gossip, Grounds, Header,
     Heartbeat, Hello, Interval, Join, Kind, Labels, Leave, List, Message, Page, Pass, Presence,
     Proof, Pull, Refusal, Refused, Relay, Rumor, SentAt, Span,
 };
-use proptest::prelude::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 pub(crate) const FIRST: Incarnation = Incarnation::of_start(1);
 
-fn session_of(world: &World, index: u8) -> SessionId {
-    world.sessions.get(&addr(index)).copied().expect("it has sent something")
+fn session_of(net: &Net, index: u16) -> SessionId {
+    net.sessions.get(&addr(index)).copied().expect("it has sent something")
 }
 
 /// Returns a datagram that member `index` could have sent to host 1.
-pub(crate) fn from_member(world: &World, index: u8, message: Message) -> Vec<u8> {
-    datagram(world, index, 1, message)
+pub(crate) fn from_member(net: &Net, index: u16, message: Message) -> Vec<u8> {
+    datagram(net, index, 1, message)
 }
 
 /// Returns a datagram that member `from` could have sent to host `to`.
-fn datagram(world: &World, from: u8, to: u8, message: Message) -> Vec<u8> {
-    let session = session_of(world, from);
-    let pass = world.tokens.get(&(addr(from), addr(to))).copied().unwrap_or_default();
+fn datagram(net: &Net, from: u16, to: u16, message: Message) -> Vec<u8> {
+    let session = session_of(net, from);
+    let pass = net.tokens.get(&(addr(from), addr(to))).copied().unwrap_or_default();
     Datagram { session, sequence: 1 << 40, pass, message }.encode().expect("fits")
 }
 
@@ -55,13 +56,13 @@ fn interval() -> Interval {
 }
 
 /// Delivers `rumors` to host 1, as if member `index` had sent them.
-fn send_rumors_to_1(world: &mut World, index: u8, rumors: Vec<Rumor>) {
+fn send_rumors_to_1(net: &mut Net, index: u16, rumors: Vec<Rumor>) {
     let gossip = Gossip { incarnation: FIRST, rumors: List::first_of(rumors) };
-    let bytes = from_member(world, index, Message::Gossip(gossip));
-    world.deliver(1, addr(index), &bytes);
+    let bytes = from_member(net, index, Message::Gossip(gossip));
+    net.deliver(1, addr(index), &bytes);
 }
 
-fn accusation(subject: u8, round: u64) -> Rumor {
+fn accusation(subject: u16, round: u64) -> Rumor {
     let (subject, grounds) = (id(subject), Grounds::Refused);
     Rumor::Accusation(Accusation { subject, incarnation: FIRST, round, grounds })
 }
@@ -92,9 +93,9 @@ fn fake_member(number: u32) -> Presence {
 /// Method: send one datagram of each invalid kind. Each may change only the counter for its reason.
 #[test]
 fn bad_datagrams_are_counted_by_reason() {
-    let mut world = World::cluster(2);
+    let mut net = Net::cluster(2);
     let good = from_member(
-        &world,
+        &net,
         2,
         Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
     );
@@ -111,27 +112,27 @@ fn bad_datagrams_are_counted_by_reason() {
             DropReason::Body,
         ),
     ] {
-        world.deliver(1, addr(2), &bytes);
-        let stats = world.host(1).node.stats();
+        net.deliver(1, addr(2), &bytes);
+        let stats = net.node(1).stats();
         assert_eq!(stats.dropped.get(&reason), Some(&1), "{reason:?}: {stats:?}");
     }
-    world.deliver(1, addr(9), &good);
-    assert_eq!(world.host(1).node.stats().dropped.get(&DropReason::Unproven), Some(&1));
-    assert_eq!(world.holds(1, 2), Some(Liveness::Up));
+    net.deliver(1, addr(9), &good);
+    assert_eq!(net.node(1).stats().dropped.get(&DropReason::Unproven), Some(&1));
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
 }
 
 /// Method: an unauthenticated peer sends a page that cannot be decoded. It must be dropped because
 /// of its sender, so that a flood of pages costs little.
 #[test]
 fn unauthenticated_peers_are_dropped_before_their_pages_are_decoded() {
-    let mut world = World::cluster(2);
+    let mut net = Net::cluster(2);
     let (kind, session) = (Kind::Page, SessionId::from_bits(7));
     let header = Header { kind, key: KeyId::PLAINTEXT, session, sequence: 1 };
     let page = [&header.to_bytes()[..], &[0xFF; 1_000]].concat();
     for (from, reason) in [(addr(9), DropReason::Unproven), (addr(2), DropReason::Unproven)] {
-        let before = world.host(1).node.stats().dropped.get(&reason).copied();
-        world.deliver(1, from, &page);
-        let dropped = &world.host(1).node.stats().dropped;
+        let before = net.node(1).stats().dropped.get(&reason).copied();
+        net.deliver(1, from, &page);
+        let dropped = &net.node(1).stats().dropped;
         assert!(dropped.get(&reason).copied() > before, "{dropped:?}");
         assert_eq!(dropped.get(&DropReason::Body), None);
     }
@@ -141,45 +142,45 @@ fn unauthenticated_peers_are_dropped_before_their_pages_are_decoded() {
 /// of life may be among them, so node 1 must not judge it until all are read.
 #[test]
 fn no_member_is_judged_while_datagrams_are_unread() {
-    let mut world = World::cluster(2);
-    world.power_off(2);
-    world.read_until = Some(world.now);
-    world.run(20 * SECOND);
-    assert_eq!(alarms(&world, 1), Vec::<&Event>::new());
-    world.read_until = None;
-    world.run(10 * SECOND);
-    assert_eq!(world.holds(1, 2), Some(Liveness::Down));
+    let mut net = Net::cluster(2);
+    net.power_off(2);
+    net.read_until = Some(net.now);
+    net.run(20 * SECOND);
+    assert_eq!(alarms(&net, 1), Vec::<&Event>::new());
+    net.read_until = None;
+    net.run(10 * SECOND);
+    assert_eq!(net.holds(1, 2), Some(Liveness::Down));
 }
 
 /// Method: forge a leave message of member 2. First it comes from the address of member 3, then it
 /// names an incarnation that member 2 never had. Node 1 must believe neither.
 #[test]
 fn no_member_can_leave_for_another() {
-    let mut world = World::cluster(3);
+    let mut net = Net::cluster(3);
     let ends = Message::Leave(Leave {
         incarnation: Incarnation::of_start(99),
         back_within: None,
         farewell: FORGED,
     });
-    let forged = from_member(&world, 2, ends);
-    world.deliver(1, addr(3), &forged); // the session of 2, but the address of 3
-    world.deliver(1, addr(2), &forged); // an incarnation that 2 never had
-    assert_eq!(world.holds(1, 2), Some(Liveness::Up));
-    assert_eq!(world.holds(1, 3), Some(Liveness::Up));
-    assert!(world.host(1).node.stats().dropped.contains_key(&DropReason::Stale));
+    let forged = from_member(&net, 2, ends);
+    net.deliver(1, addr(3), &forged); // the session of 2, but the address of 3
+    net.deliver(1, addr(2), &forged); // an incarnation that 2 never had
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
+    assert_eq!(net.holds(1, 3), Some(Liveness::Up));
+    assert!(net.node(1).stats().dropped.contains_key(&DropReason::Stale));
 }
 
 /// Method: forge messages of member 2 from its own address. The sessions are right, because every
 /// member knows them, and each message names the incarnation that 2 is in. Nothing may change.
 #[test]
 fn a_session_and_a_false_address_are_not_enough() {
-    let mut world = World::cluster(4);
-    let state = |world: &World| {
-        let node = &world.host(1).node;
+    let mut net = Net::cluster(4);
+    let state = |net: &Net| {
+        let node = net.node(1);
         let members = node.members().map(|member| (member.state, member.addr, member.since));
-        (node.incarnation(), members.collect::<Vec<_>>(), world.host(1).events.len())
+        (node.incarnation(), members.collect::<Vec<_>>(), net.process(1).events.len())
     };
-    let before = state(&world);
+    let before = state(&net);
     let known = Some(Incarnation::of_start(60_000));
     let refused = Refused { proof: Proof([0; 16]), reason: Refusal::OldIncarnation, known };
     let found =
@@ -195,11 +196,11 @@ fn a_session_and_a_false_address_are_not_enough() {
         Message::Heartbeat(heartbeat(Incarnation::of_start(2), 1 << 40)),
         Message::Refused(refused),
     ] {
-        let (session, sequence) = (session_of(&world, 2), 1 << 40);
+        let (session, sequence) = (session_of(&net, 2), 1 << 40);
         let forged = Datagram { session, sequence, pass: Pass::default(), message };
-        world.deliver(1, addr(2), &forged.encode().expect("fits"));
-        world.run(SECOND / 100);
-        assert_eq!(state(&world), before, "{:?}", forged.message);
+        net.deliver(1, addr(2), &forged.encode().expect("fits"));
+        net.run(SECOND / 100);
+        assert_eq!(state(&net), before, "{:?}", forged.message);
     }
 }
 
@@ -207,42 +208,42 @@ fn a_session_and_a_false_address_are_not_enough() {
 /// with its own session and the address of that seed. It must still join as soon as it can.
 #[test]
 fn an_unauthenticated_peer_cannot_keep_a_node_from_its_seed() {
-    let mut world = World::cluster(2);
-    world.partition(&[3], &[1, 2], true);
-    world.start(3, config(3, 1), &[addr(1)]);
+    let mut net = Net::cluster(2);
+    net.partition(&[3], &[1, 2], true);
+    net.start(3, config(3, 1), &[addr(1)]);
     for second in 0..20 {
         if second == 10 {
-            world.partition(&[3], &[1, 2], false);
+            net.partition(&[3], &[1, 2], false);
         }
         let hello = Hello { cluster: "phi".parse().expect("a name"), padding: [0; 16] };
-        let (session, pass) = (session_of(&world, 3), Pass::default());
+        let (session, pass) = (session_of(&net, 3), Pass::default());
         let own = Datagram { session, sequence: 1 << 40, pass, message: Message::Hello(hello) };
-        world.deliver(3, addr(1), &own.encode().expect("fits"));
-        world.run(SECOND);
+        net.deliver(3, addr(1), &own.encode().expect("fits"));
+        net.run(SECOND);
     }
-    assert_all_up(&world, &[1, 2, 3]);
+    assert_all_up(&net, &[1, 2, 3]);
 }
 
 /// Method: send a thousand forged challenges in the name of a seed that does not answer, and of a
 /// member. The seed gets one answer for each hello, and the member gets ten in a second.
 #[test]
 fn forged_challenges_draw_few_answers() {
-    let mut world = World::cluster(2);
+    let mut net = Net::cluster(2);
     let seed = addr(9);
-    world.start(3, config(3, 1), &[addr(1), seed]);
-    world.run(10 * SECOND);
-    world.transmissions.clear();
+    net.start(3, config(3, 1), &[addr(1), seed]);
+    net.run(10 * SECOND);
+    net.transmissions.clear();
     for _ in 0..1_000 {
         for from in [seed, addr(1)] {
             let challenge = Message::Challenge(Challenge { proof: Proof([7; 16]) });
             let (session, pass) = (SessionId::from_bits(7), Pass::default());
             let forged = Datagram { session, sequence: 1, pass, message: challenge };
-            world.deliver(3, from, &forged.encode().expect("fits"));
+            net.deliver(3, from, &forged.encode().expect("fits"));
         }
-        world.run(SECOND / 1_000);
+        net.run(SECOND / 1_000);
     }
     let sent = |to: SocketAddr, kind: Kind| {
-        let sent = world.transmissions.iter().filter(|(from, at, _)| (*from, *at) == (addr(3), to));
+        let sent = net.transmissions.iter().filter(|(from, at, _)| (*from, *at) == (addr(3), to));
         sent.filter(|(_, _, bytes)| Header::parse(bytes).is_ok_and(|header| header.kind == kind))
             .count()
     };
@@ -254,23 +255,23 @@ fn forged_challenges_draw_few_answers() {
 /// forged ICMP messages would. No member may accuse it. Its real death must still be known at once.
 #[test]
 fn forged_refusals_bring_no_member_down() {
-    let mut world = World::cluster(8);
+    let mut net = Net::cluster(8);
     for round in 0..200 {
         for observer in (1..=8).filter(|index| *index != 3) {
-            let sent = world.transmissions.iter().rev();
+            let sent = net.transmissions.iter().rev();
             let mut to_3 = sent.filter(|(from, to, _)| (*from, *to) == (addr(observer), addr(3)));
             let quoted = to_3.next().expect("it has sent something").2.clone();
-            world.refuse(observer, addr(3), &quoted);
-            world.refuse(observer, addr(3), &quoted);
+            net.refuse(observer, addr(3), &quoted);
+            net.refuse(observer, addr(3), &quoted);
         }
-        world.run(SECOND / 10);
-        let accused = (1..=8).flat_map(|observer| alarms(&world, observer)).next();
+        net.run(SECOND / 10);
+        let accused = (1..=8).flat_map(|observer| alarms(&net, observer)).next();
         assert_eq!(accused, None, "round {round}");
     }
-    world.kill(3);
-    world.run(SECOND / 2);
+    net.kill(3);
+    net.run(SECOND / 2);
     for observer in (1..=8).filter(|index| *index != 3) {
-        assert_eq!(world.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
+        assert_eq!(net.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
     }
 }
 
@@ -278,70 +279,70 @@ fn forged_refusals_bring_no_member_down() {
 /// it must ask member 3 first, and keep it.
 #[test]
 fn a_liar_cannot_remove_a_member_that_is_heard() {
-    let mut world = World::cluster(5);
+    let mut net = Net::cluster(5);
     for round in 0..50 {
         let accusation = accusation(3, 1 << 32 | round);
         let found = [Finding::Down, Finding::Left { farewell: FORGED }]
             .map(|finding| Rumor::Found { id: id(3), incarnation: FIRST, finding });
         let notice = Rumor::Notice { id: id(3), incarnation: FIRST };
-        send_rumors_to_1(&mut world, 2, [accusation, notice].into_iter().chain(found).collect());
-        world.run(Duration::from_millis(300));
-        assert_ne!(world.holds(1, 3), Some(Liveness::Down), "round {round}");
-        assert_ne!(world.holds(1, 3), Some(Liveness::Left), "round {round}");
+        send_rumors_to_1(&mut net, 2, [accusation, notice].into_iter().chain(found).collect());
+        net.run(Duration::from_millis(300));
+        assert_ne!(net.holds(1, 3), Some(Liveness::Down), "round {round}");
+        assert_ne!(net.holds(1, 3), Some(Liveness::Left), "round {round}");
     }
-    world.run(10 * SECOND);
-    assert_all_up(&world, &[1, 2, 3, 4, 5]);
-    assert!(alarms(&world, 1).iter().all(|event| event.liveness == Liveness::Suspect));
+    net.run(10 * SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4, 5]);
+    assert!(alarms(&net, 1).iter().all(|event| event.liveness == Liveness::Suspect));
 }
 
 /// Method: accuse a node in past, current and future incarnations, up to the largest numbers. The
 /// node must always move above the incarnations that others may believe, one step at a time.
 #[test]
 fn a_node_steps_over_every_incarnation_that_others_may_believe() {
-    let mut world = World::cluster(2);
-    let accuse = |world: &mut World, start, refutation| {
+    let mut net = Net::cluster(2);
+    let accuse = |net: &mut Net, start, refutation| {
         let incarnation = Incarnation { start, refutation };
         let (subject, grounds) = (id(1), Grounds::Silent);
         let accusation = Accusation { subject, incarnation, round: 1 << 32 | 1, grounds };
-        send_rumors_to_1(world, 2, vec![Rumor::Accusation(accusation)]);
-        let own = world.host(1).node.incarnation();
+        send_rumors_to_1(net, 2, vec![Rumor::Accusation(accusation)]);
+        let own = net.node(1).incarnation();
         (own.start, own.refutation)
     };
-    let wait = |world: &mut World| world.run(Duration::from_millis(100));
-    assert_eq!(accuse(&mut world, 1, 0), (1, 1));
-    assert_eq!(accuse(&mut world, 1, 0), (1, 1), "this is refuted already");
-    assert_eq!(accuse(&mut world, 1, 1), (1, 1), "this is too soon after the last refutation");
-    wait(&mut world);
-    assert_eq!(accuse(&mut world, 1, 1), (1, 2));
-    wait(&mut world);
-    assert_eq!(accuse(&mut world, 1, u32::MAX - 1), (1, u32::MAX));
-    wait(&mut world);
-    assert_eq!(accuse(&mut world, 1, u32::MAX), (2, 0), "the refutations are used up");
-    wait(&mut world);
-    assert_eq!(accuse(&mut world, 60_000, 7), (60_001, 0));
-    wait(&mut world);
+    let wait = |net: &mut Net| net.run(Duration::from_millis(100));
+    assert_eq!(accuse(&mut net, 1, 0), (1, 1));
+    assert_eq!(accuse(&mut net, 1, 0), (1, 1), "this is refuted already");
+    assert_eq!(accuse(&mut net, 1, 1), (1, 1), "this is too soon after the last refutation");
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 1, 1), (1, 2));
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 1, u32::MAX - 1), (1, u32::MAX));
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 1, u32::MAX), (2, 0), "the refutations are used up");
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 60_000, 7), (60_001, 0));
+    wait(&mut net);
     for start in [1 << 17, u64::MAX] {
-        let after = accuse(&mut world, start, 0);
+        let after = accuse(&mut net, start, 0);
         assert_eq!(after, (60_001, 0), "no member believes so large a step");
     }
-    world.run(SECOND);
-    let held = world.host(2).node.members().next().expect("a member").state;
-    assert_eq!(held.incarnation, world.host(1).node.incarnation());
+    net.run(SECOND);
+    let held = net.node(2).members().next().expect("a member").state;
+    assert_eq!(held.incarnation, net.node(1).incarnation());
 }
 
 /// Returns the members that do not watch node 1. The cluster must be large enough to have some.
-fn non_observers_of_1(world: &World, count: u8) -> Vec<u8> {
-    let watching = world.host(1).node.observers(id(1));
-    let others: Vec<u8> = (2..=count).filter(|index| !watching.contains(&id(*index))).collect();
+fn non_observers_of_1(net: &Net, count: u16) -> Vec<u16> {
+    let watching = net.node(1).observers(id(1));
+    let others: Vec<u16> = (2..=count).filter(|index| !watching.contains(&id(*index))).collect();
     assert!(others.len() > 2, "{others:?}");
     others
 }
 
 /// Delivers one rumor to host `to`, as if member `liar` had sent it.
-pub(crate) fn send_rumor(world: &mut World, liar: u8, to: u8, rumor: Rumor) {
+pub(crate) fn send_rumor(net: &mut Net, liar: u16, to: u16, rumor: Rumor) {
     let gossip = Gossip { incarnation: FIRST, rumors: List::first_of([rumor]) };
-    let bytes = datagram(world, liar, to, Message::Gossip(gossip));
-    world.deliver(to, addr(liar), &bytes);
+    let bytes = datagram(net, liar, to, Message::Gossip(gossip));
+    net.deliver(to, addr(liar), &bytes);
 }
 
 /// Method: send one lie about node 1 to a member that does not watch it. Each lie names an
@@ -374,21 +375,21 @@ fn one_lie_about_an_incarnation_does_not_last() {
         Rumor::Presence(Box::new(later(u64::MAX - 1))),
     ];
     for (number, lie) in lies.into_iter().enumerate() {
-        let mut world = World::cluster(10);
-        let non_observers = non_observers_of_1(&world, 10);
-        send_rumor(&mut world, non_observers[0], non_observers[1], lie);
-        world.run(10 * SECOND);
-        assert_all_up(&world, &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-        let own = world.host(1).node.incarnation();
+        let mut net = Net::cluster(10);
+        let non_observers = non_observers_of_1(&net, 10);
+        send_rumor(&mut net, non_observers[0], non_observers[1], lie);
+        net.run(10 * SECOND);
+        assert_all_up(&net, &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+        let own = net.node(1).incarnation();
         for observer in 2..=10 {
-            let member = world.host(observer).node.members().find(|member| member.id == id(1));
+            let member = net.node(observer).members().find(|member| member.id == id(1));
             let held = member.expect("known").state.incarnation;
             assert_eq!(held, own, "lie {number}: 1 as seen by {observer}");
         }
-        world.power_off(1);
-        world.run(10 * SECOND);
+        net.power_off(1);
+        net.run(10 * SECOND);
         for observer in 2..=10 {
-            assert_eq!(world.holds(observer, 1), Some(Liveness::Down), "lie {number}: {observer}");
+            assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "lie {number}: {observer}");
         }
     }
 }
@@ -398,21 +399,21 @@ fn one_lie_about_an_incarnation_does_not_last() {
 /// detect it.
 #[test]
 fn false_retractions_do_not_hide_a_death() {
-    let mut world = World::cluster(10);
-    let non_observers = non_observers_of_1(&world, 10);
+    let mut net = Net::cluster(10);
+    let non_observers = non_observers_of_1(&net, 10);
     let liar = non_observers[0];
     for to in (2..=10).filter(|to| *to != liar) {
         for round in [9, 1 << 32 | 9, u64::MAX] {
-            send_rumor(&mut world, liar, to, Rumor::Retraction { subject: id(1), round });
+            send_rumor(&mut net, liar, to, Rumor::Retraction { subject: id(1), round });
         }
         let (id, finding) = (id(1), Finding::Away { left: Span::MAX, farewell: FORGED });
-        send_rumor(&mut world, liar, to, Rumor::Found { id, incarnation: FIRST, finding });
+        send_rumor(&mut net, liar, to, Rumor::Found { id, incarnation: FIRST, finding });
     }
-    world.run(SECOND);
-    world.power_off(1);
-    world.run(15 * SECOND);
+    net.run(SECOND);
+    net.power_off(1);
+    net.run(15 * SECOND);
     for observer in 2..=10 {
-        assert_eq!(world.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
+        assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
     }
 }
 
@@ -420,26 +421,21 @@ fn false_retractions_do_not_hide_a_death() {
 /// left or is away. They must still report it down, and keep it down.
 #[test]
 fn no_member_can_announce_a_leave_for_a_dead_one() {
-    let mut world = World::cluster(10);
-    let liar = non_observers_of_1(&world, 10)[0];
-    world.power_off(1);
+    let mut net = Net::cluster(10);
+    let liar = non_observers_of_1(&net, 10)[0];
+    net.power_off(1);
     for round in 0..100 {
         for to in (2..=10).filter(|to| *to != liar) {
             let left = Finding::Left { farewell: FORGED };
             let away = Finding::Away { left: Span::MAX, farewell: FORGED };
             let finding = if round % 2 == 0 { left } else { away };
-            send_rumor(
-                &mut world,
-                liar,
-                to,
-                Rumor::Found { id: id(1), incarnation: FIRST, finding },
-            );
+            send_rumor(&mut net, liar, to, Rumor::Found { id: id(1), incarnation: FIRST, finding });
         }
-        world.run(SECOND / 10);
+        net.run(SECOND / 10);
     }
     for observer in 2..=10 {
-        assert_eq!(world.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
-        let events = world.host(observer).events.iter().filter(|event| event.id == id(1));
+        assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
+        let events = net.process(observer).events.iter().filter(|event| event.id == id(1));
         let gone = events.filter(|event| !event.liveness.is_present()).count();
         assert_eq!(gone, 1, "as reported by {observer}");
     }
@@ -457,22 +453,22 @@ fn a_member_asks_before_it_believes_a_notice() {
 }
 
 fn assert_asks_before_believing(stall: Duration) {
-    let mut world = World::cluster(40);
-    let non_observers = non_observers_of_1(&world, 40);
+    let mut net = Net::cluster(40);
+    let non_observers = non_observers_of_1(&net, 40);
     let told = *non_observers.first().expect("a member");
-    let watched = world.host(told).node.observers(id(told));
-    let mut others: Vec<u8> = (2..=40).filter(|index| *index != told).collect();
+    let watched = net.node(told).observers(id(told));
+    let mut others: Vec<u16> = (2..=40).filter(|index| *index != told).collect();
     let place = others.iter().position(|index| !watched.contains(&id(*index))).expect("a member");
     let liar = others.swap_remove(place);
-    world.partition(&[told], &others, true);
-    send_rumor(&mut world, liar, told, Rumor::Notice { id: id(1), incarnation: FIRST });
-    assert_eq!(world.host(1).node.incarnation(), FIRST, "node 1 must not know of the claim yet");
-    world.pause(told, stall);
-    world.run(stall + Duration::from_millis(1_100));
-    assert!(world.host(1).node.incarnation() > FIRST, "node 1 must have been asked");
-    world.partition(&[told], &others, false);
-    world.run(10 * SECOND);
-    assert_eq!(alarms(&world, told), Vec::<&Event>::new());
+    net.partition(&[told], &others, true);
+    send_rumor(&mut net, liar, told, Rumor::Notice { id: id(1), incarnation: FIRST });
+    assert_eq!(net.node(1).incarnation(), FIRST, "node 1 must not know of the claim yet");
+    net.pause(told, stall);
+    net.run(stall + Duration::from_millis(1_100));
+    assert!(net.node(1).incarnation() > FIRST, "node 1 must have been asked");
+    net.partition(&[told], &others, false);
+    net.run(10 * SECOND);
+    assert_eq!(alarms(&net, told), Vec::<&Event>::new());
 }
 
 /// Method: start joining nodes on one side of a partition, together with nodes 1 and 2. They watch
@@ -480,44 +476,44 @@ fn assert_asks_before_believing(stall: Duration) {
 /// a joining node that node 1 is down. The joining node must not believe this old verdict.
 #[test]
 fn verdicts_from_the_far_side_of_a_partition_are_not_believed() {
-    let mut world = World::cluster(40);
-    let far: Vec<u8> = (3..=40).collect();
-    let joiners: Vec<u8> = (41..=50).collect();
-    world.partition(&[1, 2], &far, true);
-    world.partition(&joiners, &far, true);
+    let mut net = Net::cluster(40);
+    let far: Vec<u16> = (3..=40).collect();
+    let joiners: Vec<u16> = (41..=50).collect();
+    net.partition(&[1, 2], &far, true);
+    net.partition(&joiners, &far, true);
     for index in &joiners {
-        world.start(*index, config(*index, 1), &[addr(1), addr(2)]);
+        net.start(*index, config(*index, 1), &[addr(1), addr(2)]);
     }
-    world.run(3 * SECOND);
-    let watched_by_1 = world.host(1).node.observers(id(1));
+    net.run(3 * SECOND);
+    let watched_by_1 = net.node(1).observers(id(1));
     let told = joiners.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
     let told = told.expect("a newcomer that does not watch node 1");
-    let watched = world.host(told).node.observers(id(told));
-    let watches = |index: &&u8| watched.contains(&id(**index));
+    let watched = net.node(told).observers(id(told));
+    let watches = |index: &&u16| watched.contains(&id(**index));
     let sender = *far.iter().find(watches).expect("a neighbour on the far side");
-    assert_eq!(world.holds(told, 1), Some(Liveness::Up));
-    world.partition(&joiners, &far, false);
-    world.run(SECOND);
-    assert!(world.tokens.contains_key(&(addr(sender), addr(told))), "they have met");
+    assert_eq!(net.holds(told, 1), Some(Liveness::Up));
+    net.partition(&joiners, &far, false);
+    net.run(SECOND);
+    assert!(net.tokens.contains_key(&(addr(sender), addr(told))), "they have met");
     let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
-    send_rumor(&mut world, sender, told, gone);
-    assert_eq!(world.holds(told, 1), Some(Liveness::Up));
+    send_rumor(&mut net, sender, told, gone);
+    assert_eq!(net.holds(told, 1), Some(Liveness::Up));
 }
 
 /// Method: tell nodes 1 and 2 ten times per second that others believe they are down. They must
 /// still detect that member 3 is dead.
 #[test]
 fn false_notices_do_not_stop_a_node_from_accusing() {
-    let mut world = World::cluster(4);
-    world.power_off(3);
+    let mut net = Net::cluster(4);
+    net.power_off(3);
     let mut found_after = None;
     for tenth in 0..150 {
         for to in [1, 2] {
-            let incarnation = world.host(to).node.incarnation();
-            send_rumor(&mut world, 4, to, Rumor::Notice { id: id(to), incarnation });
+            let incarnation = net.node(to).incarnation();
+            send_rumor(&mut net, 4, to, Rumor::Notice { id: id(to), incarnation });
         }
-        world.run(100 * Duration::from_millis(1));
-        if world.holds(1, 3) == Some(Liveness::Down) {
+        net.run(100 * Duration::from_millis(1));
+        if net.holds(1, 3) == Some(Liveness::Down) {
             found_after.get_or_insert(tenth);
         }
     }
@@ -529,12 +525,12 @@ fn false_notices_do_not_stop_a_node_from_accusing() {
 /// time, not on the size of the flood. No member may be declared down.
 #[test]
 fn a_flood_of_accusations_is_not_amplified() {
-    let mut world = World::cluster(10);
-    world.run(SECOND);
+    let mut net = Net::cluster(10);
+    net.run(SECOND);
     let mut idle: BTreeMap<SocketAddr, usize> = BTreeMap::new();
-    world.transmissions.clear();
-    world.run(10 * SECOND);
-    for (from, _, _) in std::mem::take(&mut world.transmissions) {
+    net.transmissions.clear();
+    net.run(10 * SECOND);
+    for (from, _, _) in std::mem::take(&mut net.transmissions) {
         *idle.entry(from).or_default() += 1;
     }
     for round in 0..10_000_u64 {
@@ -544,10 +540,10 @@ fn a_flood_of_accusations_is_not_amplified() {
         let incarnation = Incarnation { start: 1, refutation };
         let grounds = Grounds::Refused;
         let accusation = Accusation { subject, incarnation, round, grounds };
-        send_rumors_to_1(&mut world, 2, vec![Rumor::Accusation(accusation)]);
-        world.run(Duration::from_millis(1));
+        send_rumors_to_1(&mut net, 2, vec![Rumor::Accusation(accusation)]);
+        net.run(Duration::from_millis(1));
     }
-    let sent_by_1 = world.transmissions.iter().filter(|(from, _, _)| *from == addr(1));
+    let sent_by_1 = net.transmissions.iter().filter(|(from, _, _)| *from == addr(1));
     let idle_1 = idle.get(&addr(1)).copied().unwrap_or(0);
     // For 10 s, at most ten refutations per second to each of nine members, and as many vouches.
     let answers = sent_by_1.clone().filter(|(_, to, _)| *to != addr(2)).count();
@@ -556,10 +552,10 @@ fn a_flood_of_accusations_is_not_amplified() {
         sent_by_1.count() <= answers + 10_000 + 500,
         "at most one answer per accusation may go to the liar"
     );
-    world.run(10 * SECOND);
-    assert_all_up(&world, &(1..=10).collect::<Vec<_>>());
+    net.run(10 * SECOND);
+    assert_all_up(&net, &(1..=10).collect::<Vec<_>>());
     for observer in 1..=10 {
-        let down = alarms(&world, observer);
+        let down = alarms(&net, observer);
         assert!(down.iter().all(|event| event.liveness != Liveness::Down), "{observer}: {down:?}");
     }
 }
@@ -568,15 +564,15 @@ fn a_flood_of_accusations_is_not_amplified() {
 /// never made. No member may pass them on, and the number of answers must depend on the time only.
 #[test]
 fn accusations_and_retractions_are_not_passed_on() {
-    let mut world = World::cluster(10);
-    world.transmissions.clear();
+    let mut net = Net::cluster(10);
+    net.transmissions.clear();
     for round in 0..100_u64 {
         let subject = NodeId::from_bits(round.into());
         let retraction = Rumor::Retraction { subject, round: 1 << 32 | round };
-        send_rumors_to_1(&mut world, 2, vec![accusation(3, 1 << 32 | round), retraction]);
-        world.run(Duration::from_millis(10));
+        send_rumors_to_1(&mut net, 2, vec![accusation(3, 1 << 32 | round), retraction]);
+        net.run(Duration::from_millis(10));
     }
-    let sent = world.transmissions.len();
+    let sent = net.transmissions.len();
     // In this second, ten idle members send 50 heartbeats, one to each of five neighbours. Node 1
     // also vouches every 0.2 s, to the accuser and the voters.
     assert!(sent <= 50 + 5 * 5 + 20, "{sent} datagrams after 100 lies");
@@ -586,10 +582,10 @@ fn accusations_and_retractions_are_not_passed_on() {
 /// only once.
 #[test]
 fn an_absence_of_zero_seconds_is_not_repeated_forever() {
-    let mut world = World::cluster(4);
-    world.transmissions.clear();
+    let mut net = Net::cluster(4);
+    net.transmissions.clear();
     send_rumors_to_1(
-        &mut world,
+        &mut net,
         2,
         vec![Rumor::Found {
             id: id(3),
@@ -597,26 +593,26 @@ fn an_absence_of_zero_seconds_is_not_repeated_forever() {
             finding: Finding::Away { left: Span::default(), farewell: FORGED },
         }],
     );
-    world.run(100 * Duration::from_millis(1));
-    assert!(world.transmissions.len() < 30, "{}", world.transmissions.len());
+    net.run(100 * Duration::from_millis(1));
+    assert!(net.transmissions.len() < 30, "{}", net.transmissions.len());
 }
 
 /// Method: accuse node 1 a thousand times at the same moment, each time in another incarnation. It
 /// must refute only once, to each neighbour. Only the accuser may get more answers.
 #[test]
 fn refutations_are_rate_limited() {
-    let mut world = World::cluster(10);
-    world.transmissions.clear();
+    let mut net = Net::cluster(10);
+    net.transmissions.clear();
     for refutation in 0..1_000 {
         let incarnation = Incarnation { start: 1, refutation };
         let (subject, round) = (id(1), 1 << 32 | u64::from(refutation));
         let grounds = Grounds::Deaf;
         let accusation = Accusation { subject, incarnation, round, grounds };
-        send_rumors_to_1(&mut world, 2, vec![Rumor::Accusation(accusation)]);
+        send_rumors_to_1(&mut net, 2, vec![Rumor::Accusation(accusation)]);
     }
-    world.run(SECOND / 1_000);
-    assert_eq!(world.host(1).node.incarnation(), Incarnation { start: 1, refutation: 1 });
-    let own = world.transmissions.iter().filter(|(from, ..)| *from == addr(1));
+    net.run(SECOND / 1_000);
+    assert_eq!(net.node(1).incarnation(), Incarnation { start: 1, refutation: 1 });
+    let own = net.transmissions.iter().filter(|(from, ..)| *from == addr(1));
     let others = own.filter(|(_, to, _)| *to != addr(2)).count();
     assert!((1..=8).contains(&others), "{others}");
 }
@@ -626,25 +622,24 @@ fn refutations_are_rate_limited() {
 /// vouch at most once for each subject, not for each question.
 #[test]
 fn a_flood_of_questions_gets_few_answers() {
-    let mut world = World::cluster(10);
-    world.transmissions.clear();
+    let mut net = Net::cluster(10);
+    net.transmissions.clear();
     for k in 0..1_000_u64 {
-        let subject = id(u8::try_from(3 + k % 8).expect("small"));
+        let subject = id(u16::try_from(3 + k % 8).expect("small"));
         let relay = Message::Relay(Relay { incarnation: FIRST, subject });
         let pull = Message::Pull(Pull { incarnation: FIRST, table: Digest::default() });
         for message in [relay, pull] {
-            let bytes = from_member(&world, 2, message);
-            world.deliver(1, addr(2), &bytes);
+            let bytes = from_member(&net, 2, message);
+            net.deliver(1, addr(2), &bytes);
         }
     }
-    let pulls = world.transmissions.iter().filter(|(from, _, bytes)| {
+    let pulls = net.transmissions.iter().filter(|(from, _, bytes)| {
         let pull = |datagram: Datagram| matches!(datagram.message, Message::Pull(_));
         *from == addr(1) && Datagram::decode(bytes).is_ok_and(pull)
     });
     assert!(pulls.count() <= 1, "at most one pull in 0.2 s");
-    world.run(SECOND);
-    let to_2 =
-        world.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(2)]);
+    net.run(SECOND);
+    let to_2 = net.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(2)]);
     let gossip = to_2.filter_map(|(_, _, bytes)| {
         let message = Datagram::decode(bytes).map(|datagram| datagram.message);
         if let Ok(Message::Gossip(gossip)) = message { Some(gossip.rumors) } else { None }
@@ -661,56 +656,56 @@ fn a_flood_of_questions_gets_few_answers() {
 /// accept it, and member 2 must stay up.
 #[test]
 fn a_session_cannot_be_stolen() {
-    let mut world = World::cluster(3);
-    let stolen = session_of(&world, 2);
+    let mut net = Net::cluster(3);
+    let stolen = session_of(&net, 2);
     let thief = SocketAddr::from(([10, 0, 9, 9], 1));
-    let request = |world: &mut World, message: Message| {
+    let request = |net: &mut Net, message: Message| {
         let pass = Pass::default();
         let datagram = Datagram { session: stolen, sequence: 1 << 41, pass, message };
-        world.transmissions.clear();
-        world.deliver(1, thief, &datagram.encode().expect("fits"));
-        let answer = world.transmissions.iter().find(|(_, to, _)| *to == thief);
+        net.transmissions.clear();
+        net.deliver(1, thief, &datagram.encode().expect("fits"));
+        let answer = net.transmissions.iter().find(|(_, to, _)| *to == thief);
         answer.map(|(_, _, bytes)| Datagram::decode(bytes).expect("legal").message)
     };
-    let cluster: phi_node::ident::Name = "phi".parse().expect("a name");
+    let cluster: crate::ident::Name = "phi".parse().expect("a name");
     let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
-    let Some(Message::Challenge(challenge)) = request(&mut world, hello) else {
+    let Some(Message::Challenge(challenge)) = request(&mut net, hello) else {
         panic!("a hello must be answered with a challenge")
     };
     let identity = config(9, 1).identity;
     let (proof, pass) = (challenge.proof, Pass::default());
     let join = Join { proof, challenge: proof, pass, cluster, identity, runs_for: Span::default() };
-    request(&mut world, Message::Join(join));
-    assert_eq!(world.host(1).node.members().count(), 2);
-    world.run(10 * SECOND);
-    assert_eq!(world.holds(1, 2), Some(Liveness::Up));
+    request(&mut net, Message::Join(join));
+    assert_eq!(net.node(1).members().count(), 2);
+    net.run(10 * SECOND);
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
 }
 
 /// Method: a member sends heartbeats with the smallest and largest possible numbers and times.
 #[test]
 fn extreme_heartbeats_are_harmless() {
-    let mut world = World::cluster(2);
+    let mut net = Net::cluster(2);
     for number in [u64::MAX, 0, u64::MAX - 1] {
         let message = Message::Heartbeat(heartbeat(FIRST, number));
-        let bytes = from_member(&world, 2, message);
-        world.deliver(1, addr(2), &bytes);
+        let bytes = from_member(&net, 2, message);
+        net.deliver(1, addr(2), &bytes);
     }
-    let member = world.host(1).node.members().next().expect("a member").clone();
+    let member = net.node(1).members().next().expect("a member").clone();
     let lost = member.watch.as_deref().map(|link| link.detector.lost());
     assert!(lost >= Some(u32::MAX - 1), "{lost:?}");
-    assert!(member.phi(world.now).is_some_and(|phi| phi.value().is_finite()));
+    assert!(member.phi(net.now).is_some_and(|phi| phi.value().is_finite()));
     // Its real heartbeats count as late now. They are still signs of life, so it is never down.
-    world.run(30 * SECOND);
-    assert!(alarms(&world, 1).iter().all(|event| event.liveness == Liveness::Suspect));
-    assert_eq!(world.holds(1, 2), Some(Liveness::Up));
+    net.run(30 * SECOND);
+    assert!(alarms(&net, 1).iter().all(|event| event.liveness == Liveness::Suspect));
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
 }
 
 /// Tells host 1 in the name of member `liar` of `count` members that do not exist.
-fn invent_members(world: &mut World, liar: u8, count: u32) {
+fn invent_members(net: &mut Net, liar: u16, count: u32) {
     for page in 0..count.div_ceil(12) {
         let members = List::first_of((page * 12..count.min(page * 12 + 12)).map(fake_member));
-        let bytes = from_member(world, liar, Message::Page(Page { incarnation: FIRST, members }));
-        world.deliver(1, addr(liar), &bytes);
+        let bytes = from_member(net, liar, Message::Page(Page { incarnation: FIRST, members }));
+        net.deliver(1, addr(liar), &bytes);
     }
 }
 
@@ -718,17 +713,17 @@ fn invent_members(world: &mut World, liar: u8, count: u32) {
 /// members, so that the owner of one host cannot outvote the others.
 #[test]
 fn one_address_has_few_members() {
-    let mut world = World::cluster(3);
-    for number in 0..12_u8 {
-        let from = SocketAddr::new(ABSENT, 1_000 + u16::from(number));
+    let mut net = Net::cluster(3);
+    for number in 0..12_u16 {
+        let from = SocketAddr::new(ABSENT, 1_000 + number);
         let (session, pass) = (SessionId::from_bits(number.into()), Pass::default());
         let mut send = |message: Message| {
             let datagram = Datagram { session, sequence: 1, pass, message };
-            world.deliver(1, from, &datagram.encode().expect("fits"));
-            let (_, _, answer) = world.transmissions.iter().rfind(|(_, to, _)| *to == from)?;
+            net.deliver(1, from, &datagram.encode().expect("fits"));
+            let (_, _, answer) = net.transmissions.iter().rfind(|(_, to, _)| *to == from)?;
             Some(Datagram::decode(answer).expect("legal").message)
         };
-        let cluster: phi_node::ident::Name = "phi".parse().expect("a name");
+        let cluster: crate::ident::Name = "phi".parse().expect("a name");
         let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
         let Some(Message::Challenge(Challenge { proof })) = send(hello) else { panic!("no proof") };
         let identity = config(100 + number, 1).identity;
@@ -741,7 +736,7 @@ fn one_address_has_few_members() {
             identity,
             runs_for: Span::default(),
         }));
-        assert_eq!(world.host(1).node.member(joiner).is_some(), number < 8, "{number}");
+        assert_eq!(net.node(1).member(joiner).is_some(), number < 8, "{number}");
     }
 }
 
@@ -751,26 +746,26 @@ fn one_address_has_few_members() {
 #[test]
 fn invented_members_hide_no_death() {
     for (real, invented) in [(8, 500), (8, 2_000), (32, 500), (32, 2_000)] {
-        let mut world = World::cluster(real);
-        world.transmissions.clear();
+        let mut net = Net::cluster(real);
+        net.transmissions.clear();
         for _ in 0..10 {
-            invent_members(&mut world, 2, invented);
-            world.run(SECOND);
+            invent_members(&mut net, 2, invented);
+            net.run(SECOND);
         }
-        world.start(real + 1, config(real + 1, 1), &[addr(1)]);
-        world.run(SECOND / 2);
-        assert_all_up(&world, &(1..=real + 1).collect::<Vec<_>>());
-        world.power_off(3);
-        world.run(5 * SECOND);
+        net.start(real + 1, config(real + 1, 1), &[addr(1)]);
+        net.run(SECOND / 2);
+        assert_all_up(&net, &(1..=real + 1).collect::<Vec<_>>());
+        net.power_off(3);
+        net.run(5 * SECOND);
         for observer in (1..=real + 1).filter(|index| *index != 3) {
-            assert_eq!(world.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
-            assert_eq!(world.host(observer).node.members().count(), usize::from(real));
+            assert_eq!(net.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
+            assert_eq!(net.node(observer).members().count(), usize::from(real));
         }
         if real == 8 {
-            world.run(60 * SECOND); // it must not go on slowly either
+            net.run(60 * SECOND); // it must not go on slowly either
         }
         let mut silent: BTreeMap<(SocketAddr, SocketAddr), usize> = BTreeMap::new();
-        for (from, to, _) in world.transmissions.iter().filter(|(_, to, _)| to.ip() == ABSENT) {
+        for (from, to, _) in net.transmissions.iter().filter(|(_, to, _)| to.ip() == ABSENT) {
             *silent.entry((*from, *to)).or_default() += 1;
         }
         let most = silent.values().max().copied();
@@ -782,8 +777,8 @@ fn invented_members_hide_no_death() {
 /// confirm each other. Even then, no node may flood that address.
 #[test]
 fn two_liars_cannot_make_nodes_flood_an_address() {
-    let mut world = World::cluster(8);
-    world.transmissions.clear();
+    let mut net = Net::cluster(8);
+    net.transmissions.clear();
     let victim = SocketAddr::new(ABSENT, 53);
     for round in 0..100 {
         let invented = (0..8).map(|k| Presence { addr: victim, ..fake_member(round * 8 + k) });
@@ -791,13 +786,13 @@ fn two_liars_cannot_make_nodes_flood_an_address() {
         for (to, liar) in (1..=8).flat_map(|to| [(to, 2), (to, 3)]).filter(|(to, liar)| to != liar)
         {
             let page = Message::Page(Page { incarnation: FIRST, members: members.clone() });
-            let bytes = datagram(&world, liar, to, page);
-            world.deliver(to, addr(liar), &bytes);
+            let bytes = datagram(&net, liar, to, page);
+            net.deliver(to, addr(liar), &bytes);
         }
-        world.run(SECOND / 10);
+        net.run(SECOND / 10);
     }
     let mut sent: BTreeMap<SocketAddr, usize> = BTreeMap::new();
-    for (from, _, _) in world.transmissions.iter().filter(|(_, to, _)| *to == victim) {
+    for (from, _, _) in net.transmissions.iter().filter(|(_, to, _)| *to == victim) {
         *sent.entry(*from).or_default() += 1;
     }
     let most = sent.values().max().copied();
@@ -805,7 +800,7 @@ fn two_liars_cannot_make_nodes_flood_an_address() {
 }
 
 fn any_rumor() -> impl Strategy<Value = Rumor> {
-    let any_id = || (1..6_u8).prop_map(id);
+    let any_id = || (1..6_u16).prop_map(id);
     let any_incarnation = || {
         (1..4_u64, prop_oneof![0..3_u32, Just(u32::MAX)])
             .prop_map(|(start, refutation)| Incarnation { start, refutation })
@@ -850,9 +845,9 @@ proptest! {
         bodies in prop::collection::vec(
             (1..15_u8, prop::collection::vec(any::<u8>(), 0..60), 0..2_000_u64), 1..60),
     ) {
-        let mut world = World::cluster(3);
+        let mut net = Net::cluster(3);
         let leave = Leave { incarnation: FIRST, back_within: None, farewell: FORGED };
-        let template = from_member(&world, 2, Message::Leave(leave));
+        let template = from_member(&net, 2, Message::Leave(leave));
         for (kind, body, wait_ms) in bodies {
             let mut bytes = template.clone();
             let pass = bytes.split_off(bytes.len() - Pass::LEN);
@@ -860,11 +855,11 @@ proptest! {
             bytes.truncate(30);
             bytes.extend(body);
             bytes.extend(pass);
-            world.deliver(1, addr(2), &bytes);
-            world.run(Duration::from_millis(wait_ms));
-            prop_assert_eq!(world.holds(1, 3), Some(Liveness::Up));
+            net.deliver(1, addr(2), &bytes);
+            net.run(Duration::from_millis(wait_ms));
+            prop_assert_eq!(net.holds(1, 3), Some(Liveness::Up));
         }
-        prop_assert!(world.host(1).node.members().all(|m| m.id == id(2) || m.id == id(3)));
+        prop_assert!(net.node(1).members().all(|m| m.id == id(2) || m.id == id(3)));
     }
 
     /// Goal: a lying member cannot bring down a member that the node hears. When the lies end, all
@@ -874,18 +869,18 @@ proptest! {
         lies in prop::collection::vec(
             (prop::collection::vec(any_rumor(), 1..8), 0..700_u64), 1..30),
     ) {
-        let mut world = World::cluster(4);
+        let mut net = Net::cluster(4);
         for (rumors, wait_ms) in lies {
-            send_rumors_to_1(&mut world, 2, rumors);
-            world.run(Duration::from_millis(wait_ms));
+            send_rumors_to_1(&mut net, 2, rumors);
+            net.run(Duration::from_millis(wait_ms));
             for other in [3, 4] {
-                let held = world.holds(1, other);
+                let held = net.holds(1, other);
                 prop_assert!(matches!(held, Some(Liveness::Up | Liveness::Suspect)), "{held:?}");
             }
         }
-        world.run(20 * SECOND);
+        net.run(20 * SECOND);
         for (a, b) in [(1, 3), (1, 4), (3, 1), (3, 4), (4, 1), (4, 3)] {
-            prop_assert_eq!(world.holds(a, b), Some(Liveness::Up), "{} of {}", a, b);
+            prop_assert_eq!(net.holds(a, b), Some(Liveness::Up), "{} of {}", a, b);
         }
     }
 }

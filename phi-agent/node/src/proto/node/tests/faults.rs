@@ -4,28 +4,29 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::world::{INTERVAL, World, addr, config, id};
 use phi_core::Timestamp;
-use phi_node::ident::Incarnation;
-use phi_node::proto::{
+
+use crate::ident::Incarnation;
+use crate::proto::test_network::{INTERVAL, Net, addr, config, id};
+use crate::proto::{
     Change, Config, Detection, Event, Fault, Input, Liveness, Majority, Memory, Standing,
 };
-use phi_node::wire::{Cause, Reason};
+use crate::wire::{Cause, Reason};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MS: Duration = Duration::from_millis(1);
 
-pub(crate) fn assert_all_up(world: &World, members: &[u8]) {
+pub(crate) fn assert_all_up(net: &Net, members: &[u16]) {
     for (a, b) in members.iter().flat_map(|a| members.iter().map(move |b| (*a, *b))) {
         if a != b {
-            assert_eq!(world.holds(a, b), Some(Liveness::Up), "{b} as seen by {a}");
+            assert_eq!(net.holds(a, b), Some(Liveness::Up), "{b} as seen by {a}");
         }
     }
 }
 
 /// Returns the events in which `observer` reports a member as suspect or down.
-pub(crate) fn alarms(world: &World, observer: u8) -> Vec<&Event> {
-    let events = world.host(observer).events.iter();
+pub(crate) fn alarms(net: &Net, observer: u16) -> Vec<&Event> {
+    let events = net.process(observer).events.iter();
     events
         .filter(|event| matches!(event.liveness, Liveness::Suspect | Liveness::Down))
         .filter(|event| event.change == Change::State)
@@ -34,12 +35,12 @@ pub(crate) fn alarms(world: &World, observer: u8) -> Vec<&Event> {
 
 /// Returns the events of `observer` about `subject` since `since`.
 pub(crate) fn events_about(
-    world: &World,
-    observer: u8,
-    subject: u8,
+    net: &Net,
+    observer: u16,
+    subject: u16,
     since: Timestamp,
 ) -> Vec<&Event> {
-    let events = world.host(observer).events.iter();
+    let events = net.process(observer).events.iter();
     events.filter(|event| event.id == id(subject) && event.at >= since).collect()
 }
 
@@ -48,16 +49,16 @@ fn seconds(from: Timestamp, to: Timestamp) -> f64 {
 }
 
 /// Returns how many seconds after `since` the `observer` declared `subject` down.
-fn down_after(world: &World, observer: u8, subject: u8, since: Timestamp) -> f64 {
-    let events = events_about(world, observer, subject, since);
+fn down_after(net: &Net, observer: u16, subject: u16, since: Timestamp) -> f64 {
+    let events = events_about(net, observer, subject, since);
     let down = events.iter().find(|event| event.liveness == Liveness::Down);
     assert!(down.is_some(), "{observer} does not detect that {subject} is down: {events:?}");
     down.map_or(f64::INFINITY, |down| seconds(since, down.at))
 }
 
 /// Returns why the `observer` first declared `subject` down after `since`.
-pub(super) fn down_cause(world: &World, observer: u8, subject: u8, since: Timestamp) -> &Cause {
-    let events = events_about(world, observer, subject, since);
+pub(super) fn down_cause(net: &Net, observer: u16, subject: u16, since: Timestamp) -> &Cause {
+    let events = events_about(net, observer, subject, since);
     let down = events.into_iter().find(|event| event.liveness == Liveness::Down);
     down.and_then(|event| event.cause.as_ref()).expect("it is down")
 }
@@ -67,18 +68,18 @@ pub(super) fn down_cause(world: &World, observer: u8, subject: u8, since: Timest
 #[test]
 fn a_killed_process_is_down_everywhere_within_a_second() {
     for count in [3, 5, 8, 12] {
-        let mut world = World::cluster(count);
-        world.kill(3);
-        let killed = world.now;
-        world.run(10 * SECOND);
+        let mut net = Net::cluster(count);
+        net.kill(3);
+        let killed = net.now;
+        net.run(10 * SECOND);
         for observer in (1..=count).filter(|index| *index != 3) {
-            let after = down_after(&world, observer, 3, killed);
+            let after = down_after(&net, observer, 3, killed);
             assert!(after <= 1.0, "{observer} of {count} takes {after} s");
-            assert!(alarms(&world, observer).iter().all(|event| event.id == id(3)));
-            let events = events_about(&world, observer, 3, killed);
+            assert!(alarms(&net, observer).iter().all(|event| event.id == id(3)));
+            let events = events_about(&net, observer, 3, killed);
             assert!(events.iter().all(|event| event.change == Change::State), "{events:?}");
         }
-        assert!(world.host(1).node.stats().refusals > 0, "the host must refuse messages");
+        assert!(net.node(1).stats().refusals > 0, "the host must refuse messages");
     }
 }
 
@@ -88,22 +89,20 @@ fn a_killed_process_is_down_everywhere_within_a_second() {
 #[test]
 fn a_host_without_power_is_first_suspect_then_down() {
     for offset in 0..10 {
-        let mut world = World::cluster(5);
-        world.run(offset * 100 * MS);
-        world.power_off(3);
-        let died = world.now;
-        world.run(10 * SECOND);
+        let mut net = Net::cluster(5);
+        net.run(offset * 100 * MS);
+        net.power_off(3);
+        let died = net.now;
+        net.run(10 * SECOND);
         for observer in [1, 2, 4, 5] {
-            let after = down_after(&world, observer, 3, died);
+            let after = down_after(&net, observer, 3, died);
             assert!((2.2..=3.5).contains(&after), "{observer} takes {after} s");
-            let states: Vec<_> = events_about(&world, observer, 3, died)
-                .iter()
-                .map(|event| event.liveness)
-                .collect();
+            let states: Vec<_> =
+                events_about(&net, observer, 3, died).iter().map(|event| event.liveness).collect();
             assert_eq!(states, [Liveness::Suspect, Liveness::Down], "{observer}");
-            assert_eq!(alarms(&world, observer).len(), 2, "only the dead member may be reported");
+            assert_eq!(alarms(&net, observer).len(), 2, "only the dead member may be reported");
         }
-        assert_eq!(world.host(1).node.stats().refusals, 0);
+        assert_eq!(net.node(1).stats().refusals, 0);
     }
 }
 
@@ -111,18 +110,18 @@ fn a_host_without_power_is_first_suspect_then_down() {
 /// of the time.
 #[test]
 fn thousands_of_short_pauses_are_not_reported() {
-    let mut world = World::cluster(8);
-    let members: Vec<u8> = (1..=8).collect();
-    let before: Vec<usize> = members.iter().map(|index| alarms(&world, *index).len()).collect();
+    let mut net = Net::cluster(8);
+    let members: Vec<u16> = (1..=8).collect();
+    let before: Vec<usize> = members.iter().map(|index| alarms(&net, *index).len()).collect();
     for pause in 0..10_000_u32 {
         let length = (pause * 7_919) % 500 + 1; // a prime, so that each length occurs
-        world.pause(1 + (pause % 8) as u8, length * MS);
-        world.run(200 * MS);
+        net.pause(1 + (pause % 8) as u16, length * MS);
+        net.run(200 * MS);
     }
-    world.run(SECOND);
-    let after: Vec<usize> = members.iter().map(|index| alarms(&world, *index).len()).collect();
+    net.run(SECOND);
+    let after: Vec<usize> = members.iter().map(|index| alarms(&net, *index).len()).collect();
     assert_eq!(after, before);
-    assert_all_up(&world, &members);
+    assert_all_up(&net, &members);
 }
 
 /// Method: pause one member for 2 s, at ten different moments within an interval, in clusters of
@@ -130,15 +129,15 @@ fn thousands_of_short_pauses_are_not_reported() {
 #[test]
 fn a_pause_of_two_seconds_is_not_reported() {
     for (count, offset) in [3, 6].into_iter().flat_map(|count| (0..10).map(move |k| (count, k))) {
-        let mut world = World::cluster(count);
-        world.run(offset * 100 * MS);
-        world.pause(2, 2 * SECOND);
-        world.run(10 * SECOND);
+        let mut net = Net::cluster(count);
+        net.run(offset * 100 * MS);
+        net.pause(2, 2 * SECOND);
+        net.run(10 * SECOND);
         for observer in 1..=count {
-            assert_eq!(alarms(&world, observer), Vec::<&Event>::new(), "{observer} of {count}");
+            assert_eq!(alarms(&net, observer), Vec::<&Event>::new(), "{observer} of {count}");
         }
-        assert_eq!(world.host(2).node.incarnation(), Incarnation::of_start(1));
-        assert_eq!(world.host(2).node.stats().stalls, 1, "the pause must have happened");
+        assert_eq!(net.node(2).incarnation(), Incarnation::of_start(1));
+        assert_eq!(net.node(2).stats().stalls, 1, "the pause must have happened");
     }
 }
 
@@ -146,25 +145,25 @@ fn a_pause_of_two_seconds_is_not_reported() {
 /// is up everywhere again, in a higher incarnation. The paused member itself raises no alarm.
 #[test]
 fn a_pause_of_five_seconds_is_reported_and_refuted_at_once() {
-    let mut world = World::cluster(5);
-    let paused = world.now;
-    world.pause(2, 5 * SECOND);
-    world.run(4_990 * MS);
+    let mut net = Net::cluster(5);
+    let paused = net.now;
+    net.pause(2, 5 * SECOND);
+    net.run(4_990 * MS);
     for observer in [1, 3, 4, 5] {
-        assert_eq!(world.holds(observer, 2), Some(Liveness::Down), "{observer}");
+        assert_eq!(net.holds(observer, 2), Some(Liveness::Down), "{observer}");
     }
-    world.run(20 * MS);
-    assert_all_up(&world, &[1, 2, 3, 4, 5]);
-    let incarnation = world.host(2).node.incarnation();
+    net.run(20 * MS);
+    assert_all_up(&net, &[1, 2, 3, 4, 5]);
+    let incarnation = net.node(2).incarnation();
     assert!(incarnation > Incarnation::of_start(1) && incarnation.start == 1, "{incarnation}");
-    world.run(10 * SECOND);
+    net.run(10 * SECOND);
     assert_eq!(
-        alarms(&world, 2),
+        alarms(&net, 2),
         Vec::<&Event>::new(),
         "the paused member must not report the others"
     );
     for observer in [1, 3, 4, 5] {
-        let back = events_about(&world, observer, 2, paused);
+        let back = events_about(&net, observer, 2, paused);
         let ups = back.iter().filter(|event| event.liveness == Liveness::Up).count();
         assert_eq!(ups, 1, "it must be reported up once: {back:?}");
     }
@@ -175,24 +174,24 @@ fn a_pause_of_five_seconds_is_reported_and_refuted_at_once() {
 /// The verdict is quick only if the host refuses messages.
 #[test]
 fn a_verdict_between_two_members_is_unconfirmed() {
-    let mut world = World::cluster(2);
-    world.power_off(2);
-    let died = world.now;
-    world.run(10 * SECOND);
-    let after = down_after(&world, 1, 2, died);
+    let mut net = Net::cluster(2);
+    net.power_off(2);
+    let died = net.now;
+    net.run(10 * SECOND);
+    let after = down_after(&net, 1, 2, died);
     assert!((3.9..=5.6).contains(&after), "silence alone must take longer to decide: {after} s");
-    let last = *alarms(&world, 1).last().expect("an alarm");
+    let last = *alarms(&net, 1).last().expect("an alarm");
     assert_eq!((last.id, last.liveness, last.unconfirmed), (id(2), Liveness::Down, true));
     assert_eq!(last.cause.as_ref().map(|cause| cause.reason), Some(Reason::Silent));
-    assert!(world.host(1).node.members().all(|member| member.unconfirmed));
+    assert!(net.node(1).members().all(|member| member.unconfirmed));
 
-    let mut world = World::cluster(2);
-    world.kill(2);
-    let killed = world.now;
-    world.run(10 * SECOND);
-    let after = down_after(&world, 1, 2, killed);
+    let mut net = Net::cluster(2);
+    net.kill(2);
+    let killed = net.now;
+    net.run(10 * SECOND);
+    let after = down_after(&net, 1, 2, killed);
     assert!(after <= 1.5, "two refusals must decide quickly: {after} s");
-    let last = *events_about(&world, 1, 2, killed).last().expect("an event");
+    let last = *events_about(&net, 1, 2, killed).last().expect("an event");
     assert_eq!(last.cause.as_ref().map(|cause| cause.reason), Some(Reason::Refused));
 }
 
@@ -200,70 +199,70 @@ fn a_verdict_between_two_members_is_unconfirmed() {
 /// believe that it sees a majority.
 #[test]
 fn a_restart_makes_no_majority() {
-    let mut world = World::cluster(5);
-    let remembered = world.host(1).remembered.clone();
-    world.partition(&[1, 2], &[3, 4, 5], true);
+    let mut net = Net::cluster(5);
+    let remembered = net.saved(1);
+    net.partition(&[1, 2], &[3, 4, 5], true);
     for index in [1, 2] {
-        world.start(index, config(index, 2), &[addr(1), addr(2)]);
-        world.remind(index, &remembered);
+        net.start(index, config(index, 2), &[addr(1), addr(2)]);
+        net.remind(index, &remembered);
     }
-    world.run(10 * SECOND);
-    let seen = [1, 3].map(|index| world.host(index).node.majority());
+    net.run(10 * SECOND);
+    let seen = [1, 3].map(|index| net.node(index).majority());
     assert_eq!(seen.map(|majority| (majority.present, majority.known)), [(2, 5), (3, 5)]);
     assert_eq!(seen.map(Majority::is_held), [false, true]);
-    let changes = |world: &World| -> Vec<&'static str> {
-        let changes = world.host(1).events.iter().map(|event| event.change);
+    let changes = |net: &Net| -> Vec<&'static str> {
+        let changes = net.process(1).events.iter().map(|event| event.change);
         changes.filter(|change| matches!(change, Change::Majority(_))).map(Change::as_str).collect()
     };
-    assert_eq!(changes(&world), [""; 0], "the first state is no change");
-    world.partition(&[1, 2], &[3, 4, 5], false);
-    world.run(30 * SECOND);
-    assert_eq!(changes(&world), ["majority-held"]);
-    world.partition(&[1, 2], &[3, 4, 5], true);
-    world.run(30 * SECOND);
-    assert_eq!(changes(&world), ["majority-held", "majority-lost"]);
+    assert_eq!(changes(&net), [""; 0], "the first state is no change");
+    net.partition(&[1, 2], &[3, 4, 5], false);
+    net.run(30 * SECOND);
+    assert_eq!(changes(&net), ["majority-held"]);
+    net.partition(&[1, 2], &[3, 4, 5], true);
+    net.run(30 * SECOND);
+    assert_eq!(changes(&net), ["majority-held", "majority-lost"]);
 }
 
 /// Method: one node has seeds that never answer, and another one remembers three lost members.
 /// Neither sees a majority, until the operator says that no others are left.
 #[test]
 fn a_node_that_never_joined_sees_no_majority() {
-    let remembered = World::cluster(6).host(2).remembered.clone();
+    let remembered = Net::cluster(6).saved(2);
     let is_lost = |addr: SocketAddr| ![1, 3].map(self::addr).contains(&addr);
     let lost = remembered.members.into_iter().filter(|member| is_lost(member.addr));
-    let mut world = World::new();
-    world.start(1, config(1, 1), &[addr(9)]);
-    world.start(2, config(2, 1), &[]);
+    let mut net = Net::new();
+    net.start(1, config(1, 1), &[addr(9)]);
+    net.start(2, config(2, 1), &[]);
     let lost = Memory { members: lost.collect(), ..Memory::default() };
-    world.remind(2, &lost);
-    world.start(3, config(3, 1), &[]);
-    world.run(30 * SECOND);
-    let known = |world: &World| {
+    net.remind(2, &lost);
+    net.start(3, config(3, 1), &[]);
+    net.run(30 * SECOND);
+    let known = |net: &Net| {
         [1, 2, 3].map(|index| {
-            let majority = world.host(index).node.majority();
+            let majority = net.node(index).majority();
             (majority.known, majority.is_held())
         })
     };
-    assert_eq!(known(&world), [(2, false), (4, false), (1, true)]);
-    lost.members.iter().for_each(|member| world.forget_missing(2, member.name.as_str()));
-    world.run(SECOND);
-    assert_eq!(known(&world)[1], (1, true));
-    assert_eq!(world.host(2).remembered, Memory::default(), "the next process knows it, too");
+    assert_eq!(known(&net), [(2, false), (4, false), (1, true)]);
+    lost.members.iter().for_each(|member| net.forget_missing(2, member.name.as_str()));
+    net.run(SECOND);
+    assert_eq!(known(&net)[1], (1, true));
+    assert_eq!(net.saved(2), Memory::default(), "the next process knows it, too");
 }
 
 /// Method: of five members, one is paused, and later one is switched off. All others must know that
 /// the host of the first one answers, and say so with the verdict.
 #[test]
 fn a_frozen_member_is_told_from_a_dead_host() {
-    let mut world = World::cluster(5);
-    let begun = world.now;
-    world.pause(5, 60 * SECOND);
-    world.run(10 * SECOND);
-    world.power_off(4);
-    world.run(10 * SECOND);
+    let mut net = Net::cluster(5);
+    let begun = net.now;
+    net.pause(5, 60 * SECOND);
+    net.run(10 * SECOND);
+    net.power_off(4);
+    net.run(10 * SECOND);
     for observer in 1..=3 {
         for (subject, answers) in [(5, true), (4, false)] {
-            let cause = down_cause(&world, observer, subject, begun);
+            let cause = down_cause(&net, observer, subject, begun);
             assert_eq!((cause.reason, cause.host_answers), (Reason::Silent, answers));
         }
     }
@@ -273,36 +272,35 @@ fn a_frozen_member_is_told_from_a_dead_host() {
 /// member by then, and only wait for the answer to their last probe.
 #[test]
 fn a_host_that_answers_just_before_the_verdict_is_part_of_its_cause() {
-    let mut world = World::cluster(3);
-    let begun = world.now;
-    world.power_off(3);
+    let mut net = Net::cluster(3);
+    let begun = net.now;
+    net.power_off(3);
     let is_decided = (0..10_000).any(|_| {
-        world.run(MS);
-        let cause = world.host(1).node.member(id(3)).and_then(|it| it.known_cause());
+        net.run(MS);
+        let cause = net.node(1).member(id(3)).and_then(|it| it.known_cause());
         cause.is_some_and(|it| it.accusers.as_slice().len() == 2)
     });
-    world.run(10 * MS);
-    assert!(is_decided && world.holds(1, 3) == Some(Liveness::Suspect));
-    world.handle(addr(1), Input::HostAnswers(addr(3)));
-    world.run(5 * SECOND);
-    let cause = down_cause(&world, 1, 3, begun);
+    net.run(10 * MS);
+    assert!(is_decided && net.holds(1, 3) == Some(Liveness::Suspect));
+    net.handle(1, Input::HostAnswers(addr(3)));
+    net.run(5 * SECOND);
+    let cause = down_cause(&net, 1, 3, begun);
     assert!(cause.host_answers, "{cause:?}");
 }
 
 /// Method: a member dies, and its observer stalls for up to twice as long as it had watched it.
 #[test]
 fn a_stall_of_the_observer_does_not_erase_the_last_heartbeat() {
-    let last_heartbeat = |world: &World| {
-        world.host(1).node.member(id(3)).and_then(|it| it.watch.as_ref()?.last_heartbeat())
-    };
+    let last_heartbeat =
+        |net: &Net| net.node(1).member(id(3)).and_then(|it| it.watch.as_ref()?.last_heartbeat());
     for seconds in [1, 5, 20] {
-        let mut world = World::cluster(3);
-        world.power_off(3);
-        world.run(SECOND / 10);
-        let before = last_heartbeat(&world).expect("it has sent heartbeats");
-        world.pause(1, seconds * SECOND);
-        world.run(30 * SECOND);
-        assert_eq!(last_heartbeat(&world), Some(before), "{seconds} s");
+        let mut net = Net::cluster(3);
+        net.power_off(3);
+        net.run(SECOND / 10);
+        let before = last_heartbeat(&net).expect("it has sent heartbeats");
+        net.pause(1, seconds * SECOND);
+        net.run(30 * SECOND);
+        assert_eq!(last_heartbeat(&net), Some(before), "{seconds} s");
     }
 }
 
@@ -310,19 +308,19 @@ fn a_stall_of_the_observer_does_not_erase_the_last_heartbeat() {
 /// declare it down. It must notice that it is the one that cannot be heard, and accuse no member.
 #[test]
 fn a_member_that_is_not_heard_says_so_and_raises_no_alarm() {
-    let mut world = World::cluster(5);
+    let mut net = Net::cluster(5);
     for other in 2..=5 {
-        world.cuts.insert((addr(1), addr(other)));
+        net.cut(1, other);
     }
-    world.run(10 * SECOND);
-    assert_eq!(world.host(1).node.standing().0, Standing::NotHeard);
-    assert_eq!(world.holds(2, 1), Some(Liveness::Down));
-    let down = alarms(&world, 1).into_iter().filter(|event| event.liveness == Liveness::Down);
+    net.run(10 * SECOND);
+    assert_eq!(net.node(1).standing().0, Standing::NotHeard);
+    assert_eq!(net.holds(2, 1), Some(Liveness::Down));
+    let down = alarms(&net, 1).into_iter().filter(|event| event.liveness == Liveness::Down);
     assert_eq!(down.count(), 0);
-    world.cuts.clear();
-    world.run(10 * SECOND);
-    assert_eq!(world.host(1).node.standing().0, Standing::Connected);
-    assert_all_up(&world, &[1, 2, 3, 4, 5]);
+    net.heal();
+    net.run(10 * SECOND);
+    assert_eq!(net.node(1).standing().0, Standing::Connected);
+    assert_all_up(&net, &[1, 2, 3, 4, 5]);
 }
 
 /// Method: nothing that one of five members sends arrives for a while. When it is heard again, it
@@ -330,13 +328,13 @@ fn a_member_that_is_not_heard_says_so_and_raises_no_alarm() {
 #[test]
 fn a_member_that_is_heard_again_accuses_no_other() {
     for tenths in 0..10 {
-        let mut world = World::cluster(5);
-        world.cuts.extend((2..=5).map(|other| (addr(1), addr(other))));
-        world.run(20 * SECOND + tenths * 100 * MS);
-        world.cuts.clear();
-        world.run(10 * SECOND);
+        let mut net = Net::cluster(5);
+        (2..=5).for_each(|other| net.cut(1, other));
+        net.run(20 * SECOND + tenths * 100 * MS);
+        net.heal();
+        net.run(10 * SECOND);
         for observer in 1..=5 {
-            let others = alarms(&world, observer).into_iter().filter(|event| event.id != id(1));
+            let others = alarms(&net, observer).into_iter().filter(|event| event.id != id(1));
             assert_eq!(others.count(), 0, "{observer}, {tenths}");
         }
     }
@@ -346,41 +344,41 @@ fn a_member_that_is_heard_again_accuses_no_other() {
 /// must say that it hears no other member.
 #[test]
 fn a_member_that_is_not_heard_can_lose_the_rest_of_its_network() {
-    let mut world = World::cluster(5);
+    let mut net = Net::cluster(5);
     for other in 2..=5 {
-        world.cuts.insert((addr(1), addr(other)));
+        net.cut(1, other);
     }
-    world.run(20 * SECOND);
-    let (standing, since) = world.host(1).node.standing();
+    net.run(20 * SECOND);
+    let (standing, since) = net.node(1).standing();
     assert_eq!(standing, Standing::NotHeard);
-    world.partition(&[1], &[2, 3, 4, 5], true);
-    world.run(10 * SECOND);
-    assert_eq!(world.host(1).node.standing(), (Standing::CutOff, since));
+    net.partition(&[1], &[2, 3, 4, 5], true);
+    net.run(10 * SECOND);
+    assert_eq!(net.node(1).standing(), (Standing::CutOff, since));
 }
 
 /// Method: cut one of three members off. The other two declare it down. The member itself reports
 /// that it is isolated, and raises no alarm. After the cut ends, all members are up.
 #[test]
 fn an_isolated_member_says_so_and_raises_no_alarm() {
-    let mut world = World::cluster(3);
-    world.partition(&[1], &[2, 3], true);
-    let cut = world.now;
-    world.run(20 * SECOND);
-    assert_eq!(alarms(&world, 1), Vec::<&Event>::new());
-    let own = events_about(&world, 1, 1, cut);
+    let mut net = Net::cluster(3);
+    net.partition(&[1], &[2, 3], true);
+    let cut = net.now;
+    net.run(20 * SECOND);
+    assert_eq!(alarms(&net, 1), Vec::<&Event>::new());
+    let own = events_about(&net, 1, 1, cut);
     let changes: Vec<_> = own.iter().map(|event| event.change.as_str()).collect();
     assert_eq!(changes, ["cut-off", "majority-lost"]);
     assert!(seconds(cut, own[0].at) < 3.25, "it must know before it could accuse a member");
-    assert_eq!(world.host(1).node.standing().0, Standing::CutOff);
+    assert_eq!(net.node(1).standing().0, Standing::CutOff);
     for observer in [2, 3] {
-        assert!(down_after(&world, observer, 1, cut) <= 3.5);
-        assert_eq!(world.host(observer).node.standing().0, Standing::Connected);
+        assert!(down_after(&net, observer, 1, cut) <= 3.5);
+        assert_eq!(net.node(observer).standing().0, Standing::Connected);
     }
-    world.partition(&[1], &[2, 3], false);
-    world.run(2 * SECOND);
-    assert_all_up(&world, &[1, 2, 3]);
-    assert_eq!(world.host(1).node.standing().0, Standing::Connected);
-    let own = events_about(&world, 1, 1, cut);
+    net.partition(&[1], &[2, 3], false);
+    net.run(2 * SECOND);
+    assert_all_up(&net, &[1, 2, 3]);
+    assert_eq!(net.node(1).standing().0, Standing::Connected);
+    let own = events_about(&net, 1, 1, cut);
     let changes: Vec<_> = own.iter().skip(2).map(|event| event.change.as_str()).collect();
     assert_eq!(changes, ["connected", "majority-held"]);
 }
@@ -389,18 +387,18 @@ fn an_isolated_member_says_so_and_raises_no_alarm() {
 /// Then split the other four into halves.
 #[test]
 fn only_more_than_half_of_the_members_are_a_majority() {
-    let mut world = World::cluster(5);
-    let seen = |world: &World, index| {
-        let majority = world.host(index).node.majority();
+    let mut net = Net::cluster(5);
+    let seen = |net: &Net, index| {
+        let majority = net.node(index).majority();
         (majority.present, majority.known, majority.is_held())
     };
-    assert_eq!(seen(&world, 1), (5, 5, true));
-    world.partition(&[1], &[2, 3, 4, 5], true);
-    world.run(10 * SECOND);
-    assert_eq!((seen(&world, 1), seen(&world, 2)), ((1, 5, false), (4, 5, true)));
-    world.partition(&[2, 3], &[4, 5], true);
-    world.run(10 * SECOND);
-    assert_eq!((seen(&world, 2), seen(&world, 4)), ((2, 5, false), (2, 5, false)));
+    assert_eq!(seen(&net, 1), (5, 5, true));
+    net.partition(&[1], &[2, 3, 4, 5], true);
+    net.run(10 * SECOND);
+    assert_eq!((seen(&net, 1), seen(&net, 2)), ((1, 5, false), (4, 5, true)));
+    net.partition(&[2, 3], &[4, 5], true);
+    net.run(10 * SECOND);
+    assert_eq!((seen(&net, 2), seen(&net, 4)), ((2, 5, false), (2, 5, false)));
 }
 
 /// Method: split clusters of 6 and of 20 into halves for 30 s. Each half declares the other half
@@ -409,24 +407,24 @@ fn only_more_than_half_of_the_members_are_a_majority() {
 #[test]
 fn a_partition_heals_by_itself_within_a_second() {
     for count in [6, 20] {
-        let all: Vec<u8> = (1..=count).collect();
+        let all: Vec<u16> = (1..=count).collect();
         let (left, right) = all.split_at(usize::from(count) / 2);
-        let mut world = World::cluster(count);
-        world.partition(left, right, true);
-        world.run(30 * SECOND);
+        let mut net = Net::cluster(count);
+        net.partition(left, right, true);
+        net.run(30 * SECOND);
         for (a, b) in left.iter().flat_map(|a| right.iter().map(move |b| (*a, *b))) {
-            assert_eq!(world.holds(a, b), Some(Liveness::Down), "{b} as seen by {a}");
-            assert_eq!(world.holds(b, a), Some(Liveness::Down), "{a} as seen by {b}");
+            assert_eq!(net.holds(a, b), Some(Liveness::Down), "{b} as seen by {a}");
+            assert_eq!(net.holds(b, a), Some(Liveness::Down), "{a} as seen by {b}");
         }
-        assert_all_up(&world, left);
-        assert_all_up(&world, right);
-        world.partition(left, right, false);
-        world.run(SECOND);
-        assert_all_up(&world, &all);
-        let healed = world.now;
-        world.run(20 * SECOND);
+        assert_all_up(&net, left);
+        assert_all_up(&net, right);
+        net.partition(left, right, false);
+        net.run(SECOND);
+        assert_all_up(&net, &all);
+        let healed = net.now;
+        net.run(20 * SECOND);
         for observer in &all {
-            let late = alarms(&world, *observer).into_iter().filter(|event| event.at > healed);
+            let late = alarms(&net, *observer).into_iter().filter(|event| event.at > healed);
             assert_eq!(late.count(), 0, "{observer} of {count} repeats old verdicts");
         }
     }
@@ -436,25 +434,25 @@ fn a_partition_heals_by_itself_within_a_second() {
 /// stay up. The two members report the fault of their link, and later that the link has healed.
 #[test]
 fn a_one_way_cut_is_reported_as_a_link_fault() {
-    let mut world = World::cluster(3);
-    world.cuts.insert((addr(1), addr(2)));
-    let cut = world.now;
-    world.run(20 * SECOND);
+    let mut net = Net::cluster(3);
+    net.cut(1, 2);
+    let cut = net.now;
+    net.run(20 * SECOND);
     for observer in [1, 2, 3] {
-        let down = alarms(&world, observer);
+        let down = alarms(&net, observer);
         assert!(down.iter().all(|event| event.liveness != Liveness::Down), "{down:?}");
     }
-    let changes = |world: &World, observer, subject| -> Vec<Change> {
-        events_about(world, observer, subject, cut).iter().map(|event| event.change).collect()
+    let changes = |net: &Net, observer, subject| -> Vec<Change> {
+        events_about(net, observer, subject, cut).iter().map(|event| event.change).collect()
     };
-    assert!(changes(&world, 2, 1).contains(&Change::Link(Some(Fault::NotHeard))));
-    assert!(changes(&world, 1, 2).contains(&Change::Link(Some(Fault::NotHearing))));
-    assert!(changes(&world, 3, 1).is_empty() && changes(&world, 3, 2).is_empty());
-    world.cuts.clear();
-    world.run(3 * SECOND);
-    assert_all_up(&world, &[1, 2, 3]);
-    assert_eq!(changes(&world, 2, 1).last(), Some(&Change::Link(None)));
-    assert_eq!(changes(&world, 1, 2).last(), Some(&Change::Link(None)));
+    assert!(changes(&net, 2, 1).contains(&Change::Link(Some(Fault::NotHeard))));
+    assert!(changes(&net, 1, 2).contains(&Change::Link(Some(Fault::NotHearing))));
+    assert!(changes(&net, 3, 1).is_empty() && changes(&net, 3, 2).is_empty());
+    net.heal();
+    net.run(3 * SECOND);
+    assert_all_up(&net, &[1, 2, 3]);
+    assert_eq!(changes(&net, 2, 1).last(), Some(&Change::Link(None)));
+    assert_eq!(changes(&net, 1, 2).last(), Some(&Change::Link(None)));
 }
 
 /// Method: in a cluster of five, nothing that one member sends arrives any more. In a second
@@ -463,20 +461,20 @@ fn a_one_way_cut_is_reported_as_a_link_fault() {
 #[test]
 fn a_mute_or_deaf_member_is_the_only_one_down() {
     for mute in [true, false] {
-        let mut world = World::cluster(5);
+        let mut net = Net::cluster(5);
         let ways = (1..=5)
             .filter(|index| *index != 3)
-            .map(|other| if mute { (addr(3), addr(other)) } else { (addr(other), addr(3)) });
-        world.cuts.extend(ways);
-        let broken = world.now;
-        world.run(10 * SECOND);
+            .map(|other| if mute { (3, other) } else { (other, 3) });
+        ways.for_each(|(from, to)| net.cut(from, to));
+        let broken = net.now;
+        net.run(10 * SECOND);
         for observer in [1, 2, 4, 5] {
-            let after = down_after(&world, observer, 3, broken);
+            let after = down_after(&net, observer, 3, broken);
             let limit = if mute { 3.5 } else { 5.0 };
             assert!(after <= limit, "mute {mute}: {observer} takes {after} s");
-            assert!(alarms(&world, observer).iter().all(|event| event.id == id(3)));
+            assert!(alarms(&net, observer).iter().all(|event| event.id == id(3)));
         }
-        let events = alarms(&world, 3);
+        let events = alarms(&net, 3);
         assert!(events.iter().all(|event| event.liveness != Liveness::Down), "{mute}: {events:?}");
     }
 }
@@ -485,21 +483,21 @@ fn a_mute_or_deaf_member_is_the_only_one_down() {
 /// and detect that it is down.
 #[test]
 fn a_member_that_dies_with_all_its_observers_is_detected() {
-    let mut world = World::cluster(16);
-    let observers = world.host(1).node.observers(id(1));
-    let dead: Vec<u8> =
+    let mut net = Net::cluster(16);
+    let observers = net.node(1).observers(id(1));
+    let dead: Vec<u16> =
         (1..=16).filter(|index| *index == 1 || observers.contains(&id(*index))).collect();
     assert!(dead.len() >= 5, "the member must have four observers: {dead:?}");
     for index in &dead {
-        world.power_off(*index);
+        net.power_off(*index);
     }
-    let died = world.now;
-    world.run(15 * SECOND);
+    let died = net.now;
+    net.run(15 * SECOND);
     for observer in (1..=16).filter(|index| !dead.contains(index)) {
-        let after = down_after(&world, observer, 1, died);
+        let after = down_after(&net, observer, 1, died);
         assert!(after <= 4.6, "{observer} takes {after} s");
         assert!(
-            alarms(&world, observer)
+            alarms(&net, observer)
                 .iter()
                 .all(|event| { dead.iter().any(|index| id(*index) == event.id) })
         );
@@ -510,15 +508,15 @@ fn a_member_that_dies_with_all_its_observers_is_detected() {
 /// time that it missed itself, so it still detects a dead member.
 #[test]
 fn an_observer_that_stalls_often_still_detects() {
-    let mut world = World::cluster(3);
-    world.power_off(3);
+    let mut net = Net::cluster(3);
+    net.power_off(3);
     for _ in 0..20 {
-        world.pause(1, 1_600 * MS);
-        world.run(3 * SECOND);
+        net.pause(1, 1_600 * MS);
+        net.run(3 * SECOND);
     }
-    assert_eq!(world.holds(1, 3), Some(Liveness::Down));
-    assert_eq!(world.holds(1, 2), Some(Liveness::Up));
-    assert!(world.host(1).node.stats().stalls >= 20);
+    assert_eq!(net.holds(1, 3), Some(Liveness::Down));
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
+    assert!(net.node(1).stats().stalls >= 20);
 }
 
 /// Method: set a threshold that is reached at once, and no tolerated pause. Members then accuse
@@ -526,17 +524,17 @@ fn an_observer_that_stalls_often_still_detects() {
 /// and answers must not follow each other at network speed.
 #[test]
 fn a_threshold_near_zero_causes_no_message_loop() {
-    let mut world = World::new();
+    let mut net = Net::new();
     let detection = Detection::default()
         .with_threshold(phi_core::Threshold::new(0.01).expect("legal"))
         .with_tolerated_pause(Duration::ZERO);
     for index in 1..=3 {
-        world.start(index, Config { detection, ..config(index, 1) }, &[addr(1)]);
+        net.start(index, Config { detection, ..config(index, 1) }, &[addr(1)]);
     }
-    world.run(10 * SECOND);
-    world.transmissions.clear();
-    world.run(10 * INTERVAL);
-    assert!(world.transmissions.len() < 300, "{}", world.transmissions.len());
+    net.run(10 * SECOND);
+    net.transmissions.clear();
+    net.run(10 * INTERVAL);
+    assert!(net.transmissions.len() < 300, "{}", net.transmissions.len());
 }
 
 /// Method: run the same seeds twice, with a kill, a pause and a restart. Both runs must send the
@@ -544,13 +542,13 @@ fn a_threshold_near_zero_causes_no_message_loop() {
 #[test]
 fn the_same_seed_gives_the_same_trace() {
     let run = || {
-        let mut world = World::cluster(5);
-        world.kill(4);
-        world.pause(2, 3 * SECOND);
-        world.run(8 * SECOND);
-        world.start(4, config(4, 2), &[addr(2)]);
-        world.run(5 * SECOND);
-        world.transmissions
+        let mut net = Net::cluster(5);
+        net.kill(4);
+        net.pause(2, 3 * SECOND);
+        net.run(8 * SECOND);
+        net.start(4, config(4, 2), &[addr(2)]);
+        net.run(5 * SECOND);
+        net.transmissions
     };
     let trace = run();
     assert!(trace.len() > 300, "too little traffic to compare");

@@ -4,37 +4,37 @@
 use std::time::Duration;
 
 use super::faults::alarms;
-use super::world::{World, addr, config, id};
-use phi_node::ident::{NodeId, SessionId};
-use phi_node::proto::{Change, Liveness};
-use phi_node::wire::{Challenge, Datagram, Message, Pass, Proof, Refusal, Refused};
+use crate::ident::{NodeId, SessionId};
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{Change, Liveness};
+use crate::wire::{Challenge, Datagram, Message, Pass, Proof, Refusal, Refused};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn own_id(world: &World, index: u8) -> NodeId {
-    world.host(index).node.config().identity.id
+fn own_id(net: &Net, index: u16) -> NodeId {
+    net.node(index).config().identity.id
 }
 
 /// Checks that each of these hosts has a node that all others see at its place, and that none
 /// refuses another one.
-pub(crate) fn assert_all_are_members(world: &World, indices: &[u8]) {
+pub(crate) fn assert_all_are_members(net: &Net, indices: &[u16]) {
     for (observer, subject) in indices.iter().flat_map(|a| indices.iter().map(move |b| (*a, *b))) {
         if observer != subject {
-            let member = world.host(observer).node.member(own_id(world, subject));
+            let member = net.node(observer).member(own_id(net, subject));
             let seen = member.map(|member| (member.state.liveness, member.addr));
             let expected = Some((Liveness::Up, addr(subject)));
             assert_eq!(seen, expected, "{subject} as seen by {observer}");
         }
     }
     for index in indices {
-        let refusals: Vec<_> = world.host(*index).node.refusals().collect();
+        let refusals: Vec<_> = net.node(*index).refusals().collect();
         assert_eq!(refusals, [], "of {index}");
     }
 }
 
 /// Counts how often node `index` took a new identity.
-fn renewals(world: &World, index: u8) -> usize {
-    let events = world.host(index).events.iter();
+fn renewals(net: &Net, index: u16) -> usize {
+    let events = net.process(index).events.iter();
     events.filter(|event| event.change == Change::NewIdentity).count()
 }
 
@@ -44,18 +44,18 @@ fn renewals(world: &World, index: u8) -> usize {
 #[test]
 fn a_copy_becomes_a_new_member() {
     for (count, start, seeds) in [(5, 2, 1..=5), (5, 2, 1..=1), (5, 1, 1..=5), (3, 7, 2..=3)] {
-        let mut world = World::cluster(count);
+        let mut net = Net::cluster(count);
         let seeds: Vec<_> = seeds.map(addr).collect();
-        world.start(9, config(3, start), &seeds);
-        world.run(3 * SECOND);
-        let all: Vec<u8> = (1..=count).chain([9]).collect();
-        assert_all_are_members(&world, &all);
-        assert_eq!((own_id(&world, 3), renewals(&world, 9)), (id(3), 1));
-        assert_eq!(world.host(3).refusals, [], "nothing is wrong with the original");
+        net.start(9, config(3, start), &seeds);
+        net.run(3 * SECOND);
+        let all: Vec<u16> = (1..=count).chain([9]).collect();
+        assert_all_are_members(&net, &all);
+        assert_eq!((own_id(&net, 3), renewals(&net, 9)), (id(3), 1));
+        assert_eq!(net.process(3).refusals, [], "nothing is wrong with the original");
         for observer in all {
-            let events = world.host(observer).events.iter();
+            let events = net.process(observer).events.iter();
             let restarted = events.filter(|event| event.change == Change::Restarted).count();
-            assert_eq!((alarms(&world, observer).len(), restarted), (0, 0), "{observer}");
+            assert_eq!((alarms(&net, observer).len(), restarted), (0, 0), "{observer}");
         }
     }
 }
@@ -63,49 +63,49 @@ fn a_copy_becomes_a_new_member() {
 /// Method: start a copy in a cluster of two, where only one other member can deny it.
 #[test]
 fn a_copy_believes_its_only_seed() {
-    let mut world = World::cluster(2);
-    world.start(9, config(2, 2), &[addr(1)]);
-    world.run(3 * SECOND);
-    assert_all_are_members(&world, &[1, 2, 9]);
+    let mut net = Net::cluster(2);
+    net.start(9, config(2, 2), &[addr(1)]);
+    net.run(3 * SECOND);
+    assert_all_are_members(&net, &[1, 2, 9]);
 }
 
 /// Method: end member 3 without a graceful leave, and start it at another address. It must keep its
 /// identity, because no process answers for it.
 #[test]
 fn a_member_that_has_moved_keeps_its_identity() {
-    let mut world = World::cluster(5);
-    world.power_off(3);
-    world.start(9, config(3, 2), &[addr(1), addr(2)]);
-    world.run(2 * SECOND);
-    assert_eq!(own_id(&world, 9), id(3));
-    assert_all_are_members(&world, &[1, 2, 4, 5, 9]);
+    let mut net = Net::cluster(5);
+    net.power_off(3);
+    net.start(9, config(3, 2), &[addr(1), addr(2)]);
+    net.run(2 * SECOND);
+    assert_eq!(own_id(&net, 9), id(3));
+    assert_all_are_members(&net, &[1, 2, 4, 5, 9]);
 }
 
 /// Method: switch off member 3, and start a copy with another name on another host. The copy must
 /// become a new member, so that member 3 is still missed.
 #[test]
 fn a_copy_with_another_name_hides_no_missing_member() {
-    let mut world = World::cluster(5);
-    world.restart(3, 60 * SECOND);
-    world.run(SECOND);
+    let mut net = Net::cluster(5);
+    net.restart(3, 60 * SECOND);
+    net.run(SECOND);
     let mut copy = config(3, 2);
     copy.identity.name = "copy".parse().expect("a name");
-    world.start(9, copy, &[addr(1), addr(2)]);
-    world.run(3 * SECOND);
-    assert_all_are_members(&world, &[1, 2, 4, 5, 9]);
-    assert_eq!((world.holds(1, 3), renewals(&world, 9)), (Some(Liveness::Away), 1));
+    net.start(9, copy, &[addr(1), addr(2)]);
+    net.run(3 * SECOND);
+    assert_all_are_members(&net, &[1, 2, 4, 5, 9]);
+    assert_eq!((net.holds(1, 3), renewals(&net, 9)), (Some(Liveness::Away), 1));
 }
 
 /// Method: pause member 3 until a copy has taken its place. When it continues, it must give way.
 #[test]
 fn a_paused_member_gives_way_to_its_successor() {
-    let mut world = World::cluster(5);
-    world.pause(3, 10 * SECOND);
-    world.run(SECOND);
-    world.start(9, config(3, 2), &[addr(1), addr(2)]);
-    world.run(12 * SECOND);
-    assert_all_are_members(&world, &[1, 2, 3, 4, 5, 9]);
-    assert_eq!((own_id(&world, 9), renewals(&world, 3)), (id(3), 1));
+    let mut net = Net::cluster(5);
+    net.pause(3, 10 * SECOND);
+    net.run(SECOND);
+    net.start(9, config(3, 2), &[addr(1), addr(2)]);
+    net.run(12 * SECOND);
+    assert_all_are_members(&net, &[1, 2, 3, 4, 5, 9]);
+    assert_eq!((own_id(&net, 9), renewals(&net, 3)), (id(3), 1));
 }
 
 /// Method: start a copy of member 1 on the other side of a partition, and connect the sides. Some
@@ -113,31 +113,31 @@ fn a_paused_member_gives_way_to_its_successor() {
 #[test]
 fn after_a_partition_the_lower_session_stays() {
     for copy in 20..28 {
-        let mut world = World::cluster(8);
-        world.partition(&[1, 2, 3, 4], &[5, 6, 7, 8, copy], true);
-        world.run(10 * SECOND);
-        world.start(copy, config(1, 2), &[addr(5)]);
-        world.run(5 * SECOND);
-        assert_eq!(world.holds(5, 1), Some(Liveness::Up));
-        let sessions = [1, copy].map(|index| world.sessions.get(&addr(index)).copied());
+        let mut net = Net::cluster(8);
+        net.partition(&[1, 2, 3, 4], &[5, 6, 7, 8, copy], true);
+        net.run(10 * SECOND);
+        net.start(copy, config(1, 2), &[addr(5)]);
+        net.run(5 * SECOND);
+        assert_eq!(net.holds(5, 1), Some(Liveness::Up));
+        let sessions = [1, copy].map(|index| net.sessions.get(&addr(index)).copied());
         let winner = if sessions[0] < sessions[1] { 1 } else { copy };
-        world.partition(&[1, 2, 3, 4], &[5, 6, 7, 8, copy], false);
-        world.run(15 * SECOND);
-        assert_all_are_members(&world, &[1, 2, 3, 4, 5, 6, 7, 8, copy]);
-        assert_eq!(own_id(&world, winner), id(1));
-        assert_eq!(renewals(&world, 1) + renewals(&world, copy), 1);
+        net.partition(&[1, 2, 3, 4], &[5, 6, 7, 8, copy], false);
+        net.run(15 * SECOND);
+        assert_all_are_members(&net, &[1, 2, 3, 4, 5, 6, 7, 8, copy]);
+        assert_eq!(own_id(&net, winner), id(1));
+        assert_eq!(renewals(&net, 1) + renewals(&net, copy), 1);
     }
 }
 
 /// Lets member `liar` say to node 1 that another process has the identity of node 1.
-fn deny(world: &mut World, liar: u8) {
+fn deny(net: &mut Net, liar: u16) {
     let session = SessionId::from_bits(liar.into());
     let mut send = |message: Message| {
         let datagram = Datagram { session, sequence: 1, pass: Pass::default(), message };
-        world.deliver(1, addr(liar), &datagram.encode().expect("fits"));
+        net.deliver(1, addr(liar), &datagram.encode().expect("fits"));
     };
     send(Message::Challenge(Challenge { proof: Proof([7; 16]) }));
-    let (_, _, answer) = world.transmissions.last().expect("an answer");
+    let (_, _, answer) = net.transmissions.last().expect("an answer");
     let answer = Datagram::decode(answer).expect("legal").message;
     let join = if let Message::Join(join) = answer { Some(join) } else { None };
     let proof = join.expect("the challenge of a member is answered").challenge;
@@ -148,24 +148,24 @@ fn deny(world: &mut World, liar: u8) {
         pass: Pass::default(),
         message: Message::Refused(refused),
     };
-    world.deliver(1, addr(liar), &datagram.encode().expect("fits"));
+    net.deliver(1, addr(liar), &datagram.encode().expect("fits"));
 }
 
 /// Method: one member denies node 1 its identity for 10 s. Node 1 must keep it. Then a second
 /// member says the same, and node 1 gives way.
 #[test]
 fn one_liar_takes_no_identity() {
-    let mut world = World::cluster(5);
+    let mut net = Net::cluster(5);
     for _ in 0..50 {
-        deny(&mut world, 2);
-        world.run(SECOND / 5);
+        deny(&mut net, 2);
+        net.run(SECOND / 5);
     }
-    assert_eq!(own_id(&world, 1), id(1));
-    let refusals: Vec<_> = world.host(1).node.refusals().collect();
+    assert_eq!(own_id(&net, 1), id(1));
+    let refusals: Vec<_> = net.node(1).refusals().collect();
     assert_eq!(refusals, [(addr(2), Refusal::SameIdentity)], "an operator should know");
-    deny(&mut world, 2);
-    deny(&mut world, 3);
-    assert_ne!(own_id(&world, 1), id(1));
-    world.run(3 * SECOND);
-    assert_all_are_members(&world, &[1, 2, 3, 4, 5]);
+    deny(&mut net, 2);
+    deny(&mut net, 3);
+    assert_ne!(own_id(&net, 1), id(1));
+    net.run(3 * SECOND);
+    assert_all_are_members(&net, &[1, 2, 3, 4, 5]);
 }

@@ -5,16 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use super::faults::{alarms, assert_all_up};
 use super::hostile::{FIRST, send_rumor};
-use super::world::{World, addr, config, id};
-use phi_core::Timestamp;
-use phi_node::ident::Incarnation;
-use phi_node::proto::{
+use crate::ident::Incarnation;
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{
     Change, Config, DropReason, Event, ForgetError, Input, Liveness, Member, MembersMax, Memory,
     Node, NotDrained, Observers, Output, SeedState, Watch,
 };
-use phi_node::wire::{
+use crate::wire::{
     DATAGRAM_BYTES_MAX, Datagram, Farewell, Finding, Kind, Labels, Message, Reason, Refusal, Rumor,
     Span,
 };
@@ -23,8 +24,8 @@ const SECOND: Duration = Duration::from_secs(1);
 const MS: Duration = Duration::from_millis(1);
 
 /// Returns the `Watch` that host 1 keeps for its first member.
-fn link(world: &World) -> &Watch {
-    let member = world.host(1).node.members().next().expect("a member");
+fn link(net: &Net) -> &Watch {
+    let member = net.node(1).members().next().expect("a member");
     member.watch.as_deref().expect("watched")
 }
 
@@ -33,12 +34,12 @@ fn link(world: &World) -> &Watch {
 /// interval.
 #[test]
 fn joiners_meet_all_members_through_one_seed_at_once() {
-    let mut world = World::new();
+    let mut net = Net::new();
     for index in 1..=8 {
-        world.start(index, config(index, 1), &[addr(1)]);
+        net.start(index, config(index, 1), &[addr(1)]);
     }
-    world.run(100 * MS);
-    assert_all_up(&world, &[1, 2, 3, 4, 5, 6, 7, 8]);
+    net.run(100 * MS);
+    assert_all_up(&net, &[1, 2, 3, 4, 5, 6, 7, 8]);
 }
 
 /// Method: start forty nodes with the same seed, so that the table needs several pages. All nodes
@@ -46,21 +47,21 @@ fn joiners_meet_all_members_through_one_seed_at_once() {
 /// datagram is too long.
 #[test]
 fn a_table_of_forty_is_learned_through_one_seed() {
-    let mut world = World::cluster(40);
-    let all: Vec<u8> = (1..=40).collect();
-    assert_all_up(&world, &all);
-    world.run(50 * SECOND);
+    let mut net = Net::cluster(40);
+    let all: Vec<u16> = (1..=40).collect();
+    assert_all_up(&net, &all);
+    net.run(50 * SECOND);
     for index in &all {
-        let watched = world.host(*index).node.members().filter(|m| m.is_observed()).count();
+        let watched = net.node(*index).members().filter(|m| m.is_observed()).count();
         assert!((4..=8).contains(&watched), "{index} watches {watched}");
-        let observers = world.host(*index).node.observers(id(*index));
+        let observers = net.node(*index).observers(id(*index));
         assert_eq!(observers.len(), watched, "neighbours must watch each other");
-        assert_eq!(world.host(7).node.observers(id(*index)), observers, "all nodes must agree");
-        assert_eq!(alarms(&world, *index), Vec::<&Event>::new());
+        assert_eq!(net.node(7).observers(id(*index)), observers, "all nodes must agree");
+        assert_eq!(alarms(&net, *index), Vec::<&Event>::new());
     }
-    let longest = world.transmissions.iter().map(|(_, _, bytes)| bytes.len()).max();
+    let longest = net.transmissions.iter().map(|(_, _, bytes)| bytes.len()).max();
     assert!(longest <= Some(DATAGRAM_BYTES_MAX), "{longest:?}");
-    let pages = world.transmissions.iter().flat_map(|(_, _, bytes)| Datagram::decode(bytes));
+    let pages = net.transmissions.iter().flat_map(|(_, _, bytes)| Datagram::decode(bytes));
     assert!(pages.filter(|datagram| datagram.message.kind() == Kind::Page).count() >= 2);
 }
 
@@ -69,13 +70,13 @@ fn a_table_of_forty_is_learned_through_one_seed() {
 /// else is sent.
 #[test]
 fn an_idle_cluster_sends_only_heartbeats_to_its_neighbours() {
-    let mut world = World::cluster(20);
-    world.transmissions.clear();
-    world.run(100 * SECOND);
+    let mut net = Net::cluster(20);
+    net.transmissions.clear();
+    net.run(100 * SECOND);
     let mut sent: BTreeMap<SocketAddr, usize> = BTreeMap::new();
     let mut hellos = 0;
     let mut bytes_sent = 0;
-    for (from, to, bytes) in &world.transmissions {
+    for (from, to, bytes) in &net.transmissions {
         bytes_sent += bytes.len();
         let kind = Datagram::decode(bytes).expect("legal").message.kind();
         if kind == Kind::Heartbeat {
@@ -86,7 +87,7 @@ fn an_idle_cluster_sends_only_heartbeats_to_its_neighbours() {
         }
     }
     for index in 1..=20 {
-        let degree = world.host(index).node.observers(id(index)).len();
+        let degree = net.node(index).observers(id(index)).len();
         assert!((4..=8).contains(&degree));
         let beats = sent.get(&addr(index)).copied();
         assert_eq!(beats, Some(100 * degree), "{index} with {degree} neighbours");
@@ -100,24 +101,24 @@ fn an_idle_cluster_sends_only_heartbeats_to_its_neighbours() {
 /// Only the counters of duplicates may differ.
 #[test]
 fn duplicates_change_only_counters() {
-    let once = World::cluster(3);
-    let mut world = World::new();
-    world.copies = 3;
+    let once = Net::cluster(3);
+    let mut net = Net::new();
+    net.duplicates = 2;
     for index in 1..=3 {
-        world.start(index, config(index, 1), &[addr(1)]);
+        net.start(index, config(index, 1), &[addr(1)]);
     }
-    world.run(10 * SECOND);
-    assert_all_up(&world, &[1, 2, 3]);
-    let learned = |world: &World| {
-        let detector = &link(world).detector;
+    net.run(10 * SECOND);
+    assert_all_up(&net, &[1, 2, 3]);
+    let learned = |net: &Net| {
+        let detector = &link(net).detector;
         (detector.mean(), detector.std_dev(), detector.lost())
     };
-    assert_eq!(learned(&world), learned(&once));
-    assert!(link(&world).counts.duplicates >= 16, "two copies of each heartbeat must be counted");
+    assert_eq!(learned(&net), learned(&once));
+    assert!(link(&net).counts.duplicates >= 16, "two copies of each heartbeat must be counted");
     for index in 1..=3 {
-        assert_eq!(alarms(&world, index), Vec::<&Event>::new());
-        let events = |world: &World| world.host(index).events.len();
-        assert_eq!(events(&world), events(&once), "no event may be reported twice");
+        assert_eq!(alarms(&net, index), Vec::<&Event>::new());
+        let events = |net: &Net| net.process(index).events.len();
+        assert_eq!(events(&net), events(&once), "no event may be reported twice");
     }
 }
 
@@ -125,30 +126,30 @@ fn duplicates_change_only_counters() {
 /// member 3. This must cause no event, and the detector must learn nothing.
 #[test]
 fn replays_are_harmless() {
-    let mut world = World::cluster(3);
-    let from_2 = world.transmissions.iter().filter(|(from, _, _)| *from == addr(2));
+    let mut net = Net::cluster(3);
+    let from_2 = net.transmissions.iter().filter(|(from, _, _)| *from == addr(2));
     let all: Vec<Vec<u8>> = from_2.map(|(_, _, bytes)| bytes.clone()).collect();
-    let before = (link(&world).detector.samples(), world.host(1).events.len());
+    let before = (link(&net).detector.samples(), net.process(1).events.len());
     for bytes in all {
-        world.deliver(1, addr(2), &bytes);
-        world.deliver(1, addr(3), &bytes);
+        net.deliver(1, addr(2), &bytes);
+        net.deliver(1, addr(3), &bytes);
     }
-    assert_eq!((link(&world).detector.samples(), world.host(1).events.len()), before);
-    world.run(20 * SECOND);
-    assert_all_up(&world, &[1, 2, 3]);
-    assert_eq!(alarms(&world, 1), Vec::<&Event>::new());
+    assert_eq!((link(&net).detector.samples(), net.process(1).events.len()), before);
+    net.run(20 * SECOND);
+    assert_all_up(&net, &[1, 2, 3]);
+    assert_eq!(alarms(&net, 1), Vec::<&Event>::new());
 }
 
 /// Method: hold two heartbeats back, and deliver the newer one first. The older one is counted as
 /// late, and the detector ignores it.
 #[test]
 fn late_heartbeats_feed_no_detector() {
-    let mut world = World::cluster(2);
-    world.transmissions.clear();
-    world.partition(&[1], &[2], true);
-    world.run(2_100 * MS);
-    world.partition(&[1], &[2], false);
-    let from_2 = world.transmissions.iter().filter(|(from, _, _)| *from == addr(2));
+    let mut net = Net::cluster(2);
+    net.transmissions.clear();
+    net.partition(&[1], &[2], true);
+    net.run(2_100 * MS);
+    net.partition(&[1], &[2], false);
+    let from_2 = net.transmissions.iter().filter(|(from, _, _)| *from == addr(2));
     let held: Vec<Vec<u8>> = from_2
         .filter(|(_, _, bytes)| {
             Datagram::decode(bytes).is_ok_and(|d| d.message.kind() == Kind::Heartbeat)
@@ -156,14 +157,14 @@ fn late_heartbeats_feed_no_detector() {
         .map(|(_, _, bytes)| bytes.clone())
         .collect();
     let [older, newer] = &held[..] else { panic!("two heartbeats, not {}", held.len()) };
-    let samples = |world: &World| {
-        let link = link(world);
+    let samples = |net: &Net| {
+        let link = link(net);
         (link.detector.samples(), link.detector.last(), link.counts.late)
     };
-    world.deliver(1, addr(2), newer);
-    let (count, last, late) = samples(&world);
-    world.deliver(1, addr(2), older);
-    assert_eq!(samples(&world), (count, last, late + 1));
+    net.deliver(1, addr(2), newer);
+    let (count, last, late) = samples(&net);
+    net.deliver(1, addr(2), older);
+    assert_eq!(samples(&net), (count, last, late + 1));
 }
 
 /// Method: restore an old state directory. The member was in its ninth start, but believes that
@@ -171,20 +172,20 @@ fn late_heartbeats_feed_no_detector() {
 /// start 10, and is up.
 #[test]
 fn a_member_steps_over_a_start_counter_that_went_back() {
-    let mut world = World::cluster(3);
-    world.start(2, config(2, 9), &[addr(1)]);
-    world.run(2 * SECOND);
-    world.kill(2);
-    world.run(5 * SECOND);
-    assert_eq!(world.holds(1, 2), Some(Liveness::Down));
-    world.start(2, config(2, 3), &[addr(1)]);
-    world.run(2 * SECOND);
-    assert_eq!(world.host(2).refusals, [], "it has solved this by itself");
-    assert_all_up(&world, &[1, 2, 3]);
-    let incarnation = world.host(2).node.incarnation();
+    let mut net = Net::cluster(3);
+    net.start(2, config(2, 9), &[addr(1)]);
+    net.run(2 * SECOND);
+    net.kill(2);
+    net.run(5 * SECOND);
+    assert_eq!(net.holds(1, 2), Some(Liveness::Down));
+    net.start(2, config(2, 3), &[addr(1)]);
+    net.run(2 * SECOND);
+    assert_eq!(net.process(2).refusals, [], "it has solved this by itself");
+    assert_all_up(&net, &[1, 2, 3]);
+    let incarnation = net.node(2).incarnation();
     assert_eq!(incarnation.start, 10, "{incarnation}");
     for observer in [1, 3] {
-        let member = world.host(observer).node.members().find(|m| m.id == id(2)).expect("known");
+        let member = net.node(observer).members().find(|m| m.id == id(2)).expect("known");
         assert_eq!(member.state.incarnation, incarnation);
     }
 }
@@ -198,23 +199,23 @@ fn a_member_steps_over_a_start_counter_that_went_back() {
 fn one_member_that_remembers_a_start_corrects_its_reuse() {
     let (rest, moved) = ([1, 2, 3, 4, 5, 6], 8);
     for remembers in rest {
-        let mut world = World::cluster(7);
-        world.power_off(7);
-        world.run(10 * SECOND);
-        assert_eq!(world.holds(remembers, 7), Some(Liveness::Down));
-        let others: Vec<u8> = rest.into_iter().filter(|index| *index != remembers).collect();
-        world.partition(&[remembers], &others, true);
+        let mut net = Net::cluster(7);
+        net.power_off(7);
+        net.run(10 * SECOND);
+        assert_eq!(net.holds(remembers, 7), Some(Liveness::Down));
+        let others: Vec<u16> = rest.into_iter().filter(|index| *index != remembers).collect();
+        net.partition(&[remembers], &others, true);
         for index in &others {
-            world.start(*index, config(*index, 2), &[addr(others[0])]);
+            net.start(*index, config(*index, 2), &[addr(others[0])]);
         }
-        world.run(10 * SECOND);
-        world.partition(&[remembers], &others, false);
-        world.run(30 * SECOND);
-        assert_all_up(&world, &rest);
-        world.start(moved, config(7, 1), &[addr(others[0])]);
-        world.run(10 * SECOND);
+        net.run(10 * SECOND);
+        net.partition(&[remembers], &others, false);
+        net.run(30 * SECOND);
+        assert_all_up(&net, &rest);
+        net.start(moved, config(7, 1), &[addr(others[0])]);
+        net.run(10 * SECOND);
         for observer in rest {
-            let held = world.holds(observer, 7);
+            let held = net.holds(observer, 7);
             assert_eq!(
                 held,
                 Some(Liveness::Up),
@@ -229,61 +230,60 @@ fn one_member_that_remembers_a_start_corrects_its_reuse() {
 /// its heartbeats, although their numbers continue, and no state may flap.
 #[test]
 fn an_evicted_member_can_return_in_the_same_session() {
-    let mut world = World::new();
-    world.start(1, Config { members_max: MembersMax::new(1).expect("legal"), ..config(1, 1) }, &[]);
-    world.start(2, config(2, 1), &[addr(1)]);
-    world.run(100 * SECOND);
-    world.partition(&[1], &[2], true);
-    world.run(20 * SECOND);
-    world.start(3, config(3, 1), &[addr(1)]);
-    world.run(2 * SECOND);
-    assert_eq!((world.holds(1, 2), world.holds(1, 3)), (None, Some(Liveness::Up)));
-    world.leave(3);
-    world.run(SECOND);
-    world.kill(3);
-    world.partition(&[1], &[2], false);
-    world.run(20 * SECOND);
-    assert_all_up(&world, &[1, 2]);
-    let alarms_before = alarms(&world, 2).len();
-    world.run(60 * SECOND);
-    assert_all_up(&world, &[1, 2]);
-    assert_eq!(alarms(&world, 2).len(), alarms_before, "its heartbeats must count as new");
+    let mut net = Net::new();
+    net.start(1, Config { members_max: MembersMax::new(1).expect("legal"), ..config(1, 1) }, &[]);
+    net.start(2, config(2, 1), &[addr(1)]);
+    net.run(100 * SECOND);
+    net.partition(&[1], &[2], true);
+    net.run(20 * SECOND);
+    net.start(3, config(3, 1), &[addr(1)]);
+    net.run(2 * SECOND);
+    assert_eq!((net.holds(1, 2), net.holds(1, 3)), (None, Some(Liveness::Up)));
+    net.leave(3);
+    net.run(SECOND);
+    net.kill(3);
+    net.partition(&[1], &[2], false);
+    net.run(20 * SECOND);
+    assert_all_up(&net, &[1, 2]);
+    let alarms_before = alarms(&net, 2).len();
+    net.run(60 * SECOND);
+    assert_all_up(&net, &[1, 2]);
+    assert_eq!(alarms(&net, 2).len(), alarms_before, "its heartbeats must count as new");
 }
 
 /// Method: give node 1 a table with room for two other members. It refuses the third one until one
 /// of the two has left.
 #[test]
 fn a_full_table_refuses_joiners_until_a_member_is_gone() {
-    let mut world = World::new();
-    world.start(1, Config { members_max: MembersMax::new(2).expect("legal"), ..config(1, 1) }, &[]);
+    let mut net = Net::new();
+    net.start(1, Config { members_max: MembersMax::new(2).expect("legal"), ..config(1, 1) }, &[]);
     for index in 2..=4 {
-        world.start(index, config(index, 1), &[addr(1)]);
-        world.run(SECOND);
+        net.start(index, config(index, 1), &[addr(1)]);
+        net.run(SECOND);
     }
-    assert_eq!(world.holds(1, 4), None);
-    assert!(world.host(4).refusals.contains(&(addr(1), Refusal::TableFull)));
-    world.leave(2);
-    world.run(SECOND);
-    world.kill(2);
-    world.run(10 * SECOND);
-    assert_eq!((world.holds(1, 2), world.holds(1, 4)), (None, Some(Liveness::Up)));
+    assert_eq!(net.holds(1, 4), None);
+    assert!(net.process(4).refusals.contains(&(addr(1), Refusal::TableFull)));
+    net.leave(2);
+    net.run(SECOND);
+    net.kill(2);
+    net.run(10 * SECOND);
+    assert_eq!((net.holds(1, 2), net.holds(1, 4)), (None, Some(Liveness::Up)));
 }
 
 /// Method: member 3 advertises another address than the one that it sends from. Node 1 answers to
 /// the address that the datagrams come from, and passes the advertised one on.
 #[test]
 fn members_pass_on_the_advertised_address() {
-    let mut world = World::cluster(2);
+    let mut net = Net::cluster(2);
     let elsewhere = SocketAddr::from(([192, 0, 2, 1], 7));
-    world.start(3, config(3, 1).with_advertise(Some(elsewhere)), &[addr(1)]);
-    world.run(3 * SECOND);
-    assert_all_up(&world, &[1, 3]);
-    let member = world.host(1).node.members().find(|m| m.id == id(3)).expect("known");
+    net.start(3, config(3, 1).with_advertise(Some(elsewhere)), &[addr(1)]);
+    net.run(3 * SECOND);
+    assert_all_up(&net, &[1, 3]);
+    let member = net.node(1).members().find(|m| m.id == id(3)).expect("known");
     assert_eq!(member.addr, elsewhere);
-    world.start(4, config(4, 1), &[addr(1)]);
-    world.run(SECOND);
-    let sent =
-        world.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(4)]);
+    net.start(4, config(4, 1), &[addr(1)]);
+    net.run(SECOND);
+    let sent = net.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(4)]);
     let pages = sent.flat_map(|(_, _, bytes)| Datagram::decode(bytes)).filter_map(|datagram| {
         if let Message::Page(page) = datagram.message {
             Some(page.members.as_slice().to_vec())
@@ -300,28 +300,28 @@ fn members_pass_on_the_advertised_address() {
 /// message for half an interval, and stops.
 #[test]
 fn leaving_is_confirmed_and_not_reported_as_a_failure() {
-    let mut world = World::cluster(5);
-    let asked = world.now;
-    world.leave(2);
-    world.run(SECOND);
-    let stopped = world.host(2).stopped.expect("it must stop");
+    let mut net = Net::cluster(5);
+    let asked = net.now;
+    net.leave(2);
+    net.run(SECOND);
+    let stopped = net.process(2).stopped.expect("it must stop");
     assert!(
         stopped.saturating_since(asked).get() < 2_000_000,
         "it must stop after a few round trips"
     );
-    world.kill(2);
-    world.run(60 * SECOND);
+    net.kill(2);
+    net.run(60 * SECOND);
     for observer in [1, 3, 4, 5] {
-        assert_eq!(world.holds(observer, 2), Some(Liveness::Left));
-        assert_eq!(alarms(&world, observer), Vec::<&Event>::new());
-        let left = world.host(observer).events.last().expect("an event");
+        assert_eq!(net.holds(observer, 2), Some(Liveness::Left));
+        assert_eq!(alarms(&net, observer), Vec::<&Event>::new());
+        let left = net.process(observer).events.last().expect("an event");
         assert!(left.at.saturating_since(asked).get() < 3_000_000, "{observer}: {left:?}");
     }
-    world.partition(&[1], &[3, 4, 5], true);
-    let asked = world.now;
-    world.leave(1);
-    world.run(SECOND);
-    let stopped = world.host(1).stopped.expect("it must stop without a confirmation");
+    net.partition(&[1], &[3, 4, 5], true);
+    let asked = net.now;
+    net.leave(1);
+    net.run(SECOND);
+    let stopped = net.process(1).stopped.expect("it must stop without a confirmation");
     assert_eq!(stopped, asked.saturating_add(500 * MS));
 }
 
@@ -329,22 +329,22 @@ fn leaving_is_confirmed_and_not_reported_as_a_failure() {
 /// must report them as left, without an alarm.
 #[test]
 fn many_members_can_leave_at_once() {
-    let mut world = World::cluster(12);
+    let mut net = Net::cluster(12);
     let leavers = [2, 5, 8, 11];
     for leaver in leavers {
-        world.leave(leaver);
+        net.leave(leaver);
     }
-    world.run(SECOND);
+    net.run(SECOND);
     for leaver in leavers {
-        assert!(world.host(leaver).stopped.is_some());
-        world.kill(leaver);
+        assert!(net.process(leaver).stopped.is_some());
+        net.kill(leaver);
     }
-    world.run(20 * SECOND);
+    net.run(20 * SECOND);
     for observer in (1..=12).filter(|index| !leavers.contains(index)) {
         for leaver in leavers {
-            assert_eq!(world.holds(observer, leaver), Some(Liveness::Left), "{observer}");
+            assert_eq!(net.holds(observer, leaver), Some(Liveness::Left), "{observer}");
         }
-        assert_eq!(alarms(&world, observer), Vec::<&Event>::new());
+        assert_eq!(alarms(&net, observer), Vec::<&Event>::new());
     }
 }
 
@@ -352,22 +352,22 @@ fn many_members_can_leave_at_once() {
 /// A heartbeat from before the graceful leave arrives late. It must not bring the member back.
 #[test]
 fn a_late_heartbeat_does_not_bring_back_a_member_that_left() {
-    let mut world = World::cluster(3);
-    world.cuts.insert((addr(3), addr(2))); // the confirmation from 3 is lost
-    let heartbeat = world.transmissions.iter().rev().find(|(from, to, bytes)| {
+    let mut net = Net::cluster(3);
+    net.cut(3, 2); // the confirmation from 3 is lost
+    let heartbeat = net.transmissions.iter().rev().find(|(from, to, bytes)| {
         let kind = Datagram::decode(bytes).map(|datagram| datagram.message.kind());
         [*from, *to] == [addr(2), addr(1)] && kind == Ok(Kind::Heartbeat)
     });
     let mut late = Datagram::decode(&heartbeat.expect("a heartbeat was sent").2).expect("legal");
-    world.leave(2);
-    world.run(50 * MS);
+    net.leave(2);
+    net.run(50 * MS);
     if let Message::Heartbeat(heartbeat) = &mut late.message {
         heartbeat.number += 1; // sent just before the graceful leave
     }
-    world.deliver(1, addr(2), &late.encode().expect("fits"));
-    world.run(5 * SECOND);
-    assert_eq!(world.holds(1, 2), Some(Liveness::Left));
-    assert_eq!(alarms(&world, 1), Vec::<&Event>::new());
+    net.deliver(1, addr(2), &late.encode().expect("fits"));
+    net.run(5 * SECOND);
+    assert_eq!(net.holds(1, 2), Some(Liveness::Left));
+    assert_eq!(alarms(&net, 1), Vec::<&Event>::new());
 }
 
 /// Method: member 2 says that it will be back, is away for 4 s, and returns in its next start. The
@@ -375,41 +375,41 @@ fn a_late_heartbeat_does_not_bring_back_a_member_that_left() {
 /// must be declared down, and all must know why.
 #[test]
 fn a_member_that_is_away_raises_an_alarm_only_if_it_is_late() {
-    let mut world = World::cluster(5);
-    let asked = world.now;
-    world.restart(2, 6 * SECOND);
-    world.run(SECOND);
-    assert!(world.host(2).stopped.is_some());
-    world.kill(2);
-    world.run(3 * SECOND);
+    let mut net = Net::cluster(5);
+    let asked = net.now;
+    net.restart(2, 6 * SECOND);
+    net.run(SECOND);
+    assert!(net.process(2).stopped.is_some());
+    net.kill(2);
+    net.run(3 * SECOND);
     for observer in [1, 3, 4, 5] {
-        assert_eq!(world.holds(observer, 2), Some(Liveness::Away), "{observer}");
-        let majority = world.host(observer).node.majority();
+        assert_eq!(net.holds(observer, 2), Some(Liveness::Away), "{observer}");
+        let majority = net.node(observer).majority();
         assert_eq!((majority.present, majority.known), (4, 5), "it does not count as present");
     }
-    world.start(2, config(2, 2), &[addr(1)]);
-    world.run(10 * SECOND);
-    assert_all_up(&world, &[1, 2, 3, 4, 5]);
+    net.start(2, config(2, 2), &[addr(1)]);
+    net.run(10 * SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4, 5]);
     for observer in [1, 3, 4, 5] {
-        assert_eq!(alarms(&world, observer), Vec::<&Event>::new());
-        let events = world.host(observer).events.iter().filter(|event| event.at >= asked);
+        assert_eq!(alarms(&net, observer), Vec::<&Event>::new());
+        let events = net.process(observer).events.iter().filter(|event| event.at >= asked);
         let states: Vec<_> = events.map(|event| (event.change, event.liveness)).collect();
         let expected = [Liveness::Away, Liveness::Up].map(|state| (Change::State, state));
         assert_eq!(states, expected, "{observer}");
     }
-    world.restart(3, 2 * SECOND);
-    world.run(SECOND);
-    world.kill(3);
-    world.run(6 * SECOND);
+    net.restart(3, 2 * SECOND);
+    net.run(SECOND);
+    net.kill(3);
+    net.run(6 * SECOND);
     for observer in [1, 2, 4, 5] {
-        let down = *alarms(&world, observer).last().expect("an alarm");
+        let down = *alarms(&net, observer).last().expect("an alarm");
         assert_eq!((down.id, down.liveness), (id(3), Liveness::Down), "{observer}");
         let reason = down.cause.as_ref().map(|cause| cause.reason);
         assert_eq!(reason, Some(Reason::DidNotReturn), "{observer}");
     }
-    world.run(10 * SECOND);
+    net.run(10 * SECOND);
     for observer in [1, 2, 4, 5] {
-        let member = world.host(observer).node.member(id(3)).expect("known");
+        let member = net.node(observer).member(id(3)).expect("known");
         let cause = member.known_cause().expect("it is down");
         assert!(cause.host_answers, "{observer} does not know that the host lives");
     }
@@ -419,18 +419,18 @@ fn a_member_that_is_away_raises_an_alarm_only_if_it_is_late() {
 /// restart. All must learn that its host lives.
 #[test]
 fn a_host_is_known_to_live_although_another_member_left_there() {
-    let mut world = World::cluster(5);
-    world.leave(3);
-    world.run(SECOND);
-    world.kill(3);
-    world.start(3, config(9, 2), &[addr(1)]);
-    world.run(3 * SECOND);
-    world.restart(3, 2 * SECOND);
-    world.run(SECOND);
-    world.kill(3);
-    world.run(10 * SECOND);
+    let mut net = Net::cluster(5);
+    net.leave(3);
+    net.run(SECOND);
+    net.kill(3);
+    net.start(3, config(9, 2), &[addr(1)]);
+    net.run(3 * SECOND);
+    net.restart(3, 2 * SECOND);
+    net.run(SECOND);
+    net.kill(3);
+    net.run(10 * SECOND);
     for observer in [1, 2, 4, 5] {
-        let member = world.host(observer).node.member(id(9)).expect("known");
+        let member = net.node(observer).member(id(9)).expect("known");
         let cause = member.known_cause().expect("it is down");
         assert!(cause.host_answers, "{observer} does not know that the host lives");
     }
@@ -440,14 +440,14 @@ fn a_host_is_known_to_live_although_another_member_left_there() {
 /// the time, so no member may say that it is silent.
 #[test]
 fn a_new_member_does_not_hide_why_another_one_died_there() {
-    let mut world = World::cluster(5);
-    world.kill(3);
-    world.run(5 * SECOND);
-    world.start(3, config(9, 2), &[addr(1)]);
-    world.run(30 * SECOND);
-    let assert_refused = |world: &World, subjects: &[u8]| {
+    let mut net = Net::cluster(5);
+    net.kill(3);
+    net.run(5 * SECOND);
+    net.start(3, config(9, 2), &[addr(1)]);
+    net.run(30 * SECOND);
+    let assert_refused = |net: &Net, subjects: &[u16]| {
         for observer in [1, 2, 4, 5] {
-            let node = &world.host(observer).node;
+            let node = net.node(observer);
             let reasons = subjects.iter().map(|subject| {
                 let cause = node.member(id(*subject)).and_then(Member::known_cause);
                 cause.map(|cause| cause.reason)
@@ -456,46 +456,46 @@ fn a_new_member_does_not_hide_why_another_one_died_there() {
             assert_eq!(reasons, vec![Some(Reason::Refused); subjects.len()], "{observer}");
         }
     };
-    assert_refused(&world, &[3]);
-    world.kill(3);
-    world.run(30 * SECOND);
-    assert_refused(&world, &[3, 9]);
+    assert_refused(&net, &[3]);
+    net.kill(3);
+    net.run(30 * SECOND);
+    assert_refused(&net, &[3, 9]);
 }
 
 /// Method: member 2 goes away for a minute. A joining node must learn that, with the time that is
 /// left. Without member 2, the joining node must declare it down at the end of that time.
 #[test]
 fn a_joiner_learns_who_is_away_and_for_how_long() {
-    let mut world = World::cluster(4);
-    world.restart(2, 60 * SECOND);
-    world.run(SECOND);
-    world.kill(2);
-    world.run(29 * SECOND);
-    world.start(9, config(9, 1), &[addr(1)]);
-    world.run(SECOND);
-    let member = world.host(9).node.member(id(2)).expect("known");
-    let left = member.back_within(world.now).expect("it is away");
+    let mut net = Net::cluster(4);
+    net.restart(2, 60 * SECOND);
+    net.run(SECOND);
+    net.kill(2);
+    net.run(29 * SECOND);
+    net.start(9, config(9, 1), &[addr(1)]);
+    net.run(SECOND);
+    let member = net.node(9).member(id(2)).expect("known");
+    let left = member.back_within(net.now).expect("it is away");
     assert!(left > 28 * SECOND && left <= 30 * SECOND, "{left:?}");
-    world.run(28 * SECOND);
-    assert_eq!(world.holds(9, 2), Some(Liveness::Away));
-    world.run(2 * SECOND);
-    assert_eq!(world.holds(9, 2), Some(Liveness::Down));
+    net.run(28 * SECOND);
+    assert_eq!(net.holds(9, 2), Some(Liveness::Away));
+    net.run(2 * SECOND);
+    assert_eq!(net.holds(9, 2), Some(Liveness::Down));
 }
 
 /// Method: another member says of member 2, which is alive, that it is away. Member 2 must
 /// contradict, and stay up for all.
 #[test]
 fn a_living_member_refutes_that_it_is_away() {
-    let mut world = World::cluster(4);
+    let mut net = Net::cluster(4);
     let (id, incarnation) = (id(2), FIRST);
     let finding = Finding::Away { left: Span::of(60 * SECOND), farewell: Farewell::default() };
     for to in [1, 2, 4] {
-        send_rumor(&mut world, 3, to, Rumor::Found { id, incarnation, finding });
+        send_rumor(&mut net, 3, to, Rumor::Found { id, incarnation, finding });
     }
-    world.run(5 * SECOND);
-    assert_all_up(&world, &[1, 2, 3, 4]);
+    net.run(5 * SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4]);
     for observer in [1, 3, 4] {
-        let events = world.host(observer).events.iter();
+        let events = net.process(observer).events.iter();
         assert_eq!(events.filter(|event| event.liveness == Liveness::Away).count(), 0);
     }
 }
@@ -504,18 +504,18 @@ fn a_living_member_refutes_that_it_is_away() {
 /// member must disappear from all lists, and must not come back.
 #[test]
 fn a_reinstalled_host_leaves_no_ghost() {
-    let mut world = World::cluster(4);
-    world.kill(2);
-    world.run(SECOND);
+    let mut net = Net::cluster(4);
+    net.kill(2);
+    net.run(SECOND);
     let old = config(2, 1);
-    let mut new = config(20, 7); // another start gives another session in this world
+    let mut new = config(20, 7); // another start gives another session in this net
     new.identity.name = old.identity.name;
-    world.start(2, new, &[addr(1)]);
-    world.run(70 * SECOND);
+    net.start(2, new, &[addr(1)]);
+    net.run(70 * SECOND);
     for observer in [1, 3, 4] {
-        let members: Vec<_> = world.host(observer).node.members().map(|member| member.id).collect();
+        let members: Vec<_> = net.node(observer).members().map(|member| member.id).collect();
         assert!(members.contains(&id(20)) && !members.contains(&id(2)), "{observer}: {members:?}");
-        let events = world.host(observer).events.iter();
+        let events = net.process(observer).events.iter();
         let replaced = events.filter(|event| event.change == Change::Replaced);
         assert_eq!(replaced.map(|event| event.id).collect::<Vec<_>>(), [id(2)], "{observer}");
     }
@@ -525,22 +525,22 @@ fn a_reinstalled_host_leaves_no_ghost() {
 /// well, also a joining node. Its next process must be a member again.
 #[test]
 fn a_forgotten_member_returns_only_by_itself() {
-    let mut world = World::cluster(5);
-    assert_eq!(world.host(1).node.may_forget(id(2), true), Err(ForgetError::Present));
-    world.kill(2);
-    world.run(5 * SECOND);
-    assert_eq!(world.host(1).node.may_forget(id(2), false), Ok(()));
-    world.handle(addr(1), Input::Forget(id(2)));
-    world.run(SECOND);
-    world.start(9, config(9, 1), &[addr(3)]);
-    world.run(20 * SECOND);
+    let mut net = Net::cluster(5);
+    assert_eq!(net.node(1).may_forget(id(2), true), Err(ForgetError::Present));
+    net.kill(2);
+    net.run(5 * SECOND);
+    assert_eq!(net.node(1).may_forget(id(2), false), Ok(()));
+    net.handle(1, Input::Forget(id(2)));
+    net.run(SECOND);
+    net.start(9, config(9, 1), &[addr(3)]);
+    net.run(20 * SECOND);
     for observer in [1, 3, 4, 5, 9] {
-        assert_eq!(world.holds(observer, 2), None, "{observer}");
+        assert_eq!(net.holds(observer, 2), None, "{observer}");
     }
     // It has lost its last start, so it must continue after the forgotten one.
-    world.start(2, config(2, 1), &[addr(4)]);
-    world.run(5 * SECOND);
-    assert_all_up(&world, &[1, 2, 3, 4, 5, 9]);
+    net.start(2, config(2, 1), &[addr(4)]);
+    net.run(5 * SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4, 5, 9]);
 }
 
 /// Method: the cable of host 2 is out, and an operator forgets it. With its cable back, it must be
@@ -548,15 +548,15 @@ fn a_forgotten_member_returns_only_by_itself() {
 #[test]
 fn a_living_member_that_was_forgotten_comes_back() {
     for tenths in 21..=30 {
-        let mut world = World::cluster(5);
-        world.partition(&[2], &[1, 3, 4, 5], true);
-        world.run(6 * SECOND);
-        world.handle(addr(1), Input::Forget(id(2)));
-        world.run(8 * SECOND + tenths * SECOND / 10);
-        world.partition(&[2], &[1, 3, 4, 5], false);
-        world.run(10 * SECOND);
-        assert_all_up(&world, &[1, 2, 3, 4, 5]);
-        assert_eq!(world.host(2).refusals, [], "{tenths}");
+        let mut net = Net::cluster(5);
+        net.partition(&[2], &[1, 3, 4, 5], true);
+        net.run(6 * SECOND);
+        net.handle(1, Input::Forget(id(2)));
+        net.run(8 * SECOND + tenths * SECOND / 10);
+        net.partition(&[2], &[1, 3, 4, 5], false);
+        net.run(10 * SECOND);
+        assert_all_up(&net, &[1, 2, 3, 4, 5]);
+        assert_eq!(net.process(2).refusals, [], "{tenths}");
     }
 }
 
@@ -564,26 +564,26 @@ fn a_living_member_that_was_forgotten_comes_back() {
 /// disappear. A node that is cut off must not forget those that it believes to be down.
 #[test]
 fn members_that_are_gone_are_forgotten_in_the_end() {
-    let mut world = World::new();
+    let mut net = Net::new();
     for index in 1..=6 {
         let config = Config { forget_after: 30 * SECOND, ..config(index, 1) };
-        world.start(index, config, &[addr(1)]);
+        net.start(index, config, &[addr(1)]);
     }
-    world.run(5 * SECOND);
-    world.power_off(2);
-    world.leave(3);
-    world.run(20 * SECOND);
-    let gone = [2, 3].map(|gone| world.holds(1, gone));
+    net.run(5 * SECOND);
+    net.power_off(2);
+    net.leave(3);
+    net.run(20 * SECOND);
+    let gone = [2, 3].map(|gone| net.holds(1, gone));
     assert_eq!(gone, [Some(Liveness::Down), Some(Liveness::Left)]);
-    world.run(20 * SECOND);
+    net.run(20 * SECOND);
     for observer in [1, 4, 5, 6] {
-        assert_eq!([2, 3].map(|gone| world.holds(observer, gone)), [None, None], "{observer}");
+        assert_eq!([2, 3].map(|gone| net.holds(observer, gone)), [None, None], "{observer}");
     }
     for lost in [4, 5, 6] {
-        world.power_off(lost);
+        net.power_off(lost);
     }
-    world.run(100 * SECOND);
-    assert!([4, 5, 6].iter().any(|lost| world.holds(1, *lost).is_some()), "without a majority");
+    net.run(100 * SECOND);
+    assert!([4, 5, 6].iter().any(|lost| net.holds(1, *lost).is_some()), "without a majority");
 }
 
 /// Method: configure 4 observers on half of the hosts and 8 on the others, as if an operator
@@ -591,27 +591,23 @@ fn members_that_are_gone_are_forgotten_in_the_end() {
 /// all members must detect it.
 #[test]
 fn the_number_of_observers_can_be_changed_host_by_host() {
-    let mut world = World::new();
-    let all: Vec<u8> = (1..=12).collect();
+    let mut net = Net::new();
+    let all: Vec<u16> = (1..=12).collect();
     for index in &all {
         let observers = Observers::new(if *index <= 6 { 4 } else { 8 }).expect("legal");
         let config = Config { observers, ..config(*index, 1) };
-        world.start(*index, config, &[addr(1)]);
+        net.start(*index, config, &[addr(1)]);
     }
-    world.run(60 * SECOND);
-    assert_all_up(&world, &all);
+    net.run(60 * SECOND);
+    assert_all_up(&net, &all);
     for index in &all {
-        assert_eq!(alarms(&world, *index), Vec::<&Event>::new());
+        assert_eq!(alarms(&net, *index), Vec::<&Event>::new());
     }
     for dead in [3, 9] {
-        world.power_off(dead);
-        world.run(10 * SECOND);
+        net.power_off(dead);
+        net.run(10 * SECOND);
         for index in all.iter().filter(|index| ![3, dead].contains(index)) {
-            assert_eq!(
-                world.holds(*index, dead),
-                Some(Liveness::Down),
-                "{dead} as seen by {index}"
-            );
+            assert_eq!(net.holds(*index, dead), Some(Liveness::Down), "{dead} as seen by {index}");
         }
     }
 }
@@ -620,22 +616,22 @@ fn the_number_of_observers_can_be_changed_host_by_host() {
 /// a message with it. After a restart, new labels replace the old ones.
 #[test]
 fn labels_reach_all_members() {
-    let mut world = World::cluster(12);
+    let mut net = Net::cluster(12);
     let labels = |rack: &str| {
         let labels = BTreeMap::from([("rack".parse().expect("a key"), rack.to_owned())]);
         Labels::new(labels).expect("legal")
     };
     for (start, rack) in [(1, "a"), (2, "b")] {
-        world.start(13, config(13, start).with_labels(labels(rack)), &[addr(1)]);
-        world.run(5 * SECOND);
+        net.start(13, config(13, start).with_labels(labels(rack)), &[addr(1)]);
+        net.run(5 * SECOND);
         for index in 1..=12 {
-            let mut members = world.host(index).node.members();
+            let mut members = net.node(index).members();
             let seen = members.find(|member| member.id == id(13)).expect("a member");
             assert_eq!(seen.labels, labels(rack), "{index}");
         }
-        world.leave(13);
-        world.run(2 * SECOND);
-        world.kill(13);
+        net.leave(13);
+        net.run(2 * SECOND);
+        net.kill(13);
     }
 }
 
@@ -643,35 +639,35 @@ fn labels_reach_all_members() {
 /// the conflict.
 #[test]
 fn a_duplicate_name_is_reported() {
-    let mut world = World::cluster(3);
+    let mut net = Net::cluster(3);
     let mut twin = config(4, 1);
     twin.identity.name = config(2, 1).identity.name;
-    world.start(4, twin, &[addr(1)]);
-    world.run(2 * SECOND);
-    assert_all_up(&world, &[1, 2, 3, 4]);
+    net.start(4, twin, &[addr(1)]);
+    net.run(2 * SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4]);
     for observer in [1, 3] {
         let conflicts =
-            world.host(observer).events.iter().filter(|event| {
+            net.process(observer).events.iter().filter(|event| {
                 event.id == id(4) && event.change == Change::NameTaken { by: id(2) }
             });
         assert_eq!(conflicts.count(), 1, "{observer}");
     }
-    let own = world.host(2).events.iter().filter(|event| event.change.as_str() == "name-taken");
+    let own = net.process(2).events.iter().filter(|event| event.change.as_str() == "name-taken");
     assert_eq!(own.count(), 1, "member 2 must report that its own name is taken");
 }
 
 /// Method: member 2 is dead, and new hardware has its name. That is no conflict.
 #[test]
 fn a_replacement_takes_no_name() {
-    let mut world = World::cluster(3);
-    world.power_off(2);
-    world.run(10 * SECOND);
+    let mut net = Net::cluster(3);
+    net.power_off(2);
+    net.run(10 * SECOND);
     let mut heir = config(4, 1);
     heir.identity.name = config(2, 1).identity.name;
-    world.start(4, heir, &[addr(1)]);
-    world.run(10 * SECOND);
+    net.start(4, heir, &[addr(1)]);
+    net.run(10 * SECOND);
     for host in [1, 3, 4] {
-        let events = world.host(host).events.iter();
+        let events = net.process(host).events.iter();
         let taken = events.filter(|event| event.change.as_str() == "name-taken").count();
         assert_eq!(taken, 0, "{host}");
     }
@@ -682,23 +678,23 @@ fn a_replacement_takes_no_name() {
 /// after ten attempts.
 #[test]
 fn remembered_addresses_are_tried_ten_times() {
-    let mut world = World::cluster(4);
-    let remembered = world.host(3).remembered.clone();
+    let mut net = Net::cluster(4);
+    let remembered = net.saved(3);
     let others: BTreeSet<SocketAddr> = [1, 2, 4].map(addr).into();
     assert_eq!(remembered.members.iter().map(|it| it.addr).collect::<BTreeSet<_>>(), others);
-    world.kill(3);
-    world.run(5 * SECOND);
-    world.start(3, config(3, 2), &[]);
-    world.remind(3, &remembered);
-    world.run(SECOND);
-    assert_all_up(&world, &[1, 2, 3, 4]);
+    net.kill(3);
+    net.run(5 * SECOND);
+    net.start(3, config(3, 2), &[]);
+    net.remind(3, &remembered);
+    net.run(SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4]);
 
-    let mut world = World::new();
-    world.start(1, config(1, 1), &[]);
+    let mut net = Net::new();
+    net.start(1, config(1, 1), &[]);
     let members = remembered.members.into_iter().take(1).collect();
-    world.remind(1, &Memory { members, ..Memory::default() });
-    world.run(60 * SECOND);
-    assert_eq!(world.transmissions.len(), 10, "it must send exactly ten hellos");
+    net.remind(1, &Memory { members, ..Memory::default() });
+    net.run(60 * SECOND);
+    assert_eq!(net.transmissions.len(), 10, "it must send exactly ten hellos");
 }
 
 /// Method: of three seeds, one answers, one has no agent, and one is switched off. Then the first
@@ -706,63 +702,63 @@ fn remembered_addresses_are_tried_ten_times() {
 /// seed, because its state says more.
 #[test]
 fn seeds_that_do_not_answer_are_reported() {
-    let mut world = World::new();
-    world.start(2, config(2, 1), &[]);
-    world.start(3, config(3, 1), &[]);
-    world.kill(3);
-    world.start(1, config(1, 1), &[2, 3, 4].map(addr));
-    world.run(30 * SECOND);
-    let told = |world: &World, index| -> Vec<SeedState> {
-        let seeds = world.host(1).seeds.iter().filter(|(seed, _)| *seed == addr(index));
+    let mut net = Net::new();
+    net.start(2, config(2, 1), &[]);
+    net.start(3, config(3, 1), &[]);
+    net.kill(3);
+    net.start(1, config(1, 1), &[2, 3, 4].map(addr));
+    net.run(30 * SECOND);
+    let told = |net: &Net, index| -> Vec<SeedState> {
+        let seeds = net.process(1).seeds.iter().filter(|(seed, _)| *seed == addr(index));
         seeds.map(|(_, state)| *state).collect()
     };
-    assert_eq!(told(&world, 2), [SeedState::Answers]);
-    assert_eq!(told(&world, 3), [SeedState::Refuses]);
-    assert_eq!(told(&world, 4), [SeedState::Silent]);
-    world.kill(2);
-    world.run(30 * SECOND);
-    assert_eq!(told(&world, 2), [SeedState::Answers]);
-    world.handle(addr(1), Input::Forget(id(2)));
-    world.run(30 * SECOND);
-    assert_eq!(told(&world, 2), [SeedState::Answers, SeedState::Refuses]);
+    assert_eq!(told(&net, 2), [SeedState::Answers]);
+    assert_eq!(told(&net, 3), [SeedState::Refuses]);
+    assert_eq!(told(&net, 4), [SeedState::Silent]);
+    net.kill(2);
+    net.run(30 * SECOND);
+    assert_eq!(told(&net, 2), [SeedState::Answers]);
+    net.handle(1, Input::Forget(id(2)));
+    net.run(30 * SECOND);
+    assert_eq!(told(&net, 2), [SeedState::Answers, SeedState::Refuses]);
 }
 
 /// Method: set the time back by 5 s, wake both nodes, and deliver old datagrams again. The detector
 /// must ignore them. The cluster must work normally when time has caught up.
 #[test]
 fn nodes_survive_time_that_goes_backwards() {
-    let mut world = World::cluster(2);
-    let later = world.now;
+    let mut net = Net::cluster(2);
+    let later = net.now;
     let from_2 =
-        world.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(2), addr(1)]);
+        net.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(2), addr(1)]);
     let heard: Vec<Vec<u8>> = from_2.map(|(_, _, bytes)| bytes.clone()).collect();
-    world.now = Timestamp::from_nanos(later.as_nanos() - 5_000_000_000);
-    let before = link(&world).detector.last();
+    net.now = Timestamp::from_nanos(later.as_nanos() - 5_000_000_000);
+    let before = link(&net).detector.last();
     for index in [1, 2] {
-        world.wake(index);
+        net.wake(index);
     }
     for bytes in heard {
-        world.deliver(1, addr(2), &bytes);
+        net.deliver(1, addr(2), &bytes);
     }
-    assert_eq!(link(&world).detector.last(), before, "old heartbeats must not reach the detector");
-    world.run(10 * SECOND);
-    assert_all_up(&world, &[1, 2]);
-    assert_eq!(alarms(&world, 1).len() + alarms(&world, 2).len(), 0);
+    assert_eq!(link(&net).detector.last(), before, "old heartbeats must not reach the detector");
+    net.run(10 * SECOND);
+    assert_all_up(&net, &[1, 2]);
+    assert_eq!(alarms(&net, 1).len() + alarms(&net, 2).len(), 0);
 }
 
 /// Method: restart an agent so quickly that no member misses it. The others see the same member in
 /// a new incarnation, and raise no alarm.
 #[test]
 fn a_quick_restart_is_a_new_incarnation_of_the_same_member() {
-    let mut world = World::cluster(3);
-    world.start(2, config(2, 2), &[addr(1)]);
-    world.run(2 * SECOND);
-    assert_all_up(&world, &[1, 2, 3]);
+    let mut net = Net::cluster(3);
+    net.start(2, config(2, 2), &[addr(1)]);
+    net.run(2 * SECOND);
+    assert_all_up(&net, &[1, 2, 3]);
     for observer in [1, 3] {
-        let member = world.host(observer).node.members().find(|m| m.id == id(2)).expect("known");
+        let member = net.node(observer).members().find(|m| m.id == id(2)).expect("known");
         assert_eq!(member.state.incarnation, Incarnation::of_start(2));
-        assert_eq!(world.host(observer).node.members().count(), 2);
-        assert_eq!(alarms(&world, observer), Vec::<&Event>::new());
+        assert_eq!(net.node(observer).members().count(), 2);
+        assert_eq!(alarms(&net, observer), Vec::<&Event>::new());
     }
 }
 
@@ -770,19 +766,19 @@ fn a_quick_restart_is_a_new_incarnation_of_the_same_member() {
 /// as the same member, and give up the old address.
 #[test]
 fn a_member_can_return_at_another_address() {
-    let mut world = World::cluster(3);
-    world.kill(3);
-    world.run(10 * SECOND);
-    world.start(7, Config { identity: config(3, 2).identity, ..config(7, 1) }, &[addr(1)]);
-    world.run(3 * SECOND);
+    let mut net = Net::cluster(3);
+    net.kill(3);
+    net.run(10 * SECOND);
+    net.start(7, Config { identity: config(3, 2).identity, ..config(7, 1) }, &[addr(1)]);
+    net.run(3 * SECOND);
     for observer in [1, 2] {
-        let member = world.host(observer).node.members().find(|m| m.id == id(3)).expect("known");
+        let member = net.node(observer).members().find(|m| m.id == id(3)).expect("known");
         assert_eq!((member.state.liveness, member.addr), (Liveness::Up, addr(7)));
-        assert_eq!(world.host(observer).node.members().count(), 2);
+        assert_eq!(net.node(observer).members().count(), 2);
     }
-    world.transmissions.clear();
-    world.run(60 * SECOND);
-    let to_old = world.transmissions.iter().filter(|(_, to, _)| *to == addr(3)).count();
+    net.transmissions.clear();
+    net.run(60 * SECOND);
+    let to_old = net.transmissions.iter().filter(|(_, to, _)| *to == addr(3)).count();
     assert!(to_old <= 2, "the old address must be given up: {to_old}");
 }
 
@@ -790,49 +786,49 @@ fn a_member_can_return_at_another_address() {
 /// reason and counts the datagram. Neither adds the other to its table.
 #[test]
 fn another_cluster_is_refused_with_a_reason() {
-    let mut world = World::cluster(2);
+    let mut net = Net::cluster(2);
     let foreign = Config { cluster: "other".parse().expect("a name"), ..config(3, 1) };
-    world.start(3, foreign, &[addr(1)]);
-    world.run(5 * SECOND);
-    assert!(world.host(3).refusals.contains(&(addr(1), Refusal::ForeignCluster)));
-    assert_eq!(world.host(3).node.members().count(), 0);
-    assert_eq!(world.host(1).node.members().count(), 1);
-    assert!(world.host(1).node.stats().dropped.contains_key(&DropReason::ForeignCluster));
+    net.start(3, foreign, &[addr(1)]);
+    net.run(5 * SECOND);
+    assert!(net.process(3).refusals.contains(&(addr(1), Refusal::ForeignCluster)));
+    assert_eq!(net.node(3).members().count(), 0);
+    assert_eq!(net.node(1).members().count(), 1);
+    assert!(net.node(1).stats().dropped.contains_key(&DropReason::ForeignCluster));
 }
 
 /// Method: give a node two seeds: its own address, and one that does not answer for an hour. The
 /// node keeps trying, and finds the second seed when it starts.
 #[test]
 fn useless_seeds_are_harmless_and_retried_forever() {
-    let mut world = World::new();
-    world.start(1, config(1, 1), &[addr(1), addr(9)]);
-    world.run(3_600 * SECOND);
-    assert_eq!(world.host(1).node.members().count(), 0);
-    let hellos = world.transmissions.iter().filter(|(_, to, _)| *to == addr(9)).count();
+    let mut net = Net::new();
+    net.start(1, config(1, 1), &[addr(1), addr(9)]);
+    net.run(3_600 * SECOND);
+    assert_eq!(net.node(1).members().count(), 0);
+    let hellos = net.transmissions.iter().filter(|(_, to, _)| *to == addr(9)).count();
     assert!((600..900).contains(&hellos), "it must try about every 5 s: {hellos}");
-    world.start(9, config(9, 1), &[]);
-    world.run(7 * SECOND);
-    assert_all_up(&world, &[1, 9]);
+    net.start(9, config(9, 1), &[]);
+    net.run(7 * SECOND);
+    assert_all_up(&net, &[1, 9]);
 }
 
 /// Method: deliver every datagram twice, and let node 1 report the heartbeats of member 2 for 10 s.
 #[test]
 fn each_heartbeat_is_reported_once_to_a_listener() {
-    let mut world = World::cluster(3);
-    world.copies = 2;
-    world.run(5 * SECOND);
-    assert!(world.host(1).heard.is_empty(), "no heartbeat may be reported before the request");
-    world.listen(1, &[id(2)]);
-    world.run(10 * SECOND);
-    let heard = std::mem::take(&mut world.host_mut(1).heard);
+    let mut net = Net::cluster(3);
+    net.duplicates = 1;
+    net.run(5 * SECOND);
+    assert!(net.process(1).heard.is_empty(), "no heartbeat may be reported before the request");
+    net.listen(1, &[id(2)]);
+    net.run(10 * SECOND);
+    let heard = std::mem::take(&mut net.process_mut(1).heard);
     let numbers: Vec<u64> = heard.iter().map(|heard| heard.number).collect();
     assert!((9..=11).contains(&numbers.len()), "it must report one per second: {numbers:?}");
     assert!(numbers.windows(2).all(|pair| pair[1] == pair[0] + 1), "{numbers:?}");
     assert!(heard.iter().all(|heard| heard.id == id(2) && heard.interval.get() == SECOND));
-    world.listen(1, &[]);
-    world.run(5 * SECOND);
+    net.listen(1, &[]);
+    net.run(5 * SECOND);
     assert!(
-        world.host(1).heard.is_empty(),
+        net.process(1).heard.is_empty(),
         "no heartbeat may be reported after the request has ended"
     );
 }
@@ -858,20 +854,20 @@ fn an_input_before_draining_is_refused() {
 /// table must not change.
 #[test]
 fn unauthenticated_peers_get_no_more_bytes_than_they_send() {
-    let mut world = World::cluster(2);
-    world.transmissions.clear();
-    world.run(10 * SECOND);
+    let mut net = Net::cluster(2);
+    net.transmissions.clear();
+    net.run(10 * SECOND);
     let captured: BTreeSet<Vec<u8>> =
-        std::mem::take(&mut world.transmissions).into_iter().map(|(_, _, bytes)| bytes).collect();
+        std::mem::take(&mut net.transmissions).into_iter().map(|(_, _, bytes)| bytes).collect();
     let peer = SocketAddr::from(([10, 9, 9, 9], 1));
     let mut hello = Datagram::decode(captured.iter().next().expect("captured")).expect("legal");
-    hello.session = phi_node::ident::SessionId::from_bits(77);
+    hello.session = crate::ident::SessionId::from_bits(77);
     for message in handshake_messages() {
         hello.message = message;
-        world.transmissions.clear();
+        net.transmissions.clear();
         let bytes = hello.encode().expect("fits");
-        world.deliver(1, peer, &bytes);
-        let answered: usize = world.transmissions.iter().map(|(_, _, bytes)| bytes.len()).sum();
+        net.deliver(1, peer, &bytes);
+        let answered: usize = net.transmissions.iter().map(|(_, _, bytes)| bytes.len()).sum();
         assert!(
             answered <= bytes.len(),
             "{:?}: {answered} bytes for {}",
@@ -881,22 +877,22 @@ fn unauthenticated_peers_get_no_more_bytes_than_they_send() {
     }
     let cut = captured.iter().flat_map(|bytes| [38, 45].map(|len| bytes[..len].to_vec()));
     for bytes in cut.chain(captured.iter().cloned()) {
-        world.transmissions.clear();
-        world.deliver(1, peer, &bytes);
-        let answered: usize = world.transmissions.iter().map(|(_, _, bytes)| bytes.len()).sum();
+        net.transmissions.clear();
+        net.deliver(1, peer, &bytes);
+        let answered: usize = net.transmissions.iter().map(|(_, _, bytes)| bytes.len()).sum();
         assert!(answered <= bytes.len(), "a replay got {answered} bytes for {}", bytes.len());
     }
-    assert_eq!(world.host(1).node.members().count(), 1);
+    assert_eq!(net.node(1).members().count(), 1);
 }
 
-/// Returns the messages that two nodes of another world exchange when they meet. Their cookies are
+/// Returns the messages that two nodes of another network exchange when they meet. Their cookies are
 /// invalid here.
 fn handshake_messages() -> Vec<Message> {
-    let mut world = World::new();
+    let mut net = Net::new();
     for index in 1..=2 {
-        world.start(index, config(index, 1), &[addr(1)]);
+        net.start(index, config(index, 1), &[addr(1)]);
     }
-    world.run(SECOND);
-    let messages = world.transmissions.iter().map(|(_, _, bytes)| Datagram::decode(bytes));
+    net.run(SECOND);
+    let messages = net.transmissions.iter().map(|(_, _, bytes)| Datagram::decode(bytes));
     messages.flatten().map(|datagram| datagram.message).collect()
 }

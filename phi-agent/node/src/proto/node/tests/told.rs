@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use super::faults::alarms;
 use super::hostile::{FIRST, from_member};
-use super::world::{World, addr, config, id};
-use phi_node::proto::{Change, Config, DropReason, Event, Liveness};
-use phi_node::wire::{Datagram, Kind, Level, Message, Query, Reason, Report, Sight, Staller};
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{Change, Config, DropReason, Event, Liveness};
+use crate::wire::{Datagram, Kind, Level, Message, Query, Reason, Report, Sight, Staller};
 
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns a member that node 1 does not watch.
-fn unwatched(world: &World) -> u8 {
+fn unwatched(net: &Net) -> u16 {
     let is_unwatched =
-        |index: &u8| world.host(1).node.member(id(*index)).is_some_and(|it| !it.is_observed());
+        |index: &u16| net.node(1).member(id(*index)).is_some_and(|it| !it.is_observed());
     (2..=12).find(is_unwatched).expect("a member has few observers")
 }
 
 /// Lets node 1 ask the observers of `subject`, and returns what they know.
-fn answers(world: &mut World, subject: u8) -> Vec<Sight> {
-    world.host_mut(1).reports.clear();
-    world.ask(1, subject);
-    world.run(SECOND / 100);
-    let reports = &world.host(1).reports;
+fn answers(net: &mut Net, subject: u16) -> Vec<Sight> {
+    net.process_mut(1).reports.clear();
+    net.ask(1, subject);
+    net.run(SECOND / 100);
+    let reports = &net.process(1).reports;
     assert!(reports.iter().all(|(_, report)| report.subject == id(subject)));
     reports.iter().filter_map(|(_, report)| report.sight).collect()
 }
@@ -32,19 +32,19 @@ fn answers(world: &mut World, subject: u8) -> Vec<Sight> {
 /// member dies, and its former observers still know when they heard it last.
 #[test]
 fn observers_tell_what_they_know() {
-    let mut world = World::cluster(12);
-    let subject = unwatched(&world);
-    let observers = world.host(1).node.observers(id(subject)).len();
-    let sights = answers(&mut world, subject);
+    let mut net = Net::cluster(12);
+    let subject = unwatched(&net);
+    let observers = net.node(1).observers(id(subject)).len();
+    let sights = answers(&mut net, subject);
     assert_eq!(sights.len(), observers);
     for sight in sights {
         assert!(sight.last_heartbeat.is_some_and(|age| age.get() <= SECOND));
         assert!(sight.phi.and_then(Level::get).is_some_and(|phi| phi.value() < 1.0));
         assert_eq!((sight.patience.get(), sight.stall), (Duration::from_millis(3_250), None));
     }
-    world.power_off(subject);
-    world.run(30 * SECOND);
-    let sights = answers(&mut world, subject);
+    net.power_off(subject);
+    net.run(30 * SECOND);
+    let sights = answers(&mut net, subject);
     assert!(sights.len() >= 4, "{sights:?}");
     for sight in sights {
         assert_eq!(sight.phi, None, "its silence means nothing any more");
@@ -56,22 +56,22 @@ fn observers_tell_what_they_know() {
 /// Then one starts again. All must name the same times, also the one that was not there.
 #[test]
 fn all_members_know_since_when() {
-    let mut world = World::cluster(6);
-    world.run(60 * SECOND);
-    world.partition(&[4, 6], &[1, 2, 3, 5], true);
-    world.power_off(5);
-    world.run(20 * SECOND);
-    world.partition(&[4, 6], &[1, 2, 3, 5], false);
-    world.run(30 * SECOND);
-    world.kill(3);
-    world.start(3, config(3, 2), &[addr(1)]);
-    world.run(5 * SECOND);
-    let now = world.now;
-    let ask = |observer: u8, subject| {
-        let member = world.host(observer).node.member(id(subject)).expect("known");
+    let mut net = Net::cluster(6);
+    net.run(60 * SECOND);
+    net.partition(&[4, 6], &[1, 2, 3, 5], true);
+    net.power_off(5);
+    net.run(20 * SECOND);
+    net.partition(&[4, 6], &[1, 2, 3, 5], false);
+    net.run(30 * SECOND);
+    net.kill(3);
+    net.start(3, config(3, 2), &[addr(1)]);
+    net.run(5 * SECOND);
+    let now = net.now;
+    let ask = |observer: u16, subject| {
+        let member = net.node(observer).member(id(subject)).expect("known");
         member.runs_for(now).unwrap_or_else(|| member.lasted(now)).as_secs_f64()
     };
-    let age = Duration::from(now.saturating_since(world.host(4).node.started())).as_secs_f64();
+    let age = Duration::from(now.saturating_since(net.node(4).started())).as_secs_f64();
     for (subject, expected, tolerance) in
         [(4, age, 0.1), (6, age, 0.1), (3, 5.0, 0.1), (5, 52.0, 1.5)]
     {
@@ -86,21 +86,21 @@ fn all_members_know_since_when() {
 /// has asked for.
 #[test]
 fn questions_and_answers_are_limited() {
-    let mut world = World::cluster(4);
-    world.transmissions.clear();
+    let mut net = Net::cluster(4);
+    net.transmissions.clear();
     let query = Query { incarnation: FIRST, subject: id(3), padding: [0; Query::PADDING] };
-    let query = from_member(&world, 2, Message::Query(query));
-    (0..1_000).for_each(|_| world.deliver(1, addr(2), &query));
+    let query = from_member(&net, 2, Message::Query(query));
+    (0..1_000).for_each(|_| net.deliver(1, addr(2), &query));
     let is_report = |bytes: &[u8]| {
         Datagram::decode(bytes).is_ok_and(|datagram| datagram.message.kind() == Kind::Report)
     };
-    let reports = world.transmissions.iter().filter(|(_, _, bytes)| is_report(bytes));
+    let reports = net.transmissions.iter().filter(|(_, _, bytes)| is_report(bytes));
     assert_eq!(reports.count(), 1);
     let report = Report { incarnation: FIRST, subject: id(3), sight: None };
-    let report = from_member(&world, 2, Message::Report(report));
-    world.deliver(1, addr(2), &report);
-    assert!(world.host(1).reports.is_empty());
-    let dropped = &world.host(1).node.stats().dropped;
+    let report = from_member(&net, 2, Message::Report(report));
+    net.deliver(1, addr(2), &report);
+    assert!(net.process(1).reports.is_empty());
+    let dropped = &net.node(1).stats().dropped;
     assert_eq!(dropped.get(&DropReason::Unsolicited), Some(&1));
     assert_eq!(dropped.get(&DropReason::Busy), Some(&999));
 }
@@ -109,33 +109,33 @@ fn questions_and_answers_are_limited() {
 /// and say why.
 #[test]
 fn a_longer_patience_has_a_reason() {
-    let mut world = World::cluster(3);
-    let patience = |world: &World| {
-        let node = &world.host(1).node;
+    let mut net = Net::cluster(3);
+    let patience = |net: &Net| {
+        let node = net.node(1);
         node.patience(node.member(id(2)).expect("known")).expect("watched")
     };
-    let usual = patience(&world);
+    let usual = patience(&net);
     assert_eq!((usual.length, usual.stall), (Duration::from_millis(3_250), None));
-    world.pause(2, 2_400 * SECOND / 1_000);
-    world.run(5 * SECOND);
-    let longer = patience(&world);
+    net.pause(2, 2_400 * SECOND / 1_000);
+    net.run(5 * SECOND);
+    let longer = patience(&net);
     let stall = longer.stall.expect("the member has told it");
     assert!(longer.length > usual.length && stall.of == Staller::Member, "{longer:?}");
     assert!(stall.length() > SECOND && stall.length() <= 3 * SECOND, "{stall:?}");
-    world.run(70 * SECOND);
-    assert_eq!(patience(&world), usual);
+    net.run(70 * SECOND);
+    assert_eq!(patience(&net), usual);
 }
 
 /// Method: a member returns at another address.
 #[test]
 fn a_new_address_is_an_event() {
-    let mut world = World::cluster(3);
-    world.kill(3);
-    world.run(SECOND);
-    world.start(7, Config { identity: config(3, 2).identity, ..config(7, 1) }, &[addr(1)]);
-    world.run(3 * SECOND);
+    let mut net = Net::cluster(3);
+    net.kill(3);
+    net.run(SECOND);
+    net.start(7, Config { identity: config(3, 2).identity, ..config(7, 1) }, &[addr(1)]);
+    net.run(3 * SECOND);
     for observer in [1, 2] {
-        let events = world.host(observer).events.iter();
+        let events = net.process(observer).events.iter();
         let moves = events.filter(|event| event.change == Change::Moved { from: addr(3) });
         assert_eq!(moves.map(|event| event.addr).collect::<Vec<_>>(), [addr(7)], "{observer}");
     }
@@ -144,13 +144,13 @@ fn a_new_address_is_an_event() {
 /// Method: break one direction of a link. Then the member behind it dies. Its link has not healed.
 #[test]
 fn the_link_to_a_dead_member_has_not_healed() {
-    let mut world = World::cluster(4);
-    world.cuts.insert((addr(1), addr(2)));
-    world.run(20 * SECOND);
-    world.power_off(1);
-    world.run(10 * SECOND);
-    assert_eq!(world.holds(2, 1), Some(Liveness::Down));
-    let events = world.host(2).events.iter().filter(|event| event.id == id(1));
+    let mut net = Net::cluster(4);
+    net.cut(1, 2);
+    net.run(20 * SECOND);
+    net.power_off(1);
+    net.run(10 * SECOND);
+    assert_eq!(net.holds(2, 1), Some(Liveness::Down));
+    let events = net.process(2).events.iter().filter(|event| event.id == id(1));
     let links = events.filter(|event| matches!(event.change, Change::Link(_)));
     let links: Vec<Change> = links.map(|event| event.change).collect();
     assert!(links.len() == 1 && !links.contains(&Change::Link(None)), "{links:?}");
@@ -160,23 +160,23 @@ fn the_link_to_a_dead_member_has_not_healed() {
 /// the majority is lost, and once that it is back. They do so together with the member.
 #[test]
 fn a_lost_majority_is_an_event() {
-    let mut world = World::cluster(5);
-    let since = world.now;
+    let mut net = Net::cluster(5);
+    let since = net.now;
     for index in 3..=5 {
-        world.kill(index);
-        world.run(5 * SECOND);
+        net.kill(index);
+        net.run(5 * SECOND);
     }
     for index in 3..=5 {
-        world.start(index, config(index, 2), &[addr(1)]);
+        net.start(index, config(index, 2), &[addr(1)]);
     }
-    world.run(5 * SECOND);
+    net.run(5 * SECOND);
     for observer in [1, 2] {
-        let events = world.host(observer).events.iter().filter(|event| event.at >= since);
+        let events = net.process(observer).events.iter().filter(|event| event.at >= since);
         let seen = events.filter_map(|event| {
             if let Change::Majority(seen) = event.change { Some(seen.is_held()) } else { None }
         });
         assert_eq!(seen.collect::<Vec<_>>(), [false, true], "{observer}");
-        let events = &world.host(observer).events;
+        let events = &net.process(observer).events;
         let is_majority = |it: &&Event| matches!(it.change, Change::Majority(_));
         for majority in events.iter().filter(|event| event.at >= since).filter(is_majority) {
             let is_reason = |it: &&Event| it.change == Change::State && it.at == majority.at;
@@ -191,24 +191,24 @@ fn a_lost_majority_is_an_event() {
 fn hosts_that_meet_again_are_no_majority() {
     for seed in 0..100 {
         let mut rng = fastrand::Rng::with_seed(seed);
-        let count = if seed % 4 == 0 { rng.u8(6..=16) } else { 5 };
-        let all: Vec<u8> = (1..=count).collect();
+        let count = if seed % 4 == 0 { rng.u16(6..=16) } else { 5 };
+        let all: Vec<u16> = (1..=count).collect();
         let (few, rest) = all.split_at(rng.usize(2..=all.len() / 2));
-        let mut world = World::cluster(count);
-        world.run(Duration::from_millis(rng.u64(..4_000)));
-        world.partition(few, &all, true);
-        world.run(10 * SECOND + Duration::from_millis(rng.u64(..1_000)));
-        world.partition(few, few, false);
+        let mut net = Net::cluster(count);
+        net.run(Duration::from_millis(rng.u64(..4_000)));
+        net.partition(few, &all, true);
+        net.run(10 * SECOND + Duration::from_millis(rng.u64(..1_000)));
+        net.partition(few, few, false);
         for _ in 0..1_000 {
-            world.run(SECOND / 50);
+            net.run(SECOND / 50);
             for index in few {
-                let majority = world.host(*index).node.majority();
+                let majority = net.node(*index).majority();
                 assert!(!majority.is_held(), "seed {seed}, member {index}: {majority:?}");
             }
         }
-        world.partition(few, rest, false);
-        world.run(if count == 5 { 2 } else { 5 } * SECOND);
-        assert!(few.iter().all(|index| world.host(*index).node.majority().is_held()), "{seed}");
+        net.partition(few, rest, false);
+        net.run(if count == 5 { 2 } else { 5 } * SECOND);
+        assert!(few.iter().all(|index| net.node(*index).majority().is_held()), "{seed}");
     }
 }
 
@@ -216,21 +216,21 @@ fn hosts_that_meet_again_are_no_majority() {
 /// neighbours, so it must ask them.
 #[test]
 fn a_member_that_is_connected_again_soon_holds_the_majority() {
-    let (mut world, others) = (World::cluster(24), (2..=24).collect::<Vec<_>>());
-    world.partition(&[1], &others, true);
-    world.run(10 * SECOND);
-    world.partition(&[1], &others, false);
-    world.run(3 * SECOND);
-    assert!(world.host(1).node.majority().is_held());
+    let (mut net, others) = (Net::cluster(24), (2..=24).collect::<Vec<_>>());
+    net.partition(&[1], &others, true);
+    net.run(10 * SECOND);
+    net.partition(&[1], &others, false);
+    net.run(3 * SECOND);
+    assert!(net.node(1).majority().is_held());
 }
 
 /// Method: switch one host off. Both the suspicion and the verdict say who accuses it, and why.
 #[test]
 fn a_suspicion_has_a_reason() {
-    let mut world = World::cluster(5);
-    world.power_off(3);
-    world.run(10 * SECOND);
-    let alarms: Vec<&Event> = alarms(&world, 1);
+    let mut net = Net::cluster(5);
+    net.power_off(3);
+    net.run(10 * SECOND);
+    let alarms: Vec<&Event> = alarms(&net, 1);
     assert_eq!(alarms.len(), 2, "{alarms:?}");
     for alarm in alarms {
         let cause = alarm.cause.as_ref().expect("a reason");
@@ -243,20 +243,22 @@ fn a_suspicion_has_a_reason() {
 #[test]
 fn a_reason_belongs_to_the_present_fault() {
     for (is_planned, pause) in [(false, 2 * SECOND), (false, 20 * SECOND), (true, 20 * SECOND)] {
-        let mut world = World::cluster(5);
+        let mut net = Net::cluster(5);
         if is_planned {
-            world.restart(3, 10 * SECOND);
+            net.restart(3, 10 * SECOND);
         } else {
-            world.kill(3);
+            net.kill(3);
         }
-        world.run(pause);
-        world.start(3, config(3, 2), &[addr(1), addr(2)]);
-        world.run(60 * SECOND);
-        let since = world.now;
-        world.cuts.extend([1, 2, 4, 5].map(|other| (addr(3), addr(other))));
-        world.run(10 * SECOND);
+        net.run(pause);
+        net.start(3, config(3, 2), &[addr(1), addr(2)]);
+        net.run(60 * SECOND);
+        let since = net.now;
+        for other in [1, 2, 4, 5] {
+            net.cut(3, other);
+        }
+        net.run(10 * SECOND);
         for observer in [1, 2, 4, 5] {
-            let alarms = alarms(&world, observer);
+            let alarms = alarms(&net, observer);
             let alarms: Vec<_> = alarms.into_iter().filter(|event| event.at >= since).collect();
             assert_eq!(alarms.len(), 2, "{alarms:?}");
             for alarm in alarms {

@@ -3,33 +3,32 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use phi_node::wire::{Header, Kind};
-
 use super::faults::{alarms, assert_all_up};
 use super::identity::assert_all_are_members;
 use super::sealed::ring;
-use super::world::{World, addr, config, id, second};
+use crate::proto::test_network::{NOWHERE, Net, addr, config, id, second};
+use crate::wire::{Header, Kind};
 
 const SECOND: Duration = Duration::from_secs(1);
-const ALL: [u8; 5] = [1, 2, 3, 4, 5];
+const ALL: [u16; 5] = [1, 2, 3, 4, 5];
 
-fn new_world() -> World {
-    let mut world = World::new();
-    world.tells_local_addr = true;
-    world
+fn new_net() -> Net {
+    let mut net = Net::new();
+    net.tells_local_addr = true;
+    net
 }
 
 /// Returns the address under which `observer` lists `subject`.
-fn listed(world: &World, observer: u8, subject: u8) -> Option<SocketAddr> {
-    let node = &world.host(observer).node;
+fn listed(net: &Net, observer: u16, subject: u16) -> Option<SocketAddr> {
+    let node = net.node(observer);
     if observer == subject { node.addr() } else { node.member(id(subject)).map(|it| it.addr) }
 }
 
-fn assert_calm(world: &World, case: &str) {
-    assert_all_up(world, &ALL);
+fn assert_calm(net: &Net, case: &str) {
+    assert_all_up(net, &ALL);
     for index in ALL {
-        let moves = world.host(index).count("address-changed");
-        assert_eq!((moves, alarms(world, index).len()), (0, 0), "{index} in {case}");
+        let moves = net.process(index).count("address-changed");
+        assert_eq!((moves, alarms(net, index).len()), (0, 0), "{index} in {case}");
     }
 }
 
@@ -40,9 +39,9 @@ fn two_addresses_of_one_host_are_no_move() {
     for case in 0..16 {
         let [is_sealed, is_same_network, is_in_turn, all_are_seeds] =
             [1, 2, 4, 8].map(|bit| case & bit != 0);
-        let mut world = new_world();
-        world.keys = is_sealed.then(|| ring(&[1]));
-        world.floating.extend(ALL.map(|index| (addr(100 + index), addr(index))));
+        let mut net = new_net();
+        net.keys = is_sealed.then(|| ring(&[1]));
+        net.floating.extend(ALL.map(|index| (addr(100 + index), index)));
         let other = |index| if is_same_network { addr(100 + index) } else { second(addr(index)) };
         for index in ALL {
             let hosts = ALL.into_iter().filter(|it| *it != index && (all_are_seeds || *it == 1));
@@ -50,28 +49,28 @@ fn two_addresses_of_one_host_are_no_move() {
             if index % 2 == 0 {
                 seeds.reverse();
             }
-            world.start(index, config(index, 1), &seeds);
-            world.run(SECOND * u32::from(is_in_turn));
+            net.start(index, config(index, 1), &seeds);
+            net.run(SECOND * u32::from(is_in_turn));
         }
-        world.run(20 * SECOND);
-        assert_calm(&world, &format!("case {case}"));
+        net.run(20 * SECOND);
+        assert_calm(&net, &format!("case {case}"));
     }
 }
 
 #[test]
 fn a_floating_seed_moves_unnoticed() {
     for keys in [None, Some(ring(&[1]))] {
-        let mut world = new_world();
-        world.keys = keys;
-        world.floating.insert(addr(100), addr(1));
+        let mut net = new_net();
+        net.keys = keys;
+        net.floating.insert(addr(100), 1);
         for index in ALL {
-            world.start(index, config(index, 1), &[addr(100)]);
+            net.start(index, config(index, 1), &[addr(100)]);
         }
         for holder in ALL.into_iter().cycle().take(11) {
-            world.floating.insert(addr(100), addr(holder));
-            world.run(6 * SECOND);
-            assert_calm(&world, "a move");
-            assert_all_are_members(&world, &ALL);
+            net.floating.insert(addr(100), holder);
+            net.run(6 * SECOND);
+            assert_calm(&net, "a move");
+            assert_all_are_members(&net, &ALL);
         }
     }
 }
@@ -79,16 +78,16 @@ fn a_floating_seed_moves_unnoticed() {
 /// Method: like NAT, host 2 accepts datagrams only from the address that it has asked.
 #[test]
 fn a_secondary_address_serves_if_no_other_does() {
-    let mut world = new_world();
-    world.floating.insert(addr(100), addr(1));
-    world.partition(&[1], &[2], true);
-    world.start(1, config(1, 1), &[]);
-    world.start(2, config(2, 1), &[addr(100)]);
+    let mut net = new_net();
+    net.floating.insert(addr(100), 1);
+    net.dead_addresses.insert(addr(1));
+    net.start(1, config(1, 1), &[]);
+    net.start(2, config(2, 1), &[addr(100)]);
     for length in [2, 30] {
-        world.run(length * SECOND);
-        assert_all_up(&world, &[1, 2]);
+        net.run(length * SECOND);
+        assert_all_up(&net, &[1, 2]);
     }
-    assert_eq!(alarms(&world, 2).len(), 0);
+    assert_eq!(alarms(&net, 2).len(), 0);
 }
 
 #[test]
@@ -107,21 +106,22 @@ fn long_members_behind_a_service_address_are_listed_under_their_own() {
 fn assert_listed_under_their_own(seeds: std::ops::Range<u64>) {
     let mut wrong = Vec::new();
     for seed in seeds {
-        let (mut world, mut rng) = (new_world(), fastrand::Rng::with_seed(seed));
-        world.keys = rng.bool().then(|| ring(&[1]));
-        world.loss = Some((rng.u8(..=10), rng.fork()));
+        let (mut net, mut rng) = (new_net(), fastrand::Rng::with_seed(seed));
+        net.keys = rng.bool().then(|| ring(&[1]));
+        net.loss_percent = rng.u8(..=10);
+        net.rng = rng.fork();
         for index in ALL {
-            world.translated.insert((addr(index), addr(100)), addr(rng.u8(1..index.max(2))));
-            world.start(index, config(index, 1), &[addr(100)]);
-            world.run(Duration::from_millis(rng.u64(..2_000)));
+            net.translate(index, addr(100), rng.u16(1..index.max(2)));
+            net.start(index, config(index, 1), &[addr(100)]);
+            net.run(Duration::from_millis(rng.u64(..2_000)));
         }
-        world.run(20 * SECOND);
-        let index = rng.u8(1..=5);
-        world.upgrade(index, SECOND, &[addr(100)]);
-        world.run(30 * SECOND);
+        net.run(20 * SECOND);
+        let index = rng.u16(1..=5);
+        net.upgrade(index, SECOND, &[addr(100)]);
+        net.run(30 * SECOND);
         for (observer, subject) in ALL.into_iter().flat_map(|a| ALL.map(|b| (a, b))) {
             // The first member may never have been told its address.
-            let found = listed(&world, observer, subject);
+            let found = listed(&net, observer, subject);
             let found = found.or_else(|| (observer == subject).then(|| addr(subject)));
             if found != Some(addr(subject)) {
                 wrong.push(format!("seed {seed}: {observer} lists {subject} at {found:?}"));
@@ -133,15 +133,15 @@ fn assert_listed_under_their_own(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn the_host_check_goes_to_the_host_behind_a_service_address() {
-    let mut world = new_world();
+    let mut net = new_net();
     for index in [1, 2] {
-        world.translated.insert((addr(index), addr(100)), addr(1));
-        world.start(index, config(index, 1), &[addr(100)]);
+        net.translate(index, addr(100), 1);
+        net.start(index, config(index, 1), &[addr(100)]);
     }
-    world.run(10 * SECOND);
-    world.pause(1, 100 * SECOND);
-    world.run(60 * SECOND);
-    let cause = world.host(2).node.member(id(1)).and_then(|member| member.cause.clone());
+    net.run(10 * SECOND);
+    net.pause(1, 100 * SECOND);
+    net.run(60 * SECOND);
+    let cause = net.node(2).member(id(1)).and_then(|member| member.cause.clone());
     assert!(cause.expect("it is down").host_answers);
 }
 
@@ -149,16 +149,16 @@ fn the_host_check_goes_to_the_host_behind_a_service_address() {
 #[test]
 fn a_seed_behind_nat_stays_at_its_public_address() {
     for (advertise, hellos) in [(None, 8), (Some(addr(100)), 0)] {
-        let mut world = new_world();
-        world.translated.insert((addr(2), addr(100)), addr(1));
-        world.cuts.insert((addr(2), addr(1)));
-        world.start(1, config(1, 1).with_advertise(advertise), &[]);
-        world.start(2, config(2, 1), &[addr(100)]);
-        world.run(120 * SECOND);
-        assert_all_up(&world, &[1, 2]);
-        assert_eq!(listed(&world, 2, 1), Some(addr(100)));
-        assert_eq!((world.host(2).count("address-changed"), alarms(&world, 2).len()), (0, 0));
-        let direct = world.transmissions.iter().filter(|(_, to, _)| *to == addr(1));
+        let mut net = new_net();
+        net.translate(2, addr(100), 1);
+        net.mapped.insert((2, addr(1)), NOWHERE);
+        net.start(1, config(1, 1).with_advertise(advertise), &[]);
+        net.start(2, config(2, 1), &[addr(100)]);
+        net.run(120 * SECOND);
+        assert_all_up(&net, &[1, 2]);
+        assert_eq!(listed(&net, 2, 1), Some(addr(100)));
+        assert_eq!((net.process(2).count("address-changed"), alarms(&net, 2).len()), (0, 0));
+        let direct = net.transmissions.iter().filter(|(_, to, _)| *to == addr(1));
         let kinds: Vec<_> = direct.map(|it| Header::parse(&it.2).expect("legal").kind).collect();
         assert_eq!(kinds, vec![Kind::Hello; hellos]);
     }
@@ -170,14 +170,14 @@ fn a_busy_seed_is_rarely_asked_for_its_address() {
     fn is(kind: Kind, bytes: &[u8]) -> bool {
         Header::parse(bytes).is_ok_and(|header| header.kind == kind)
     }
-    let mut world = new_world();
-    world.on_arrival = Some(|world, _, _, bytes| {
+    let mut net = new_net();
+    net.on_arrival = Some(|net, _, _, bytes| {
         if is(Kind::Welcome, bytes) {
-            world.pause(1, 20 * SECOND);
+            net.pause(1, 20 * SECOND);
         }
     });
-    world.start(1, config(1, 1), &[]);
-    world.start(2, config(2, 1), &[addr(1)]);
-    world.run(9 * SECOND);
-    assert_eq!(world.transmissions.iter().filter(|it| is(Kind::Query, &it.2)).count(), 2);
+    net.start(1, config(1, 1), &[]);
+    net.start(2, config(2, 1), &[addr(1)]);
+    net.run(9 * SECOND);
+    assert_eq!(net.transmissions.iter().filter(|it| is(Kind::Query, &it.2)).count(), 2);
 }
