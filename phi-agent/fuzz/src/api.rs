@@ -192,7 +192,7 @@ impl Served {
     fn wait_for_end(&mut self) {
         let [agent, _other] = &mut self.agents;
         let end = async { timeout(LIMIT, agent.ended()).await };
-        self.runtime.block_on(end).expect("it ends in time").expect("it says good-bye");
+        self.runtime.block_on(end).expect("it ends in time").expect("it leaves");
     }
 }
 

@@ -9,14 +9,16 @@ mod lies;
 mod node;
 mod records;
 mod services;
-#[path = "../../node/tests/protocol/node/world.rs"]
-#[expect(dead_code, reason = "the tests of the node use all of it")]
-mod world;
+#[path = "../../node/src/proto/node/test_network/mod.rs"]
+#[expect(dead_code, unused_imports, reason = "the tests of the node use all of it")]
+mod test_network;
 
 use std::collections::BTreeMap;
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use phi_agent::wire::Kind;
+// The test network looks for these at the root of its crate.
+use phi_node::{ident, proto, seal, wire};
 
 /// A target: the code that runs one input.
 pub type Target = fn(&[u8]);

@@ -12,26 +12,26 @@ use phi_agent::wire::{
     Proof, Pull, Query, Refusal, Refused, Relay, Report, Rumor, SentAt, Sight, Span, Welcome,
 };
 
-use crate::world;
+use crate::test_network;
 
-/// The hosts in each world: members, joining nodes and addresses without a host.
-pub(crate) const HOSTS: u8 = 9;
+/// The hosts in each net: members, joining nodes and addresses without a host.
+pub(crate) const HOSTS: u16 = 9;
 
 /// One of the hosts, as its number from 1.
 #[derive(Arbitrary, Clone, Copy, Debug)]
 pub(crate) struct Host(u8);
 
 impl Host {
-    pub(crate) const fn number(self) -> u8 {
-        self.0 % HOSTS + 1
+    pub(crate) fn number(self) -> u16 {
+        u16::from(self.0) % HOSTS + 1
     }
 
     pub(crate) fn addr(self) -> SocketAddr {
-        world::addr(self.number())
+        test_network::addr(self.number())
     }
 
     pub(crate) fn id(self) -> NodeId {
-        world::id(self.number())
+        test_network::id(self.number())
     }
 }
 

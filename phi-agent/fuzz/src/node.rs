@@ -13,15 +13,15 @@ use phi_agent::proto::{Config, MembersMax, Memory};
 use phi_agent::wire::{Datagram, Envelope, Kind, Message, Pass, Proof, VERSION};
 
 use crate::lies::{HOSTS, Host, Lie, News};
-use crate::world::{World, addr, config, id};
+use crate::test_network::{Net, addr, config, id};
 
 /// The nodes that run from the beginning.
-const MEMBERS: u8 = 3;
+const MEMBERS: u16 = 3;
 
 /// The number of the joining node. No message names it.
-const JOINER: u8 = HOSTS + 1;
+const JOINER: u16 = HOSTS + 1;
 
-/// The most members in the table of a node, in half of the worlds.
+/// The most members in the table of a node, in half of the inputs.
 const FEW: usize = 4;
 
 #[derive(Arbitrary, Debug)]
@@ -100,57 +100,57 @@ impl Wait {
 
 /// A cluster, and what must be known about it to check its promises.
 struct Stage {
-    world: World,
+    net: Net,
     members_max: usize,
     /// The hosts whose process runs and is not about to end.
-    running: BTreeSet<u8>,
+    running: BTreeSet<u16>,
     /// Each host and its start numbers. A real process never has the random numbers of another one,
     /// and here they depend on both.
-    started: BTreeSet<(u8, u8)>,
+    started: BTreeSet<(u16, u8)>,
 }
 
 pub(crate) fn run(input: Input) {
     let members_max = if input.has_small_tables { FEW } else { MembersMax::MAX };
     let (running, started) = (BTreeSet::new(), BTreeSet::new());
-    let mut stage = Stage { world: World::new(), members_max, running, started };
+    let mut stage = Stage { net: Net::new(), members_max, running, started };
     for host in 1..=MEMBERS {
         stage.start(host, 1, &[addr(1)]);
     }
-    stage.world.run(Duration::from_secs(2));
+    stage.net.run(Duration::from_secs(2));
     for (event, wait) in input.events {
         stage.cause(event);
-        stage.world.run(wait.length());
+        stage.net.run(wait.length());
         stage.check_tables();
     }
     stage.check_joiner();
 }
 
 impl Stage {
-    fn start(&mut self, host: u8, start: u8, seeds: &[SocketAddr]) {
+    fn start(&mut self, host: u16, start: u8, seeds: &[SocketAddr]) {
         if !self.started.insert((host, start)) {
             return;
         }
         let mut config = config(host, start.into());
         config.members_max = MembersMax::new(self.members_max).expect("in range");
-        self.world.start(host, config, seeds);
+        self.net.start(host, config, seeds);
         self.running.insert(host);
     }
 
     fn cause(&mut self, event: Event) {
         match event {
             Event::Say { from, to, lie, is_unauthenticated } => {
-                let message = lie.message(proof(&self.world, from, to));
+                let message = lie.message(proof(&self.net, from, to));
                 self.say(from, to, message, is_unauthenticated);
             }
             Event::Babble { from, to, kind, body } => self.babble(from, to, kind, &body),
             Event::Noise { from, to, bytes } => {
-                self.world.deliver(to.number(), from.addr(), &bytes);
+                self.net.deliver(to.number(), from.addr(), &bytes);
             }
             Event::Refuse { by, to, quoted } => {
-                let mut sent = self.world.transmissions.iter();
+                let mut sent = self.net.transmissions.iter();
                 let last = sent.rfind(|(from, at, _)| (*from, *at) == (to.addr(), by.addr()));
                 let last = last.map(|(_, _, bytes)| bytes.clone());
-                self.world.refuse(to.number(), by.addr(), &quoted.or(last).unwrap_or_default());
+                self.net.refuse(to.number(), by.addr(), &quoted.or(last).unwrap_or_default());
             }
             Event::Start { host, start, seed } => {
                 self.start(host.number(), start.max(1), &[seed.addr()]);
@@ -159,18 +159,20 @@ impl Stage {
                 let member = news.presence();
                 let forgotten = vec![(member.id, member.incarnation)];
                 let memory = Memory { members: vec![member], forgotten };
-                self.world.remind(host.number(), &memory);
+                self.net.remind(host.number(), &memory);
             }
-            Event::Listen(host, to) => self.world.listen(host.number(), &[to.id()]),
-            Event::Wake(host) => self.world.wake(host.number()),
+            Event::Listen(host, to) => self.net.listen(host.number(), &[to.id()]),
+            Event::Wake(host) => self.net.wake(host.number()),
             Event::Pause(host, length) if self.running.contains(&host.number()) => {
-                self.world.pause(host.number(), Duration::from_millis(10 * u64::from(length)));
+                self.net.pause(host.number(), Duration::from_millis(10 * u64::from(length)));
             }
             Event::Pause(..) => {}
             Event::Cut(from, to) => {
-                let way = (from.addr(), to.addr());
-                if !self.world.cuts.remove(&way) {
-                    self.world.cuts.insert(way);
+                let (from, to) = (from.number(), to.number());
+                if self.net.cuts.remove(&(from, to)) {
+                    self.net.blocked.retain(|way| ![(from, to), (to, from)].contains(way));
+                } else {
+                    self.net.cut(from, to);
                 }
             }
             Event::End(host, end) => self.end(host.number(), end),
@@ -178,49 +180,48 @@ impl Stage {
     }
 
     fn say(&mut self, from: Host, to: Host, message: Message, is_unauthenticated: bool) {
-        let known = self.world.sessions.get(&from.addr()).filter(|_| !is_unauthenticated);
+        let known = self.net.sessions.get(&from.addr()).filter(|_| !is_unauthenticated);
         let invented = SessionId::from_bits(from.number().into());
         let (session, pass) =
-            (known.copied().unwrap_or(invented), session_token(&self.world, from, to));
+            (known.copied().unwrap_or(invented), session_token(&self.net, from, to));
         if let Ok(bytes) = (Datagram { session, sequence: 1 << 40, pass, message }).encode() {
-            self.world.deliver(to.number(), from.addr(), &bytes);
+            self.net.deliver(to.number(), from.addr(), &bytes);
         }
     }
 
     fn babble(&mut self, from: Host, to: Host, kind: u8, body: &[u8]) {
-        let Some(session) = self.world.sessions.get(&from.addr()) else { return };
-        let (session, pass) =
-            (session.to_bits().to_be_bytes(), session_token(&self.world, from, to));
+        let Some(session) = self.net.sessions.get(&from.addr()) else { return };
+        let (session, pass) = (session.to_bits().to_be_bytes(), session_token(&self.net, from, to));
         let header = &[VERSION, kind, 0, 0, 0, 0][..];
         let bytes = [header, &session, &[0; 8], body, &pass.0].concat();
-        self.world.deliver(to.number(), from.addr(), &bytes);
+        self.net.deliver(to.number(), from.addr(), &bytes);
     }
 
-    fn end(&mut self, host: u8, end: End) {
+    fn end(&mut self, host: u16, end: End) {
         match end {
-            End::Killed => self.world.kill(host),
-            End::PowerOff => self.world.power_off(host),
-            End::Leaves => self.world.leave(host),
-            End::Restarts(within) => self.world.restart(host, Duration::from_secs(within.into())),
+            End::Killed => self.net.kill(host),
+            End::PowerOff => self.net.power_off(host),
+            End::Leaves => self.net.leave(host),
+            End::Restarts(within) => self.net.restart(host, Duration::from_secs(within.into())),
         }
         self.running.remove(&host);
     }
 
     fn check_tables(&self) {
-        for host in self.running.iter().map(|host| self.world.host(*host)) {
-            assert!(host.node.members().count() <= self.members_max);
-            assert!(host.remembered.members.len() <= MembersMax::MAX);
+        for host in self.running.iter().copied() {
+            assert!(self.net.node(host).members().count() <= self.members_max);
+            assert!(self.net.saved(host).members.len() <= MembersMax::MAX);
         }
     }
 
     /// Checks that each running node lets a joining node in, unless its table is full.
     fn check_joiner(mut self) {
-        self.world.cuts.clear();
+        self.net.heal();
         let hosts = std::mem::take(&mut self.running);
         self.start(JOINER, 1, &hosts.iter().copied().map(addr).collect::<Vec<_>>());
-        self.world.run(Duration::from_secs(12));
+        self.net.run(Duration::from_secs(12));
         for host in hosts {
-            let node = &self.world.host(host).node;
+            let node = self.net.node(host);
             let is_full = node.members().count() == self.members_max;
             assert!(is_full || node.member(id(JOINER)).is_some(), "{host} lets no newcomer in");
         }
@@ -228,13 +229,13 @@ impl Stage {
 }
 
 /// Returns what the real sender shows this receiver.
-fn session_token(world: &World, from: Host, to: Host) -> Pass {
-    world.tokens.get(&(from.addr(), to.addr())).copied().unwrap_or_default()
+fn session_token(net: &Net, from: Host, to: Host) -> Pass {
+    net.tokens.get(&(from.addr(), to.addr())).copied().unwrap_or_default()
 }
 
 /// Returns the last cookie that the receiver gave to the sender's address.
-fn proof(world: &World, from: Host, to: Host) -> Proof {
-    let sent = world.transmissions.iter().rev();
+fn proof(net: &Net, from: Host, to: Host) -> Proof {
+    let sent = net.transmissions.iter().rev();
     let mut sent = sent.filter(|(sender, at, _)| (*sender, *at) == (to.addr(), from.addr()));
     let proof =
         sent.find_map(|(_, _, bytes)| match Envelope::parse(bytes).ok()?.message().ok()? {
@@ -248,16 +249,16 @@ fn proof(world: &World, from: Host, to: Host) -> Proof {
 /// Returns the longest datagram of each kind from a cluster. One member cannot reach another, one
 /// leaves, and a member of another cluster is refused.
 pub(crate) fn samples() -> BTreeMap<Kind, Vec<u8>> {
-    let mut world = World::cluster(40);
-    world.cuts.insert((addr(1), addr(2)));
-    world.run(Duration::from_secs(10));
-    world.leave(3);
-    world.run(Duration::from_secs(1));
+    let mut net = Net::cluster(40);
+    net.cut(1, 2);
+    net.run(Duration::from_secs(10));
+    net.leave(3);
+    net.run(Duration::from_secs(1));
     let foreign = Config { cluster: "other".parse().expect("a name"), ..config(50, 1) };
-    world.start(50, foreign, &[addr(1)]);
-    world.run(Duration::from_secs(1));
+    net.start(50, foreign, &[addr(1)]);
+    net.run(Duration::from_secs(1));
     let mut longest: BTreeMap<Kind, Vec<u8>> = BTreeMap::new();
-    for (_, _, bytes) in world.transmissions {
+    for (_, _, bytes) in net.transmissions {
         let envelope = Envelope::parse(&bytes).expect("a node sent it");
         let known = longest.entry(envelope.header.kind).or_default();
         if known.len() < bytes.len() {

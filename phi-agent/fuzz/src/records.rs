@@ -6,11 +6,11 @@ use std::time::Duration;
 use arbitrary::Arbitrary;
 use phi_agent::wire::{HEADER_LEN, Labels, Pass};
 
-use crate::world::{World, addr, config, id};
+use crate::test_network::{Net, addr, config, id};
 
-const MEMBERS: [u8; 3] = [1, 2, 3];
+const MEMBERS: [u16; 3] = [1, 2, 3];
 /// A dead member, so that the records of witnesses have a subject.
-const ABSENT: u8 = 4;
+const ABSENT: u16 = 4;
 const KIND: u8 = 17;
 
 #[derive(Arbitrary, Debug)]
@@ -41,8 +41,8 @@ enum Body {
 
 /// A cluster, and the datagrams with records that its members have sent.
 struct Scene {
-    world: World,
-    real: Vec<(SocketAddr, u8, Vec<u8>)>,
+    net: Net,
+    real: Vec<(SocketAddr, u16, Vec<u8>)>,
 }
 
 pub(crate) fn run(Input(events): Input) {
@@ -50,7 +50,7 @@ pub(crate) fn run(Input(events): Input) {
     for (which, body) in events {
         scene.send(which, body);
     }
-    scene.world.run(Duration::from_secs(10));
+    scene.net.run(Duration::from_secs(10));
     assert!(scene.has_true_labels());
     assert!(scene.suspects_no_member());
 }
@@ -66,42 +66,42 @@ pub(crate) fn is_understood() -> bool {
 
 impl Scene {
     fn new() -> Self {
-        let mut world = World::new();
-        let now = world.now;
+        let mut net = Net::new();
+        let now = net.now;
         for host in MEMBERS.into_iter().chain([ABSENT]) {
-            world.start(host, config(host, 1), &[addr(1)]);
-            world.host_mut(host).node.set_labels(labels(), now);
+            net.start(host, config(host, 1), &[addr(1)]);
+            net.node_mut(host).set_labels(labels(), now);
         }
-        world.run(Duration::from_secs(3));
-        world.kill(ABSENT);
-        world.run(Duration::from_secs(3));
-        let real = world.transmissions.iter().filter(|it| it.2[1] == KIND && it.0 != addr(ABSENT));
+        net.run(Duration::from_secs(3));
+        net.kill(ABSENT);
+        net.run(Duration::from_secs(3));
+        let real = net.transmissions.iter().filter(|it| it.2[1] == KIND && it.0 != addr(ABSENT));
         let real = real.filter_map(|(from, to, bytes)| {
             Some((*from, MEMBERS.into_iter().find(|host| addr(*host) == *to)?, bytes.clone()))
         });
-        Self { real: real.collect(), world }
+        Self { real: real.collect(), net }
     }
 
     fn send(&mut self, which: u8, body: Body) {
         self.deliver(which, body);
-        self.world.run(Duration::from_millis(10));
+        self.net.run(Duration::from_millis(10));
     }
 
     fn deliver(&mut self, which: u8, body: Body) {
         let (from, to, bytes) = &self.real[usize::from(which) % self.real.len()];
         let (header, rest) = bytes.split_at(HEADER_LEN);
         let (old, pass) = rest.split_at(rest.len() - Pass::LEN);
-        self.world.deliver(*to, *from, &[header, &body.bytes(old), pass].concat());
+        self.net.deliver(*to, *from, &[header, &body.bytes(old), pass].concat());
     }
 
     fn suspects_no_member(&self) -> bool {
-        let level = |host, other| self.world.host(host).node.suspicion(id(other), self.world.now);
+        let level = |host, other| self.net.node(host).suspicion(id(other), self.net.now);
         MEMBERS.into_iter().all(|host| MEMBERS.into_iter().all(|it| level(host, it).get() < 1.0))
     }
 
     /// A dead member cannot correct its record.
     fn has_true_labels(&self) -> bool {
-        let known = MEMBERS.into_iter().flat_map(|host| self.world.host(host).node.members());
+        let known = MEMBERS.into_iter().flat_map(|host| self.net.node(host).members());
         known.filter(|it| it.id != id(ABSENT)).all(|it| it.labels == labels())
     }
 }
@@ -118,7 +118,7 @@ impl Body {
             Self::Chunk { owner, counter, part, damage } => {
                 let (counter, record) = (counter.to_le_bytes(), damaged(&record(), &damage));
                 let place = [part & 1, 1 + (part >> 1 & 1), record.len() as u8];
-                let owner = encoded_id(1 + owner % 3);
+                let owner = encoded_id(1 + u16::from(owner) % 3);
                 let list = [&[1, 1][..], &owner, &[1, 0, 252], &counter, &place, &record].concat();
                 // Then a passed host check, an age, a survey and one round trip.
                 let rest = [6, 0, 7, 1, 5, 8, 0, 9, 3, 1, 7, 99];
@@ -126,7 +126,7 @@ impl Body {
             }
             Self::Note { subject, kind, round, silence_ms, age_ms } => {
                 let number = |it: u32| [&[252][..], &it.to_le_bytes()].concat();
-                let head = [&[1][..], &encoded_id(1 + subject % 4), &[1]].concat();
+                let head = [&[1][..], &encoded_id(1 + u16::from(subject) % 4), &[1]].concat();
                 let times = [number(silence_ms), number(age_ms)].concat();
                 let list = [head, number(round), vec![kind % 3], times].concat();
                 [&[0, 1, 15, list.len() as u8][..], &list].concat()
@@ -160,7 +160,7 @@ fn record() -> Vec<u8> {
     [vec![count], fields.concat()].concat()
 }
 
-fn encoded_id(host: u8) -> Vec<u8> {
+fn encoded_id(host: u16) -> Vec<u8> {
     [&[254][..], &id(host).to_bits().to_le_bytes()].concat()
 }
 

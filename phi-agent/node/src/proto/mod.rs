@@ -124,9 +124,11 @@ pub use io::{
     Change, Event, Fault, ForgetError, Heard, Input, LISTENED_MAX, Majority, Memory, NotDrained,
     Output, REMEMBERED_MAX, SEEDS_MAX, SeedState, Standing,
 };
+pub(crate) use membership::FORGET_EPHEMERAL;
+#[doc(hidden)]
+pub use membership::Setup;
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;
-pub(crate) use membership::{FORGET_EPHEMERAL, Setup};
 pub use node::Node;
 #[cfg(test)]
 pub(crate) use node::test_network;

@@ -19,9 +19,10 @@ mod roll_call;
 mod sources;
 pub(crate) mod verify;
 
+pub(crate) use absence::FORGET_EPHEMERAL;
+pub use absence::Setup;
 #[cfg(feature = "sim")]
 pub(crate) use absence::TOMBSTONES_KEPT;
-pub(crate) use absence::{FORGET_EPHEMERAL, Setup};
 pub(crate) use commit::Membership;
 
 #[cfg(test)]

@@ -5,6 +5,8 @@ mod paths;
 mod records;
 mod rumors;
 #[cfg(test)]
+mod test_agents;
+#[cfg(test)]
 pub(crate) mod test_network;
 #[cfg(test)]
 mod tests;
@@ -162,7 +164,9 @@ impl Node {
     }
 
     /// Returns the setup to save with the last [`Output::Remember`].
-    pub(crate) fn saved_setup(&self) -> Setup {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn saved_setup(&self) -> Setup {
         memory::saved_setup(&self.members, &self.net.cx)
     }
 
@@ -213,7 +217,9 @@ impl Node {
     }
 
     /// Returns when the next [`Input::Timer`] is due.
-    pub(crate) fn deadline(&self) -> Timestamp {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn deadline(&self) -> Timestamp {
         self.net.cx.timers.next().unwrap_or(Timestamp::MAX)
     }
 

@@ -85,12 +85,14 @@ impl Node {
     }
 
     /// Returns the addresses of services on other hosts to make a TCP connection to.
-    pub(crate) fn take_connects(&mut self) -> Vec<SocketAddr> {
+    #[doc(hidden)]
+    pub fn take_connects(&mut self) -> Vec<SocketAddr> {
         self.layers.as_mut().map(|it| it.hosts.take_connects()).unwrap_or_default()
     }
 
     /// Records that such a connection was made.
-    pub(crate) fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
+    #[doc(hidden)]
+    pub fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
         let (layers, cx) = self.layers(now);
         wake(cx);
         layers.hosts.witness.on_connected(addr);

@@ -28,4 +28,4 @@ pub(super) use expiry::{Footing, is_settled, may_expire, schedule};
 pub(super) use moves::{PossibleMove, Surroundings};
 pub(super) use replace::predecessor;
 pub(super) use restore::Restored;
-pub(crate) use setup::Setup;
+pub use setup::Setup;

@@ -8,7 +8,8 @@ use crate::proto::context::Context;
 
 /// The settings that decide which cluster a node joins.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Setup {
+#[doc(hidden)]
+pub struct Setup {
     pub(crate) cluster: Name,
     pub(crate) keys: BTreeSet<KeyId>,
     /// The seeds as the operator wrote them. The addresses of a name change without a move.

@@ -35,7 +35,7 @@ fn repeatable_node(number: u16, config: Config, now: Timestamp) -> Node {
 
 impl Net {
     /// Puts a process on a host, in place of any earlier one.
-    pub(super) fn spawn(&mut self, number: u16, node: Node, process: Process) {
+    pub(crate) fn spawn(&mut self, number: u16, node: Node, process: Process) {
         self.refusing.remove(&number);
         self.nodes.insert(number, node);
         self.processes.insert(number, process);

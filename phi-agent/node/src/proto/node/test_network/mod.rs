@@ -1,9 +1,11 @@
 //! Whole nodes on a virtual network, for the tests of the protocol and all layers above it.
 //!
-//! Hosts have numbers. This file has the event loop, [`links`] decides where a datagram goes,
-//! [`hosts`] starts and stops processes, and [`agents`] adds what only the tests of records need.
+//! Hosts have numbers. This file has the event loop, `links` decides where a datagram goes, and
+//! `hosts` starts and stops processes.
+//!
+//! The fuzz targets compile this module too, so it uses only public items. What needs private ones
+//! is in `test_agents`.
 
-mod agents;
 mod hosts;
 mod links;
 mod process;
@@ -17,9 +19,9 @@ use phi_core::Timestamp;
 pub(crate) use self::hosts::{INTERVAL, config, id};
 use self::links::Flight;
 pub(crate) use self::links::{NOWHERE, addr, host_at, second, vpn};
-use self::process::{Entry, Process};
+use self::process::Entry;
+pub(super) use self::process::Process;
 use crate::ident::SessionId;
-use crate::proto::fixture::NOW;
 use crate::proto::{Detection, Event, Input, Liveness, Memory, Node, Output, Setup};
 use crate::seal::Ring;
 use crate::wire::Pass;
@@ -46,7 +48,7 @@ pub(crate) struct Net {
 
     /// The keys for [`Net::start`]. Without them, nodes use plaintext.
     pub(crate) keys: Option<Ring>,
-    /// The settings for [`Net::start_from_disk`].
+    /// The settings for `start_from_disk`.
     pub(crate) detection: Detection,
     /// Whether nodes are told the address that a datagram was sent to.
     pub(crate) tells_local_addr: bool,
@@ -93,7 +95,7 @@ pub(crate) struct Net {
     /// Everything that one node was given, to make a copy of it.
     pub(crate) journal: Option<(u16, Vec<(Timestamp, Entry)>)>,
 
-    latency: Duration,
+    pub(super) latency: Duration,
     /// Datagrams on their way, by the time at which they are handled and by their number.
     flights: BTreeMap<(Timestamp, u64), Flight>,
     flight_count: u64,
@@ -102,12 +104,13 @@ pub(crate) struct Net {
     /// When each sender can get its next refusal.
     refusable_at: BTreeMap<u16, Timestamp>,
     /// The Ethernet bytes of offers and records since the last run, as if they were encrypted.
-    record_bytes: usize,
+    pub(super) record_bytes: usize,
 }
 
 impl Net {
     pub(crate) fn new() -> Self {
-        Self { now: NOW, latency: LATENCY, rng: fastrand::Rng::with_seed(1), ..Self::default() }
+        let now = Timestamp::from_nanos(1 << 40);
+        Self { now, latency: LATENCY, rng: fastrand::Rng::with_seed(1), ..Self::default() }
     }
 
     /// Starts `count` nodes with node 1 as their seed, and runs them for ten seconds.

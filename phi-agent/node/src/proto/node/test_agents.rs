@@ -3,8 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::process::Process;
-use super::{Net, addr, config, id};
+use super::test_network::{Net, Process, addr, config, id};
 use crate::ident::Incarnation;
 use crate::proto::membership::{Membership, refute};
 use crate::proto::records::Records;
@@ -17,9 +16,10 @@ impl Net {
     /// Starts `count` agents on a network without latency, and runs them for 15 s. Those for which
     /// `has_records` is false stand for releases without records.
     pub(crate) fn agents(count: u16, has_records: fn(u16) -> bool) -> Self {
+        let mut net = Self::new();
         // Roving probes would count as bytes of records.
-        let detection = Detection::default().with_roving_probes(false);
-        let mut net = Self { latency: Duration::ZERO, detection, ..Self::new() };
+        net.detection = Detection::default().with_roving_probes(false);
+        net.latency = Duration::ZERO;
         (1..=count).for_each(|number| net.start_agent(number, 1, has_records(number)));
         net.run_ms(15_000);
         net
