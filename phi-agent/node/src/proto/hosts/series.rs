@@ -13,7 +13,7 @@ const FIRST_MISSES: u8 = 3;
 
 /// The pauses between two connects.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Pace {
+pub(super) struct Spacing {
     /// While the outcome is open.
     pub(super) open: Duration,
     /// After an answer.
@@ -70,10 +70,10 @@ impl Series {
     }
 
     /// Returns whether a connect is due, and counts it. In `health`, failures mean a firewall.
-    pub(super) fn take_turn(&mut self, pace: Pace, in_health: bool, now: Timestamp) -> bool {
-        let is_due = self.due_at(pace) <= now;
+    pub(super) fn take_turn(&mut self, spacing: Spacing, in_health: bool, now: Timestamp) -> bool {
+        let is_due = self.due_at(spacing) <= now;
         if is_due {
-            let counts = pace.is_heard || self.unanswered == 0;
+            let counts = spacing.is_heard || self.unanswered == 0;
             (self.last, self.unanswered) =
                 (Some(now), self.unanswered.saturating_add(counts.into()));
             self.is_blocked |= in_health && self.unanswered > MISSES;
@@ -82,11 +82,11 @@ impl Series {
         is_due
     }
 
-    pub(super) fn due_at(self, pace: Pace) -> Timestamp {
+    pub(super) fn due_at(self, spacing: Spacing) -> Timestamp {
         let pause = match self.unanswered {
-            0 => pace.answered,
-            1..=MISSES => pace.open,
-            _ => pace.settled,
+            0 => spacing.answered,
+            1..=MISSES => spacing.open,
+            _ => spacing.settled,
         };
         self.last.map_or(Timestamp::ORIGIN, |last| last.saturating_add(pause))
     }
@@ -113,13 +113,13 @@ mod tests {
         let mut series = Series::default();
         series.on_answer();
         let mut fail = |times, is_heard| {
-            let pace = Pace {
+            let spacing = Spacing {
                 open: Duration::ZERO,
                 answered: Duration::ZERO,
                 settled: Duration::ZERO,
                 is_heard,
             };
-            (0..times).for_each(|_| assert!(series.take_turn(pace, false, Timestamp::ORIGIN)));
+            (0..times).for_each(|_| assert!(series.take_turn(spacing, false, Timestamp::ORIGIN)));
             series.outcome(false)
         };
         assert_eq!(fail(MISSES, true), Outcome::Tried);

@@ -8,7 +8,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::results;
-use super::series::{Pace, Series};
+use super::series::{Series, Spacing};
 use crate::ident::Incarnation;
 use crate::proto::config::Safeguard;
 use crate::proto::records::Reading;
@@ -151,21 +151,21 @@ impl Target {
         let interval = member.interval.get().max(STEADY);
         let answer = net.answer_wait(member.active_watch());
         let is_heard = !net.cx.health.seems_unheard(interval.saturating_add(QUICK), now);
-        let pace = |series: &Series| {
+        let spacing = |series: &Series| {
             // The quick checks begin with the first doubt, to be done when the agent is down.
             if !member.is_present() || is_missed && has_services && series.has_worked() {
                 let open = QUICK.max(interval / 4).max(net.slack()).max(answer);
                 let steady = interval.max(answer);
-                return Pace { open, answered: steady, settled: steady, is_heard };
+                return Spacing { open, answered: steady, settled: steady, is_heard };
             }
             let rare = if has_services { RARE } else { RARE_BARE };
-            Pace { open: interval.max(answer), answered: rare, settled: rare, is_heard }
+            Spacing { open: interval.max(answer), answered: rare, settled: rare, is_heard }
         };
-        let port_pace = |series: &Series| {
-            let usual = pace(series);
-            Pace { answered: usual.answered.max(OPEN_PORT), ..usual }
+        let port_spacing = |series: &Series| {
+            let usual = spacing(series);
+            Spacing { answered: usual.answered.max(OPEN_PORT), ..usual }
         };
-        if self.host.take_turn(pace(&self.host), !is_missed, now) && may_connect(member) {
+        if self.host.take_turn(spacing(&self.host), !is_missed, now) && may_connect(member) {
             connects.add(self.addr, None);
             // If the host has died, an old answer of a port must not hold up the verdict.
             if is_missed && self.host.has_first_miss() {
@@ -173,12 +173,12 @@ impl Target {
             }
         }
         let mut due =
-            self.host.due_at(pace(&self.host)).min(self.heard_until.unwrap_or(Timestamp::MAX));
+            self.host.due_at(spacing(&self.host)).min(self.heard_until.unwrap_or(Timestamp::MAX));
         for (port, series) in &mut self.ports {
-            if series.take_turn(port_pace(series), !is_missed, now) && may_connect(member) {
+            if series.take_turn(port_spacing(series), !is_missed, now) && may_connect(member) {
                 connects.add(self.addr, Some(*port));
             }
-            due = due.min(series.due_at(port_pace(series)));
+            due = due.min(series.due_at(port_spacing(series)));
         }
         due
     }
