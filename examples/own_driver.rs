@@ -1,5 +1,5 @@
 //! Drives the protocol without the agent: two nodes, each with a socket and a clock of the standard
-//! library. They meet, one of them ends without a good-bye, and the other one notices.
+//! library. They meet, one of them ends without leaving, and the other one notices.
 //!
 //! `cargo run -p phi-examples --bin own_driver`
 

@@ -32,7 +32,7 @@ async fn main() -> anyhow::Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let http = listener.local_addr()?;
 
-    // From here on, SIGTERM waits for the good-bye below.
+    // From here on, SIGTERM waits for the graceful leave below.
     #[cfg(unix)]
     let mut sigterm = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
     #[cfg(windows)]
@@ -56,7 +56,7 @@ async fn main() -> anyhow::Result<()> {
         .route("/work", get(async move || format!("done by {name}\n")));
     tokio::spawn(axum::serve(listener, routes.with_state(Arc::new(instances))).into_future());
 
-    // The server runs during the good-bye, because the others still send clients here.
+    // The server runs during the leave, because the others still send clients here.
     sigterm.recv().await;
     Ok(cluster.leave().await?)
 }

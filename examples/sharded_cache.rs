@@ -25,7 +25,7 @@ async fn main() -> anyhow::Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let http = listener.local_addr()?;
 
-    // From here on, SIGTERM waits for the good-bye below.
+    // From here on, SIGTERM waits for the graceful leave below.
     #[cfg(unix)]
     let mut sigterm = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
     #[cfg(windows)]
@@ -43,7 +43,7 @@ async fn main() -> anyhow::Result<()> {
     let routes = routes.with_state(Cache::start(cluster.clone()));
     tokio::spawn(axum::serve(listener, routes).into_future());
 
-    // Without the good-bye, each stopped instance would count against the majority.
+    // Without the leave, each stopped instance would count against the majority.
     sigterm.recv().await;
     Ok(cluster.leave().await?)
 }

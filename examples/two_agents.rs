@@ -32,7 +32,7 @@ async fn main() -> anyhow::Result<()> {
     second.leave().await?;
     let gone = events.recv().await?;
     println!("{} has {}", gone.name, gone.liveness.as_str());
-    anyhow::ensure!(gone.liveness == Liveness::Left, "the second agent said good-bye");
+    anyhow::ensure!(gone.liveness == Liveness::Left, "the second agent has left");
     first.leave().await?;
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! Goal: the example `router` sends clients to all live instances, and to no dead one. It and
-//! `sharded_cache` say good-bye on SIGTERM.
+//! `sharded_cache` leave gracefully on SIGTERM.
 #![expect(clippy::expect_used, reason = "an example that does not run must stop the test")]
 
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ struct Instance(Child);
 
 #[cfg(unix)]
 impl Instance {
-    /// Sends SIGTERM. An instance that has said good-bye ends with success.
+    /// Sends SIGTERM. An instance that has left gracefully ends with success.
     fn terminate(mut self) {
         use nix::sys::signal::{Signal, kill};
         let pid = nix::unistd::Pid::from_raw(self.0.id().try_into().expect("a pid"));
@@ -83,7 +83,7 @@ fn the_router_leaves_on_sigterm() {
     wait_for_answers(&http, &["done by a"]);
 }
 
-/// Method: replace three processes ten times, as fast as they start. Without their good-byes, the
+/// Method: replace three processes ten times, as fast as they start. If they did not leave, the
 /// first deploy would end the majority, and the cache would answer 503.
 #[cfg(unix)]
 #[test]

@@ -121,7 +121,7 @@ async fn deploy_ten_times(pace: Duration, stop: impl AsyncFn(&Network, &Cache)) 
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_cache_serves_through_ten_quick_deploys_with_a_good_bye() -> Result<()> {
+async fn the_cache_serves_through_ten_quick_deploys_with_a_leave() -> Result<()> {
     deploy_ten_times(SECOND, async |_, cache| assert!(cache.cluster.leave().await.is_ok())).await
 }
 

@@ -43,7 +43,7 @@ pub(crate) fn is_missing(member: &MemberView) -> bool {
 }
 
 /// Why a member is away without a word.
-pub(crate) const MISSING: &str = "not back yet after a power cut or a restart of all hosts";
+pub(crate) const MISSING: &str = "not back yet since other hosts restarted, as after a power cut";
 
 /// Returns why a member is down, for a person who has never read the documents.
 pub(crate) fn reason(why: &WhyView) -> &str {
@@ -60,7 +60,9 @@ pub(crate) fn reason(why: &WhyView) -> &str {
         Some(Reason::DidNotReturn | Reason::Missing) if why.host_answers => {
             "not back in time: the host is up, but its agent is not running"
         }
-        Some(Reason::Missing) => "not back in time after a power cut or a restart of all hosts",
+        Some(Reason::Missing) => {
+            "not back in time since other hosts restarted, as after a power cut"
+        }
         Some(Reason::DidNotReturn) => "not back in time",
         Some(Reason::Unknown(name)) => name,
         None => "the reason is not known here",

@@ -64,11 +64,11 @@ async fn agents_leave_and_restart_on_request() {
     let (path, _stop) = serve(&leaver, dirs[0].path());
     let (status, body) = raw(&path, &post("/v1/leave", "")).await;
     assert!(status.contains(" 200 ") && body.contains("\"left\":true"), "{status} {body}");
-    leaver.ended().await.expect("a good-bye");
+    leaver.ended().await.expect("it leaves");
     let (path, _stop) = serve(&restarter, dirs[1].path());
-    let response = ApiClient::new(path).leave(Some(RESTART)).await.expect("a good-bye");
+    let response = ApiClient::new(path).leave(Some(RESTART)).await.expect("it leaves");
     assert_eq!((response.left, response.back_within_s), (true, Some(20.0)));
-    restarter.ended().await.expect("a good-bye");
+    restarter.ended().await.expect("it leaves");
     let mut changes = Vec::new();
     while changes.len() < 2 {
         let event = tokio::time::timeout(LIMIT, events.recv()).await.expect("in time");
@@ -374,10 +374,10 @@ async fn events_follow_a_snapshot_without_gaps() {
     assert!(up["mono_ns"].is_string() && up["incarnation"]["start"] == 1);
     assert!(up["phi"].is_null(), "the member is not watched yet: {up}");
     until_up(&two.handle(), 1).await;
-    two.leave().await.expect("a good-bye");
+    two.leave().await.expect("it leaves");
     let left = next().await.expect("an event");
     assert_eq!((&left["event"], &left["seq"]), (&"left".into(), &2.into()));
-    one.leave().await.expect("a good-bye");
+    one.leave().await.expect("it leaves");
     drop(stop);
     assert_eq!(next().await, None, "the stream ends with the agent");
 }

@@ -349,7 +349,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.phi(key, self.now())
     }
 
-    /// Forgets a peer, for example because it said good-bye. Returns whether it was known.
+    /// Forgets a peer, for example because it has disconnected. Returns whether it was known.
     ///
     /// There is no [`Change`] for this. If the peer speaks again, it is a new peer.
     pub fn remove(&mut self, key: &K) -> bool {

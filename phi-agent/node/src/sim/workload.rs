@@ -304,6 +304,6 @@ impl fmt::Display for Program {
         };
         let port = if self.port.is_some() { " and a port" } else { "" };
         write!(f, "{} {life}, with {watch}{port}", self.name)?;
-        self.grace.iter().try_for_each(|grace| write!(f, "; its grace time is {grace:.0?}"))
+        self.grace.iter().try_for_each(|grace| write!(f, "; its grace period is {grace:.0?}"))
     }
 }

@@ -177,7 +177,7 @@ pub(super) const HOST_FAULTS: &[FaultKind] = &[
     },
     FaultKind {
         name: "leave",
-        meaning: "the member says good-bye; it starts again at the end",
+        meaning: "the member leaves gracefully; it starts again at the end",
         is_instant: true,
         read: |keys| Action::Host(keys.hosts(), HostFault::Leave { back_within: None }),
         random: Some(|random| Action::Host(random.hosts(), HostFault::Leave { back_within: None })),
