@@ -243,6 +243,10 @@ pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 /// The longest round trip that counts in a roll call.
 pub(crate) const ROLL_CALL_ANSWER: Permille = Permille(3_000);
 
+/// How long beyond the suspicion timeout a neighbour counts towards the majority without hearing
+/// this node. It covers the longest extension of that timeout for a stall.
+pub(crate) const MAJORITY_LEASE: Permille = Permille(7_000);
+
 /// How long a node must see a majority until its table has all members.
 pub(crate) const SETTLED: Permille = Permille(10_000);
 

@@ -81,8 +81,12 @@ fn verdict(id: NodeId, own: Option<Accusing>, table: &Table, cx: &Context) -> Ve
     let Some(member) = table.get(id) else { return Verdict::Open(None) };
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
     let then = cx.now.saturating_sub(UNMET.max(timing::UNOPPOSED.of(cx.me.interval())));
+    // A member that seems deaf may be healthy, and this node mute. That doubt ends when it has been
+    // silent for as long, although the accusation keeps its reason.
+    let is_silent = member.active_watch().is_some_and(|watch| watch.signs.last() <= then);
     let is_unopposed = own.is_some_and(|own| {
-        own.since() <= then && (own.grounds() != Grounds::Deaf || !member.is_reported())
+        own.since() <= then
+            && (own.grounds() != Grounds::Deaf || !member.is_reported() || is_silent)
     });
     if is_unopposed && cx.health.is_connected_since(then) {
         return Verdict::Down;

@@ -9,6 +9,7 @@ use phi_core::Timestamp;
 
 use super::absence::{self, Expected, Footing, PossibleMove};
 use super::inquiry::Inquiries;
+use super::lease::Leases;
 use super::quorum::Quorum;
 use super::roll_call::RollCall;
 use super::sources::Sources;
@@ -31,8 +32,9 @@ pub(crate) struct Membership {
     table: Table,
     pub(super) expected: Expected,
     pub(super) quorum: Quorum,
-    /// The roll call, while this node has no majority.
+    /// The roll call, while this node has no majority, or cannot trust its table.
     pub(super) roll_call: Option<RollCall>,
+    pub(super) leases: Leases,
     pub(super) sources: Sources,
     pub(super) inquiries: Inquiries,
     pub(super) lookups: LookupTurn,
@@ -81,6 +83,7 @@ impl Membership {
             expected: Expected::default(),
             quorum: Quorum::default(),
             roll_call: None,
+            leases: Leases::default(),
             sources: Sources::default(),
             inquiries: Inquiries::default(),
             lookups: LookupTurn::default(),

@@ -103,16 +103,27 @@ pub(crate) fn learn(
     }
 }
 
-/// Asks a member for its incarnation if `source` repeats a later one. That needs a second source,
-/// and this node may have no other neighbour that knows it.
+/// Ends a difference that `source` keeps alive by repeating a later incarnation. That needs a second
+/// source, and there may be none.
 fn ask_if_stuck(source: NodeId, (id, claim): (NodeId, State), table: &Table, net: &mut Transport) {
-    let is_stuck = |it: &Member| {
-        it.state.liveness == Liveness::Up
-            && claim.incarnation > it.state.incarnation
-            && it.was_said(claim, source)
-    };
-    if table.get(id).is_some_and(is_stuck) {
-        ask_for_incarnation(id, table, net);
+    let is_stuck =
+        |it: &&Member| claim.incarnation > it.state.incarnation && it.was_said(claim, source);
+    let Some(member) = table.get(id).filter(is_stuck) else { return };
+    if member.state.liveness == Liveness::Up {
+        return ask_for_incarnation(id, table, net);
+    }
+    if !member.is_said_to_be_back() {
+        return;
+    }
+    // Its answer to a probe would do. But that needs a handshake, and a member that is down gets no
+    // hello otherwise.
+    if !member.is_met() {
+        visit(member.path.source, table, net);
+    }
+    // It may have fallen silent after a refutation that only the source has heard. Its observers no
+    // longer watch it, so the source would list it as up forever unless it asks.
+    if net.join.has_agreed_lately(&net.cx) && net.may_question() {
+        messages::send_query(source, id, table, net);
     }
 }
 

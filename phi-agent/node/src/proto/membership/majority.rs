@@ -1,10 +1,12 @@
 //! Does this node see a majority of the members? People ask before they promote a replica.
 //!
-//! While it holds one, it counts the members that are up. Otherwise a [`RollCall`] decides.
+//! While it holds one, it counts the members that are up, within the limit of [`Leases`]. Otherwise
+//! a [`RollCall`] decides.
 
 use phi_core::Timestamp;
 
 use super::commit::Membership;
+use super::lease::Leases;
 use super::quorum::Basis;
 use super::roll_call::RollCall;
 use crate::ident::NodeId;
@@ -23,10 +25,12 @@ const CALLS: usize = 64;
 /// Records that `id` has answered what this node sent at `sent`. Any other datagram could be from
 /// before the cut, and so could a late answer.
 pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
+    if cx.since(sent) > timing::ROLL_CALL_ANSWER.of(cx.me.interval()) {
+        return;
+    }
+    members.leases.renew(id);
     let is_up = members.is_up(id);
-    if let Some(call) = &mut members.roll_call
-        && cx.since(sent) <= timing::ROLL_CALL_ANSWER.of(cx.me.interval())
-    {
+    if let Some(call) = &mut members.roll_call {
         call.on_answer(id, is_up);
     }
 }
@@ -40,6 +44,9 @@ pub(crate) fn on_long_stall(members: &mut Membership, cx: &Context) {
 
 /// Goes on with the roll call, and counts the members.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
+    if net.cx.has(Safeguard::RollCall) {
+        check_leases(members, &net.cx);
+    }
     if let Some(mut call) = members.roll_call.take() {
         call_roll(&mut call, members, net);
         members.roll_call = Some(call);
@@ -47,18 +54,32 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     review(members, &mut net.cx);
 }
 
+fn check_leases(members: &mut Membership, cx: &Context) {
+    let leases = Leases::of_neighbours(members, cx);
+    if leases.have_mostly_run_out() && members.roll_call.is_none() {
+        members.roll_call = Some(RollCall::new([], cx.now));
+    }
+    if let Some(call) = &mut members.roll_call {
+        leases.overdue().iter().for_each(|id| call.on_doubt(*id));
+    }
+    members.leases = leases;
+}
+
 fn call_roll(call: &mut RollCall, table: &Table, net: &mut Transport) {
     if table.neighbours().any(|member| is_in_doubt(member, &net.cx)) {
         call.doubted_at = net.cx.now;
     }
     call.probes_left = CALLS;
-    let is_complete = call.count() == table.count(Liveness::Up);
+    let is_complete = call.count() + call.presumed_count() == table.count(Liveness::Up);
     if is_complete || net.cx.health.standing().0 != Standing::Connected {
         return;
     }
     let settled_from = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
-    let is_awaited =
-        |member: &Member| member.state.liveness == Liveness::Up && !call.counts(member.id);
+    let is_awaited = |member: &Member| {
+        member.state.liveness == Liveness::Up
+            && !call.counts(member.id)
+            && !call.presumes(member.id)
+    };
     let is_new = |member: &Member| member.since.max(call.began) > settled_from;
     // The others get a hello anyway, and a handshake is an answer.
     let is_due = |member: &Member| is_awaited(member) && is_new(member) && member.is_met();
@@ -103,6 +124,9 @@ fn is_in_doubt(neighbour: &Member, cx: &Context) -> bool {
 pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
     // When a partition heals, the majority should not wait for the next beat.
     if let Some(mut call) = members.roll_call.take() {
+        if call.depends_on_presumed(known(members)) {
+            call.ask_presumed(net.cx.now);
+        }
         probe(call.take_unasked(), &mut call, members, net);
         members.roll_call = Some(call);
     }
@@ -112,10 +136,15 @@ pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
         // This node accuses no member, so its table still shows them all as up.
         members.roll_call = Some(RollCall::new([], cx.now));
     } else if count(members, cx).is_held() {
-        members.roll_call = None;
+        // Otherwise the next beat would begin another roll call, and the majority would flap.
+        if !members.leases.have_mostly_run_out() {
+            members.roll_call = None;
+        }
     } else if members.roll_call.is_none() && cx.has(Safeguard::RollCall) {
         let up = members.iter().filter(|member| member.state.liveness == Liveness::Up);
-        members.roll_call = Some(RollCall::new(up.map(|member| member.id), cx.now));
+        let presumed =
+            up.map(|member| member.id).filter(|id| !members.leases.overdue().contains(id));
+        members.roll_call = Some(RollCall::new(presumed, cx.now));
     }
     let answered = members.roll_call.as_ref().map(RollCall::count);
     let basis = Basis { standing, present: members.present_count(), answered };
@@ -134,14 +163,21 @@ fn review(members: &mut Membership, cx: &mut Context) {
 
 /// Returns how many members this node sees, and how many there are.
 pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
-    // A node that starts while it is cut off has met few members, but it knows that there were
-    // more.
-    let known = 1 + members.len() - members.count(Liveness::Left) + members.unlisted();
+    let known = known(members);
     let others = match &members.roll_call {
         _ if !cx.health.is_connected_since(cx.now) => 0,
-        Some(call) => call.count(),
-        None => members.count(Liveness::Up),
+        Some(call) => call.present(known),
+        None => {
+            let overdue = members.leases.overdue().iter().filter(|id| members.is_up(**id));
+            members.count(Liveness::Up) - overdue.count()
+        }
     };
     debug_assert!(others <= members.count(Liveness::Up));
     Majority { present: 1 + others, known }
+}
+
+fn known(members: &Membership) -> usize {
+    // A node that starts while it is cut off has met few members, but it knows that there were
+    // more.
+    1 + members.len() - members.count(Liveness::Left) + members.unlisted()
 }

@@ -9,6 +9,7 @@ pub(crate) mod evidence;
 pub(crate) mod forget;
 mod inquiry;
 pub(crate) mod learn;
+mod lease;
 pub(crate) mod leave;
 pub(crate) mod lookup;
 pub(crate) mod majority;

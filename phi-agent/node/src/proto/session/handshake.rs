@@ -201,7 +201,13 @@ fn accept(
         return Err(DropReason::SameIdentity);
     }
     establish(from, &join.identity, join.runs_for, members, net)?;
-    Ok(meet(from, (join.identity.id, join.pass), sessions, members, net))
+    let is_new = meet(from, (join.identity.id, join.pass), sessions, members, net);
+    // The cookie shows that it has heard this node, but may have waited through a long pause there.
+    // All that is certain is that it is no older than the process.
+    let cookie_age_max = join.runs_for.get().saturating_add(net.cx.waited);
+    let challenged_after = net.cx.now.saturating_sub(cookie_age_max);
+    majority::on_answer(join.identity.id, challenged_after, members, &net.cx);
+    Ok(is_new)
 }
 
 pub(crate) fn on_welcome(
@@ -239,6 +245,9 @@ pub(crate) fn on_welcome(
         if let Some(sent) = sessions.paths.join_sent(from) {
             duties::on_handshake(id, net.cx.since(sent), members, net);
         }
+    }
+    if let Some(sent) = sessions.paths.join_sent(from) {
+        majority::on_answer(id, sent, members, &net.cx);
     }
     if let Some(claim) = welcome.accused {
         members.on_survivor();
@@ -361,8 +370,6 @@ fn meet(
     if let Some(mut member) = members.get_mut(id) {
         member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }
-    // The cookie shows that it hears this node, unless the datagram has waited through a stall.
-    majority::on_answer(id, net.cx.now.saturating_sub(net.cx.waited), members, &net.cx);
     if is_new {
         members.supersede(id, &mut net.cx);
         if !was_announced {

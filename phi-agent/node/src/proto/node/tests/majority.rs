@@ -1,7 +1,9 @@
 //! Goal: a node counts no member towards its majority that cannot hear it.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
+use crate::proto::membership::refute::refute;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Input, Liveness};
 use crate::seal::Ring;
@@ -131,4 +133,57 @@ fn members_behind_broken_links_count_once_the_table_has_settled() {
     net.nodes.insert(1, frozen);
     net.run_ms(30_000);
     assert_eq!(holders(&net), [1, 2, 3, 4, 5, 6, 7]);
+}
+
+/// Method: a new process pauses in the middle of its handshake, and is cut off before it resumes.
+#[test]
+fn a_handshake_that_has_waited_through_a_pause_is_no_answer() {
+    // It has been challenged, or has asked to join.
+    for micros in [400, 700] {
+        let mut net = Net::cluster(5);
+        net.power_off(5);
+        net.partition(&[1, 2], &[3, 4], true);
+        net.run_ms(20_000);
+        net.start(5, config(5, 2), &[addr(1)]);
+        net.run(Duration::from_micros(micros));
+        net.pause(5, Duration::from_secs(20));
+        net.run_ms(1_000);
+        cut(&mut net, 1..=4, &(5..=5));
+        net.run_ms(15_000);
+        assert_holders_stay(&mut net, &[]);
+    }
+}
+
+/// Method: two hosts are cut off. One refutes a claim, and dies just as the partition heals.
+#[test]
+fn a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
+    for reader in 2..=16 {
+        let mut net = Net::agents(16, |_| true);
+        let rest: Vec<u16> = (2..=16).filter(|number| *number != reader).collect();
+        net.partition(&[1, reader], &rest, true);
+        net.run_ms(40_000);
+        let (_, members, transport) = net.parts(1);
+        let claim = transport.cx.me.incarnation();
+        assert!(refute(claim, None, members, transport));
+        net.run_ms(2_000);
+        net.power_off(1);
+        net.heal();
+        net.run_ms(15_000);
+        assert_eq!(net.holds(reader, 1), Some(Liveness::Down), "on n{reader}");
+    }
+}
+
+#[test]
+fn a_neighbour_stops_counting_when_its_lease_ends_even_without_a_verdict() {
+    for (count, dead, present) in [(5, 5..=5, 4), (12, 3..=12, 2)] {
+        let mut net = Net::agents(count, |_| true);
+        net.nodes.retain(|number, _| !dead.contains(number));
+        for number in 1..*dead.start() {
+            let (_, _, transport) = net.parts(number);
+            transport.cx.health.hold(Duration::from_secs(60), transport.cx.now);
+        }
+        net.run_ms(12_000);
+        assert_eq!(net.holds(1, count), Some(Liveness::Up), "no member may accuse it");
+        assert!(net.node(1).majority().present <= present, "{:?}", net.node(1).majority());
+    }
 }
