@@ -5,6 +5,7 @@
 
 use phi_core::Timestamp;
 
+use super::absence;
 use super::commit::Membership;
 use super::lease::Leases;
 use super::quorum::Basis;
@@ -74,22 +75,26 @@ fn call_roll(call: &mut RollCall, table: &Table, net: &mut Transport) {
     if is_complete || net.cx.health.standing().0 != Standing::Connected {
         return;
     }
-    let settled_from = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
+    let new_from = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
     let is_awaited = |member: &Member| {
         member.state.liveness == Liveness::Up
             && !call.counts(member.id)
             && !call.presumes(member.id)
     };
-    let is_new = |member: &Member| member.since.max(call.began) > settled_from;
+    let is_new = |member: &Member| member.since.max(call.began) > new_from;
     // The others get a hello anyway, and a handshake is an answer.
     let is_due = |member: &Member| is_awaited(member) && is_new(member) && member.is_met();
     // A draw that finds no member walks the whole table.
     let due = table.iter().filter(|member| is_due(member)).take(CALLS).count();
     let drawn = table.draw(due, &mut net.cx.rng, is_due);
     // A large cluster has more members than get a probe, and some may be behind broken links. If
-    // the neighbours list the same members, their observers would have accused them by now.
-    if call.doubted_at <= settled_from && net.join.has_agreed_lately(&net.cx) {
-        let settled = table.iter().filter(|member| is_awaited(member) && !is_new(member));
+    // the neighbours list the same members, their observers would have accused them by now, even
+    // with the longer timeout that follows a stall.
+    if call.doubted_at <= new_from && net.join.has_agreed_lately(&net.cx) {
+        let is_settled = |member: &Member| {
+            net.cx.since(member.since.max(call.began)) >= absence::settles_in(member, &net.cx)
+        };
+        let settled = table.iter().filter(|member| is_awaited(member) && is_settled(member));
         for id in settled.map(|member| member.id).collect::<Vec<_>>() {
             call.on_answer(id, true);
         }

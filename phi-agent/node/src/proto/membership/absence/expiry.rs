@@ -69,7 +69,7 @@ fn kept_for(member: &Member, cx: &Context) -> Duration {
 
 /// Returns how long after the verdict about `member` the other verdicts of a partition are in. They
 /// come one by one, and until then a minority still sees a majority.
-pub(super) fn settles_in(member: &Member, cx: &Context) -> Duration {
+pub(crate) fn settles_in(member: &Member, cx: &Context) -> Duration {
     let patience = cx.me.config().detection.patience(member.interval);
     patience.saturating_add(timing::SETTLED.of(cx.me.interval()))
 }
