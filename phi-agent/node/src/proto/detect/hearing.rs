@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use super::relays::Relays;
 use super::{accuse, judge};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
-use crate::proto::context::Timer;
+use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
 use crate::proto::membership::{Membership, claims, majority, refute, verify};
@@ -114,7 +116,7 @@ pub(crate) fn on_heartbeat(
             && let Some(echo) = heartbeat.echo
         {
             let sent = net.cx.time_of(echo.sent);
-            if watch.record_answer(sent, echo.held.get(), arrived) {
+            if watch.record_answer(sent, echo.held.get(), answered_at(sent, arrived, &net.cx)) {
                 is_heard(members, net);
                 majority::on_answer(id, sent, members, &net.cx);
             }
@@ -180,7 +182,7 @@ pub(crate) fn on_ack(
     }
     if let Some(watch) = members.watch_mut(id) {
         watch.stall = ack.stall.get();
-        watch.record_answer(sent, Duration::ZERO, arrived);
+        watch.record_answer(sent, Duration::ZERO, answered_at(sent, arrived, &net.cx));
     }
     is_heard(members, net);
     majority::on_answer(id, sent, members, &net.cx);
@@ -199,6 +201,12 @@ pub(crate) fn on_ack(
     accuse::retract_if_answered(id, members, net);
     net.cx.timers.reset(Timer::Judge(id), net.cx.now);
     Ok(())
+}
+
+/// Returns when the answer to something that was `sent` has arrived. If the wall clock has jumped
+/// ahead, the driver dates a datagram too early, even before its question.
+fn answered_at(sent: Timestamp, arrived: Timestamp, cx: &Context) -> Timestamp {
+    arrived.max(sent.min(cx.now))
 }
 
 /// Returns who is told that `subject` has answered: the `askers`, and all its observers if any
