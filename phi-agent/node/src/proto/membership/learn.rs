@@ -103,8 +103,8 @@ pub(crate) fn learn(
     }
 }
 
-/// Ends a difference that `source` keeps alive by repeating a later incarnation. That needs a second
-/// source, and there may be none.
+/// Ends a difference that `source` keeps alive by repeating a later incarnation. That needs a
+/// second source, and there may be none.
 fn ask_if_stuck(source: NodeId, (id, claim): (NodeId, State), table: &Table, net: &mut Transport) {
     let is_stuck =
         |it: &&Member| claim.incarnation > it.state.incarnation && it.was_said(claim, source);

@@ -153,11 +153,11 @@ mod tests {
     #[test]
     fn the_scenario_has_maintenance_grace_and_services_that_flap() {
         let scenario = Scenario::named("services").unwrap().resized(Some(5), None).unwrap();
-        let stories: Vec<_> = (0..10).map(|seed| run_with_story(&scenario, seed).1).collect();
+        let stories: Vec<_> = (0..30).map(|seed| run_with_story(&scenario, seed).1).collect();
         for part in ["is in maintenance", "loads", "grace period", "a clock that", "a disk that"] {
             let has = |it: &Moment| matches!(it, Moment::Fault { text, .. } if text.contains(part));
             let runs = stories.iter().filter(|story| story.iter().any(has)).count();
-            assert!(runs > 5, "only {runs} of ten runs have `{part}`");
+            assert!(runs > 15, "only {runs} of 30 runs have `{part}`");
         }
         let mut named =
             (0..10).flat_map(|seed| World::new(&scenario, seed, false).run_for_findings());

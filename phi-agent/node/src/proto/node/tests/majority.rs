@@ -73,8 +73,8 @@ fn a_node_that_boots_takes_no_majority_from_the_table_of_one_that_was_cut_off() 
     assert_holders_stay(&mut net, &[1, 2, 3]);
 }
 
-/// Method: a majority boots just as a partition begins. Its one running member still lists the other
-/// side as up, and in half of the cases dies before its verdict.
+/// Method: a majority boots just as a partition begins. Its one running member still lists the
+/// other side as up, and in half of the cases dies before its verdict.
 #[test]
 fn nodes_that_boot_into_a_new_partition_keep_counting_the_other_side() {
     for (count, side, is_source_lost) in [(5, 3, false), (7, 5, true), (7, 4, false), (9, 6, true)]

@@ -885,8 +885,8 @@ fn unauthenticated_peers_get_no_more_bytes_than_they_send() {
     assert_eq!(net.node(1).members().count(), 1);
 }
 
-/// Returns the messages that two nodes of another network exchange when they meet. Their cookies are
-/// invalid here.
+/// Returns the messages that two nodes of another network exchange when they meet. Their cookies
+/// are invalid here.
 fn handshake_messages() -> Vec<Message> {
     let mut net = Net::new();
     for index in 1..=2 {
