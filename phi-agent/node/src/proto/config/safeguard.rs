@@ -62,6 +62,7 @@ pub enum Safeguard {
     /// An answer to a pull that was cut short goes on where it stopped.
     ResumedPages,
     /// A node accuses deaf members as long as any member hears it, even if they are the majority.
+    /// It stops counting them after some time, even without a verdict.
     OneWayVerdicts,
     /// A new member replaces a remembered one only if it has both its address and its name.
     SameName,

@@ -45,7 +45,8 @@ pub(crate) fn on_long_stall(members: &mut Membership, cx: &Context) {
 
 /// Goes on with the roll call, and counts the members.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
-    if net.cx.has(Safeguard::RollCall) {
+    // Leases also end the majority of hosts that are not heard, and do so through a roll call.
+    if net.cx.has(Safeguard::OneWayVerdicts) && net.cx.has(Safeguard::RollCall) {
         check_leases(members, &net.cx);
     }
     if let Some(mut call) = members.roll_call.take() {
