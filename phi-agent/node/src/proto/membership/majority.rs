@@ -132,6 +132,8 @@ pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
     if let Some(mut call) = members.roll_call.take() {
         if call.depends_on_presumed(known(members)) {
             call.ask_presumed(net.cx.now);
+            // This happens once in a roll call, which may not have had its first beat.
+            call.probes_left = CALLS;
         }
         probe(call.take_unasked(), &mut call, members, net);
         members.roll_call = Some(call);

@@ -203,8 +203,9 @@ fn accept(
     establish(from, &join.identity, join.runs_for, members, net)?;
     let is_new = meet(from, (join.identity.id, join.pass), sessions, members, net);
     // The cookie shows that it has heard this node, but may have waited through a long pause there.
-    // All that is certain is that it is no older than the process.
-    let cookie_age_max = join.runs_for.get().saturating_add(net.cx.waited);
+    // All that is certain is that it is older than neither of the two processes.
+    let their_age = join.runs_for.get().saturating_add(net.cx.waited);
+    let cookie_age_max = their_age.min(net.cx.runs_for().get());
     let challenged_after = net.cx.now.saturating_sub(cookie_age_max);
     majority::on_answer(join.identity.id, challenged_after, members, &net.cx);
     Ok(is_new)
