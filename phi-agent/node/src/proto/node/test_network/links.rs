@@ -200,6 +200,7 @@ impl Net {
         if let Some(on_arrival) = self.on_arrival {
             on_arrival(self, flight.from, flight.to, &flight.bytes);
         }
+        let to = self.translated(flight.sender, flight.to);
         let Some(receiver) = self.receiver(flight.sender, flight.to) else { return };
         let Some(node) = self.nodes.get_mut(&receiver) else {
             return self.refuse_flight(receiver, &flight);
@@ -209,7 +210,6 @@ impl Net {
             self.flights.insert((paused_until, place), flight);
             return;
         }
-        let to = self.mapped.get(&(flight.sender, flight.to)).copied().unwrap_or(flight.to);
         if self.tells_local_addr {
             node.set_local_addr(to);
         }

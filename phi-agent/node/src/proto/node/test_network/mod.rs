@@ -154,6 +154,13 @@ impl Net {
         self.node(observer).member(id(subject)).map(|member| member.state.liveness)
     }
 
+    /// Returns how many members a node counts as present, and how many it knows.
+    #[track_caller]
+    pub(crate) fn counted(&self, number: u16) -> (usize, usize) {
+        let majority = self.node(number).majority();
+        (majority.present, majority.known)
+    }
+
     /// Lets this much time pass.
     pub(crate) fn run(&mut self, length: Duration) {
         let end = self.now.saturating_add(length);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::fixture::presence;
 use crate::proto::test_network::{Net, addr, config, id};
-use crate::proto::{Config, Input, Liveness, Majority, Standing};
+use crate::proto::{Config, Input, Liveness, Standing};
 use crate::seal::Ring;
 use crate::wire::{Farewell, Finding, Labels, Presence, Refusal};
 
@@ -55,15 +55,10 @@ fn cut_off(net: &mut Net, number: u16) {
     net.cuts.extend((0..400).flat_map(|other| [(number, other), (other, number)]));
 }
 
-fn count(net: &Net, number: u16) -> (usize, usize) {
-    let Majority { present, known } = net.nodes[&number].majority();
-    (present, known)
-}
-
 #[track_caller]
 fn assert_all_count(net: &Net, expected: (usize, usize)) {
     for number in net.nodes.keys() {
-        assert_eq!(count(net, *number), expected, "n{number}");
+        assert_eq!(net.counted(*number), expected, "n{number}");
     }
 }
 
@@ -182,7 +177,7 @@ fn without_tombstones_a_stale_host_costs_only_itself_the_majority() {
         rolling_restart(&mut net, [10, 1, 2, 3]);
         net.run_ms(2 * FORGET_AFTER_MS);
         assert_eq!(
-            [1, 2, 3, 10].map(|number| count(&net, number)),
+            [1, 2, 3, 10].map(|number| net.counted(number)),
             [(4, 4), (4, 4), (4, 4), (4, 10)]
         );
         assert_no_retired_member_has_spread(&net);
@@ -211,8 +206,8 @@ fn after_a_power_cut_four_of_ten_drop_no_member_although_three_have_old_disks() 
         }
         for _ in 0..40 {
             net.run_ms(10_000);
-            assert_eq!(count(&net, 4), (4, 10), "{size_then} {order:?}");
-            assert!((1..=3).all(|number| count(&net, number).1 >= size_then.into()));
+            assert_eq!(net.counted(4), (4, 10), "{size_then} {order:?}");
+            assert!((1..=3).all(|number| net.counted(number).1 >= size_then.into()));
         }
     }
 }

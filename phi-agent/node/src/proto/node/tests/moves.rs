@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
+use super::sealed::ring;
 use crate::proto::test_network::{Net, addr, config, host_at, id};
-use crate::proto::{Input, Liveness, Majority};
-use crate::seal::{Key, Ring};
+use crate::proto::{Input, Liveness};
 
 #[derive(Clone, Copy, Debug)]
 struct Settings {
@@ -19,11 +19,6 @@ const STAGING: Settings = Settings { cluster: "phi", key: 1, seed: 1 };
 const SAME_KEY: Settings = Settings { seed: 101, ..STAGING };
 const OTHER_KEY: Settings = Settings { key: 2, ..SAME_KEY };
 const OTHER_NAME: Settings = Settings { cluster: "production", ..SAME_KEY };
-
-fn ring(keys: &[u8]) -> Ring {
-    Ring::new(keys.iter().map(|key| Key::from_bytes([*key; 32].into()).unwrap()).collect(), false)
-        .unwrap()
-}
 
 fn start(net: &mut Net, number: u16, start: u64, settings: Settings) {
     let mut config = config(number, start);
@@ -46,11 +41,6 @@ fn stop(net: &mut Net, number: u16, back_within: Option<Duration>) {
     net.nodes.remove(&number);
 }
 
-fn majority(net: &Net, number: u16) -> (usize, usize) {
-    let Majority { present, known } = net.nodes[&number].majority();
-    (present, known)
-}
-
 /// Checks that production has never heard of a member of staging, except for those that moved.
 #[track_caller]
 fn assert_apart(net: &Net, moved: &[u16]) {
@@ -68,7 +58,7 @@ fn after_a_departure_new_seeds_replace_the_remembered_addresses() {
         start(&mut net, 3, 2, settings);
         net.run_ms(40_000);
         assert_apart(&net, &[3]);
-        assert_eq!([majority(&net, 3), majority(&net, 1)], [(3, 3), (2, 2)]);
+        assert_eq!([net.counted(3), net.counted(1)], [(3, 3), (2, 2)]);
         assert!(net.sent_by(3).all(|to| host_at(to) > Some(100)), "{settings:?}");
     }
 }
@@ -80,7 +70,7 @@ fn after_a_departure_the_remembered_addresses_replace_a_dead_seed() {
     net.nodes.remove(&1);
     start(&mut net, 3, 2, STAGING);
     net.run_ms(15_000);
-    assert_eq!(majority(&net, 3), (3, 4));
+    assert_eq!(net.counted(3), (3, 4));
 }
 
 #[test]
@@ -89,10 +79,10 @@ fn a_restart_with_new_seeds_forgets_no_member() {
     stop(&mut net, 3, Some(Duration::from_secs(60)));
     net.cuts.extend([(3, 1), (3, 2)]);
     start(&mut net, 3, 2, Settings { seed: 50, ..STAGING });
-    assert_eq!(majority(&net, 3), (1, 3));
+    assert_eq!(net.counted(3), (1, 3));
     net.cuts.clear();
     net.run_ms(5_000);
-    assert_eq!(majority(&net, 3), (3, 3));
+    assert_eq!(net.counted(3), (3, 3));
 }
 
 #[test]
@@ -106,7 +96,7 @@ fn hosts_that_move_without_a_departure_forget_the_old_members_in_the_new_majorit
             start(&mut net, number, 2, settings);
             net.run_ms(8_000);
             let all = usize::from(production) + moved;
-            assert_eq!(majority(&net, number), (all, all), "{settings:?}");
+            assert_eq!(net.counted(number), (all, all), "{settings:?}");
             assert_eq!(net.nodes[&number].refusals().count(), 0);
             assert_eq!(net.disks[&number].0.members.len(), all - 1);
         }
@@ -123,10 +113,10 @@ fn a_host_that_founds_its_new_cluster_is_refused_by_none() {
         stop(&mut net, 3, Some(Duration::from_secs(60)));
         start(&mut net, 3, 2, settings);
         net.run_ms(5_000);
-        assert_eq!(majority(&net, 3), (1, staging.into()), "alone, it has no evidence of a move");
+        assert_eq!(net.counted(3), (1, staging.into()), "alone, it has no evidence of a move");
         (101..=102).for_each(|number| start(&mut net, number, 1, settings));
         net.run_ms(10_000);
-        assert_eq!(majority(&net, 3), (3, 3), "{settings:?}");
+        assert_eq!(net.counted(3), (3, 3), "{settings:?}");
         assert_eq!(net.nodes[&3].refusals().count(), 0);
         assert_apart(&net, &[3]);
     }
@@ -153,11 +143,11 @@ fn move_to_a_minority(step: u64) {
         stop(&mut net, 3, Some(Duration::from_secs(60)));
         start(&mut net, 3, start_number, OTHER_KEY);
         net.run_ms(20_000);
-        assert_eq!(majority(&net, 3), (3, 10), "step {step}, start {start_number}");
+        assert_eq!(net.counted(3), (3, 10), "step {step}, start {start_number}");
     }
     start(&mut net, 103, 2, OTHER_KEY);
     net.run_ms(10_000);
-    assert_eq!(majority(&net, 3), (4, 5));
+    assert_eq!(net.counted(3), (4, 5));
     assert_apart(&net, &[3]);
 }
 
@@ -180,7 +170,7 @@ fn a_host_with_a_wrong_key_gets_no_majority_by_forgetting() {
             start(&mut net, number, 1, Settings { key, seed: 7, ..STAGING });
         }
         net.run_ms(60_000);
-        assert_eq!(majority(&net, 7), (pair.len() + 2, 9), "key {key}");
+        assert_eq!(net.counted(7), (pair.len() + 2, 9), "key {key}");
     }
 }
 
@@ -204,7 +194,7 @@ fn a_minority_that_knows_the_old_members_is_no_other_cluster() {
         net.run_ms(100);
         assert!(!net.nodes[&6].majority().is_held());
     }
-    assert_eq!(majority(&net, 6), (3, 8));
+    assert_eq!(net.counted(6), (3, 8));
 }
 
 #[test]

@@ -9,11 +9,6 @@ use crate::wire::Labels;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn counted(net: &Net, index: u16) -> (usize, usize) {
-    let majority = net.node(index).majority();
-    (majority.present, majority.known)
-}
-
 /// Returns the first start of member `index`, with the name of member `like`.
 fn namesake(index: u16, like: u16) -> Config {
     let mut new = config(index, 1);
@@ -39,7 +34,7 @@ fn ten_turnovers_of_ephemeral_members_keep_the_majority() {
         }
         net.run(115 * SECOND);
         for index in new - 2..=new {
-            assert!(matches!(counted(&net, index), (3, 3 | 4)), "{index} after {new}");
+            assert!(matches!(net.counted(index), (3, 3 | 4)), "{index} after {new}");
             assert_eq!(net.process(index).count("majority-lost"), 0);
         }
     }
@@ -55,7 +50,7 @@ fn only_ephemeral_members_expire_early_and_only_with_a_majority() {
     net.run(10 * SECOND);
     net.partition(&[1, 2, 3, 4, 6], &[5, 7, 8], true);
     net.run(320 * SECOND);
-    assert_eq!([counted(&net, 1), counted(&net, 7)], [(5, 6), (3, 8)]);
+    assert_eq!([net.counted(1), net.counted(7)], [(5, 6), (3, 8)]);
     net.heal();
     net.run(20 * SECOND);
     assert_all_are_members(&net, &[1, 2, 3, 4, 5, 6, 7, 8]);
@@ -70,7 +65,7 @@ fn a_joiner_replaces_a_namesake_that_announced_its_stop() {
         net.run(pause * SECOND);
         net.start(10 + old, namesake(10 + old, old), &[addr(seed)]);
         net.run(2 * SECOND);
-        assert_eq!([counted(&net, seed), counted(&net, 10 + old)], [(3, 3); 2], "{old}");
+        assert_eq!([net.counted(seed), net.counted(10 + old)], [(3, 3); 2], "{old}");
     }
 }
 
@@ -114,7 +109,7 @@ fn clones_part(clones: u16, boot: u16) -> bool {
     let all = (hosts.len(), hosts.len());
     (0..3).any(|_| {
         net.run(10 * SECOND);
-        hosts.iter().all(|index| counted(&net, *index) == all)
+        hosts.iter().all(|index| net.counted(*index) == all)
     })
 }
 
