@@ -241,13 +241,14 @@ pub(crate) fn on_welcome(
         && members.get(id).is_none_or(|member| !member.claims.is_confirmed);
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
     net.refusals.remove(from.addr);
-    if meet(from, (id, welcome.pass), sessions, members, net) {
+    let is_new = meet(from, (id, welcome.pass), sessions, members, net);
+    if is_new {
         lookup::tell_newest(id, members, net);
-        if let Some(sent) = sessions.paths.join_sent(from) {
-            duties::on_handshake(id, net.cx.since(sent), members, net);
-        }
     }
     if let Some(sent) = sessions.paths.join_sent(from) {
+        if is_new {
+            duties::on_handshake(id, net.cx.since(sent), members, net);
+        }
         majority::on_answer(id, sent, members, &net.cx);
     }
     if let Some(claim) = welcome.accused {
