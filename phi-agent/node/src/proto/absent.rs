@@ -15,7 +15,7 @@ pub(crate) enum Absent {
     /// An earlier process of this node has saved it. It is not in the table yet.
     Remembered,
     /// It was remembered, and is not back. Either all hosts have restarted, as after a power cut,
-    /// or another member still lists it.
+    /// or another member still counts it.
     Missing,
     /// It has announced a restart, and still has time to return.
     Away,

@@ -74,8 +74,8 @@ pub(crate) fn on_new_setup(members: &mut Membership) {
 }
 
 /// Stops counting the remembered members once the table knows better than the disk: after a lasting
-/// majority, or a move to another cluster. One that another member has listed still belongs to the
-/// cluster, and is missing instead.
+/// majority, or a move to another cluster. One that another member has counted still belongs to
+/// the cluster, and is missing instead.
 pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     let remembers_any = members.expected.remembered().next().is_some();
     let has_moved = remembers_any && has_moved(members, net);

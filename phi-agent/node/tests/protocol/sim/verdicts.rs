@@ -1,6 +1,6 @@
 //! Goal: hard cases lead to the right verdicts, and to at most one majority.
 
-use phi_node::sim::{Change, Moment, Outcome, Scenario, State, run_with_story};
+use phi_node::sim::{Change, Moment, Outcome, Scenario, State, run, run_with_story};
 
 use super::sweep;
 
@@ -46,6 +46,31 @@ fn halves_that_boot_with_swapped_addresses_hold_no_majority() {
         { at = '21s', fault = 'swap-addresses', nodes = [1, 3] }]";
     for (outcome, _) in runs(text, 30, 0) {
         assert!(outcome.in_force_s["split-brain"] >= 30.0, "{:?}", outcome.in_force_s);
+    }
+}
+
+/// Method: all hosts lose power, and boot in a partition. Each agent of the larger side restarts
+/// again at a random moment, before it misses the other side. Later, host 0 changes sides.
+#[test]
+fn hosts_that_restart_again_after_a_power_cut_keep_counting_the_other_side() {
+    for seed in sweep(100) {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let majority = rng.usize(2..=5);
+        let nodes = 2 * majority - 1;
+        let restart = |host| {
+            let at = rng.u64(26_000..28_000);
+            format!("{{ at = '{at}ms', for = '100ms', fault = 'crash', nodes = [{host}] }}")
+        };
+        let restarts = (0..majority).map(restart).collect::<Vec<_>>().join(",");
+        let text = format!(
+            "title = 'x'\nnodes = {nodes}\nduration = '80s'\nfault = [{restarts},
+            {{ at = '20s', for = '5s', fault = 'host-death', nodes = 'all' }},
+            {{ at = '21s', for = '34s', fault = 'partition', nodes = '0..{majority}' }},
+            {{ at = '55s', fault = 'partition', nodes = '1..{majority}' }}]"
+        );
+        let outcome = run(&Scenario::parse("x", &text).expect("legal"), seed);
+        assert_eq!(outcome.findings, [], "seed {seed}: {text}");
+        assert!(outcome.in_force_s["split-brain"] >= 25.0, "{:?}", outcome.in_force_s);
     }
 }
 

@@ -22,7 +22,7 @@ const START_MAX: Duration = Duration::from_secs(300);
 pub(crate) struct Expected {
     /// Members from before this start that are not in the table yet.
     remembered: BTreeMap<NodeId, Presence>,
-    /// The remembered members that the table of another member has listed since this start.
+    /// The remembered members that another member has listed or asked about since this start.
     reported: BTreeSet<NodeId>,
     /// A seed counts as one member until any is known.
     has_seeds: bool,
@@ -106,7 +106,7 @@ impl Expected {
         }
     }
 
-    /// Records that the table of another member lists `id`.
+    /// Records that another member still counts `id`, as its table or its lookup shows.
     pub(crate) fn on_reported(&mut self, id: NodeId) {
         if self.misses(id) {
             self.reported.insert(id);
@@ -154,10 +154,12 @@ impl Expected {
         std::mem::take(&mut self.remembered).into_values().collect()
     }
 
-    /// Returns the members that did not come into the table, although another member lists them.
+    /// Returns the members that did not come into the table, although another member counts them.
     ///
     /// That happens if a partition has just begun: the only member that was running still lists the
-    /// other side as up, and a single source is not believed.
+    /// other side as up, and a single source is not believed. It also happens if hosts restart
+    /// again just after a power cut. Each then takes the others for survivors, although they too
+    /// only remember the other side.
     pub(crate) fn take_reported(&mut self) -> Vec<Presence> {
         let reported = std::mem::take(&mut self.reported);
         reported.iter().filter_map(|id| self.remembered.remove(id)).collect()

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!              all hosts have restarted, or
-//!  remembered ── another member lists it ───▶ missing ── five minutes ──▶ down       left
+//!  remembered ── another member counts it ──▶ missing ── five minutes ──▶ down       left
 //!      │                                                                    │          │
 //!      │ a tombstone, a lasting majority,                     forget-after, │          │
 //!      │ or a move to another cluster                       with a majority ▼          │
