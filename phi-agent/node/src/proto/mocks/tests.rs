@@ -98,7 +98,8 @@ impl Stage {
 /// Goal: a node joins a cluster of the size that Kubernetes allows, idles as in a small one, and
 /// reports exactly the members that die.
 #[test]
-fn a_node_follows_5000_members() {
+#[ignore = "long: .ci/run"]
+fn long_a_node_follows_5000_members() {
     let idle = [32, 5_000].map(|count| {
         let (mut stage, all) = (Stage::new(count, 1), usize::from(count));
         let listed_s = stage.run(|it| it.count(Liveness::Up) == all);

@@ -151,7 +151,8 @@ mod tests {
     use crate::sim::{Moment, Scenario, run_with_story};
 
     #[test]
-    fn the_scenario_has_maintenance_grace_and_services_that_flap() {
+    #[ignore = "long: .ci/run"]
+    fn long_the_scenario_has_maintenance_grace_and_services_that_flap() {
         let scenario = Scenario::named("services").unwrap().resized(Some(5), None).unwrap();
         let stories: Vec<_> = (0..30).map(|seed| run_with_story(&scenario, seed).1).collect();
         for part in ["is in maintenance", "loads", "grace period", "a clock that", "a disk that"] {

@@ -13,7 +13,8 @@ use super::{join, member, names, pass, start};
 /// Method: a member joins clusters of random sizes at random moments, in half of them with loss.
 #[tokio::test(start_paused = true)]
 #[expect(clippy::disallowed_methods, reason = "the time is paused")]
-async fn after_joined_all_members_are_listed_with_their_values() {
+#[ignore = "long: .ci/run"]
+async fn long_after_joined_all_members_are_listed_with_their_values() {
     for seed in 0..12 {
         let (network, mut rng) = (Network::new(seed), fastrand::Rng::with_seed(seed));
         let count = if seed == 0 { 24 } else { rng.usize(1..50) };

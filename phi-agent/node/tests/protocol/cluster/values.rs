@@ -74,7 +74,8 @@ async fn an_application_that_hangs_stays_a_member_but_stops_serving() {
 /// Method: a random number of changes uses up the member's budget, and it leaves right after the
 /// last one. Most members are several hops away.
 #[tokio::test(start_paused = true)]
-async fn all_see_the_last_value_before_the_graceful_leave() {
+#[ignore = "long: .ci/run"]
+async fn long_all_see_the_last_value_before_the_graceful_leave() {
     for seed in 0..16 {
         let (network, mut rng) = (Network::new(seed), fastrand::Rng::with_seed(seed));
         let mut all = start(&network, rng.usize(2..40)).await;

@@ -51,7 +51,8 @@ fn assert_shipped_scenarios_run(is_chosen: fn(&Scenario) -> bool) {
 
 /// Method: run a few random scenarios, and list the faults that none of them contains.
 #[test]
-fn random_scenarios_cover_most_faults() {
+#[ignore = "long: .ci/run"]
+fn long_random_scenarios_cover_most_faults() {
     let scenario = Scenario::mixed(4, Duration::from_secs(600));
     let outcomes: Vec<_> = (0..8).map(|seed| run(&scenario, seed)).collect();
     let seen: BTreeSet<_> = outcomes.iter().flat_map(|outcome| outcome.occurred.keys()).collect();

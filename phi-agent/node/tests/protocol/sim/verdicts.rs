@@ -87,7 +87,8 @@ fn an_overloaded_member_does_not_list_a_dead_host_as_up_again() {
 }
 
 #[test]
-fn new_observers_tolerate_a_pause() {
+#[ignore = "long: .ci/run"]
+fn long_new_observers_tolerate_a_pause() {
     let text = "nodes = 32\nduration = '23s'\nfault = [
         { at = '15s', fault = 'host-death', nodes = '17..32' },
         { at = '17500ms', for = '1900ms', fault = 'pause', nodes = '13..17' }]";

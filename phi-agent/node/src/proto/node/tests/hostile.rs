@@ -865,7 +865,8 @@ proptest! {
     /// Goal: a lying member cannot bring down a member that the node hears. When the lies end, all
     /// others are up.
     #[test]
-    fn well_formed_lies_bring_no_other_member_down(
+    #[ignore = "long: .ci/run"]
+    fn long_well_formed_lies_bring_no_other_member_down(
         lies in prop::collection::vec(
             (prop::collection::vec(any_rumor(), 1..8), 0..700_u64), 1..30),
     ) {

@@ -188,7 +188,8 @@ fn a_lost_majority_is_an_event() {
 /// Method: at a random moment, cut off some members of a cluster, each for itself. Then these are
 /// connected, but only to each other. At no step may they believe that they see a majority.
 #[test]
-fn hosts_that_meet_again_are_no_majority() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_that_meet_again_are_no_majority() {
     for seed in 0..100 {
         let mut rng = fastrand::Rng::with_seed(seed);
         let count = if seed % 4 == 0 { rng.u16(6..=16) } else { 5 };
