@@ -65,12 +65,6 @@ pub enum AskError {
         /// The socket.
         path: PathBuf,
     },
-    /// The agent runs, but this host does not have the address in `bind` yet.
-    #[error("{detail}")]
-    WaitingForAddress {
-        /// What is missing, and what to do.
-        detail: String,
-    },
     /// The agent rejected the request.
     #[error("{detail}{}", list(members))]
     Refused {
@@ -91,6 +85,12 @@ pub enum AskError {
         path: PathBuf,
         /// What is wrong with the response.
         what: String,
+    },
+    /// The agent runs, but this host does not have the address in `bind` yet.
+    #[error("{detail}")]
+    WaitingForAddress {
+        /// What is missing, and what to do.
+        detail: String,
     },
 }
 
