@@ -268,6 +268,9 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     ///
     /// Call this until it returns `None`, after heartbeats and at each
     /// [`next_deadline`](Self::next_deadline). If no peer is silent, it takes constant time.
+    ///
+    /// Changes are not queued. If a peer that is down speaks, but is overdue again before the next
+    /// call, it stays down without a report.
     #[inline]
     pub fn poll(&mut self, now: impl Into<Instant>) -> Option<Change<K>> {
         let now = self.convert(now.into());

@@ -1,6 +1,7 @@
 //! Goal: `Peers::status` agrees with all other answers of `Peers`.
 #![cfg(feature = "tokio")]
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::{Change, Peers, Phi};
@@ -33,7 +34,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..100)
 }
 
-async fn apply(peers: &mut Peers<u8>, step: Step) {
+/// Returns the changes that the step reports.
+async fn apply(peers: &mut Peers<u8>, step: Step) -> Vec<Change<u8>> {
     match step {
         Step::Wait { millis } => advance(Duration::from_millis(millis)).await,
         Step::Hear { key } => peers.heartbeat(key),
@@ -42,8 +44,9 @@ async fn apply(peers: &mut Peers<u8>, step: Step) {
         }
         Step::Expect { key } => peers.expect(key),
         Step::MarkDown { key } => _ = peers.mark_down(&key),
-        Step::Poll => while peers.poll(Instant::now()).is_some() {},
+        Step::Poll => return std::iter::from_fn(|| peers.poll(Instant::now())).collect(),
     }
+    Vec::new()
 }
 
 #[tokio::main(flavor = "current_thread", start_paused = true)]
@@ -66,21 +69,34 @@ async fn compare_after_each(steps: &[Step], polls: bool) {
 #[tokio::main(flavor = "current_thread", start_paused = true)]
 async fn compare_forecasts(steps: &[Step], preset: fn(Duration) -> Peers<u8>) {
     let mut peers = preset(SECOND);
-    apply(&mut peers, Step::Poll).await;
+    let mut changes = apply(&mut peers, Step::Poll).await;
     for step in steps {
-        apply(&mut peers, *step).await;
+        changes.extend(apply(&mut peers, *step).await);
     }
     let mut now = Instant::now().into_std();
     let forecast = |key| Some((peers.status(&key, now)?.down_at()?, key));
-    let mut forecasts: Vec<_> = (0..KEYS).filter_map(forecast).collect();
+    let forecasts: Vec<_> = (0..KEYS).filter_map(forecast).collect();
+    // The peers whose last report says that they are down, and since when. If such a peer has
+    // spoken, but is overdue again at the next poll, that report still stands.
+    let mut down_since = BTreeMap::new();
+    let mut record = |change, at| match change {
+        Change::Down(key) => down_since.insert(key, at),
+        Change::Up(key) => down_since.remove(&key),
+        _ => panic!("unexpected {change:?}"),
+    };
+    for change in changes {
+        record(change, now);
+    }
     let end = now + SECOND * 60;
     while now < end {
         while let Some(change) = peers.poll(now) {
-            forecasts.retain(|(at, key)| (*at, Change::Down(*key)) != (now, change));
+            record(change, now);
         }
         now = peers.next_deadline().unwrap_or(end);
     }
-    assert_eq!(forecasts, []);
+    for (at, key) in forecasts {
+        assert_eq!(down_since.get(&key), Some(&at), "peer {key}");
+    }
 }
 
 proptest! {
@@ -93,6 +109,21 @@ proptest! {
     fn poll_reports_a_silent_peer_exactly_at_down_at(steps in steps(), is_responsive: bool) {
         compare_forecasts(&steps, if is_responsive { Peers::responsive } else { Peers::new });
     }
+}
+
+#[test]
+fn a_peer_that_returns_and_falls_silent_between_two_polls_stays_down() {
+    let steps = [
+        Step::Hear { key: 0 },
+        Step::MarkDown { key: 0 },
+        Step::Wait { millis: 1_001 },
+        Step::Poll,
+        Step::Hear { key: 0 },
+        Step::Wait { millis: 26_609 },
+        Step::Hear { key: 1 },
+        Step::Wait { millis: 1_500 },
+    ];
+    compare_forecasts(&steps, Peers::new);
 }
 
 #[tokio::test(start_paused = true)]
