@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+/// An expiry does not change the generation of a node, so the log notices it up to this much later.
+const EXPIRY_RESOLUTION: Duration = Duration::from_millis(100);
+
 /// One warning, as one observer held it. Times count from the start of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Warned {
@@ -13,16 +16,35 @@ pub(super) struct Warned {
     pub(super) until: Option<Duration>,
 }
 
+/// When the warnings of an observer were read.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reading {
+    pub(super) at: Duration,
+    /// The generation of its node, if it was running.
+    pub(super) generation: Option<u64>,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct WarningLog {
     pub(super) all: Vec<Warned>,
     /// For each observer and subject, the place in `all` of the warning that stands.
     open: BTreeMap<usize, BTreeMap<usize, usize>>,
+    last_readings: BTreeMap<usize, Reading>,
 }
 
 impl WarningLog {
+    /// Returns whether `reading` can be skipped. In a large partition, each observer holds hundreds
+    /// of warnings, and reading them after every datagram would take most of the run.
+    pub(super) fn is_current(&self, observer: usize, reading: Reading) -> bool {
+        self.last_readings.get(&observer).is_some_and(|last| {
+            last.generation == reading.generation && reading.at < last.at + EXPIRY_RESOLUTION
+        })
+    }
+
     /// Records that `observer` holds warnings about these `subjects` now, and about no others.
-    pub(super) fn record(&mut self, observer: usize, subjects: &[usize], now: Duration) {
+    pub(super) fn record(&mut self, observer: usize, subjects: &[usize], reading: Reading) {
+        self.last_readings.insert(observer, reading);
+        let now = reading.at;
         if subjects.is_empty() && !self.open.contains_key(&observer) {
             return;
         }

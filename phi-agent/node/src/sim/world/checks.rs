@@ -6,10 +6,11 @@ use std::time::Duration;
 use super::event_queue::{Event, Flight};
 use super::{PAIRS_OFTEN_MAX, World, since_start};
 use crate::engine::Input;
-use crate::proto::Suspicion;
+use crate::proto::{Node, Suspicion};
 use crate::sim::history::{Change, Entry, Moment, Observation};
 use crate::sim::place::{HostId, Place};
 use crate::sim::process::Process;
+use crate::sim::warning_log::Reading;
 
 /// The time between two looks at all tables: in small worlds, and in large ones.
 const TICK: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(20)];
@@ -38,11 +39,15 @@ impl World {
     /// Records the warnings that the member on the host `observer` holds.
     pub(super) fn log_warnings(&mut self, observer: usize) {
         let Some(host) = self.hosts.get(observer) else { return };
+        let node = host.process.as_ref().map(Process::node);
+        let reading = Reading { at: self.elapsed(), generation: node.map(Node::generation) };
+        if self.tally.warnings.is_current(observer, reading) {
+            return;
+        }
         let now = host.clock.shown(self.now);
-        let warned = host.process.iter().flat_map(|process| process.node().warned(now));
+        let warned = node.into_iter().flat_map(|node| node.warned(now));
         let subjects: Vec<usize> = warned.filter_map(|id| self.truth.home(id)).collect();
-        let at = self.elapsed();
-        self.tally.warnings.record(observer, &subjects, at);
+        self.tally.warnings.record(observer, &subjects, reading);
     }
 
     pub(super) fn tick(&mut self) {
