@@ -1066,6 +1066,16 @@ fn a_damaged_state_file_is_kept() {
     assert!(dir.path().join("state.json.damaged-1").exists());
 }
 
+/// Goal: the majority rests on the saved member list, so its loss is logged.
+#[test]
+fn a_damaged_member_list_is_logged() {
+    for damage in [&b""[..], b"\xff\xfe", b"0123456789abcdef\n1.0\n"] {
+        let dir = tempfile::tempdir().expect("a directory");
+        fs::write(dir.path().join("members"), damage).expect("writable");
+        Running::start_in(dir, "one", &[]).logged(&["member list is damaged"]);
+    }
+}
+
 /// Goal: an agent whose disk is full says so when it is asked.
 #[test]
 fn a_full_disk_is_reported() {

@@ -219,9 +219,20 @@ impl StateDir {
     /// Returns what was saved. A damaged file counts as none: the seeds know the members, too.
     fn load_memory(&mut self) -> Result<Remembered, StateError> {
         let text = unless_exhausted(self.members_text(), &self.path)?;
-        let text = text.inspect_err(|error| self.keep(MEMBERS_FILE, error));
-        let now = clock::wall_time(clock::now());
-        Ok(memory_file::parse(&text.unwrap_or_default(), now).unwrap_or_default())
+        let Ok(text) = text.inspect_err(|error| self.keep(MEMBERS_FILE, error)) else {
+            return Ok(Remembered::default());
+        };
+        let remembered = memory_file::parse(&text, clock::wall_time(clock::now()));
+        // A list of addresses is the oldest format, and no damage.
+        if remembered.is_none() && self.load_addrs().is_empty() {
+            log!(
+                warn,
+                dir = %self.path.display(),
+                "The saved member list is damaged, so this agent must learn the members again. \
+                 Do not rely on its majority until it has rejoined"
+            );
+        }
+        Ok(remembered.unwrap_or_default())
     }
 
     /// Protects the file `name`, which could not be read, unless it does not exist.
