@@ -64,9 +64,14 @@ pub(crate) fn on_found(
         on_refutation_of_heard(id, known, claim, members, net);
         return Err(DropReason::Stale);
     }
+    // Members that have just learnt of this incarnation spread it as news, for example when a
+    // partition heals. That is no sign of life, and must not end a suspicion.
+    if claim.incarnation == known.incarnation {
+        return Err(DropReason::Stale);
+    }
     // One member alone could lie.
     let agreed = members.get_mut(id).and_then(|mut member| member.record_claim(claim, source));
-    if let Some(agreed) = agreed.filter(|agreed| known.yields_to(*agreed)) {
+    if let Some(agreed) = agreed.filter(|agreed| agreed.incarnation > known.incarnation) {
         members.apply(id, agreed, Some(source), net);
     } else if known.liveness == Liveness::Suspect {
         verify::check(id, claim, Urgency::Verdict, members, net);
@@ -177,5 +182,28 @@ pub(crate) fn notify(id: NodeId, spacing: Permille, members: &mut Membership, ne
     messages::send_notice(id, incarnation, members, net);
     if spacing == timing::NOTICE_SPACING {
         sync::pull(id, net); // it may know members that are new here
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::*;
+
+    #[test]
+    fn gossip_ends_a_suspicion_only_with_a_higher_incarnation() {
+        let after_gossip = |claim| {
+            let (mut members, mut net) = layers(4);
+            members.apply(id(1), State::of(Liveness::Suspect, FIRST), None, &mut net);
+            for source in [2, 3] {
+                let from = Sender { id: id(source), arrived: NOW };
+                let _dropped = on_found(from, id(1), claim, &mut members, &mut net);
+            }
+            let member = members.get(id(1)).expect("known");
+            assert!(member.unconfirmed_claim().is_none(), "an open claim would block a verdict");
+            member.state.liveness
+        };
+        assert_eq!(after_gossip(State::up(FIRST)), Liveness::Suspect);
+        assert_eq!(after_gossip(State::up(Incarnation { refutation: 1, ..FIRST })), Liveness::Up);
     }
 }

@@ -137,9 +137,7 @@ fn due_at(member: &Member, unconfirmed_claim: UnconfirmedClaim, net: &Transport)
     let is_restarting = net.successors.holds(&member.id, net.cx.now);
     // One member may have invented a refutation. An observer has missed the suspect for a whole
     // patience, but any other node has only this one question, whose answer may be a moment late.
-    // An old table also lists a suspect as up. That is no refutation, and must not delay a verdict.
-    let is_refutation = unconfirmed_claim.state.liveness.is_present()
-        && unconfirmed_claim.state.incarnation > member.state.incarnation;
+    let is_refutation = unconfirmed_claim.state.liveness.is_present();
     let is_doubtful = is_refutation && member.active_watch().is_none();
     let least = match unconfirmed_claim.urgency {
         Urgency::Verdict if !is_restarting && !is_doubtful => WORD_WAIT,
@@ -221,18 +219,18 @@ mod tests {
 
     #[test]
     fn a_node_that_does_not_watch_a_suspect_waits_longer_only_for_a_refutation() {
-        let wait_for = |refutation| {
+        let wait_for = |claim| {
             let (mut members, mut net) = layers(3);
             members.apply(id(1), State::of(Liveness::Suspect, FIRST), None, &mut net);
-            let claim = State::up(Incarnation { refutation, ..FIRST });
             check(id(1), claim, Urgency::Verdict, &mut members, &mut net);
             let suspect = members.get(id(1)).expect("known");
             let due =
                 due_at(suspect, suspect.unconfirmed_claim().expect("the claim is open"), &net);
             Duration::from(due.saturating_since(NOW))
         };
-        assert_eq!(wait_for(0), Duration::from_millis(20));
-        assert_eq!(wait_for(1), Duration::from_millis(500));
+        assert_eq!(wait_for(State::down(FIRST)), Duration::from_millis(20));
+        let refutation = State::up(Incarnation { refutation: 1, ..FIRST });
+        assert_eq!(wait_for(refutation), Duration::from_millis(500));
     }
 
     #[test]

@@ -103,6 +103,11 @@ impl Watch {
 
     /// Starts the watch at `now`, or starts it again. The time before does not count.
     pub(crate) fn resume(&mut self, now: Timestamp) {
+        // Only the member can withdraw the stall that it has declared, and it may be dead by now.
+        let memory_from = now.saturating_sub(timing::STALL_MEMORY.of(self.interval.get()));
+        if self.signs.last() < memory_from {
+            self.stall = Duration::ZERO;
+        }
         self.detector.resume(now);
         self.signs = Signs::none_since(now);
         (self.probing, self.accusing, self.new_fault) = (None, None, None);

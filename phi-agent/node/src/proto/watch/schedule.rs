@@ -237,6 +237,20 @@ mod tests {
         assert_eq!(watch.backlog(), Duration::ZERO);
     }
 
+    /// Goal: an observer that takes over a dead member does not wait for a stall of long ago.
+    #[test]
+    fn a_resumed_watch_keeps_a_declared_stall_only_for_a_minute() {
+        let stall_after = |gap_ms: u64| {
+            let mut watch = watch();
+            watch.record_life(at(10_100));
+            watch.stall = 4 * SECOND;
+            watch.end();
+            watch.resume(at(10_100 + gap_ms));
+            watch.stall
+        };
+        assert_eq!([59_000, 61_000].map(stall_after), [4 * SECOND, Duration::ZERO]);
+    }
+
     /// Goal: a member that another observer accuses is doubted at once.
     #[test]
     fn an_accusation_raises_doubt_at_once() {
