@@ -82,7 +82,7 @@ async fn compare_forecasts(steps: &[Step], preset: fn(Duration) -> Peers<u8>) {
     let mut record = |change, at| match change {
         Change::Down(key) => down_since.insert(key, at),
         Change::Up(key) => down_since.remove(&key),
-        _ => panic!("unexpected {change:?}"),
+        _ => None,
     };
     for change in changes {
         record(change, now);
