@@ -87,7 +87,7 @@ jobs:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
       - run: cargo test --locked -p phi-core --all-features
-      - run: cargo test --locked -p phi-node --lib
+      - run: cargo test --locked -p phi-node --features sim,testing --lib
 
   macos:
     runs-on: macos-latest
