@@ -11,7 +11,7 @@ use super::report::Report;
 use crate::services::ServiceReason;
 
 /// For so long after SIGTERM, the program is stopping. systemd waits as long by default.
-const AFTER_TERM: Duration = Duration::from_secs(90);
+pub(super) const AFTER_TERM: Duration = Duration::from_secs(90);
 /// The same for SIGINT. It is short, because many programs only cancel a task and run on.
 const AFTER_INT: Duration = Duration::from_secs(5);
 /// A stop so soon after a kill for lack of memory is the service manager's answer to it.
@@ -43,6 +43,9 @@ impl Ending {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Requests {
     term: Option<Timestamp>,
+    /// The SIGTERM that took the service out. A repetition does not move it, because the agent's
+    /// deadline for `--grace` would not follow.
+    drain: Option<Timestamp>,
     int: Option<Timestamp>,
     /// SIGQUIT stops some servers, but it excuses no end: by default, it means a core dump.
     quit: Option<Timestamp>,
@@ -68,6 +71,9 @@ impl Requests {
         if signal == SIGTERM && !is_within(self.term, AFTER_TERM, now) {
             self.was_killed = is_killed;
         }
+        if signal == SIGTERM && !self.is_draining(now) {
+            self.drain = Some(now);
+        }
         match signal {
             SIGTERM => self.term = Some(now),
             SIGINT => self.int = Some(now),
@@ -81,6 +87,11 @@ impl Requests {
 
     pub(super) fn is_stopping(self, now: Timestamp) -> bool {
         is_within(self.term, AFTER_TERM, now) || is_within(self.int, AFTER_INT, now)
+    }
+
+    /// Returns whether the program must get no new requests. After SIGINT, it may well run on.
+    pub(super) fn is_draining(self, now: Timestamp) -> bool {
+        is_within(self.drain, AFTER_TERM, now)
     }
 
     /// Returns whether a program that ends now does so because memory ran out.
@@ -138,6 +149,22 @@ mod tests {
     use super::Ending::{Crashed, Finished, Stopped};
     use super::ServiceReason::{Exited, Killed};
     use super::*;
+
+    #[test]
+    fn a_program_drains_for_90_seconds_after_the_first_sigterm() {
+        let mut requests = Requests::default();
+        for (second, signal, is_draining) in [
+            (0, SIGINT, false),
+            (10, SIGTERM, true),
+            (99, SIGTERM, true),
+            (100, SIGHUP, false),
+            (101, SIGTERM, true),
+        ] {
+            let now = Timestamp::from_nanos(second * 1_000_000_000);
+            requests.record(signal, false, now);
+            assert_eq!(requests.is_draining(now), is_draining, "second {second}");
+        }
+    }
 
     #[test]
     fn a_request_excuses_only_the_end_that_it_caused() {

@@ -117,6 +117,7 @@ impl<'a> Program<'a> {
                 return status;
             }
             self.forwarder.pause_with_program(now);
+            self.pulse.set_draining(self.requests.is_draining(now));
             let report = self.pulse.report(self.requests.is_stopping(now));
             let is_new = std::mem::replace(&mut last, report) != report;
             let has_beaten = std::mem::take(&mut self.has_beaten) && self.pulse.is_running();

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::ending::AFTER_TERM;
 use super::report::Report;
 use crate::services::ServiceReason;
 
@@ -52,6 +53,8 @@ pub(super) struct Pulse {
     excused: Duration,
     /// For how long a signal has stopped the program.
     held: Option<Duration>,
+    /// Whether it has just got SIGTERM. Its port may be closed then, whatever its heartbeats say.
+    is_draining: bool,
 }
 
 /// A program only moves down this list.
@@ -66,7 +69,16 @@ enum Phase {
 impl Pulse {
     pub(super) const fn new(every: Duration, awaits_ready: bool) -> Self {
         let (credit, quiet, excused) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
-        Self { every, phase: Phase::Starting, awaits_ready, credit, quiet, excused, held: None }
+        Self {
+            every,
+            phase: Phase::Starting,
+            awaits_ready,
+            credit,
+            quiet,
+            excused,
+            held: None,
+            is_draining: false,
+        }
     }
 
     /// Records that a program without a watchdog has started. It needs no heartbeats.
@@ -101,7 +113,11 @@ impl Pulse {
     }
 
     pub(super) fn is_running(&self) -> bool {
-        self.phase == Phase::Running
+        self.phase == Phase::Running && !self.is_draining
+    }
+
+    pub(super) const fn set_draining(&mut self, is_draining: bool) {
+        self.is_draining = is_draining;
     }
 
     pub(super) fn pass(&mut self, time: Duration) {
@@ -121,6 +137,10 @@ impl Pulse {
         let hung = Report::evidence(ServiceReason::Silent);
         let usual = match (self.phase, silence) {
             (Phase::Triggered, _) => return Some(Report::evidence(ServiceReason::Failed)),
+            // A short grace period for the start must not make the stop overdue.
+            _ if self.is_draining => {
+                Some(Report { extension: self.excused.max(AFTER_TERM), ..in_doubt })
+            }
             (Phase::Starting | Phase::Stopping, _) => Some(in_doubt),
             // A program that stops may neglect its watchdog, as under systemd.
             (Phase::Running, Some(silence)) if is_asked_to_stop => {
@@ -154,6 +174,7 @@ mod tests {
             match (word, word.parse()) {
                 ("plain", _) => pulse.vouch(),
                 ("held" | "free", _) => pulse.set_held(word == "held"),
+                ("term" | "survives", _) => pulse.set_draining(word == "term"),
                 ("asked" | "managed", _) => {}
                 (_, Ok(millis)) => pulse.pass(Duration::from_millis(millis)),
                 _ => drop(pulse.hear(Notice::parse(word).unwrap())),
@@ -168,6 +189,12 @@ mod tests {
         for (script, expected) in [
             ("99999", Some((Starting, false))),
             ("plain 99999", alive),
+            ("plain term", Some((Starting, false))),
+            ("plain term 90000 survives", alive),
+            ("plain term held 3250", silent),
+            ("READY=1 term WATCHDOG=1", Some((Starting, false))),
+            ("READY=1 term 90000 survives", silent),
+            ("WATCHDOG=trigger term", Some((Failed, true))),
             ("plain held 3249", None),
             ("plain held 3000 held 250", silent),
             ("plain held 3000 free held 3000", None),
