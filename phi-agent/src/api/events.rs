@@ -24,7 +24,7 @@ use super::line::SnapshotView;
 use super::peer::Peer;
 use super::problem::Problem;
 use super::view::MembersView;
-use crate::driver::{Handle, Subscription};
+use crate::driver::{Handle, News, Subscription};
 use crate::proto::{Change, Event};
 use crate::views::filter::{Filter, Label, States};
 
@@ -49,8 +49,19 @@ pub(super) async fn get(
         let (first, rest) = relabelling::follow(agent, filter).await?;
         return Ok(json::stream(first, rest, place));
     }
-    let (first, events) = subscribe(agent.clone(), filter.clone()).await?;
-    Ok(json::stream(first, changes(agent, events, filter), place))
+    let reader = filter.clone();
+    let subscribe = move || subscribe_to_news(agent.clone(), filter.clone());
+    let (first, news) = subscribe().await?;
+    let show = move |news: &News| {
+        let News::Member(event) = news else { return None };
+        event_line(event, &reader)
+    };
+    Ok(json::stream(first, json::follow(news, subscribe, show), place))
+}
+
+async fn subscribe_to_news(agent: Handle, filter: Filter) -> Subscribed<News> {
+    let (snapshot, news) = agent.follow_member_news(false).await?;
+    Ok((line(&SnapshotView::new(MembersView::new(&snapshot, &filter))), news))
 }
 
 /// Returns the `events` that `filter` admits, as lines. They must come from `agent`.

@@ -43,26 +43,14 @@ pub(super) async fn get(
     let Query(query) = query?;
     let place = peer.place_for_stream()?;
     let reader = query.clone();
-    // The channel of all news has the events of members too, so its readers fall behind sooner.
-    if query.current {
-        let subscribe = move || query.clone().subscribe_to_news(agent.clone());
-        let (first, news) = subscribe().await?;
-        let show = move |news: &News| reader.news_line(news);
-        return Ok(json::stream(first, json::follow(news, subscribe, show), place));
-    }
     let subscribe = move || query.clone().subscribe(agent.clone());
-    let (first, events) = subscribe().await?;
-    let show = move |event: &ServiceEvent| reader.event_line(event);
-    Ok(json::stream(first, json::follow(events, subscribe, show), place))
+    let (first, news) = subscribe().await?;
+    let show = move |news: &News| reader.news_line(news);
+    Ok(json::stream(first, json::follow(news, subscribe, show), place))
 }
 
 impl StreamQuery {
-    async fn subscribe(self, agent: Handle) -> Subscribed<ServiceEvent> {
-        let (seen, events) = agent.follow_services().await?;
-        Ok((self.snapshot_line(&seen), events))
-    }
-
-    async fn subscribe_to_news(self, agent: Handle) -> Subscribed<News> {
+    async fn subscribe(self, agent: Handle) -> Subscribed<News> {
         let (seen, news) = agent.follow_service_news().await?;
         Ok((self.snapshot_line(&seen), news))
     }
@@ -80,7 +68,7 @@ impl StreamQuery {
     fn news_line(&self, news: &News) -> Option<Vec<u8>> {
         match news {
             News::Service(event) => self.event_line(event),
-            News::Current(current) => Some(line(&Current { current: *current })),
+            News::Current(current) => self.current.then(|| line(&Current { current: *current })),
             News::Member(_) | News::Labels(_) | _ => None,
         }
     }

@@ -99,7 +99,7 @@ pub use seed_watch::{SeedObservation, SeedProblem};
 pub use seeds::{PORT_DEFAULT, ParseSeedError, Seed, reaches};
 pub use services::LiveMember;
 #[doc(hidden)]
-pub use services::{ServiceEvents, ServiceSnapshot};
+pub use services::ServiceSnapshot;
 pub use socket::BindError;
 #[doc(hidden)]
 pub use state_dir::{LEFT_FILE, STATE_FILE};

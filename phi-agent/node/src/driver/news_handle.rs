@@ -10,13 +10,16 @@ use super::observation::Observation;
 use super::services::ServiceSnapshot;
 
 impl Handle {
-    /// Returns all members, and all news from then on.
+    /// Returns all members, and all news from then on. New labels are only news on request.
     #[doc(hidden)]
     pub async fn follow_member_news(
         &self,
+        with_labels: bool,
     ) -> Result<(Observation, broadcast::Receiver<Arc<News>>), Stopped> {
-        let subscribed = self.ask(|runner| {
-            runner.engine.report_labels();
+        let subscribed = self.ask(move |runner| {
+            if with_labels {
+                runner.engine.report_labels();
+            }
             let news = runner.outputs.news.subscribe();
             (runner.observe(), news)
         });

@@ -22,7 +22,7 @@ use crate::event_log::EventLog;
 use crate::findings::FindingEvent;
 use crate::mailbox::Mailbox;
 use crate::proto::{self, Change, Event, Liveness, Majority, Node, Standing};
-use crate::services::{ServiceError, ServiceEvent};
+use crate::services::ServiceError;
 use crate::wire::Refusal;
 
 /// Everything that the outputs of the core affect.
@@ -35,7 +35,6 @@ pub(super) struct Outputs {
     pub(super) inquiries: Inquiries,
     pub(super) member_log: EventLog<Event>,
     pub(super) of_members: Subscribers<Event, 4_096>,
-    pub(super) of_services: Subscribers<ServiceEvent, 4_096>,
     pub(super) of_findings: Subscribers<FindingEvent, 256>,
     pub(super) news: NewsChannel,
     /// It is there if this agent is the node of a `Cluster`.
@@ -57,7 +56,6 @@ impl Outputs {
             inquiries: Inquiries::default(),
             member_log: EventLog::default(),
             of_members: Subscribers::NONE,
-            of_services: Subscribers::NONE,
             of_findings: Subscribers::NONE,
             news: NewsChannel::NONE,
             mailbox: None,
@@ -93,8 +91,7 @@ impl Outputs {
                 }
                 Output::Service(event) => {
                     services::log(&event.service, node);
-                    self.news.send(News::Service(Arc::clone(&event)));
-                    self.of_services.send(event);
+                    self.news.send(News::Service(event));
                 }
                 Output::Finding(event) => {
                     findings::log(&event.finding);

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use super::agent::{Handle, Stopped};
 use super::findings::{FindingEvents, FindingSnapshot};
 use super::runner::Runner;
-use super::services::{LiveMember, ServiceEvents, ServiceSnapshot};
+use super::services::{LiveMember, ServiceSnapshot};
 use super::{clock, system};
 use crate::engine::Input;
 use crate::findings::Matrix;
@@ -138,11 +138,6 @@ impl Handle {
     #[doc(hidden)]
     pub async fn service_snapshot(&self) -> Result<ServiceSnapshot, Stopped> {
         self.ask(Runner::services).await
-    }
-
-    #[doc(hidden)]
-    pub async fn follow_services(&self) -> Result<(ServiceSnapshot, ServiceEvents), Stopped> {
-        self.ask(|it| (it.services(), it.outputs.of_services.add())).await
     }
 
     /// Returns the answer about `who` or the majority, and its time.

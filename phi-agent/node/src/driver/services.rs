@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
-use tokio::sync::{broadcast, watch};
+use tokio::sync::watch;
 
 use super::{clock, interfaces};
 use crate::engine::{Engine, Stale};
@@ -14,9 +14,6 @@ use crate::ident::{Name, NodeId};
 use crate::proto::{Node, Reading};
 use crate::services::{Listing, ServiceEvent, ServiceObservation};
 use crate::wire::Labels;
-
-#[doc(hidden)]
-pub type ServiceEvents = broadcast::Receiver<Arc<ServiceEvent>>;
 
 /// A member that is up or suspect. The local agent is one, too.
 #[derive(Clone, Debug, PartialEq, Eq)]

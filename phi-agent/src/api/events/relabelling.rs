@@ -49,7 +49,7 @@ pub(super) async fn follow(
 
 impl Client {
     async fn subscribe(self: Arc<Self>, agent: Handle) -> Subscribed<News> {
-        let (snapshot, news) = agent.follow_member_news().await?;
+        let (snapshot, news) = agent.follow_member_news(true).await?;
         let view = MembersView::new(&snapshot, &self.filter);
         *self.listed() = view.members.iter().map(|member| member.id.clone()).collect();
         Ok((line(&SnapshotView::new(view)), news))
