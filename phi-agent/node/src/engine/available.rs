@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 
 use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Node, Suspicion};
-use crate::services::Listing;
+use crate::services::{Listing, floor};
 use crate::wire::Labels;
 
 /// A member, or an instance of a service on it.
@@ -53,6 +53,24 @@ pub(super) fn instances(
         instance.rate(host.suspicion);
         let (ip, port, suspicion) = (instance.ip(), instance.port, instance.suspicion);
         instance.is_available().then_some(Target { ip, port, suspicion, ..host })
+    });
+    targets.collect()
+}
+
+/// Returns the instances of `service` that only a floor adds to the list.
+pub(super) fn fallbacks(
+    service: &Name,
+    listing: &Listing,
+    node: &Node,
+    own_addr: SocketAddr,
+    now: Timestamp,
+) -> Vec<Target> {
+    let targets = listing.named(service).filter_map(|instance| {
+        let suspicion = floor::fallback_level(instance, node.suspicion(instance.id, now), node)?;
+        let host = member(instance.id, node, own_addr, now)?;
+        let mut instance = instance.clone();
+        instance.addr = host.addr;
+        Some(Target { ip: instance.ip(), port: instance.port, suspicion, ..host })
     });
     targets.collect()
 }

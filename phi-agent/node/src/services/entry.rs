@@ -183,6 +183,7 @@ impl Entry {
             place: self.watch.place(),
             is_declared: self.is_declared(),
             refuses_check: !in_maintenance && self.watch.refuses_check(),
+            is_fallback: !in_maintenance && self.watch.is_fallback(),
             ..self.published.clone()
         };
         let has_first_message = new.message.is_empty() && !self.message(reason).is_empty();

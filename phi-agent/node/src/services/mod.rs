@@ -10,6 +10,7 @@ mod check_result;
 mod checkpoint;
 mod entry;
 mod failure;
+pub(crate) mod floor;
 mod freshness;
 mod http;
 mod last_record;

@@ -146,7 +146,7 @@ impl Registry {
         if is_handed_over {
             entry.uid = uid;
         }
-        let is_port_due = entry.watch.is_port_needed();
+        let is_port_due = entry.watch.is_port_needed() || entry.watch.is_fallback();
         self.has_news |= must_save || is_handed_over;
         if is_port_due {
             self.look_at = Some(now); // before the program can be started again

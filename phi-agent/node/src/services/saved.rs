@@ -16,6 +16,7 @@ const OLD_EVERY_MAX: Duration = Duration::from_secs(86_400);
 
 /// Version 0.2.0 reads the first four fields, and ignores the others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Saved {
     pub(super) name: Name,
     pub(super) uid: u32,
@@ -62,6 +63,9 @@ pub(crate) struct Saved {
     pub(super) reboot: Option<SavedReboot>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) passed: Option<SavedPass>,
+    /// Whether a floor may list it. A restart of its agent must not shorten that list either.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) fallback: bool,
 }
 
 /// Why a missing report proves nothing.
@@ -137,8 +141,10 @@ impl Saved {
         if u64::try_from(whole.len()).is_ok_and(|len| len < Self::FILE_BYTES_MAX) {
             return Ok(whole);
         }
-        // The longest files have no room for this length, and it only limits a wrong clock.
-        let shorten = |service: &Self| Self { back_within_s: None, ..service.clone() };
+        // The longest files have no room for these fields. The length only limits a wrong clock,
+        // and the next check finds a fallback again.
+        let shorten =
+            |service: &Self| Self { back_within_s: None, fallback: false, ..service.clone() };
         serde_json::to_vec(&services.iter().map(shorten).collect::<Vec<_>>())
     }
 
@@ -164,6 +170,7 @@ impl Saved {
             declared: false,
             reboot: None,
             passed: None,
+            fallback: false,
         }
     }
 

@@ -104,6 +104,9 @@ pub(crate) struct Service {
     pub(crate) refuses_check: bool,
     /// Whether it was up under the last process of its agent, and the new one cannot tell yet.
     pub(crate) was_up: bool,
+    /// Whether it has been up, and now fails its check while its port still accepts. Agents up to
+    /// version 0.7.0 do not say.
+    pub(crate) is_fallback: bool,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
     /// What it waits for, as far as its reason does not say. Only its own next agent needs that.
@@ -157,6 +160,7 @@ impl Service {
             is_declared: false,
             refuses_check: false,
             was_up: false,
+            is_fallback: false,
             maintenance_s: 0,
             awaits: Awaits::Nothing,
             planned: None,

@@ -14,6 +14,7 @@ const ELSEWHERE: u8 = 8;
 const NEXT_RUN: u8 = 16;
 const END_OF_ORDER: u8 = 32;
 const WAS_UP: u8 = 64;
+const FALLBACK: u8 = 128;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Extra {
@@ -34,6 +35,7 @@ impl Extra {
         let declared = if service.is_declared { DECLARED } else { 0 };
         let refuses_check = if service.refuses_check { REFUSES_CHECK } else { 0 };
         let was_up = if service.was_up { WAS_UP } else { 0 };
+        let fallback = if service.is_fallback { FALLBACK } else { 0 };
         let awaits = match service.awaits {
             Awaits::Nothing => 0,
             Awaits::NextRun => NEXT_RUN,
@@ -41,7 +43,7 @@ impl Extra {
         };
         let port = service.port.filter(|_| service.place != Place::Member);
         Self {
-            flags: place | declared | refuses_check | awaits | was_up,
+            flags: place | declared | refuses_check | awaits | was_up | fallback,
             port: port.map_or(0, NonZeroU16::get),
             ip: service.place.ip(),
         }
@@ -52,6 +54,7 @@ impl Extra {
         service.is_declared = has(DECLARED);
         service.refuses_check = has(REFUSES_CHECK);
         service.was_up = has(WAS_UP);
+        service.is_fallback = has(FALLBACK);
         if has(NEXT_RUN) {
             service.awaits = Awaits::NextRun;
         } else if has(END_OF_ORDER) {

@@ -9,6 +9,7 @@ use crate::services::{AgentAddress, CheckResult, ConnectProbe, HostAddresses};
 use crate::wire::service::Place;
 
 mod boots;
+mod fallbacks;
 
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 const DAY: u64 = 86_400;
@@ -634,6 +635,7 @@ fn the_longest_file_is_one_that_released_agents_read() {
     for it in &mut saved {
         assert!(it.passed.is_some() && it.reboot.is_some());
         it.reason = Some(CheckTimeout);
+        it.fallback = true;
         it.message = Some("\"".repeat(120));
         it.back_by_ms = Some(100_000 * DAY * 1_000);
         it.warms_up_ms = it.back_by_ms;

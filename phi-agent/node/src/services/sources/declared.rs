@@ -26,6 +26,8 @@ pub(in crate::services) struct ByCheck {
     checked: Option<Stamp>,
     /// Whether the server has refused that check, and so has shown that it runs.
     pub(super) refuses_check: bool,
+    /// Whether the port has accepted a connection during that check.
+    port_accepts: bool,
 }
 
 #[derive(Debug)]
@@ -51,6 +53,7 @@ impl ByCheck {
             state: State::Checking(Checker::new(declared, same.is_some(), now)),
             checked: None,
             refuses_check: false,
+            port_accepts: same.is_some_and(|old| old.port_accepts),
         }
     }
 
@@ -63,6 +66,7 @@ impl ByCheck {
             warms_up: None,
             checked: None,
             refuses_check: false,
+            port_accepts: saved.fallback,
         }
     }
 
@@ -94,6 +98,10 @@ impl ByCheck {
             return Evidence::Outdated;
         }
         Evidence::Check { is_confirmed: self.said.says_failed(), warms_up: self.warms_up.is_some() }
+    }
+
+    pub(super) fn is_fallback(&self) -> bool {
+        self.said.is_failed_check() && self.port_accepts && self.passed().is_some()
     }
 
     pub(super) const fn port(&self) -> Option<NonZeroU16> {
@@ -195,6 +203,7 @@ impl ByCheck {
             self.said = Said::new(found.reason, found.message, found.is_evidence);
             self.checked = Some(freshness.stamp());
             self.refuses_check = found.blame == Blame::Declaration;
+            self.port_accepts = checked.sighting.is_some();
             self.warms_up.take_if(|_| found.reason == Alive);
         }
         checker.has_passed && (!had_passed || known != self.whereabouts.to_save())

@@ -67,6 +67,7 @@ impl Watch {
             Self::Heartbeats(it) => it.save(saved, calendar),
         }
         self.said().save(self.reason(), saved);
+        saved.fallback = self.is_fallback();
     }
 
     /// Converts a deadline from the disk with this wall clock.
@@ -196,6 +197,16 @@ impl Watch {
     /// Returns whether the server has refused the last declared check.
     pub(super) fn refuses_check(&self) -> bool {
         matches!(self, Self::Declared(it) if it.refuses_check)
+    }
+
+    /// Returns whether the service has been up, and now fails its check while its port accepts.
+    pub(super) fn is_fallback(&self) -> bool {
+        match self {
+            Self::Declared(source) => source.is_fallback(),
+            Self::Reporter(source) => source.is_fallback(),
+            // It has no check: a failure is its own word.
+            Self::Heartbeats(_) => false,
+        }
     }
 
     /// Records that the agent has met a member, and so knows which of its addresses that uses.

@@ -1,5 +1,5 @@
 //! The agent's connects to the port of a service on its own host: in case `phi beat` is lost,
-//! and after a crash of the program.
+//! after a crash of the program, and while its check fails.
 
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -23,9 +23,12 @@ const RARE: Duration = Duration::from_secs(60);
 const ELSEWHERE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Port {
     pub(super) number: NonZeroU16,
     has_worked: bool,
+    /// Whether the last connect that has ended was accepted.
+    pub(super) accepts: bool,
     /// The connects since the last answer. The last one may still be answered.
     unanswered: u8,
     last: Option<Timestamp>,
@@ -52,6 +55,7 @@ impl Port {
         Self {
             number,
             has_worked: false,
+            accepts: false,
             unanswered: 0,
             last: None,
             since_crash: SinceCrash::Unknown,
@@ -76,6 +80,7 @@ impl Port {
             self.unanswered = self.unanswered.saturating_sub(1); // that was no try
             return;
         }
+        self.accepts = is_open;
         self.since_crash = match (self.since_crash, is_gone, is_open) {
             (_, None, _) => SinceCrash::Unknown,
             (SinceCrash::Unknown, Some(true), true) => SinceCrash::Outlives,

@@ -24,6 +24,8 @@ pub(in crate::services) struct ByReporter {
     contact: Contact,
     /// Until when the reporter keeps the name without a new report.
     held_until: Option<Timestamp>,
+    /// Whether this reporter has seen the service up, and has seen no planned end since.
+    has_been_up: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +46,8 @@ impl ByReporter {
         who: Reporter,
         now: Timestamp,
     ) -> Result<Self, ServiceError> {
-        let mut it = Self { reports, who, contact: Contact::Alive, held_until: None };
+        let mut it =
+            Self { reports, who, contact: Contact::Alive, held_until: None, has_been_up: false };
         it.record(beat, true, now)?;
         Ok(it)
     }
@@ -52,7 +55,9 @@ impl ByReporter {
     /// Waits for a reporter of the agent's last process to find this one.
     pub(super) fn restore(reports: Reports, who: Reporter, now: Timestamp) -> Self {
         let held_until = Some(now.saturating_add(RECONNECT));
-        Self { reports, who, contact: Contact::Alive, held_until }
+        let was_fallback = reports.port.as_ref().is_some_and(|port| port.accepts);
+        let has_been_up = was_fallback || reports.said.word == Alive;
+        Self { reports, who, contact: Contact::Alive, held_until, has_been_up }
     }
 
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
@@ -91,7 +96,16 @@ impl ByReporter {
             // A new `phi beat` may have been started together with a service that needs its time.
             may_warm_up: is_new,
         };
+        let was_ailing = self.is_ailing();
         let has_changed = self.reports.record(beat, terms, now)?;
+        let is_same_run = !is_new && beat.reason != Ended;
+        self.has_been_up = beat.reason == Alive || self.has_been_up && is_same_run;
+        // The port may have closed or opened just now, so the next connect must not wait.
+        if was_ailing != self.is_ailing()
+            && let Some(port) = &mut self.reports.port
+        {
+            port.start_again();
+        }
         self.contact = if beat.is_last { Contact::Finished } else { Contact::Alive };
         self.hold(now);
         Ok(has_changed)
@@ -172,13 +186,22 @@ impl ByReporter {
     }
 
     pub(super) fn take_check(&mut self, id: CheckId, now: Timestamp) -> Option<OwnCheck> {
-        let is_needed = self.is_port_needed();
+        let is_needed = self.is_port_needed() || self.is_ailing();
         // While the reporter works, the only aim is to see the port work.
         let is_wanted = self.is_followed() && self.reports.said.reason() == Alive;
         if !is_needed && !is_wanted {
             return None;
         }
         self.reports.take_connect(id, is_needed, now)
+    }
+
+    pub(super) fn is_fallback(&self) -> bool {
+        self.is_ailing() && self.reports.port.as_ref().is_some_and(|port| port.accepts)
+    }
+
+    /// Returns whether the service has been up, and now fails its check.
+    fn is_ailing(&self) -> bool {
+        self.has_been_up && self.is_followed() && self.reports.said.is_failed_check()
     }
 
     /// Returns whether the reporter has promised more reports.

@@ -103,6 +103,9 @@ impl Reports {
         it.said = Said::restore(saved);
         it.has_stopped = saved.reason == Some(Silent);
         it.port = saved.port.map(if it.has_stopped { Port::closed } else { Port::new });
+        if let Some(port) = &mut it.port {
+            port.accepts = saved.fallback;
+        }
         it.schedule.grace = saved.grace.map(|grace| grace.min(TIME_MAX));
         let grace = it.schedule.grace.unwrap_or_default();
         it.schedule.warms_up = saved.warms_up_ms.map(|ms| calendar.at(ms, grace));
