@@ -164,13 +164,17 @@ _phi() {
             return 0
             ;;
         phi__subcmd__available)
-            opts="-f -h --below --label --follow --json --exec --limit --socket --help"
+            opts="-f -h --below --floor --label --follow --json --exec --limit --socket --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --below)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --floor)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1028,7 +1032,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__services)
-            opts="-h --format --json --socket --help"
+            opts="-h --format --available --json --socket --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

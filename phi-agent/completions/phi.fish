@@ -61,9 +61,11 @@ complete -c phi -n "__fish_phi_using_subcommand members" -s h -l help -d 'Print 
 complete -c phi -n "__fish_phi_using_subcommand services" -l format -d 'Print the list in a machine-readable format' -r -f -a "json\t'The response to `GET /v1/services`'
 hosts\t'Lines for a hosts file: each instance that is up, as SERVICE.phi.internal'"
 complete -c phi -n "__fish_phi_using_subcommand services" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand services" -l available -d 'With --format hosts: list the instances that `phi available` lists, not those that are up'
 complete -c phi -n "__fish_phi_using_subcommand services" -l json -d 'Same as --format json'
 complete -c phi -n "__fish_phi_using_subcommand services" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand available" -l below -d 'Leave out those whose suspicion has reached this level; 2 is the first warning' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l floor -d 'If less than this percentage is usable, also list those that fail only their health check' -r
 complete -c phi -n "__fish_phi_using_subcommand available" -l label -d 'Show only those on hosts with this label' -r
 complete -c phi -n "__fish_phi_using_subcommand available" -l exec -d 'Run this handler with the list on its standard input, now and after each change' -r -F
 complete -c phi -n "__fish_phi_using_subcommand available" -l limit -d 'Kill a handler that runs longer than this' -r

@@ -14,7 +14,7 @@ use axum::response::Response;
 use futures_util::stream;
 use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
-use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::sync::mpsc;
 
 use super::json::{self, line};
 use super::value::MonoNs;
@@ -57,7 +57,7 @@ pub(super) fn stream(
     member: &MemberObservation,
     observer: &Name,
     heard: mpsc::Receiver<Heard>,
-    places: [OwnedSemaphorePermit; 2],
+    places: impl Send + 'static,
 ) -> Response {
     let first = ArrivalView::Listening {
         node: member.name.clone(),

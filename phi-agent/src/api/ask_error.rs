@@ -50,7 +50,8 @@ pub enum AskError {
     /// The agent closed the connection before it responded.
     #[error(
         "the agent at {} closed the connection without a response; it may have ended, or this user \
-         may have more than {CONNECTIONS_MAX} connections", path.display()
+         may have more than {CONNECTIONS_MAX} connections, or all users together too many",
+        path.display()
     )]
     Closed {
         /// The socket.

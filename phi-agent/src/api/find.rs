@@ -6,6 +6,18 @@ use crate::driver::{MemberObservation, SelfObservation};
 use crate::ident::{Name, NodeId};
 use crate::proto::Liveness;
 
+/// Returns a test for all members that this module could find or suggest for `name_or_id`. The
+/// agent then need not copy the others.
+pub(super) fn candidates(name_or_id: &str) -> impl Fn(NodeId, &Name) -> bool + use<> {
+    let text = name_or_id.to_owned();
+    let whole_id = text.parse::<NodeId>().ok();
+    let may_be_id = text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    move |id, name| {
+        let has_id = whole_id == Some(id) || may_be_id && is_id(&text, &id.to_string());
+        has_id || name.is(&text) || is_same_host(name, &text)
+    }
+}
+
 /// Returns the member with this name, this id, or an id that begins like this.
 ///
 /// If several members have the name, one that is present is meant, or else one that is missed.
@@ -50,10 +62,14 @@ pub(super) fn explain_not_forgotten(problem: Problem, agent: &SelfObservation) -
 
 /// Returns a name that differs from `wanted` only in letter case or domain.
 fn similar(members: &[MemberObservation], wanted: &str) -> Option<Name> {
-    let host = |name: &str| name.split('.').next().map(str::to_ascii_lowercase);
     let names = members.iter().map(|member| &member.name);
-    let same_host = names.filter(|name| host(name.as_str()) == host(wanted));
+    let same_host = names.filter(|name| is_same_host(name, wanted));
     same_host.min_by_key(|name| !name.as_str().eq_ignore_ascii_case(wanted)).cloned()
+}
+
+fn is_same_host(name: &Name, wanted: &str) -> bool {
+    let [host, wanted] = [name.as_str(), wanted].map(|text| text.split('.').next().unwrap_or(text));
+    host.eq_ignore_ascii_case(wanted)
 }
 
 /// Returns the member with the lowest `rank` that has this name.

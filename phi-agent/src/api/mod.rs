@@ -27,8 +27,8 @@
 //!   413.
 //! - A user may have 32 connections. 24 of them may be streams, and 8 of those recordings. A
 //!   further one replaces one that has sent no request yet. If all have sent one, the server closes
-//!   the new one at once.
-//! - A stream that has nothing to report for five seconds sends `{"event":"keep-alive"}`.
+//!   the new one at once. Ordinary users share 64 connections, including 48 streams.
+//! - A stream that has nothing to report for four seconds sends `{"event":"keep-alive"}`.
 //! - Fields that end in `_s` are durations in seconds.
 //! - Fields that end in `_ns` are times: nanoseconds of this host's `CLOCK_MONOTONIC`. They are
 //!   strings, because a JSON number cannot hold such large values exactly.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::places::{RECORDINGS_MAX, STREAMS_MAX, Streams, controls};
+use super::places::{RECORDINGS_MAX, SHARED_STREAMS_MAX, STREAMS_MAX, Streams, controls};
 use super::problem::Problem;
 
 /// The user of a client.
@@ -20,6 +20,13 @@ pub(super) struct Peer {
     pub(super) streams: Streams,
 }
 
+/// The place of one stream. It is free again when this value is dropped.
+#[derive(Debug)]
+pub(super) struct StreamPlace {
+    _own: OwnedSemaphorePermit,
+    _shared: Option<OwnedSemaphorePermit>,
+}
+
 impl Peer {
     /// Returns an error unless this user is root or `own`, the user of the agent.
     pub(super) fn check_may_control(&self, own: u32) -> Result<(), Problem> {
@@ -27,9 +34,15 @@ impl Peer {
         if controls(uid, own) { Ok(()) } else { Err(Problem::NotPermitted { uid, own }) }
     }
 
-    /// Returns a place for a stream, or an error if this user has too many.
-    pub(super) fn place_for_stream(&self) -> Result<OwnedSemaphorePermit, Problem> {
-        self.take(&self.streams.all, STREAMS_MAX, "streams")
+    /// Returns a place for a stream, or an error if this user or all users have too many.
+    pub(super) fn place_for_stream(&self) -> Result<StreamPlace, Problem> {
+        let own = self.take(&self.streams.all, STREAMS_MAX, "streams")?;
+        let shared = self.streams.shared.clone().map(Semaphore::try_acquire_owned).transpose();
+        let shared = shared.map_err(|_all_taken| {
+            let why = format!("ordinary users already have {SHARED_STREAMS_MAX} streams together");
+            Problem::TooManyStreams(why)
+        })?;
+        Ok(StreamPlace { _own: own, _shared: shared })
     }
 
     /// Returns the further place that a stream needs if it is a recording.
@@ -52,6 +65,29 @@ impl Peer {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::places::{Place, Places};
+
+    /// Opens streams of `uid` until it gets no more.
+    fn fill(places: &mut Places, uid: u32) -> Vec<(StreamPlace, Place)> {
+        let open = || {
+            let place = places.take(uid)?;
+            let peer = Peer { uid, pid: None, streams: place.streams.clone() };
+            Some((peer.place_for_stream().ok()?, place))
+        };
+        std::iter::from_fn(open).collect()
+    }
+
+    #[test]
+    fn the_streams_of_many_users_leave_room_for_heartbeats() {
+        let mut places = Places::new(990);
+        let mut streams: Vec<_> = (1_000..1_009).flat_map(|uid| fill(&mut places, uid)).collect();
+        assert_eq!(streams.len(), SHARED_STREAMS_MAX);
+        let requests: Vec<_> = std::iter::from_fn(|| places.take(2_000)).collect();
+        assert_eq!(requests.len(), 16);
+        assert_eq!([0, 990].map(|uid| fill(&mut places, uid).len()), [STREAMS_MAX; 2]);
+        drop((requests, streams.pop()));
+        assert_eq!(fill(&mut places, 2_000).len(), 1, "a stream that ends makes room");
+    }
 
     /// Goal: root and the agent's user may control the agent. Other users may not.
     #[test]

@@ -21,6 +21,9 @@ pub(super) const RECORDINGS_MAX: usize = 8;
 /// The most connections of all other users together.
 const OTHERS_MAX: usize = 64;
 
+/// So many of those may be streams. A service that finds no room for its heartbeats would fail.
+pub(super) const SHARED_STREAMS_MAX: usize = 48;
+
 /// The places of all users.
 #[derive(Debug)]
 pub(super) struct Places {
@@ -28,6 +31,7 @@ pub(super) struct Places {
     own: u32,
     /// Users with connections.
     users: BTreeMap<u32, User>,
+    shared_streams: Arc<Semaphore>,
 }
 
 #[derive(Debug)]
@@ -41,12 +45,14 @@ struct User {
 pub(super) struct Streams {
     pub(super) all: Arc<Semaphore>,
     pub(super) recordings: Arc<Semaphore>,
+    /// The places that this user shares with others. Root and the agent's own user need none.
+    pub(super) shared: Option<Arc<Semaphore>>,
 }
 
 impl Streams {
     pub(super) fn new() -> Self {
         let all = Arc::new(Semaphore::new(STREAMS_MAX));
-        Self { all, recordings: Arc::new(Semaphore::new(RECORDINGS_MAX)) }
+        Self { all, recordings: Arc::new(Semaphore::new(RECORDINGS_MAX)), shared: None }
     }
 }
 
@@ -59,8 +65,12 @@ pub(super) struct Place {
 }
 
 impl Places {
-    pub(super) const fn new(own: u32) -> Self {
-        Self { own, users: BTreeMap::new() }
+    pub(super) fn new(own: u32) -> Self {
+        Self {
+            own,
+            users: BTreeMap::new(),
+            shared_streams: Arc::new(Semaphore::new(SHARED_STREAMS_MAX)),
+        }
     }
 
     /// Returns a place for a connection of user `uid`, or `None` if all are taken.
@@ -73,7 +83,8 @@ impl Places {
         }
         let user = self.users.entry(uid).or_insert_with(User::new);
         let connection = Arc::clone(&user.connections).try_acquire_owned().ok()?;
-        Some(Place { streams: user.streams.clone(), _connection: connection })
+        let shared = (!controls(uid, self.own)).then(|| Arc::clone(&self.shared_streams));
+        Some(Place { streams: Streams { shared, ..user.streams.clone() }, _connection: connection })
     }
 
     /// Returns whether user `uid`, who got no place, would get one that `holder` gives up.

@@ -1,6 +1,7 @@
 //! `phi available`: the members or instances that a program should use now.
 
-use std::net::SocketAddr;
+mod changes;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -17,8 +18,10 @@ use super::terminal::Screen;
 use super::{SocketArg, connect, limited, members};
 use crate::api::ask_error::AskError;
 use crate::api::client::{ApiClient, escape};
+use crate::driver::clock;
 use crate::ident::Name;
 use crate::views::available::{AvailableView, StaleView};
+use changes::ChangeLog;
 
 /// A handler that has failed runs again after this time. No later list may come to repair it.
 const RETRY: Duration = Duration::from_secs(2);
@@ -33,6 +36,11 @@ pub(super) struct AvailableArgs {
     /// Leave out those whose suspicion has reached this level; 2 is the first warning
     #[arg(long, value_name = "LEVEL", value_parser = level)]
     below: Option<f64>,
+
+    /// If less than this percentage is usable, also list those that fail only their health check
+    #[arg(long, value_name = "PERCENT", requires = "service",
+        value_parser = clap::value_parser!(u8).range(..=100))]
+    floor: Option<u8>,
 
     /// Show only those on hosts with this label
     #[arg(long, value_name = "KEY=VALUE", value_parser = members::pair)]
@@ -66,7 +74,7 @@ Examples:
   phi available /web --below 2 -f --exec ./update     Update a proxy at the first warning
 
 A handler receives the list as JSON, and the level of --below in PHI_EVENT_BELOW. It gets only the
-newest list, and runs again after 2 s if it fails.
+newest list, and runs again after 2 s if it fails. Standard error says who left or entered the list.
 
 While the local agent is starting, stalled or cut off, there is no list. The exit code is then 75,
 and -f waits.";
@@ -100,10 +108,7 @@ pub(super) async fn run(args: &AvailableArgs) -> Exit {
 async fn try_run(args: &AvailableArgs) -> Result<(), Exit> {
     let client = connect::client(&args.socket)?;
     if !args.follow {
-        let list = match client.available(&args.query()).await {
-            Err(AskError::Refused { status: 503, detail, .. }) => Err(Exit::CannotTell(detail)),
-            answer => answer.map_err(Exit::from),
-        }?;
+        let list = ask(&client, &args.query()).await?;
         let text = if args.json { exit::json(&list)? } else { table(&list) + "\n" };
         return Err(exit::print(&text));
     }
@@ -117,11 +122,20 @@ async fn try_run(args: &AvailableArgs) -> Result<(), Exit> {
     handler.until_signal(async { tokio::try_join!(reading, handling).map(drop) }).await
 }
 
+/// Returns the list for `query` once.
+pub(super) async fn ask(client: &ApiClient, query: &str) -> Result<AvailableView, Exit> {
+    match client.available(query).await {
+        Err(AskError::Refused { status: 503, detail, .. }) => Err(Exit::CannotTell(detail)),
+        answer => answer.map_err(Exit::from),
+    }
+}
+
 impl AvailableArgs {
     fn query(&self) -> String {
         let parts = [
             self.service.as_ref().map(|service| format!("service={service}")),
             self.below.map(|below| format!("below={below}")),
+            self.floor.map(|floor| format!("floor={floor}")),
             self.label.as_ref().map(|label| format!("label={}", escape(label))),
         ];
         parts.into_iter().flatten().collect::<Vec<_>>().join("&")
@@ -157,7 +171,9 @@ async fn read(
 /// members has changed.
 fn replace(known: &mut Newest, list: AvailableView) -> bool {
     let is_same = known.as_ref().is_some_and(|known| {
-        known.available == list.available && known.majority.held == list.majority.held
+        known.available == list.available
+            && known.majority.held == list.majority.held
+            && known.below_floor == list.below_floor
     });
     *known = Some(list);
     !is_same
@@ -180,12 +196,23 @@ async fn handle_all(
 ) -> Result<(), Exit> {
     let below = below.map(|below| below.to_string()).unwrap_or_default();
     let mut has_succeeded = true;
+    let mut log = ChangeLog::default();
     loop {
-        let longest = if has_succeeded { Duration::MAX } else { RETRY };
-        if let Ok(Err(_reader_has_ended)) = timeout(longest, lists.changed()).await {
-            return Ok(());
+        let longest = if has_succeeded && !log.is_behind() { Duration::MAX } else { RETRY };
+        let is_new = match timeout(longest, lists.changed()).await {
+            Ok(Err(_reader_has_ended)) => return Ok(()),
+            Ok(Ok(())) => true,
+            Err(_elapsed) => false,
+        };
+        let Some(list) = lists.borrow().clone() else { continue };
+        if let Some(change) = log.describe(&list, is_new, clock::now()) {
+            warn(&change);
         }
-        let Some(input) = lists.borrow_and_update().as_ref().map(one_line) else { continue };
+        // Only the log had to catch up.
+        if has_succeeded && !is_new {
+            continue;
+        }
+        let input = one_line(&list);
         let variables = vec![("BELOW".to_owned(), below.clone())];
         has_succeeded = handler.call(&Call { event: "available", variables, input }).await?;
     }
@@ -199,15 +226,14 @@ fn table(list: &AvailableView) -> String {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_header(["NAME", "ADDRESS", "LABELS"]);
     for target in &list.available {
-        let address = match target.port {
-            Some(port) => SocketAddr::new(target.ip, port).to_string(),
-            None => target.ip.to_string(),
-        };
-        table.add_row([target.name.to_string(), address, members::labels(&target.labels)]);
+        table.add_row([target.name.to_string(), target.address(), members::labels(&target.labels)]);
     }
     let mut lines: Vec<String> = table.lines().map(|line| line.trim().to_owned()).collect();
     if list.available.is_empty() {
         lines = vec!["None is available.".to_owned()];
+    }
+    if list.below_floor == Some(true) {
+        lines.push("\nBELOW THE FLOOR: this list has instances that fail their check".to_owned());
     }
     if !list.majority.held {
         let (present, known) = (list.majority.present, list.majority.known);

@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::view::MemberView;
 use crate::proto::Liveness;
-use crate::services::ServiceState;
-use crate::services::verdict::Who;
 use crate::views::services::ServiceView;
 
 /// Any user can name a service. This ending keeps the name apart from all real ones.
@@ -36,8 +34,11 @@ pub(super) fn metrics_of(members: &[MemberView], page: &str) -> String {
     page.split_inclusive('\n').filter(is_wanted).collect()
 }
 
-/// Returns lines for a hosts file: the address and the name of each instance of `who` that is up.
-pub(super) fn service_hosts(all: &[ServiceView], who: Option<&Who>) -> String {
+/// Returns lines for a hosts file: the address and the name of each instance that `is_listed`.
+pub(super) fn service_hosts(
+    all: &[ServiceView],
+    is_listed: impl Fn(&ServiceView) -> bool,
+) -> String {
     // The DNS ignores case, so `WEB` of another user could stand in for `web`. Only the spelling
     // that sorts last counts, which prefers lower case.
     let mut spellings: BTreeMap<String, &str> = BTreeMap::new();
@@ -50,10 +51,9 @@ pub(super) fn service_hosts(all: &[ServiceView], who: Option<&Who>) -> String {
         let ip = it.ip.unwrap_or_else(|| it.addr.ip());
         let owns_name = is_dns_name(&name) && spellings.get(&name) == Some(&it.service.as_str());
         // A host that has not met any other may not know its address yet.
-        let is_usable = it.state == ServiceState::Up && !it.local_only && !ip.is_unspecified();
-        (owns_name && is_usable).then_some((name, ip))
+        (owns_name && !ip.is_unspecified()).then_some((name, ip))
     };
-    let meant = all.iter().filter(|it| it.is_meant_by(who));
+    let meant = all.iter().filter(|it| is_listed(it));
     let entries: BTreeSet<_> = meant.filter_map(entry).collect();
     let lines: Vec<_> =
         entries.iter().map(|(name, ip)| format!("{ip}\t{name}.{DOMAIN}\n")).collect();

@@ -1,11 +1,12 @@
 //! `phi services` and `phi status HOST/SERVICE`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use comfy_table::{Table, presets};
 
 use super::exit::{self, Exit};
-use super::{SocketArg, connect, formats};
+use super::{SocketArg, available, connect, formats};
 use crate::api::client::ApiClient;
 use crate::diagnosis::services::{advice, local_only, unchecked};
 use crate::diagnosis::words::{coarse, exact_time, level, time};
@@ -24,6 +25,10 @@ pub(super) struct ServicesArgs {
     /// Print the list in a machine-readable format
     #[arg(long, value_enum, value_name = "FORMAT")]
     format: Option<Format>,
+
+    /// With --format hosts: list the instances that `phi available` lists, not those that are up
+    #[arg(long, requires = "format")]
+    available: bool,
 
     /// Same as --format json
     #[arg(long, conflicts_with = "format")]
@@ -48,6 +53,12 @@ pub(super) async fn run(args: &ServicesArgs) -> Exit {
 async fn list(args: &ServicesArgs) -> Result<Exit, Exit> {
     let client = connect::client(&args.socket)?;
     let is_json = match args.format {
+        Some(Format::Hosts) if args.available => {
+            return available_hosts(&client, args.who.as_ref()).await;
+        }
+        _ if args.available => {
+            return Err(Exit::Failed("--available needs --format hosts".to_owned()));
+        }
         Some(Format::Hosts) => return hosts(&client, args.who.as_ref()).await,
         Some(Format::Json) => true,
         None => args.json,
@@ -71,7 +82,30 @@ async fn hosts(client: &ApiClient, who: Option<&Who>) -> Result<Exit, Exit> {
                    so it cannot list the services; see `phi status`";
         return Err(Exit::CannotTell(why.to_owned()));
     }
-    Ok(exit::print(&formats::service_hosts(&view.services, who)))
+    let is_listed = |instance: &ServiceView| {
+        instance.is_meant_by(who) && instance.state == ServiceState::Up && !instance.local_only
+    };
+    Ok(exit::print(&formats::service_hosts(&view.services, is_listed)))
+}
+
+/// The same for the lists to route by. The agent alone decides which instances are usable.
+async fn available_hosts(client: &ApiClient, who: Option<&Who>) -> Result<Exit, Exit> {
+    let view = client.services(false).await?;
+    // An agent that is starting may not even know all names.
+    if let Some(stale) = &view.stale {
+        return Err(Exit::CannotTell(format!("this agent is {stale}; keep the last list")));
+    }
+    let meant = view.services.iter().filter(|instance| instance.is_meant_by(who));
+    let names: BTreeSet<_> = meant.map(|instance| &instance.service).collect();
+    let mut usable = BTreeSet::new();
+    for name in names {
+        let list = available::ask(client, &format!("service={name}")).await?;
+        usable.extend(list.available.into_iter().map(|target| (name, target.id)));
+    }
+    let is_listed = |instance: &ServiceView| {
+        instance.is_meant_by(who) && usable.contains(&(&instance.service, instance.id.clone()))
+    };
+    Ok(exit::print(&formats::service_hosts(&view.services, is_listed)))
 }
 
 /// Returns the text and the exit code of `phi status HOST/SERVICE`.

@@ -16,6 +16,9 @@ pub(crate) struct AvailableView {
     /// Sorted by name.
     pub(crate) available: Vec<TargetView>,
     pub(crate) majority: MajorityView,
+    /// Whether the list also has instances that fail their check. It is absent without a floor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) below_floor: Option<bool>,
 }
 
 /// A member, or the instance of a service on it.
@@ -38,6 +41,16 @@ pub(crate) struct StaleView {
     pub(crate) stale: String,
     /// The reason, for people.
     pub(crate) why: String,
+}
+
+impl TargetView {
+    /// Returns where clients connect, for people.
+    pub(crate) fn address(&self) -> String {
+        match self.port {
+            Some(port) => SocketAddr::new(self.ip, port).to_string(),
+            None => self.ip.to_string(),
+        }
+    }
 }
 
 impl From<&Target> for TargetView {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use phi_agent::driver::{Agent, Handle};
 use phi_agent::proto::Liveness;
-use phi_agent::services::{Beat, ServiceReason};
+use phi_agent::services::{Beat, Reporter, ServiceReason, Source};
 use phi_agent::wire::Labels;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
@@ -96,10 +96,61 @@ async fn the_list_follows_ports_and_failures_but_not_an_absent_agent() {
         .until_ports(&[])
         .await;
 
-    for wrong in ["below=0", "below=nan", "services=web", "label=x"] {
+    for wrong in
+        ["below=0", "below=nan", "services=web", "label=x", "floor=50", "service=a&floor=101"]
+    {
         let problem = ask(&socket, "GET", &format!("/v1/available?{wrong}"), 1).await.remove(0);
         assert_eq!(problem["code"], "bad-query", "{wrong}");
     }
+}
+
+/// Reports the result of a check, as `phi beat web --while` does.
+async fn report_check(agent: &Agent, port: u16, reason: ServiceReason) {
+    let beat = Beat {
+        source: Source::Reporter(Reporter { token: 1, pid: None }),
+        every: Some(Duration::from_secs(600)),
+        port: NonZeroU16::new(port),
+        ..Beat::own("web".parse().expect("a name"), 0, reason)
+    };
+    agent.handle().report_service(beat).await.expect("it is legal");
+}
+
+#[tokio::test]
+async fn below_its_floor_the_list_has_all_candidates_and_says_so() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [a, b, c] = three().await;
+    let (socket, _stop) = serve(&a, dir.path());
+    let servers = [(); 3].map(|()| std::net::TcpListener::bind("127.0.0.1:0").expect("a port"));
+    let all = servers.each_ref().map(|server| server.local_addr().expect("bound").port());
+    let lists = async |query: &str, expected: &[u16], below_floor: bool| {
+        let target = format!("/v1/available?service=web&follow=true&{query}");
+        let is_right = |list: &Value| {
+            ports(list) == Some(json!(expected)) && list["below_floor"] == below_floor
+        };
+        check("Available", &Stream::open(&socket, &target).await.until(is_right).await);
+    };
+    for (agent, port) in [&a, &b, &c].into_iter().zip(all) {
+        report_check(agent, port, ServiceReason::Alive).await;
+    }
+    lists("floor=100", &all, false).await;
+    report_check(&c, all[2], ServiceReason::CheckFailed).await;
+    lists("floor=67", &all, true).await;
+    lists("floor=66", &all[..2], false).await;
+    set_label(&c.handle(), "live", "1").await;
+    lists("floor=50&label=pool=live", &all[2..], true).await;
+
+    report_check(&b, all[1], ServiceReason::CheckTimeout).await;
+    lists("floor=50", &all, true).await;
+    lists("floor=0", &all[..1], false).await;
+    c.handle().leave(Some(Duration::from_secs(300))).await.expect("it runs");
+    until(&a.handle(), "c", Liveness::Away).await;
+    lists("floor=50&below=2", &all, true).await;
+
+    // One of two is not less than half.
+    let [_first, second, _third] = servers;
+    drop(second);
+    lists("floor=50", &all[..1], false).await;
+    lists("floor=51", &[all[0], all[2]], true).await;
 }
 
 #[tokio::test]

@@ -8,5 +8,6 @@ mod checks;
 mod host;
 mod invisible;
 mod kills;
+mod routing;
 mod trees;
 mod watchdog;

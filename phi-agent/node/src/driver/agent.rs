@@ -11,7 +11,7 @@ use tokio::task::{AbortHandle, JoinHandle};
 use super::history::Recent;
 use super::inquiries::Testimony;
 use super::listeners::ListenError;
-use super::observation::Observation;
+use super::observation::{MemberObservation, Observation};
 use super::options::{Options, StartError};
 use super::outputs::Outputs;
 use super::resolver;
@@ -23,7 +23,7 @@ use super::state_writer::StateWriter;
 use super::system::DropCounter;
 use super::{clock, entropy, services_file};
 use crate::engine::{Engine, Input, Launch};
-use crate::ident::NodeId;
+use crate::ident::{Name, NodeId};
 use crate::mailbox::Mailbox;
 use crate::proto::{self, Event, ForgetError, Heard, SEEDS_MAX};
 use crate::seal::Ring;
@@ -220,6 +220,26 @@ impl Handle {
     /// [`Stopped`] when the agent has ended.
     pub async fn observe(&self) -> Result<Observation, Stopped> {
         self.ask(|it| it.observe()).await.map(Observation::sorted)
+    }
+
+    /// Returns what the agent knows of itself, without members, services and findings.
+    #[doc(hidden)]
+    pub async fn observe_self(&self) -> Result<Observation, Stopped> {
+        self.ask(|runner| runner.observe_self()).await
+    }
+
+    /// Returns the same, with the members that are wanted and their namesakes.
+    #[doc(hidden)]
+    pub async fn observe_members(
+        &self,
+        is_wanted: impl Fn(NodeId, &Name) -> bool + Send + 'static,
+    ) -> Result<Observation, Stopped> {
+        let seen = self.ask(move |runner| {
+            let own = runner.observe_self();
+            let members = MemberObservation::matching(is_wanted, runner.engine.node(), own.as_of);
+            Observation { members, ..own }
+        });
+        seen.await.map(Observation::sorted)
     }
 
     /// Returns what the agent sees now, and all events from now on.

@@ -1,5 +1,6 @@
 //! A copy of everything that a node sees at one instant, for other tasks.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -202,6 +203,19 @@ impl MemberObservation {
     #[must_use]
     pub fn all(node: &Node, now: Timestamp) -> Vec<Self> {
         node.members().map(|member| Self::of(member, node, now)).collect()
+    }
+
+    /// Returns the members that are wanted, with their namesakes and those of `node`.
+    pub(super) fn matching(
+        is_wanted: impl Fn(NodeId, &Name) -> bool,
+        node: &Node,
+        now: Timestamp,
+    ) -> Vec<Self> {
+        let wanted = node.members().filter(|member| is_wanted(member.id, &member.name));
+        let mut names: BTreeSet<&Name> = wanted.map(|member| &member.name).collect();
+        names.insert(&node.config().identity.name);
+        let bearers = node.members().filter(|member| names.contains(&member.name));
+        bearers.map(|member| Self::of(member, node, now)).collect()
     }
 
     fn of(member: &Member, node: &Node, now: Timestamp) -> Self {

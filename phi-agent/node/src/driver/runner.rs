@@ -27,7 +27,7 @@ use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
 use crate::proto::{self, Heard, Member};
 use crate::seal::Ring;
-use crate::services::ServiceError;
+use crate::services::{Listing, ServiceError};
 
 /// How long a backlog of datagrams may delay a timer that is due, such as that of a heartbeat.
 const READ_MAX: Duration = Duration::from_millis(5);
@@ -276,6 +276,17 @@ impl Runner {
     }
 
     pub(super) fn observe(&self) -> Observation {
+        let (own, node) = (self.observe_self(), self.engine.node());
+        Observation {
+            members: MemberObservation::all(node, own.as_of),
+            services: self.engine.services().board.listing().rated(node, own.as_of),
+            findings: self.engine.findings().findings(),
+            ..own
+        }
+    }
+
+    /// Leaves out all that grows with the cluster: members, services and findings.
+    pub(super) fn observe_self(&self) -> Observation {
         let (now, node, socket) = (clock::now(), self.engine.node(), self.inbox.socket());
         let (standing, standing_since) = node.standing();
         Observation {
@@ -304,9 +315,9 @@ impl Runner {
                 keys: KeyObservation::all(node, now),
                 unknown_keys: node.unknown_keys().copied().collect(),
             },
-            members: MemberObservation::all(node, now),
-            services: self.engine.services().board.listing().rated(node, now),
-            findings: self.engine.findings().findings(),
+            members: Vec::new(),
+            services: Listing::default(),
+            findings: Vec::new(),
         }
     }
 }

@@ -1,0 +1,81 @@
+//! Goal: the list to route by follows real servers, and the README's client follows that list.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::Path;
+
+use nix::sys::signal::Signal::SIGTERM;
+
+use crate::host::{Host, PHI, Run, send, until};
+
+/// Feeds its watchdog, if it has one, and goes on after SIGTERM until it reads a line.
+const DRAINS: &str = "
+import os, select, signal, socket
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+print('ready', flush=True)
+name = os.environ.get('NOTIFY_SOCKET', '').replace('@', '\\0')
+while not select.select([0], [], [], 0.1)[0]:
+    if name: socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b'WATCHDOG=1', name)
+";
+
+fn list(host: &Host, flags: &str) -> String {
+    let output = host.phi(&format!("available /job {flags}")).output().expect("it runs");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+#[test]
+fn a_server_that_drains_is_out_without_an_alarm() {
+    for flags in ["", "--grace 1s", "--grace 1s --watchdog"] {
+        let host = Host::start();
+        let mut beat = host.beat(&format!("--every 100ms {flags} -- python3 -c"), DRAINS);
+        assert_eq!(beat.line(), "ready");
+        until("it is listed", || list(&host, "").contains("db"));
+        // On a busy machine, the start itself can be overdue.
+        let before = host.history().len();
+        send(beat.pid(), SIGTERM);
+        until("it is out", || list(&host, "").contains("None"));
+        host.stays("unknown");
+        assert_eq!(host.code("status"), 0, "{flags}");
+        beat.say("end");
+        host.until("ended");
+        assert_eq!(host.history().split_off(before), ["ended"], "{flags}");
+    }
+}
+
+#[test]
+fn a_floor_lists_a_failed_check_until_its_port_closes() {
+    let host = Host::start();
+    let server = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let port = server.local_addr().expect("bound").port();
+    let follower = Run::start(&mut host.phi("available /job --floor 50 -f --exec true"));
+    let _beat = host.beat(&format!("--every 100ms --port {port} --while"), "test ! -e sick");
+    follower.warning(&format!("entered the list: db (127.0.0.1:{port})"));
+    fs::write(host.dir.path().join("sick"), "").expect("writable");
+    follower.warning("below the floor");
+    host.until("failed");
+    until("the table says so", || list(&host, "--floor 50").contains("BELOW THE FLOOR"));
+    until("it needs the floor", || list(&host, "").contains("None"));
+    drop(server);
+    follower.warning("left the list: db");
+    assert_eq!(
+        ["--floor 50", "/job --floor 101"].map(|flags| host.code(&format!("available {flags}"))),
+        [2, 2]
+    );
+}
+
+#[test]
+fn the_first_block_of_the_readme_runs_as_printed() {
+    let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md");
+    let readme = fs::read_to_string(readme).expect("text");
+    let block = readme.split("```").nth(1).and_then(|block| block.strip_prefix("python"));
+    let host = Host::start();
+    let programs = Path::new(PHI).parent().expect("a directory").display();
+    let path = format!("{programs}:{}", std::env::var("PATH").expect("it is set"));
+    let mut python = host.command("python3");
+    let client = Run::start(python.args(["-uc", block.expect("Python")]).env("PATH", path));
+    assert_eq!(client.line(), "Send requests to []");
+    assert_eq!(host.code("beat web --every 1h --port 8080"), 0);
+    assert_eq!(client.line(), "Send requests to [('127.0.0.1', 8080)]");
+    assert_eq!(host.code("beat web --back-within 1h"), 0);
+    assert_eq!(client.line(), "Send requests to []");
+}
