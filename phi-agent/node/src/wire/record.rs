@@ -611,6 +611,18 @@ mod tests {
         contents
     }
 
+    /// Method: the agent has just restarted. The other datagrams have doubts, warnings and
+    /// all-clears, which must encode to the same bytes.
+    #[test]
+    fn records_and_warnings_of_7c8afa5_are_understood() {
+        let contents = captured(include_str!("../../../tests/released/7c8afa5/records.txt"));
+        let [own] = &contents[..] else { panic!("{contents:?}") };
+        assert_eq!((own.agent.as_ref().unwrap().as_str(), own.warns), ("0.7.0", true));
+        let [closed, _, pulse, web] = &own.services[..] else { panic!() };
+        assert_eq!((closed.reason, closed.is_fallback), (ServiceReason::CheckFailed, false));
+        assert!(pulse.was_up && !web.was_up);
+    }
+
     #[test]
     fn records_of_349287f_are_understood() {
         let contents = captured(include_str!("../../../tests/released/349287f/records.txt"));
