@@ -29,6 +29,7 @@ from recipes import (
     haproxy_early,
     haproxy_namesake,
     haproxy_repairs,
+    haproxy_stale,
     keepalived,
     patroni,
 )
@@ -37,7 +38,7 @@ from servers import real_servers, slow_restart
 from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
-HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_namesake, haproxy_comma)
+HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
 GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *ROUTING)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}

@@ -331,6 +331,31 @@ def haproxy_repairs(program: Path) -> Figures:
     return {"used_in_maintenance": (wrong, 0), "repaired_s": (repaired, 3)}
 
 
+def haproxy_stale(program: Path) -> Figures:
+    """Only the proxy's agent is cut off, so a server in maintenance passes HAProxy's own check."""
+    with testbed(program, 5) as bed:
+        own, web = bed.hosts[:2]
+        web.start_server("web", 80)
+        proxy = Proxy(own, web)
+        bed.until_all("/web", "up")
+        wrong = 0
+        for source in ("events", "available --below 2"):
+            proxy.unfollow()
+            proxy.source = source
+            proxy.follow()
+            web.output("phi beat web --back-within 1h")
+            proxy.until("DOWN", "maintenance takes the server out")
+            bed.drop(*(f'{way} "{own.name}" udp dport 16180' for way in ("iifname", "oifname")))
+            wrong += proxy.leaves("DOWN", 15)
+            own.stop(signal.SIGTERM)
+            own.start_agent()
+            wrong += proxy.leaves("DOWN", 8)
+            web.output("phi beat web --back-within 0s")
+            bed.drop()
+            proxy.until("UP", "the handler learns what it missed")
+    return {"used_in_maintenance": (wrong, 0)}
+
+
 def haproxy_namesake(program: Path) -> Figures:
     """The last host takes the name of the second one, which has lost its power."""
     with testbed(program, 5) as bed:
@@ -394,6 +419,12 @@ def dnsmasq(program: Path) -> Figures:
             return sorted(lines.split()) == [it.ip for it in hosts]
 
         until(lambda: answers(*webs), "dig gets all instances")
+        lost_in_restart = False
+        for web, how in ((webs[0], signal.SIGTERM), (webs[1], signal.SIGKILL)):
+            web.stop(how)
+            lost_in_restart |= happens(lambda: not answers(*webs), 4)
+            web.start_agent()
+            lost_in_restart |= happens(lambda: not answers(*webs), 4)
         servers[0].kill()
         time.sleep(2)
         wrong_after_kill = not answers(*webs[1:])
@@ -411,6 +442,7 @@ def dnsmasq(program: Path) -> Figures:
         servers[2].kill()
         until(answers, "the last instance goes too")
     return {
+        "lost_in_restart": (lost_in_restart, 0),
         "wrong_2s_after_kill": (wrong_after_kill, 0),
         "lost_in_cut": (lost_in_cut, 0),
         "wrong_after_cut": (wrong_after_cut, 0),

@@ -51,14 +51,15 @@ class Proxy:
         server = f"listen unix:{self.folder}/sock; location / {{ proxy_pass http://web; }}"
         start_nginx(host, self.folder, f"include {upstream}; server {{ {server} }}")
 
-        script, command = map(textwrap.dedent, re.findall(r"```sh\n([^`]*)", GUIDE.read_text()))
+        script = textwrap.dedent(re.findall(r"```sh\n([^`]*)", GUIDE.read_text())[0])
+        command = re.findall(r"ExecStart=(.*)", GUIDE.read_text())[0]
         script = script.replace("/etc/nginx/conf.d/web.conf", str(upstream))
         script = script.replace("nginx -s", f"nginx -e stderr -p {self.folder} -c nginx.conf -s")
         handler = self.folder / "update-upstream"
         handler.write_text(f"{script}grep -c server {upstream} >>{self.folder}/sizes\n")
         handler.chmod(0o755)
         (self.folder / "sizes").touch()
-        command = command.replace("./update-upstream", str(handler))
+        command = command.replace("/usr/local/bin/update-upstream", str(handler))
         host.start("available.log", command if is_early else command.replace("--below 2", ""))
 
     def sizes(self) -> list[int]:
@@ -131,6 +132,70 @@ def route(program: Path) -> Figures:
     }
 
 
+def route_floor(program: Path) -> Figures:
+    """All checks fail, one after the other, while the servers still serve."""
+    with testbed(program, WEB_SERVERS + 1) as bed:
+        *webs, proxy_host = bed.hosts
+        for web in webs:
+            health = f"location /health {{ if (-e {web.folder}/sick) {{ return 503; }} return 200; }}"
+            start_nginx(web, web.folder, f"server {{ listen 80; {health} }}")
+            web.declare('[services.web]\nport = 80\nhttp = "/health"\n')
+        proxy = Proxy(proxy_host, is_early=True)
+        until(proxy.lists_all, "the proxy lists all servers")
+        time.sleep(LEARN_S)
+        loaded = len(proxy.sizes())
+        random.shuffle(webs)
+        for web in webs:
+            (web.folder / "sick").touch()
+            time.sleep(random.uniform(0, 2))
+        bed.until_all("/web", "down")
+        until(proxy.lists_all, "the floor brings all servers back")
+        fewest = min(proxy.sizes()[loaded - 1 :])
+
+        loaded = len(proxy.sizes())
+        for host, how in ((webs[0], signal.SIGTERM), (webs[1], signal.SIGKILL)):
+            host.stop(how)
+            time.sleep(3)
+            host.start_agent()
+            time.sleep(3)
+        lost = WEB_SERVERS - min(proxy.sizes()[loaded - 1 :])
+
+        webs[0].output("phi beat web --back-within 1h")
+        webs[1].output("kill $(cat nginx.pid)")
+        bed.power_off(webs[2])
+        until(lambda: proxy.sizes()[-1] == WEB_SERVERS - 3, "other faults still count")
+        returned = happens(lambda: proxy.sizes()[-1] > WEB_SERVERS - 3, 15)
+    return {
+        "most_left_out": (WEB_SERVERS - fewest, WEB_SERVERS / 2),
+        "lost_in_restarts": (lost, 0),
+        "returned": (returned, 0),
+    }
+
+
+def route_handler(program: Path) -> Figures:
+    """The handler meets an instance without a port, a full disk, and IPv6."""
+    with testbed(program, 2) as bed:
+        own, web = bed.hosts
+        proxy = Proxy(own, is_early=True)
+
+        def has_loaded(server: str) -> bool:
+            is_valid = "successful" in own.output("nginx -e stderr -p early -c nginx.conf -t")
+            upstream = (proxy.folder / "web.conf").read_text()
+            return is_valid and re.findall(r"server (.*?);", upstream) == [server]
+
+        own.output("phi beat web --every 1h")
+        web.output("phi beat web --every 1h --port 81")
+        until(lambda: has_loaded(f"{web.ip}:81"), "the instance without a port is skipped")
+        (proxy.folder / "web.conf.new").symlink_to("/dev/full")
+        web.output("phi beat web --every 1h --port 82")
+        until(lambda: "failed for" in (own.folder / "available.log").read_text(), "the write fails")
+        is_kept = has_loaded(f"{web.ip}:81")
+        (proxy.folder / "web.conf.new").unlink()
+        until(lambda: has_loaded(f"{web.ip}:82"), "the handler runs again")
+        own.output("""echo '{"available": [{"ip": "::1", "port": 83}]}' | early/update-upstream""")
+        return {"damaged": (not is_kept, 0), "wrong_for_ipv6": (not has_loaded("[::1]:83"), 0)}
+
+
 class Follower:
     """Follows the members below suspicion 2, and notes when each was first left out."""
 
@@ -178,23 +243,55 @@ def early_warning(program: Path) -> Figures:
 
 
 def scheduler(program: Path) -> Figures:
-    """The example pauses a worker that stalls, and reassigns the jobs only of one that dies."""
+    """The example reassigns the jobs of a worker that reboots or dies, and of no other."""
     with testbed(program, 5) as bed:
-        own, stalling, dying = bed.hosts[:3]
+        own, troubled, dying, rebooting, _ = bed.hosts
+        command = "phi beat worker -- sleep infinity"
+        workers = {host: host.start("worker.log", command) for host in bed.hosts}
         time.sleep(LEARN_S)
         own.start("jobs", f"python3 {SCHEDULER} sock")
+        log = own.folder / "jobs"
 
-        def says(text: str) -> bool:
-            return happens(lambda: text in (own.folder / "jobs").read_text(), 8)
+        def until_said(text: str, after: str = "") -> None:
+            until(lambda: text in log.read_text().partition(after or " ")[2], text)
 
-        assert says("n2 gets job")
-        stalling.process.send_signal(signal.SIGSTOP)
-        time.sleep(1.9)
-        stalling.process.send_signal(signal.SIGCONT)
+        until_said("n2 gets job")
+        troubled.process.send_signal(signal.SIGSTOP)
+        until_said("n2 is paused")
+        troubled.process.send_signal(signal.SIGCONT)
+        until_said("n2 gets job", after="n2 is paused")
+        troubled.stop(signal.SIGKILL)
+        time.sleep(3)
+        troubled.start_agent()
+        time.sleep(3)
+
+        minority = f"{{ {own.ip}, {troubled.ip} }}"
+        bed.drop(
+            f"ip saddr {minority} ip daddr != {minority}",
+            f"ip saddr != {minority} ip daddr {minority}",
+        )
+        time.sleep(15)
+        before = log.read_text()
+        acts_in_minority = happens(lambda: log.read_text() != before, 3)
+        bed.drop()
+        until(lambda: all(host.present() == len(bed.hosts) for host in bed.hosts), "it heals")
+        time.sleep(LEARN_S)
+        needless = log.read_text().count("is gone")
+
+        workers[rebooting].terminate()
+        workers[rebooting].wait()
+        rebooting.stop(signal.SIGTERM)
+        rebooting.start_agent()
+        rebooting.start("worker.log", command)
+        until_said("n4 gets job", after="n4 is gone")
         bed.power_off(dying)
-        is_right = says("n2 is paused") and says("n3 is down") and not says("n2 is down")
-        later = (own.folder / "jobs").read_text().partition("n3 is down")[2]
-    return {"wrong": (not is_right or "n3 gets" in later or "n2 gets" not in later, 0)}
+        until_said("n2 gets job", after="n3 is gone")
+        uses_dead = "n3 gets" in log.read_text().partition("n3 is gone")[2]
+    return {
+        "needless": (needless, 0),
+        "acts_in_minority": (acts_in_minority, 0),
+        "uses_dead": (uses_dead, 0),
+    }
 
 
-ROUTING = (route, early_warning, scheduler)
+ROUTING = (route, route_floor, route_handler, early_warning, scheduler)
