@@ -78,6 +78,10 @@ impl Agent {
         }
     }
 
+    pub(crate) fn socket(&self) -> PathBuf {
+        self.folder.path().join("phi.sock")
+    }
+
     pub(crate) fn listed(&self) -> usize {
         self.states.len()
     }
@@ -128,7 +132,7 @@ impl Agent {
     fn command(&self, subcommand: &str) -> Command {
         let mut command = tool::tied_to_parent();
         command.arg(&self.program).args([subcommand, "--socket"]);
-        command.arg(self.folder.path().join("phi.sock"));
+        command.arg(self.socket());
         command
     }
 }

@@ -19,6 +19,8 @@ pub(crate) struct Figures {
     pub(crate) resident_mib: f64,
     /// Anonymous pages. Those of the program file do not count.
     pub(crate) private_mib: f64,
+    pub(crate) followers: Option<Followers>,
+    pub(crate) record_change_ms: Option<f64>,
     pub(crate) answers: Answers,
     pub(crate) all_down_s: Option<f64>,
     pub(crate) death_kb: f64,
@@ -34,6 +36,14 @@ pub(crate) struct Answers {
     pub(crate) members_s: f64,
     pub(crate) status_s: f64,
     pub(crate) page_s: Option<f64>,
+}
+
+/// What one warning costs the agent while clients follow the list.
+#[derive(Clone, Copy, Serialize)]
+pub(crate) struct Followers {
+    pub(crate) one_cpu_ms: f64,
+    pub(crate) many_cpu_ms: f64,
+    pub(crate) peak_mib: f64,
 }
 
 impl Figures {
@@ -65,6 +75,10 @@ impl Figures {
             ("resident memory, MiB", 1, Some(self.resident_mib)),
             ("private memory, MiB", 1, Some(self.private_mib)),
             ("  for each further member, kB", 2, Some(further_kb).filter(|it| it.is_finite())),
+            ("a warning: CPU with 1 follower, ms", 1, self.followers.map(|it| it.one_cpu_ms)),
+            ("  with 24 followers, ms", 1, self.followers.map(|it| it.many_cpu_ms)),
+            ("  peak resident memory, MiB", 0, self.followers.map(|it| it.peak_mib)),
+            ("a new record: CPU of a Cluster, ms", 2, self.record_change_ms),
             ("phi members, s", 2, Some(before.members_s)),
             ("phi, s", 2, Some(before.status_s)),
             ("the page, s", 2, before.page_s),

@@ -3,7 +3,9 @@
 mod agent;
 #[path = "../src/child.rs"]
 mod child;
+mod embedded;
 mod figures;
+mod followers;
 #[path = "../src/machine.rs"]
 mod machine;
 mod network;
@@ -65,6 +67,9 @@ struct Args {
     /// number of members, and prints a line "N ms"
     #[arg(long, value_name = "COMMAND")]
     browser: Option<String>,
+    /// Also measure followers of the list to route by, and an embedded member (32 mocks or more)
+    #[arg(long)]
+    lists: bool,
     /// The program phi [default: in the folder of this program]
     #[arg(long, value_name = "PATH")]
     agent: Option<PathBuf>,
@@ -182,6 +187,12 @@ impl Cluster {
     /// Measures the answers before and after the death of a quarter, and ends the agent.
     fn finish(mut self, args: &Args) -> Result<Figures> {
         self.agent.read()?;
+        // This comes first, because the other answers raise the peak of the memory.
+        if args.lists {
+            self.figures.followers = Some(followers::measure(&self.agent, &self.network)?);
+            self.figures.record_change_ms =
+                Some(embedded::measure(self.figures.mocks, args.limit)?);
+        }
         self.figures.answers = self.answers(args, 0)?;
         let before = self.spent()?;
         let now = self.network.crowd().now();

@@ -17,6 +17,7 @@ use crate::proto::table::rings::Rings;
 use crate::seal::{Key, Receiver, Ring};
 use crate::wire::record::{Content, Packet, Version};
 use crate::wire::service::{Service, ServiceReason};
+use crate::wire::warning::{Note, NoteKind};
 use crate::wire::{Digest, Finding, Gossip, Hello, Identity, Message, Pass, Rumor, fit_rumors};
 
 /// The least time from a death to its verdict. The verdicts on many take one more interval.
@@ -122,6 +123,36 @@ impl Mocks {
             mock.identity.name.clone()
         };
         dead.map(kill).collect()
+    }
+
+    /// Warns of the `nth` mock that the agent does not observe. The warning then just expires.
+    pub fn warn(&mut self, nth: usize) -> Option<()> {
+        let index =
+            (0..self.all.len()).filter(|index| !self.neighbours.contains(index)).nth(nth)?;
+        let note = Note {
+            subject: self.all.get(index)?.identity.id,
+            start: INCARNATION.start.try_into().ok()?,
+            round: 1,
+            kind: NoteKind::Warning,
+            silence_ms: 1_000,
+            age_ms: 0,
+        };
+        let packet = Packet { notes: vec![note], ..self.records.summary() };
+        self.send_records(*self.neighbours.first()?, &packet);
+        Some(())
+    }
+
+    /// Ends the services of one mock, which changes its record.
+    pub fn end_services(&mut self, index: usize, now: Timestamp) -> Option<()> {
+        let end = |content: &mut Content| {
+            for service in &mut content.services {
+                service.reason = ServiceReason::Ended;
+            }
+        };
+        for packet in self.records.edit(self.all.get(index)?.identity.id, end, now) {
+            self.send_records(*self.neighbours.first()?, &packet);
+        }
+        Some(())
     }
 
     /// Does what is due. Returns the datagrams to send, and when to call again.

@@ -30,6 +30,22 @@ impl MockRecords {
         self.put((id, version), &content.encode(), Timestamp::ORIGIN);
     }
 
+    /// Writes the next record of `id`. Returns the news of it.
+    pub(crate) fn edit(
+        &mut self,
+        id: NodeId,
+        change: impl FnOnce(&mut Content),
+        now: Timestamp,
+    ) -> Vec<Packet> {
+        let Some(old) = self.store.get(id) else { return Vec::new() };
+        let version = Version { counter: old.version.counter + 1, ..old.version };
+        let mut content = old.body.content.clone();
+        change(&mut content);
+        self.put((id, version), &content.encode(), now);
+        let news = |chunks| Packet { is_news: true, ..carrying(chunks, &self.store, now) };
+        chunks::pack([id], &self.store).into_iter().map(news).collect()
+    }
+
     pub(crate) fn on_down(&mut self, id: NodeId) {
         self.store.touch(id, false);
     }
