@@ -1054,7 +1054,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__simulate)
-            opts="-h --seed --seeds --nodes --duration --profile --scenario --without --sealed --jobs --json --story --table --findings --quick --row --coverage --list --help"
+            opts="-h --seed --seeds --nodes --duration --profile --scenario --without --sealed --jobs --json --story --member --table --findings --quick --row --coverage --list --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1089,6 +1089,10 @@ _phi() {
                     return 0
                     ;;
                 --jobs)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --member)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -238,10 +238,11 @@ wan\t'Several sites'"
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l scenario -d 'Scenario file, or name of a built-in scenario [default: random faults]' -r
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l without -d 'Disable a safeguard to see what breaks without it; can be repeated' -r
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l jobs -d 'Number of parallel runs [default: one per CPU]' -r
+complete -c phi -n "__fish_phi_using_subcommand simulate" -l member -d 'With --story: also print the decisions of this member, such as n3; can be repeated' -r
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l row -d 'With --table or --findings: measure only this row; can be repeated' -r
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l sealed -d 'Encrypt all datagrams with a shared key'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l json -d 'Print one line of JSON for each run'
-complete -c phi -n "__fish_phi_using_subcommand simulate" -l story -d 'Print a timeline of all faults and of the state changes that members report'
+complete -c phi -n "__fish_phi_using_subcommand simulate" -l story -d 'Print a timeline of all faults, and of the states and majorities that members report'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l table -d 'Measure the protocol against its targets, and print a Markdown table'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l findings -d 'Measure how reliably and quickly a faulty host or zone is identified; prints a table'
 complete -c phi -n "__fish_phi_using_subcommand simulate" -l quick -d 'With --table or --findings: use fewer seeds, and skip clusters of 1,000 members'

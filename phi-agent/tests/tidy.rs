@@ -342,7 +342,8 @@ fn drivers_do_not_import_each_other() {
 #[test]
 fn log_lines_keep_their_targets() {
     for (path, text) in sources(&root().join("phi-agent/node/src")) {
-        let is_direct = !path.ends_with("src/log.rs") && production(&text).contains("tracing::");
+        let is_direct =
+            !path.starts_with("phi-agent/node/src/log") && production(&text).contains("tracing::");
         assert!(!is_direct, "{} must use `log!`", path.display());
     }
 }

@@ -67,3 +67,37 @@ fn wrong_options_are_reported() {
     let (code, out, _) = simulate(&["--list"]);
     assert!(code == 0 && out.contains("vm-migration") && out.contains("host-death"), "{out}");
 }
+
+/// Method: one of two observers of a host stalls, and the host dies soon afterwards.
+#[test]
+fn a_late_verdict_is_explained_in_the_finding_the_story_and_the_counts() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("late.toml");
+    let path = path.to_str().expect("text");
+    let text = "title = 'x'\nnodes = 3\nduration = '60s'\n[bounds]\ndown-within = '5s'\n\
+                [[fault]]\nat = '20s'\nfor = '5s'\nnodes = [0]\nfault = 'pause'\n\
+                [[fault]]\nat = '40s'\nnodes = [1]\nfault = 'host-death'";
+    fs::write(path, text).expect("written");
+    let (_, story, error) =
+        simulate(&["--scenario", path, "--story", "--member", "n0", "--member", "7"]);
+    for expected in [
+        "Waits of n0: own-stall since ",
+        "Waits of n2: timeout ",
+        "n0: Verdict waits name=n1 reason=own-stall left_ms=",
+        "n0: Member is accused name=n1 by=n2",
+        "n0: Warning: a member is silent name=n1",
+        "n0: Warning is over name=n1",
+        "n0: Roll call begins reason=stalled",
+        "n0 loses the majority (1 of 3)",
+        "n0 holds the majority",
+    ] {
+        assert!(story.contains(expected), "{expected}: {story}");
+    }
+    assert!(!story.contains("n2: Verdict waits"), "{story}");
+    assert!(error.contains("n7 made no decision"), "{error}");
+    let (_, json, _) = simulate(&["--scenario", path, "--json"]);
+    let run: serde_json::Value = serde_json::from_str(&json).expect("JSON");
+    assert!(story.contains(run["trace"].as_str().expect("text")), "the log changes nothing");
+    assert!(run["waits"]["own-stall"].as_u64() > Some(0), "{json}");
+    assert_eq!(run["waits"]["free-address"], 0);
+}

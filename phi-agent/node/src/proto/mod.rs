@@ -70,6 +70,7 @@
 //! ```text
 //! node         Input ──▶ the layer that it concerns ──▶ Output
 //! session      opens datagrams; handshake, identity, keys
+//! warnings     tells all members of a silence, before the verdict
 //! hosts        checks the host of an absent agent, and the ports of its services
 //! links        measures and probes links, and reports bad ones
 //! records      replicates what each member says about itself and its surroundings
@@ -82,7 +83,8 @@
 //! ```
 //!
 //! Each layer calls only those below it. A function's parameters show what it may touch.
-//! `docs/design/architecture.md` follows a datagram through the layers.
+//! `docs/design/architecture.md` follows a datagram through the layers. `wait.rs` lists all that
+//! can delay a verdict.
 
 mod absent;
 mod change;
@@ -94,6 +96,8 @@ mod diagnose;
 #[cfg(test)]
 mod fixture;
 mod hosts;
+#[cfg(feature = "sim")]
+mod invariant;
 mod io;
 mod leave_token;
 mod links;
@@ -110,6 +114,7 @@ mod state;
 mod stats;
 mod table;
 mod timing;
+mod wait;
 mod warnings;
 mod watch;
 
@@ -119,6 +124,8 @@ pub use config::{
     ModelKind, NodeConfigError, Observers, Places, Profile, Safeguard, Safeguards,
 };
 pub use context::Patience;
+#[cfg(feature = "sim")]
+pub(crate) use context::WaitChange;
 pub(crate) use hosts::results::{CheckResults, is_check_blocked};
 pub use io::{
     Change, Event, Fault, ForgetError, Heard, Input, LISTENED_MAX, Majority, Memory, NotDrained,
@@ -141,6 +148,8 @@ pub use stats::{DropReason, Stats};
 #[cfg(feature = "sim")]
 pub(crate) use table::rings::Rings;
 pub use table::{Member, Seals};
+#[cfg(feature = "sim")]
+pub(crate) use wait::{Step, WaitReason};
 pub use warnings::Suspicion;
 #[cfg(feature = "sim")]
 pub(crate) use watch::Gauge;

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::listing::Listing;
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::{Majority, Suspicion};
+use crate::proto::{Majority, Step, Suspicion, WaitReason};
 
 /// The state that one member reports for another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -109,6 +109,8 @@ pub(super) enum Observation<'a> {
     Turn { host: usize, outputs: usize, datagram_bytes: usize, sent_bytes: u64 },
     /// A process ran: whether it says that it is connected, and how it counts the members.
     Count { host: usize, is_connected: bool, majority: Majority },
+    /// A step of a verdict waits for another reason, or no longer waits.
+    Wait(WaitNews),
     /// A pause of the process on `host` begins or ends.
     Pause { host: usize, begins: bool },
     /// The truth about a program, once a second.
@@ -125,6 +127,15 @@ pub(super) enum Observation<'a> {
     Deploy(DeployNews),
     /// Time passed.
     Tick,
+}
+
+/// What the verdict of `observer` about `subject` waits for in one step, if it still does.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct WaitNews {
+    pub(super) observer: usize,
+    pub(super) subject: usize,
+    pub(super) step: Step,
+    pub(super) reason: Option<WaitReason>,
 }
 
 /// What checkers learn about a deploy.

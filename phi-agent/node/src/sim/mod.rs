@@ -56,7 +56,8 @@
 //! (30 s). Except for `split-brain`, they restart when a process starts, or receives datagrams that
 //! are more than 1 s old.
 //!
-//! - `completeness`: all members report a dead member as down (`down-within`).
+//! - `completeness`: all members report a dead member as down (`down-within`). A violation names
+//!   the waits of the late member and of the slowest observers, in seconds after the death.
 //! - `accuracy`: the majority never declares an undisturbed member down (`calm-for`).
 //! - `tolerated-pause`: on a healthy network, a pause that is shorter than `tolerate-pause` never
 //!   leads to down, even while other hosts die.
@@ -88,6 +89,8 @@
 //!   from the last fault.
 //! - `events`: each change of the table emits an event, numbered without gaps. A snapshot plus its
 //!   events equals the list: the state, address, port and labels of members and services.
+//! - `invariants`: each node's caches equal its table, and every suspect, watch and open claim has
+//!   a timer. Among n members, a node is checked after each n-th turn, in every scenario.
 //! - `determinism`: the same scenario and seed give the same trace.
 //!
 //! A member is *undisturbed* if it ran for the whole limit and never stalled for 1 s. It is in the

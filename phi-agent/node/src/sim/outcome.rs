@@ -13,7 +13,7 @@ use super::network::Counts;
 use super::scenario::Scenario;
 use super::truth::Truth;
 use super::warning_log::{Warned, WarningLog};
-use crate::proto::Majority;
+use crate::proto::{Majority, WaitReason};
 
 /// The outcome of one run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -44,6 +44,9 @@ pub struct Outcome {
     pub bytes_per_node_s: f64,
     /// How often each fault occurred.
     pub occurred: BTreeMap<&'static str, u64>,
+    /// How often each rule became the one that a verdict was waiting for, at any member. Most of
+    /// these waits end with a sign of life.
+    pub waits: BTreeMap<&'static str, u64>,
     /// What the network did to datagrams.
     pub network: Counts,
     /// Datagrams that found a full socket.
@@ -86,6 +89,7 @@ impl Death {
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     pub(super) occurred: BTreeMap<&'static str, u64>,
+    pub(super) waits: BTreeMap<&'static str, u64>,
     pub(super) in_force: BTreeMap<&'static str, Duration>,
     pub(super) network: Counts,
     pub(super) sent_bytes: u64,
@@ -184,6 +188,10 @@ impl Outcome {
         let bytes_per_node_s = tally.sent_bytes as f64
             / (scenario.nodes as f64
                 * scenario.duration.saturating_sub(scenario.measure_from).as_secs_f64());
+        let mut waits = tally.waits;
+        for reason in WaitReason::ALL {
+            waits.entry(reason.as_str()).or_default();
+        }
         let in_force = tally.in_force.into_iter();
         Self {
             in_force_s: in_force.map(|(checker, time)| (checker, time.as_secs_f64())).collect(),
@@ -198,6 +206,7 @@ impl Outcome {
             false_suspects: tally.false_suspects,
             bytes_per_node_s,
             occurred: tally.occurred,
+            waits,
             network: tally.network,
             socket_drops: tally.socket_drops,
             refusals: tally.refusals,

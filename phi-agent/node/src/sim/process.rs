@@ -134,6 +134,7 @@ pub(super) struct Process {
     boot: Boot,
     /// Whether it knows that its disk is full.
     is_unsaved: bool,
+    unchecked_turns: usize,
 }
 
 impl Process {
@@ -154,7 +155,7 @@ impl Process {
             checks_hosts: true,
         };
         let engine = Engine::start(launch, disk, Calendar { now, unix: boot.unix(now) });
-        Self { engine, replica: None, boot, is_unsaved: false }
+        Self { engine, replica: None, boot, is_unsaved: false, unchecked_turns: 0 }
     }
 
     /// Lets a client follow the streams of this new process.
@@ -172,6 +173,21 @@ impl Process {
 
     pub(super) const fn node(&self) -> &Node {
         self.engine.node()
+    }
+
+    pub(super) const fn node_mut(&mut self) -> &mut Node {
+        self.engine.node_mut()
+    }
+
+    /// Counts a turn, and returns whether the invariants are due. With n members, that is after
+    /// each n-th turn, so that their share of the time does not grow with the cluster.
+    pub(super) fn take_invariants_due(&mut self) -> bool {
+        self.unchecked_turns += 1;
+        let is_due = self.unchecked_turns > self.node().present_count();
+        if is_due {
+            self.unchecked_turns = 0;
+        }
+        is_due
     }
 
     pub(super) const fn engine(&self) -> &Engine {

@@ -66,9 +66,13 @@ pub(super) struct SimulateArgs {
     #[arg(long)]
     json: bool,
 
-    /// Print a timeline of all faults and of the state changes that members report
+    /// Print a timeline of all faults, and of the states and majorities that members report
     #[arg(long, conflicts_with_all = ["json", "seeds"])]
     story: bool,
+
+    /// With --story: also print the decisions of this member, such as n3; can be repeated
+    #[arg(long, value_name = "MEMBER", requires = "story", value_parser = member)]
+    member: Vec<usize>,
 
     /// Measure the protocol against its targets, and print a Markdown table
     #[arg(long, conflicts_with_all = ["scenario", "seed", "nodes", "duration", "json", "story"],
@@ -105,6 +109,12 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
     if range.is_empty() { Err(format!("the range {text:?} is empty")) } else { Ok(range) }
 }
 
+/// Parses `n3`, or `3`.
+fn member(text: &str) -> Result<usize, String> {
+    let number = text.strip_prefix('n').unwrap_or(text);
+    number.parse().map_err(|_| format!("{text:?} is not a member like n3"))
+}
+
 pub(super) fn run(args: &SimulateArgs) -> Exit {
     let mut out = std::io::stdout().lock();
     match try_run(args, &mut out) {
@@ -135,8 +145,15 @@ fn try_run(args: &SimulateArgs, out: &mut impl Write) -> std::io::Result<Exit> {
         exit::warn(&format!("the fault at {at} never happens: it is after the duration of {end}"));
     }
     if args.story {
+        let scenario = scenario.narrated(&args.member);
         let (outcome, story) = crate::sim::run_with_story(&scenario, args.seed.unwrap_or(0));
-        out.write_all(report::story(&story).as_bytes())?;
+        let story = report::story(&story);
+        out.write_all(story.as_bytes())?;
+        // Some scenarios add members as they go, so only the run shows which ones exist.
+        for member in args.member.iter().filter(|member| !story.contains(&format!(" n{member}: ")))
+        {
+            exit::warn(&format!("n{member} made no decision, or is not a member in this run"));
+        }
         return finish(args, &[outcome], Duration::ZERO, out);
     }
     let seed = args.seed.unwrap_or(0);

@@ -94,11 +94,25 @@ pub(super) fn summary(outcomes: &[Outcome], took: Duration) -> String {
     let occurred: Vec<String> =
         occurred(outcomes).iter().map(|(fault, count)| format!("{fault} {count}")).collect();
     line(&mut text, format_args!("faults             {}", occurred.join(", ")));
+    waits(&mut text, outcomes);
     times_in_force(&mut text, outcomes);
     if let [one] = outcomes {
         line(&mut text, format_args!("trace              {}", one.trace));
     }
     text
+}
+
+/// Prints how often each rule decided how long a verdict had to wait, the most frequent first.
+fn waits(text: &mut String, outcomes: &[Outcome]) {
+    let mut sums: BTreeMap<&str, u64> = BTreeMap::new();
+    for (reason, count) in outcomes.iter().flat_map(|outcome| &outcome.waits) {
+        *sums.entry(reason).or_default() += count;
+    }
+    let mut sums = Vec::from_iter(sums);
+    sums.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let sums: Vec<String> =
+        sums.iter().map(|(reason, count)| format!("{reason} {count}")).collect();
+    line(text, format_args!("waits              {}", sums.join(", ")));
 }
 
 /// Prints for how long each checker could have fired. One that is always excused proves nothing.

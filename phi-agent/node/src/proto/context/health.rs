@@ -13,6 +13,7 @@ use phi_core::Timestamp;
 
 use crate::proto::io::Standing;
 use crate::proto::timing;
+use crate::proto::wait::{Wait, WaitReason};
 
 /// The part of the patience (in tenths) for which no member may be heard before isolation.
 const ISOLATED_TENTHS: u32 = 6;
@@ -188,7 +189,15 @@ impl Health {
     /// Whether this node may accuse other members now. One that is not heard may do so: if the only
     /// other member is deaf, it seems the same.
     pub(crate) fn may_accuse(&self, now: Timestamp) -> bool {
-        self.standing != Standing::CutOff && now >= self.hold_until
+        self.wait().is_over(now)
+    }
+
+    /// Returns until when this node makes no accusations.
+    pub(crate) fn wait(&self) -> Wait {
+        if self.standing == Standing::CutOff {
+            return Wait::open(WaitReason::CutOff);
+        }
+        Wait { until: self.hold_until, reason: WaitReason::Hold }
     }
 }
 

@@ -7,12 +7,14 @@ mod myself;
 mod outbox;
 mod patience;
 mod timers;
+mod waits;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use crate::ident::NodeId;
 use crate::proto::config::{Config, Safeguard};
 use crate::proto::io::{Change, Event, Output, Standing};
 use crate::proto::leave_token::{first_half, hashed, keyed, session_of};
@@ -20,6 +22,7 @@ use crate::proto::rng::Rng;
 use crate::proto::state::Liveness;
 use crate::proto::table::Member;
 use crate::proto::timing::{self, Permille};
+use crate::proto::wait::Step;
 use crate::proto::watch::Watch;
 use crate::wire::{Farewell, Presence, SentAt, Span};
 
@@ -29,6 +32,9 @@ pub(crate) use myself::{Answer, Myself};
 pub(crate) use outbox::Outbox;
 pub use patience::Patience;
 pub(crate) use timers::{Timer, Timers};
+#[cfg(feature = "sim")]
+pub(crate) use waits::WaitChange;
+use waits::Waits;
 
 /// Everything that a node knows about itself, and its ways to act.
 #[derive(Debug)]
@@ -40,6 +46,7 @@ pub(crate) struct Context {
     pub(crate) me: Myself,
     pub(crate) health: Health,
     pub(crate) timers: Timers,
+    pub(crate) waits: Waits,
     pub(crate) rng: Rng,
     pub(crate) outbox: Outbox,
     /// How long the program wants an ephemeral member kept that is gone, if it has said so.
@@ -61,6 +68,7 @@ impl Context {
             me: Myself::new(config, now),
             health: Health::new(now),
             timers: Timers::default(),
+            waits: Waits::default(),
             rng: Rng::new(u64::from_be_bytes(jitter)),
             outbox: Outbox::new(session_of(leave_token)),
             forget_ephemeral: None,
@@ -132,6 +140,12 @@ impl Context {
     /// Returns the patience with the member that `watch` is for.
     pub(crate) fn patience(&self, watch: &Watch) -> Patience {
         Patience::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
+    }
+
+    /// Ends a step of the verdict about `id`: its timer, and its wait.
+    pub(crate) fn cancel(&mut self, id: NodeId, step: Step) {
+        self.timers.cancel(Timer::of_step(id, step));
+        self.waits.end(id, step);
     }
 
     /// Reports a change of a member to the users of the agent.

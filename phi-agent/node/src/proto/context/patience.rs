@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::proto::config::{Config, Safeguard};
 use crate::proto::timing;
+use crate::proto::wait::WaitReason;
 use crate::wire::{Interval, Stall, Staller};
 
 /// The suspicion timeout: how long a member may be silent now before its silence counts.
@@ -50,5 +51,13 @@ impl Patience {
         }
         let most = usual.saturating_add(timing::STRETCH_MAX.of(interval));
         Self { length: stretched.min(most), stall: Some(stall) }
+    }
+
+    /// Returns why it is longer than usual, if it is.
+    pub(crate) fn extension(&self) -> Option<WaitReason> {
+        self.stall.map(|stall| match stall.of {
+            Staller::Observer => WaitReason::OwnStall,
+            Staller::Member => WaitReason::DeclaredStall,
+        })
     }
 }

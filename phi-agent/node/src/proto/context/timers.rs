@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
+use crate::proto::wait::Step;
 
 /// What is due when a deadline has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,6 +43,17 @@ pub(crate) enum Timer {
     Warnings,
     /// Repeat the leave message, or stop waiting for its confirmation.
     Leave,
+}
+
+impl Timer {
+    /// Returns the timer that drives this step of the verdict about `id`.
+    pub(crate) const fn of_step(id: NodeId, step: Step) -> Self {
+        match step {
+            Step::Accusation => Self::Judge(id),
+            Step::Vote => Self::Count(id),
+            Step::Check => Self::Answer(id),
+        }
+    }
 }
 
 /// When a timer fires, and when it was due at first.
@@ -95,6 +107,11 @@ impl Timers {
     /// Returns whether `timer` has a deadline.
     pub(crate) fn contains(&self, timer: Timer) -> bool {
         self.deadlines.contains_key(&timer)
+    }
+
+    #[cfg(feature = "sim")]
+    pub(crate) fn deadline(&self, timer: Timer) -> Option<Timestamp> {
+        self.deadlines.get(&timer).map(|deadline| deadline.at)
     }
 
     /// Returns whether the deadline of `timer` has come.

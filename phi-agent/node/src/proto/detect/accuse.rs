@@ -40,12 +40,16 @@ pub(crate) fn accuse(
     // An accusation that stands keeps its number, so that repetitions do not look like new ones.
     let begun = || Accusing::new(grounds, net.cx.me.next_round(), now);
     let is_frozen = watch.probing().is_some_and(Probing::host_answers);
+    let is_new = watch.accusing.is_none();
     let accusing = watch.accusing.get_or_insert_with(begun);
     let (grounds, round) = (accusing.grounds(), accusing.round());
     let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
     let flood_at = accusing.since().saturating_add(timing::ACCUSE_FLOOD.of(net.cx.me.interval()));
     let accusation = Accusation { subject: id, incarnation, round, grounds };
     if accusing.take_due_send(net.cx.after(timing::ACCUSE_AGAIN), now) {
+        if is_new {
+            log!(debug, name = %member.name, %incarnation, ?grounds, "Accusing a member");
+        }
         member.votes_mut().accuse(own, &accusation, net.cx.after(timing::CLAIM), now);
         for concerned in concerned(id, members, &net.cx) {
             messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
@@ -92,6 +96,7 @@ pub(crate) fn retract_if_answered(id: NodeId, members: &mut Membership, net: &mu
     let round = net.cx.me.next_round();
     let retraction = Rumor::Retraction { subject: id, round };
     if let Some(mut member) = members.get_mut(id) {
+        log!(debug, name = %member.name, "Withdrawing an accusation");
         member.votes_mut().retract(net.cx.me.id(), round);
     }
     for concerned in concerned(id, members, &net.cx) {
@@ -152,6 +157,8 @@ pub(crate) fn on_accusation(
     let until = from.arrived.saturating_add(timing::CLAIM.of(interval));
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
     if member.votes_mut().accuse(accuser, accusation, until, net.cx.now) {
+        let (name, by) = (members.name(subject), members.name(accuser));
+        log!(debug, %name, %by, grounds = ?accusation.grounds, "Member is accused");
         vouch_if_heard(accuser, accusation, members, net);
         net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
     }
@@ -194,6 +201,8 @@ fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: 
     askers.remove(&net.cx.me.id());
     let age = |mark| Span::of(net.cx.since(mark));
     let Some(ages) = life.map(|life| (age(life), heard.map(age))) else { return };
+    let age_ms = ages.0.get().as_millis();
+    log!(debug, name = %table.name(subject), age_ms, "Vouching for an accused member");
     for asker in askers {
         messages::send_vouch(subject, asker, ages, table, net);
     }
@@ -222,6 +231,8 @@ pub(crate) fn on_retraction(
     if !member.votes_mut().retract(from.id, round) {
         return Err(DropReason::Overtaken);
     }
+    let (name, by) = (members.name(subject), members.name(from.id));
+    log!(debug, %name, %by, "Accusation is withdrawn");
     verdict::count(subject, members, net);
     Ok(())
 }
@@ -250,10 +261,12 @@ pub(crate) fn on_vouch(
     if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
         verify::on_answer(&mut member, then(heard), &mut net.cx);
     }
+    if members.watch(subject).is_some_and(|watch| then(age) > watch.signs.last()) {
+        let (name, by) = (members.name(subject), members.name(from.id));
+        log!(debug, %name, %by, age_ms = age.get().as_millis(), "Member is vouched for");
+        net.detours.on_vouch(from.id, net.cx.now);
+    }
     if let Some(watch) = members.watch_mut(subject) {
-        if then(age) > watch.signs.last() {
-            net.detours.on_vouch(from.id, net.cx.now);
-        }
         watch.record_vouch(then(age), heard.map(then));
         retract_if_answered(subject, members, net);
         net.cx.timers.reset(Timer::Judge(subject), net.cx.now);

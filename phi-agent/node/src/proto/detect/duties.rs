@@ -15,6 +15,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;
 use crate::proto::timing;
+use crate::proto::wait::Step;
 use crate::proto::watch::{Watch, free_turn};
 use crate::wire::Grounds;
 
@@ -98,7 +99,7 @@ fn turn(table: &Table, cx: &Context) -> Duration {
 }
 
 fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
-    cx.timers.cancel(Timer::Judge(id));
+    cx.cancel(id, Step::Accusation);
     cx.timers.cancel(Timer::Heartbeat(id));
     if let Some(mut member) = members.get_mut(id)
         && member.forget_fault()
@@ -129,6 +130,7 @@ pub(crate) fn take_over(members: &mut Membership, net: &mut Transport) {
     let most = 2 * net.cx.me.config().observers.get();
     for id in members.orphans(net.cx.now).into_iter().take(most) {
         begin(id, members, net);
+        log!(debug, name = %members.name(id), "Watching a member in place of its lost observers");
         if let Some(watch) = members.watch_mut(id) {
             let length = net.cx.patience(watch).length.saturating_add(net.slack());
             watch.duty.take_over(net.cx.now.saturating_add(length));

@@ -12,6 +12,7 @@ use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, addresses, storm};
 use crate::proto::table::Table;
 use crate::proto::timing;
+use crate::proto::wait::{Step, Wait, WaitReason};
 use crate::proto::watch::{Case, Schedule, Watch};
 use crate::wire::Grounds;
 
@@ -27,12 +28,12 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
         .is_some_and(|watch| watch.duty.may_end(watch.accusing.is_some(), net.cx.now))
     {
         members.request_review(); // which ends the watch
-        return net.cx.timers.cancel(Timer::Judge(id));
+        return net.cx.cancel(id, Step::Accusation);
     }
     // First the good news: a sign may have come since the accusation.
     accuse::retract_if_answered(id, members, net);
     let Some(case) = case(id, members, net) else {
-        return net.cx.timers.cancel(Timer::Judge(id));
+        return net.cx.cancel(id, Step::Accusation);
     };
     check_link(id, &case, members, &mut net.cx);
     let Some(watch) = members.watch(id) else { return };
@@ -48,7 +49,7 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
         }
         // The answer should be there before the verdict.
         let wait = net.answer_wait(members.watch(id));
-        if schedule.silent_at <= net.cx.after(timing::HOST_CHECK).saturating_add(wait) {
+        if schedule.silent.until <= net.cx.after(timing::HOST_CHECK).saturating_add(wait) {
             host_check::ask(id, members, &mut net.cx);
         }
         isolation::check_isolation(members, net);
@@ -60,10 +61,32 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     {
         next = next.min(accuse::accuse(id, grounds, members, net));
     }
-    let Schedule { refused_at, silent_at, deaf_at, .. } = schedule;
-    let times = [refused_at, silent_at, deaf_at];
+    let times = [schedule.refused_at, schedule.silent.until, schedule.deaf.until];
     let next = times.into_iter().filter(|at| *at > net.cx.now).fold(next, Timestamp::min);
     net.cx.timers.set(Timer::Judge(id), next);
+    let Some(member) = members.get(id) else { return };
+    match member.active_watch().and_then(|watch| obstacle(watch, &schedule, &case, &net.cx)) {
+        Some(wait) => net.cx.waits.set(member, wait, net.cx.now),
+        None => net.cx.waits.end(id, Step::Accusation),
+    }
+}
+
+/// Returns what has just kept this node from accusing a member, if it has any doubt about it.
+fn obstacle(watch: &Watch, schedule: &Schedule, case: &Case, cx: &Context) -> Option<Wait> {
+    // A join storm puts off the probes too.
+    if watch.probing().is_none() && case.storm_ends <= cx.now {
+        return None;
+    }
+    let own = cx.health.wait();
+    if watch.accusing.is_some() {
+        return (!own.is_over(cx.now)).then_some(own); // the accusation is not repeated meanwhile
+    }
+    let wait = schedule.wait(watch, cx.now).or_later(own);
+    if !wait.is_over(cx.now) {
+        return Some(wait);
+    }
+    let has_grounds = schedule.grounds(watch, case, cx.now).is_some();
+    Some(Wait::open(if has_grounds { WaitReason::Unheard } else { WaitReason::Probes }))
 }
 
 /// Looks whether the link to `id` is broken in one direction.
@@ -96,25 +119,22 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     // This node's own accusation must not confirm itself.
     let others = charges.filter(|(accuser, _)| *accuser != net.cx.me.id());
     let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();
-    let patience = net.cx.patience(watch).length;
+    let patience = net.cx.patience(watch);
     // A member that many others contact may have no address left for this node.
-    let reachable_from = if member.is_met() {
-        member.path.introduced
+    let met = if member.is_met() {
+        Wait { until: member.path.introduced, reason: WaitReason::Handshake }
     } else if !may_be_in_crowd(members, net) {
-        watch.signs.since()
+        Wait { until: watch.signs.since(), reason: WaitReason::Handshake }
     } else {
-        watch.signs.since().saturating_add(addresses::WINDOW)
+        Wait::lasting(addresses::WINDOW, watch.signs.since(), WaitReason::FreeAddress)
     };
     let is_spared = watch.may_be_unaware() && others.is_empty();
-    let storm_ends = if is_spared {
-        storm::spared_until(member, watch, members, net)
-    } else {
-        Timestamp::ORIGIN
-    };
+    let storm = is_spared.then(|| storm::spared_until(member, watch, members, net));
     Some(Case {
-        patience,
-        reachable_from: reachable_from.max(storm_ends),
-        storm_ends,
+        patience: patience.length,
+        extension: patience.extension(),
+        reachable: storm.map_or(met, |storm| met.or_later(storm)),
+        storm_ends: storm.map_or(Timestamp::ORIGIN, |storm| storm.until),
         slack: net.slack_of(watch),
         threshold: net.cx.me.config().detection.threshold(watch.interval),
         is_suspected: !others.is_empty(),

@@ -15,7 +15,7 @@ use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
-use crate::proto::watch::Wait;
+use crate::proto::watch::ProbeWait;
 use crate::wire::Header;
 
 /// Members drawn at random that ask in this node's place, next to one other observer. Helpers that
@@ -44,7 +44,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     let interval = net.cx.me.interval();
     let spacing = spacing.of(interval).max(slack / 6).min(interval);
     // The same holds for the member's backlog. Four probes still fit into the time that it gains.
-    let kind = if backlog / 2 > spacing { Wait::WhileHeard } else { Wait::Fixed };
+    let kind = if backlog / 2 > spacing { ProbeWait::WhileHeard } else { ProbeWait::Fixed };
     let spacing = spacing.max(backlog / 2);
     // Without jitter, all observers would ask at the same time.
     let wait = net.cx.rng.jittered(spacing);

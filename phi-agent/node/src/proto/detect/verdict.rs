@@ -23,6 +23,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Procedure, Table, Urgency, Verdict};
 use crate::proto::timing;
+use crate::proto::wait::Step;
 use crate::proto::watch::Accusing;
 use crate::wire::Grounds;
 
@@ -45,11 +46,11 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(member) = members.get(id) else { return };
     let incarnation = member.state.incarnation;
     if !member.is_present() {
-        return net.cx.timers.cancel(Timer::Count(id));
+        return net.cx.cancel(id, Step::Vote);
     }
     // All accusations were withdrawn, or have expired.
     if !members.is_suspected(id, net.cx.now) {
-        net.cx.timers.cancel(Timer::Count(id));
+        net.cx.cancel(id, Step::Vote);
         members.apply(id, State::up(incarnation), None, net);
         return;
     }
@@ -61,24 +62,28 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
         net.cx.timers.reset(Timer::Judge(id), net.cx.now); // doubt is justified now
         duties::plan_takeover(&mut net.cx);
     }
-    let own = members.watch(id).and_then(|watch| watch.accusing);
-    let then = match verdict(id, own, members, &net.cx) {
+    let Some(member) = members.get(id) else { return };
+    let own = member.active_watch().and_then(|watch| watch.accusing);
+    let then = match verdict(member, own, members, &net.cx) {
         Verdict::Down => {
+            net.cx.waits.end(id, Step::Vote);
             cause::record(id, members, &net.cx);
             // The accusers may all be behind one broken link, and a link may have just healed.
             verify::check(id, State::down(incarnation), Urgency::Verdict, members, net);
-            None
+            Timestamp::MAX
         }
-        Verdict::Open(then) => then,
+        Verdict::Open(wait) => {
+            net.cx.waits.set(member, wait, net.cx.now);
+            wait.until
+        }
     };
     let end = members.get(id).and_then(|member| member.claims.votes.next_end(net.cx.now));
-    let next = end.unwrap_or(Timestamp::MAX).min(then.unwrap_or(Timestamp::MAX));
+    let next = end.unwrap_or(Timestamp::MAX).min(then);
     net.cx.timers.set(Timer::Count(id), next);
 }
 
-/// Returns the verdict about `id`. `own` is this node's accusation.
-fn verdict(id: NodeId, own: Option<Accusing>, table: &Table, cx: &Context) -> Verdict {
-    let Some(member) = table.get(id) else { return Verdict::Open(None) };
+/// Returns the verdict about `member`. `own` is this node's accusation.
+fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) -> Verdict {
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
     let then = cx.now.saturating_sub(UNMET.max(timing::UNOPPOSED.of(cx.me.interval())));
     // A member that seems deaf may be healthy, and this node mute. That doubt ends when it has been
@@ -89,13 +94,14 @@ fn verdict(id: NodeId, own: Option<Accusing>, table: &Table, cx: &Context) -> Ve
             && (own.grounds() != Grounds::Deaf || !member.is_reported() || is_silent)
     });
     if is_unopposed && cx.health.is_connected_since(then) {
+        log!(debug, name = %member.name, "Deciding alone: no voter has objected");
         return Verdict::Down;
     }
     let procedure = Procedure {
         needs_majority: cx.has(Safeguard::Majority),
         sole_voter_wait: sole_voter_wait(member, cx),
     };
-    let voters = table.voters(id, cx.now);
+    let voters = table.voters(member.id, cx.now);
     member.claims.votes.verdict(member.state.incarnation, &voters, procedure, cx.now)
 }
 

@@ -23,6 +23,7 @@ use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, MemberMut, Origin, SessionTokens, Table, Transition};
 use crate::proto::timing;
+use crate::proto::wait::Step;
 use crate::proto::watch::Watch;
 use crate::wire::{Presence, Rumor};
 
@@ -152,10 +153,10 @@ impl Membership {
         // Also one that was away can be asked whether it is back.
         self.is_review_due |= change.has_returned() || change.has_gone() || is_down;
         if change.ends_accusations() {
-            cx.timers.cancel(Timer::Count(id));
+            cx.cancel(id, Step::Vote);
         }
         if change.ends_claims() {
-            cx.timers.cancel(Timer::Answer(id));
+            cx.cancel(id, Step::Check);
         }
         absence::schedule(member, cx);
         if is_down && self.table.tombstone(id) >= Some(new.incarnation) {
@@ -477,7 +478,8 @@ fn broadcast(
 }
 
 fn cancel_timers(id: NodeId, cx: &mut Context) {
-    for timer in [Timer::Judge(id), Timer::Count(id), Timer::Answer(id), Timer::Gone(id)] {
-        cx.timers.cancel(timer);
+    for step in [Step::Accusation, Step::Vote, Step::Check] {
+        cx.cancel(id, step);
     }
+    cx.timers.cancel(Timer::Gone(id));
 }

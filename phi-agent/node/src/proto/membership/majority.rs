@@ -13,6 +13,8 @@ use super::roll_call::RollCall;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
+#[cfg(feature = "sim")]
+use crate::proto::invariant::{Broken, ensure};
 use crate::proto::io::{Change, Majority, Standing};
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::Liveness;
@@ -31,6 +33,9 @@ pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, c
     }
     members.leases.renew(id);
     let is_up = members.is_up(id);
+    if is_up && members.roll_call.as_ref().is_some_and(|call| !call.counts(id)) {
+        log!(debug, name = %members.name(id), "Member answers the roll call");
+    }
     if let Some(call) = &mut members.roll_call {
         call.on_answer(id, is_up);
     }
@@ -39,8 +44,16 @@ pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, c
 /// Records that this node runs again after a stall that was long enough to miss a partition.
 pub(crate) fn on_long_stall(members: &mut Membership, cx: &Context) {
     if cx.has(Safeguard::RollCall) {
-        members.roll_call = Some(RollCall::new([], cx.now));
+        begin(RollCall::new([], cx.now), "stalled", members);
     }
+}
+
+fn begin(call: RollCall, reason: &str, members: &mut Membership) {
+    // A node that is cut off begins again with each input, which is news only if answers are lost.
+    if members.roll_call.as_ref().is_none_or(|before| before.count() > 0) {
+        log!(debug, %reason, known = known(members), "Roll call begins");
+    }
+    members.roll_call = Some(call);
 }
 
 /// Goes on with the roll call, and counts the members.
@@ -59,7 +72,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
 fn check_leases(members: &mut Membership, cx: &Context) {
     let leases = Leases::of_neighbours(members, cx);
     if leases.have_mostly_run_out() && members.roll_call.is_none() {
-        members.roll_call = Some(RollCall::new([], cx.now));
+        begin(RollCall::new([], cx.now), "leases-expired", members);
     }
     if let Some(call) = &mut members.roll_call {
         leases.overdue().iter().for_each(|id| call.on_doubt(*id));
@@ -97,6 +110,7 @@ fn call_roll(call: &mut RollCall, table: &Table, net: &mut Transport) {
         };
         let settled = table.iter().filter(|member| is_awaited(member) && is_settled(member));
         for id in settled.map(|member| member.id).collect::<Vec<_>>() {
+            log!(debug, name = %table.name(id), "Member counts without answering the roll call");
             call.on_answer(id, true);
         }
     }
@@ -142,17 +156,19 @@ pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
     let (standing, _) = cx.health.standing();
     if standing != Standing::Connected {
         // This node accuses no member, so its table still shows them all as up.
-        members.roll_call = Some(RollCall::new([], cx.now));
+        begin(RollCall::new([], cx.now), "cut-off", members);
     } else if count(members, cx).is_held() {
         // Otherwise the next beat would begin another roll call, and the majority would flap.
-        if !members.leases.have_mostly_run_out() {
-            members.roll_call = None;
+        if !members.leases.have_mostly_run_out()
+            && let Some(call) = members.roll_call.take()
+        {
+            log!(debug, answered = call.count(), known = known(members), "Roll call is over");
         }
     } else if members.roll_call.is_none() && cx.has(Safeguard::RollCall) {
         let up = members.iter().filter(|member| member.state.liveness == Liveness::Up);
         let presumed =
             up.map(|member| member.id).filter(|id| !members.leases.overdue().contains(id));
-        members.roll_call = Some(RollCall::new(presumed, cx.now));
+        begin(RollCall::new(presumed, cx.now), "no-majority", members);
     }
     let answered = members.roll_call.as_ref().map(RollCall::count);
     let basis = Basis { standing, present: members.present_count(), answered };
@@ -188,4 +204,12 @@ fn known(members: &Membership) -> usize {
     // A node that starts while it is cut off has met few members, but it knows that there were
     // more.
     1 + members.len() - members.count(Liveness::Left) + members.unlisted()
+}
+
+#[cfg(feature = "sim")]
+pub(crate) fn check_invariants(members: &Membership) -> Result<(), Broken> {
+    let Some(call) = &members.roll_call else { return Ok(()) };
+    let up = members.iter().filter(|member| member.state.liveness == Liveness::Up);
+    let counted = up.filter(|member| call.counts(member.id)).count();
+    ensure(counted == call.count(), "a roll call counts only members that are up")
 }

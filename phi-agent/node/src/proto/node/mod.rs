@@ -1,6 +1,8 @@
 //! One member of the cluster: takes inputs, gives outputs, and passes each to its layer.
 
 mod inbound;
+#[cfg(feature = "sim")]
+mod inspect;
 mod paths;
 mod records;
 mod rumors;

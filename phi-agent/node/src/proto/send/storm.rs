@@ -23,6 +23,7 @@ use crate::ident::Name;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
+use crate::proto::wait::{Wait, WaitReason};
 use crate::proto::watch::Watch;
 use crate::wire::extension;
 
@@ -41,18 +42,14 @@ pub(crate) fn ends_at(addr: SocketAddr, table: &Table, net: &Transport) -> Times
 ///
 /// If its host dies meanwhile, its suspicion timeout starts only then. An ICMP refusal or another
 /// observer's accusation ends the exemption early.
-pub(crate) fn spared_until(
-    it: &Member,
-    watch: &Watch,
-    table: &Table,
-    net: &Transport,
-) -> Timestamp {
+pub(crate) fn spared_until(it: &Member, watch: &Watch, table: &Table, net: &Transport) -> Wait {
     // Without a table, this node cannot tell how large the join storm is, or who watches whom. The
     // test `a_node_without_a_table_spares_any_neighbour_with_a_backlog` needs that.
     if net.join.is_seeking() && !watch.backlog().is_zero() {
-        return net.cx.started().saturating_add(timing::JOIN_STORM_MAX.of(net.cx.me.interval()));
+        let longest = timing::JOIN_STORM_MAX.of(net.cx.me.interval());
+        return Wait::lasting(longest, net.cx.started(), WaitReason::NoTable);
     }
-    ends_at(it.path.source, table, net)
+    Wait { until: ends_at(it.path.source, table, net), reason: WaitReason::JoinStorm }
 }
 
 /// Handles the Hello of a node that wants to join `cluster`. Returns whether another member was
@@ -145,9 +142,9 @@ mod tests {
         let mut watch = Watch::new(member.interval, &config(0).detection);
         watch.record_handshake(Duration::from_secs(2));
         let minute = NOW.saturating_add(Duration::from_secs(60));
-        assert_eq!(spared_until(member, &watch, &members, &net), minute);
+        assert_eq!(spared_until(member, &watch, &members, &net).until, minute);
         net.join.on_table(id(2), NOW);
-        assert_eq!(spared_until(member, &watch, &members, &net), Timestamp::ORIGIN);
+        assert_eq!(spared_until(member, &watch, &members, &net).until, Timestamp::ORIGIN);
     }
 
     #[test]

@@ -8,6 +8,8 @@ mod contest;
 pub(crate) mod digest;
 mod entries;
 mod history;
+#[cfg(feature = "sim")]
+mod invariants;
 mod member;
 mod member_mut;
 mod path;
@@ -93,6 +95,11 @@ impl Table {
 
     pub(crate) fn get(&self, id: NodeId) -> Option<&Member> {
         self.entries.get(id)
+    }
+
+    /// Returns the name of `id`, for the log.
+    pub(crate) fn name(&self, id: NodeId) -> &str {
+        self.get(id).map_or("?", |member| member.name.as_str())
     }
 
     pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<MemberMut<'_>> {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
+use crate::proto::wait::{Wait, WaitReason};
 use crate::wire::{Accusation, Grounds};
 
 /// The most accusers that are remembered for one member. It has fewer voters.
@@ -51,8 +52,8 @@ pub(crate) struct Procedure {
 pub(crate) enum Verdict {
     /// The member is down.
     Down,
-    /// There is no majority yet. If a time is given, the member will be down then.
-    Open(Option<Timestamp>),
+    /// There is no majority yet. If the wait has an end, the member will be down then.
+    Open(Wait),
 }
 
 impl Votes {
@@ -139,20 +140,22 @@ impl Votes {
             .filter(|(accuser, _)| voters.contains(accuser))
             .map(|(_, charge)| charge)
             .collect();
+        let undecided = Verdict::Open(Wait::open(WaitReason::Votes));
         // Votes count, not reasons: each observer has checked its own.
         if voters.len() > 1 {
             let is_majority = 2 * counted.len() > voters.len();
             let is_enough = is_majority || !procedure.needs_majority && !counted.is_empty();
-            return if is_enough { Verdict::Down } else { Verdict::Open(None) };
+            return if is_enough { Verdict::Down } else { undecided };
         }
-        let Some(charge) = counted.first() else { return Verdict::Open(None) };
+        let Some(charge) = counted.first() else { return undecided };
         match charge.grounds {
             Grounds::Refused => Verdict::Down,
             // With two members, it may as well be the voter that cannot be heard.
-            Grounds::Deaf => Verdict::Open(None),
+            Grounds::Deaf => Verdict::Open(Wait::open(WaitReason::SoleVoterDeaf)),
             Grounds::Silent | Grounds::Frozen => {
-                let then = charge.since.saturating_add(procedure.sole_voter_wait);
-                if now >= then { Verdict::Down } else { Verdict::Open(Some(then)) }
+                let wait =
+                    Wait::lasting(procedure.sole_voter_wait, charge.since, WaitReason::SoleVoter);
+                if wait.is_over(now) { Verdict::Down } else { Verdict::Open(wait) }
             }
         }
     }
@@ -222,9 +225,16 @@ mod tests {
         {
             votes.accuse(id(accuser), &accusation(1, grounds), at(900), at(10));
         }
-        assert_eq!(verdict(&votes, 4, 10), Verdict::Open(None), "two of four are no majority");
+        assert_eq!(
+            verdict(&votes, 4, 10),
+            Verdict::Open(Wait::open(WaitReason::Votes)),
+            "two of four are no majority"
+        );
         assert_eq!(verdict(&votes, 3, 10), Verdict::Down);
-        assert_eq!(verdict(&votes, 1, 10), Verdict::Open(Some(at(60))));
+        assert_eq!(
+            verdict(&votes, 1, 10),
+            Verdict::Open(Wait { until: at(60), reason: WaitReason::SoleVoter })
+        );
         assert_eq!(verdict(&votes, 1, 60), Verdict::Down);
     }
 }

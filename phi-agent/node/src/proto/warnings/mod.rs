@@ -11,6 +11,7 @@
 
 mod budget;
 mod doubt;
+mod history;
 mod level;
 mod notice;
 mod queue;
@@ -30,6 +31,7 @@ use crate::wire::Rumors;
 use crate::wire::record::Packet;
 use crate::wire::warning::{NOTES_MAX, Note, NoteKind};
 use budget::Budget;
+use history::History;
 pub use level::Suspicion;
 use notice::Notice;
 use queue::Queue;
@@ -46,6 +48,7 @@ pub(crate) struct Warnings {
     doubt_budget: Budget,
     /// For each neighbour in doubt, the probe after which this node last told the other observers.
     doubts_told: BTreeMap<NodeId, Timestamp>,
+    history: History,
 }
 
 impl Warnings {
@@ -146,8 +149,26 @@ impl Warnings {
 
     /// Drops what has expired.
     pub(crate) fn on_beat(&mut self, table: &Table, now: Timestamp) {
+        for id in self.history.standing() {
+            match table.get(id) {
+                Some(member) => self.record_silent_end(member, now),
+                None => self.history.forget(id),
+            }
+        }
         self.notices.retain(|_, notice| notice.is_kept(now));
         self.doubts_told.retain(|id, _| table.watch(*id).and_then(Watch::probing).is_some());
+    }
+
+    /// Records the end of a warning about `member`, if it has ended without an all-clear.
+    fn record_silent_end(&mut self, member: &Member, now: Timestamp) {
+        match self.about(member).copied() {
+            _ if !member.is_present() => {
+                self.history.end(member, member.state.liveness.as_str(), member.since);
+            }
+            None => self.history.end(member, "restarted", member.since),
+            Some(notice) if notice.warns(now) => {}
+            Some(notice) => self.history.end(member, "expired", notice.expires_at()),
+        }
     }
 
     fn about(&self, member: &Member) -> Option<&Notice> {
@@ -232,6 +253,12 @@ impl Warnings {
         // A renewal by another observer must not lower the level.
         if let Some(standing) = standing {
             new.silent_from = new.silent_from.min(standing.silent_from);
+        }
+        self.record_silent_end(member, now);
+        if new.kind == NoteKind::Warning {
+            self.history.begin(member, source.is_none(), now);
+        } else {
+            self.history.end(member, "heard", now);
         }
         self.notices.insert(member.id, new);
         self.generation += 1;

@@ -73,7 +73,11 @@ impl Notice {
     }
 
     pub(super) fn has_expired(&self, now: Timestamp) -> bool {
-        now >= self.after(LASTS)
+        now >= self.expires_at()
+    }
+
+    pub(super) fn expires_at(&self) -> Timestamp {
+        self.after(LASTS)
     }
 
     /// Returns whether it is a warning that still stands.

@@ -25,7 +25,7 @@ pub(crate) use accusing::Accusing;
 pub use counts::Counts;
 pub(crate) use duty::Duty;
 pub(crate) use gauge::{Gauge, Sighting};
-pub(crate) use probing::{Probing, Wait};
+pub(crate) use probing::{ProbeWait, Probing};
 pub(crate) use schedule::{Case, PROBES_MIN, Schedule};
 pub(crate) use signs::Signs;
 pub(crate) use turns::free_turn;

@@ -23,7 +23,7 @@ pub(crate) struct Probing {
     refusals: u32,
     refused_at: Timestamp,
     next_at: Timestamp,
-    wait: Wait,
+    wait: ProbeWait,
     /// When the first probes since the last sign of life were sent.
     sent_at: [Timestamp; TIMED],
     last_sent_at: Timestamp,
@@ -34,7 +34,7 @@ pub(crate) struct Probing {
 
 /// The kind of wait for the next probe.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Wait {
+pub(crate) enum ProbeWait {
     Fixed,
     /// The probe is put off only because the member is busy, so the wait ends early if it falls
     /// silent. Otherwise its death would be found late, because an accusation needs several probes.
@@ -49,7 +49,7 @@ impl Probing {
             refusals: 0,
             refused_at: now,
             next_at: now,
-            wait: Wait::Fixed,
+            wait: ProbeWait::Fixed,
             sent_at: [now; TIMED],
             last_sent_at: now,
             is_host_checked: false,
@@ -77,8 +77,8 @@ impl Probing {
     /// Returns when the next probe is due, if the member counts as silent from `silent_from`.
     pub(crate) fn due_at(&self, silent_from: Timestamp) -> Timestamp {
         match self.wait {
-            Wait::Fixed => self.next_at,
-            Wait::WhileHeard => self.next_at.min(silent_from),
+            ProbeWait::Fixed => self.next_at,
+            ProbeWait::WhileHeard => self.next_at.min(silent_from),
         }
     }
 
@@ -101,7 +101,7 @@ impl Probing {
 
     /// Records that the probe that was counted last goes out `now`. Puts the next one off by
     /// `length`.
-    pub(crate) fn wait(&mut self, kind: Wait, length: Duration, now: Timestamp) {
+    pub(crate) fn wait(&mut self, kind: ProbeWait, length: Duration, now: Timestamp) {
         self.next_at = now.saturating_add(length);
         self.wait = kind;
         self.last_sent_at = now;

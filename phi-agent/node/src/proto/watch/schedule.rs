@@ -14,6 +14,7 @@ use phi_core::{Threshold, Timestamp};
 
 use super::Watch;
 use crate::proto::timing::{self, Permille};
+use crate::proto::wait::{Wait, WaitReason};
 use crate::wire::Grounds;
 
 /// Probes before an accusation, and questions before an old verdict is believed.
@@ -32,6 +33,8 @@ const BACKLOGS: u32 = 3;
 pub(crate) struct Case {
     /// The shortest silence that counts.
     pub(crate) patience: Duration,
+    /// Why that is longer than usual, if it is.
+    pub(crate) extension: Option<WaitReason>,
     /// φ at which silence counts.
     pub(crate) threshold: Threshold,
     /// Whether another observer accuses the member.
@@ -39,7 +42,7 @@ pub(crate) struct Case {
     /// Whether another observer accuses it because its host answered "port unreachable".
     pub(crate) is_refused_to_others: bool,
     /// No sign can be expected before this time, because the two had not met.
-    pub(crate) reachable_from: Timestamp,
+    pub(crate) reachable: Wait,
     /// Until then, the member gets no probes without a cause, because it may be a busy seed.
     pub(crate) storm_ends: Timestamp,
     /// How long an answer may take because the network or the hosts are slow.
@@ -48,39 +51,23 @@ pub(crate) struct Case {
 
 /// The times of the next steps, if nothing more arrives from the member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(clippy::struct_field_names, reason = "instants end in `_at` everywhere")]
 pub(crate) struct Schedule {
     /// From then on, this node probes it.
     pub(crate) doubt_at: Timestamp,
     /// From then on, refusals are a reason to accuse it.
     pub(crate) refused_at: Timestamp,
-    /// From then on, its silence is a reason to accuse it.
-    pub(crate) silent_at: Timestamp,
-    /// From then on, its deafness is a reason to accuse it.
-    pub(crate) deaf_at: Timestamp,
+    /// After this wait, its silence is a reason to accuse it.
+    pub(crate) silent: Wait,
+    /// After this wait, its deafness is a reason to accuse it.
+    pub(crate) deaf: Wait,
 }
 
 impl Schedule {
     pub(crate) fn of(watch: &Watch, case: &Case, now: Timestamp) -> Self {
-        let interval = watch.interval.get();
-        let (signs, patience) = (&watch.signs, case.patience);
-        let silent_at = if signs.has_no_sign() {
-            // The member may have begun a tolerated pause just now. The patience also covers the
-            // interval before a heartbeat is missed, but here the probes begin at once.
-            let wait = patience.saturating_sub(interval).saturating_add(case.slack);
-            signs.since().saturating_add(wait)
-        } else {
-            // φ may hold an accusation back, but not without end.
-            let phi_at = watch.detector.deadline(case.threshold);
-            let latest = signs.last().saturating_add(patience.max(timing::PHI_WAIT.of(interval)));
-            signs.last().saturating_add(patience).max(phi_at.min(latest))
-        };
         let refused_at = watch.probing.and_then(|probing| probing.refused_at());
         let is_doubted = case.is_suspected || refused_at.is_some() || watch.accusing.is_some();
         // Everybody can forge a refusal, so a member that is there can contradict it.
         let answer = watch.answer_wait();
-        let deaf_for = patience.saturating_add(timing::DEAF_EXTRA.of(interval));
-        let deaf_for = deaf_for.saturating_add(watch.backlog() * BACKLOGS);
         Self {
             doubt_at: if is_doubted {
                 now
@@ -88,8 +75,8 @@ impl Schedule {
                 doubt_at(watch, case.slack).max(case.storm_ends)
             },
             refused_at: refused_at.map_or(Timestamp::MAX, |at| at.saturating_add(answer)),
-            silent_at: silent_at.max(case.reachable_from.saturating_add(patience)),
-            deaf_at: signs.last_heard_us().max(case.reachable_from).saturating_add(deaf_for),
+            silent: silent(watch, case, now),
+            deaf: deaf(watch, case, now),
         }
     }
 
@@ -101,12 +88,71 @@ impl Schedule {
             return Some(Grounds::Refused);
         }
         // Silence alone is not enough: the member must have had the chance to answer.
-        if probing.since_sign() >= PROBES_MIN && now >= self.silent_at {
+        if probing.since_sign() >= PROBES_MIN && self.silent.is_over(now) {
             return Some(Grounds::Silent);
         }
-        let is_deaf = probing.since_answer() >= PROBES_MIN && now >= self.deaf_at;
+        let is_deaf = probing.since_answer() >= PROBES_MIN && self.deaf.is_over(now);
         is_deaf.then_some(Grounds::Deaf)
     }
+
+    /// Returns the wait for the grounds that are likely to come first.
+    pub(crate) fn wait(&self, watch: &Watch, now: Timestamp) -> Wait {
+        let age = |mark| Duration::from(now.saturating_since(mark));
+        let interval = watch.interval.get();
+        // Each heartbeat of a deaf member puts its silence off again.
+        let seems_deaf = age(watch.signs.last()) < timing::DOUBT_MIN.of(interval)
+            && age(watch.signs.last_heard_us()) >= timing::HEARD_MAX.of(interval);
+        if now < self.refused_at && self.refused_at < self.silent.until {
+            Wait { until: self.refused_at, reason: WaitReason::Refusal }
+        } else if seems_deaf || self.deaf.until < self.silent.until {
+            self.deaf
+        } else {
+            self.silent
+        }
+    }
+}
+
+impl Case {
+    /// Returns a wait of `length`, which includes the patience, from when the member is reachable.
+    fn once_reachable(&self, length: Duration, now: Timestamp) -> Wait {
+        // The two waits add up, so each gives the reason in its turn.
+        let extension = self.extension.filter(|_| self.reachable.is_over(now));
+        Wait::lasting(length, self.reachable.until, extension.unwrap_or(self.reachable.reason))
+    }
+}
+
+/// Returns the wait before the member counts as silent.
+fn silent(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
+    let interval = watch.interval.get();
+    let (signs, patience) = (&watch.signs, case.patience);
+    let wait = if signs.has_no_sign() {
+        // The member may have begun a tolerated pause just now. The patience also covers the
+        // interval before a heartbeat is missed, but here the probes begin at once.
+        let length = patience.saturating_sub(interval).saturating_add(case.slack);
+        Wait::lasting(length, signs.since(), case.extension.unwrap_or(WaitReason::NewObserver))
+    } else {
+        let reason = case.extension.unwrap_or(WaitReason::Timeout);
+        let timeout = Wait::lasting(patience, signs.last(), reason);
+        // φ may hold an accusation back, but not without end.
+        let latest = signs.last().saturating_add(timing::PHI_WAIT.of(interval));
+        let until = watch.detector.deadline(case.threshold).min(latest);
+        timeout.or_later(Wait { until, reason: WaitReason::Phi })
+    };
+    wait.or_later(case.once_reachable(patience, now))
+}
+
+/// Returns the wait before the member counts as deaf.
+fn deaf(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
+    let backlog = watch.backlog();
+    let usual = case.patience.saturating_add(timing::DEAF_EXTRA.of(watch.interval.get()));
+    let length = usual.saturating_add(backlog * BACKLOGS);
+    let reason = if backlog.is_zero() {
+        case.extension.unwrap_or(WaitReason::Deafness)
+    } else {
+        WaitReason::Backlog
+    };
+    let wait = Wait::lasting(length, watch.signs.last_heard_us(), reason);
+    wait.or_later(case.once_reachable(length, now))
 }
 
 /// Returns when doubt arises about a member that no observer accuses, if nothing more arrives.
@@ -151,7 +197,8 @@ mod tests {
             threshold: Threshold::new(2.0).expect("legal"),
             is_suspected: false,
             is_refused_to_others: false,
-            reachable_from: Timestamp::ORIGIN,
+            extension: None,
+            reachable: Wait { until: Timestamp::ORIGIN, reason: WaitReason::Handshake },
             storm_ends: Timestamp::ORIGIN,
             slack: Duration::ZERO,
         }
@@ -207,7 +254,7 @@ mod tests {
             let usual = Schedule::of(&watch, &case(), at(90_000));
             watch.stall = Duration::from_millis(stall_ms);
             let late = Schedule::of(&watch, &case(), at(90_000));
-            Duration::from(late.deaf_at.saturating_since(usual.deaf_at)).as_secs()
+            Duration::from(late.deaf.until.saturating_since(usual.deaf.until)).as_secs()
         };
         assert_eq!([gained(5_000, 5_000), gained(70_000, 70_000)], [15, 60]);
         assert_eq!([gained(900, 5_000), gained(5_000, 1_000)], [0, 0]);
@@ -260,5 +307,22 @@ mod tests {
         assert!(Schedule::of(&watch, &case(), now).doubt_at > now);
         let accused = Case { is_suspected: true, ..case() };
         assert_eq!(Schedule::of(&watch, &accused, now).doubt_at, now);
+    }
+
+    #[test]
+    fn the_rule_that_adds_time_gives_the_reason() {
+        let reason =
+            |watch: &Watch, case, ms| Schedule::of(watch, &case, at(ms)).wait(watch, at(ms)).reason;
+        let mut watch = watch();
+        assert_eq!(reason(&watch, case(), 10_100), WaitReason::NewObserver);
+        watch.record_life(at(60_000));
+        assert_eq!(reason(&watch, case(), 60_000), WaitReason::Deafness);
+        watch.record_answer(at(60_000), Duration::ZERO, at(60_000));
+        assert_eq!(reason(&watch, case(), 62_000), WaitReason::Timeout);
+        let stalled = Case { extension: Some(WaitReason::OwnStall), ..case() };
+        assert_eq!(reason(&watch, stalled, 62_000), WaitReason::OwnStall);
+        let reachable = Wait { until: at(63_000), reason: WaitReason::JoinStorm };
+        let in_turn = [62_000, 64_000].map(|ms| reason(&watch, Case { reachable, ..stalled }, ms));
+        assert_eq!(in_turn, [WaitReason::JoinStorm, WaitReason::OwnStall]);
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::wait_log::WaitLog;
 use super::{Checker, Report};
 use crate::sim::facts::{Fact, Phase, View};
 use crate::sim::history::Observation;
@@ -17,11 +18,12 @@ pub(super) struct Completeness {
     within: Duration,
     /// Cases that already have a finding: observer, subject, and session of the subject.
     reported: BTreeSet<(usize, usize, u32)>,
+    waits: WaitLog,
 }
 
 impl Completeness {
-    pub(super) const fn new(within: Duration) -> Self {
-        Self { within, reported: BTreeSet::new() }
+    pub(super) fn new(within: Duration) -> Self {
+        Self { within, reported: BTreeSet::new(), waits: WaitLog::default() }
     }
 
     /// Returns the members whose end all others must know by now.
@@ -45,6 +47,9 @@ impl Completeness {
 
 impl Checker for Completeness {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
+        if let Observation::Wait(news) = observation {
+            self.waits.record(*news, truth);
+        }
         let Observation::Tick = observation else { return };
         let since = |at| Duration::from(truth.now.saturating_since(at));
         let gone: Vec<_> = self.overdue(truth).collect();
@@ -58,11 +63,13 @@ impl Checker for Completeness {
                 |view: &View| view.state.is_present() && since(view.present_since) > self.within;
             let Some(view) = truth.view(observer, *subject).filter(is_late) else { continue };
             if self.reported.insert((observer, *subject, fact.sessions)) {
-                report(format!(
+                let mut sentences = vec![format!(
                     "n{observer} reports n{subject} {}, but n{subject} has been gone for {:.1} s",
                     view.state.as_str(),
                     since(fact.since).as_secs_f64(),
-                ));
+                )];
+                sentences.extend(self.waits.explain(observer, *subject, fact.since, truth));
+                report(sentences.join(". "));
             }
         }
     }

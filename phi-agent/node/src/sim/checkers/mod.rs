@@ -25,6 +25,7 @@ mod split_brain;
 mod suspicion;
 mod tolerated_pause;
 mod traffic;
+mod wait_log;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;

@@ -71,6 +71,8 @@ pub struct Scenario {
     pub(super) faults: Faults,
     /// The labels of the first members. The others have none.
     pub(super) labels: Vec<Labels>,
+    /// The members whose log is part of the story, if that is [narrated](Self::narrated).
+    pub(super) narrated: Option<BTreeSet<usize>>,
 }
 
 /// Where the faults of a scenario come from.
@@ -136,6 +138,14 @@ impl Scenario {
         named::find(name)
     }
 
+    /// Adds the changes of each majority to the story, and the log of these `members`. Both come
+    /// as the text of a [`Moment::Fault`](super::Moment::Fault), because that type is closed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn narrated(self, members: &[usize]) -> Self {
+        Self { narrated: Some(members.iter().copied().collect()), ..self }
+    }
+
     /// Reads a scenario file. `name` appears in errors and in the output.
     ///
     /// # Errors
@@ -176,6 +186,7 @@ impl Scenario {
             drift_ppm_max: 50,
             faults: Faults::Planned(Vec::new()),
             labels: Vec::new(),
+            narrated: None,
         }
     }
 

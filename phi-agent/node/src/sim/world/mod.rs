@@ -4,6 +4,7 @@ mod deploys;
 mod embedded;
 mod event_queue;
 mod faults;
+mod inspect;
 
 mod checks;
 pub(super) mod long_life;
@@ -20,7 +21,7 @@ use phi_core::Timestamp;
 
 use super::checkers::Checkers;
 use super::fault::{Fault, HostFault};
-use super::history::{Moment, Named};
+use super::history::{Finding, Moment, Named};
 use super::host::Host;
 use super::host_clock::{Clock, START};
 use super::liar::Liar;
@@ -34,6 +35,7 @@ use super::run_hash::Trace;
 use super::scenario::Scenario;
 use super::truth::Truth;
 use crate::ident::NodeId;
+use crate::log::capture::Capture;
 use embedded::Embedded;
 use event_queue::{Event, EventQueue, Flight};
 
@@ -69,6 +71,10 @@ pub(super) struct World {
     tally: Tally,
     trace: Trace,
     story: Option<Vec<Moment>>,
+    /// The log, if the story shows that of any member.
+    log: Option<Capture>,
+    /// The first invariant that a node has broken. Worlds without checkers report it too.
+    broken: Option<Finding>,
     named: Vec<Named>,
 }
 
@@ -114,6 +120,8 @@ impl World {
             tally: Tally::default(),
             trace: Trace::new(),
             story: with_story.then(Vec::new),
+            log: scenario.narrated.iter().flatten().next().map(|_| Capture::start()),
+            broken: None,
             named: Vec::new(),
             scenario: scenario.clone(),
             hosts,
@@ -217,7 +225,8 @@ impl World {
         tally.network = self.network.counts;
         tally.sent_bytes = self.hosts.iter().map(|host| host.sent_bytes).sum();
         tally.in_force = self.checkers.times_in_force();
-        let violations = self.checkers.into_violations();
+        let mut violations = Vec::from_iter(self.broken);
+        violations.extend(self.checkers.into_violations());
         let trace = self.trace.value();
         let outcome = Outcome::new(&self.scenario, self.seed, trace, tally, violations);
         (outcome, self.story.unwrap_or_default())

@@ -180,6 +180,7 @@ impl World {
             self.tally.on_count(index, majority, self.now);
             self.check(Observation::Count { host: index, is_connected, majority });
         }
+        self.inspect(index);
         self.report_events(index, &outputs.events);
         self.log_warnings(index);
         let longest = outputs.datagrams.iter().map(|(_, bytes)| bytes.len()).max().unwrap_or(0);
@@ -227,6 +228,7 @@ impl World {
             if event.change == proto::Change::Forgotten && event.liveness.is_present() {
                 self.truth.on_forgotten(index, id);
             }
+            self.narrate(index, event.change);
             if event.change != proto::Change::State {
                 self.check(Observation::OtherEvent { observer: index, number });
                 continue;

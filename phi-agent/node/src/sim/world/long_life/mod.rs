@@ -52,7 +52,7 @@ pub(in crate::sim) fn run(
     let (mut outcome, story) = life.world.finish();
     // The traffic above is for each member that ran. A replay needs the scenario's own number.
     outcome.nodes = scenario.nodes;
-    outcome.findings = Vec::from_iter(violation);
+    outcome.findings.extend(violation);
     (outcome, story)
 }
 

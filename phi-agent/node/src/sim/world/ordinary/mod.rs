@@ -150,7 +150,7 @@ impl Days {
         let (mut outcome, story) = self.world.finish();
         // The traffic above is for each member that ran. A replay needs the scenario's own number.
         outcome.nodes = scenario.nodes;
-        outcome.findings = self.alarms.into_violations();
+        outcome.findings.extend(self.alarms.into_violations());
         (outcome, story)
     }
 }

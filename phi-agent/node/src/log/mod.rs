@@ -1,5 +1,8 @@
 //! Log lines. Their targets begin with `phi_agent`, the name that users have in their log filters.
 
+#[cfg(any(test, feature = "sim"))]
+pub(crate) mod capture;
+
 use std::cell::RefCell;
 use std::sync::Arc;
 

@@ -1,0 +1,55 @@
+//! What only the simulator asks a node: whether its invariants hold, and what it waits for.
+
+use phi_core::Timestamp;
+
+use super::Node;
+use crate::proto::context::{Timer, WaitChange};
+use crate::proto::invariant::{Broken, ensure_for};
+use crate::proto::membership::majority;
+use crate::proto::state::Liveness;
+
+impl Node {
+    /// Returns the first invariant that does not hold. It walks the whole table.
+    pub(crate) fn check_invariants(&self) -> Result<(), Broken> {
+        self.members.check_invariants()?;
+        majority::check_invariants(&self.members)?;
+        // A node that leaves judges no member, and has dropped those timers.
+        if self.net.cx.me.is_running() { self.check_timers() } else { Ok(()) }
+    }
+
+    /// Checks that no verdict can get stuck.
+    fn check_timers(&self) -> Result<(), Broken> {
+        let cx = &self.net.cx;
+        let will_fire = |timer| cx.timers.deadline(timer).is_some_and(|at| at < Timestamp::MAX);
+        for member in self.members.iter() {
+            let id = member.id;
+            if member.state.liveness == Liveness::Suspect {
+                ensure_for(id, will_fire(Timer::Count(id)), "every suspect has a timer")?;
+            }
+            if member.unconfirmed_claim().is_some() {
+                ensure_for(id, will_fire(Timer::Answer(id)), "every open claim has a timer")?;
+            }
+            // A takeover resumes without a timer if its member returns before it has run out.
+            if member.active_watch().is_some_and(|watch| !watch.duty.is_takeover()) {
+                ensure_for(id, will_fire(Timer::Judge(id)), "every watch has a timer")?;
+            }
+        }
+        for (id, step) in cx.waits.steps() {
+            ensure_for(id, will_fire(Timer::of_step(id, step)), "every wait has a timer")?;
+        }
+        Ok(())
+    }
+
+    /// Returns how the waits have changed since the last call. The first call begins the record.
+    pub(crate) fn take_wait_changes(&mut self) -> Vec<WaitChange> {
+        self.net.cx.waits.take_changes()
+    }
+
+    /// Breaks an invariant, as soon as there is a suspect.
+    #[cfg(test)]
+    pub(crate) fn lose_timers_of_suspects(&mut self) {
+        for member in self.members.iter() {
+            self.net.cx.timers.cancel(Timer::Count(member.id));
+        }
+    }
+}
