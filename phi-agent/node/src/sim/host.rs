@@ -54,6 +54,8 @@ pub(super) struct Host {
     pub(super) programs: Vec<Program>,
     /// The firewalls that drop all that comes to the agent's port.
     pub(super) firewalls: u32,
+    /// Whether a firewall drops its "port unreachable".
+    pub(super) drops_icmp: bool,
     pub(super) paused: u32,
     pub(super) suspended: u32,
     /// The faults that make the process late. Only the last one counts.
@@ -118,6 +120,7 @@ impl Host {
             disk: Disk::default(),
             programs: Vec::new(),
             firewalls: 0,
+            drops_icmp: false,
             paused: 0,
             suspended: 0,
             lateness: Vec::new(),

@@ -50,6 +50,14 @@
 //! must be able to join. At the end, only tombstones may remain of the past. Idle traffic may be at
 //! most 25 % higher than at the start, and detection at most one interval slower.
 //!
+//! `routing` checks the list that clients route by, on 2 to 16 hosts with one service. Hosts hang
+//! while their kernel answers, lose power, shut down with agent and server in either order, and
+//! take over addresses. Meanwhile, agents restart alone or all at once, and links break. Some sites
+//! drop ICMP. Ten times a second, the checker reads the list of each agent that is not stale, with
+//! `below=2` and without a floor. A server that cannot serve must leave it within 20 s, and must
+//! not return before it serves again. A healthy one must stay. `docs/guides/route.md` has the
+//! exceptions. The limits are those of the default profile.
+//!
 //! # Checkers
 //!
 //! A scenario sets the limits `down-within` (15 s by default), `calm-for` (10 s) and `agree-within`
@@ -218,6 +226,8 @@ fn run_world(scenario: &Scenario, seed: u64, with_story: bool) -> (Outcome, Vec<
         world::ordinary::run(scenario, seed, with_story)
     } else if scenario.is_long_life() {
         world::long_life::run(scenario, seed, with_story)
+    } else if scenario.is_routing() {
+        world::routing::run(scenario, seed, with_story)
     } else {
         World::new(&scenario.sized_by(seed), seed, with_story).run()
     }

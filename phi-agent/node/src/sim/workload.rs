@@ -127,6 +127,23 @@ impl Program {
         Some(program)
     }
 
+    /// Draws how a server with default settings is monitored, and starts it.
+    pub(super) fn server(has_port: bool, rng: &mut SimRng, now: Timestamp) -> Option<Self> {
+        let drawn = Self::draw(0, rng, now)?;
+        let needs_port = drawn.watch == Watch::Settings;
+        let watch = if needs_port && !has_port { Watch::Parent } else { drawn.watch };
+        let port = NonZeroU16::new(80).filter(|_| has_port);
+        let mut program = Self { watch, port, grace: None, every: SECOND, ..drawn };
+        program.start(rng, now);
+        Some(program)
+    }
+
+    /// Ends the program as planned.
+    pub(super) fn stop(&mut self, has_agent: bool, now: Timestamp) {
+        self.enter(Life::Ended, now);
+        self.report(has_agent, now);
+    }
+
     /// Starts the program and its reporter, as far as they do not run.
     pub(super) fn start(&mut self, rng: &mut SimRng, now: Timestamp) {
         let must_load = self.grace.is_some() && self.life != Life::Works;

@@ -103,6 +103,8 @@ pub(super) enum Draw {
     OrdinaryDays,
     /// Members come, go, die and return for many times `forget-after`.
     LongLife,
+    /// Clients route by the list, while hosts hang or reboot and agents restart.
+    Routing,
 }
 
 /// The limits that checkers apply.
@@ -359,6 +361,10 @@ impl Scenario {
         matches!(self.faults, Faults::Random(Draw::LongLife))
     }
 
+    pub(super) const fn is_routing(&self) -> bool {
+        matches!(self.faults, Faults::Random(Draw::Routing))
+    }
+
     /// Returns when the first planned fault begins and ends (s).
     pub(super) fn first_fault_s(&self) -> Range<f64> {
         let first = match &self.faults {
@@ -383,7 +389,7 @@ impl Scenario {
                 partitions::draw(self.nodes, self.duration, self.tolerated_pause(), &mut rng)
             }
             Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut rng),
-            Faults::Random(Draw::OrdinaryDays | Draw::LongLife) => Vec::new(),
+            Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing) => Vec::new(),
             Faults::Planned(planned) => {
                 let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut rng);
                 planned.iter().map(|fault| fault.map(&mut resolve)).collect()

@@ -46,6 +46,7 @@ shipped!(
     "quiet",
     "rack-power-loss",
     "restart-storm",
+    "routing",
     "services",
     "slow-start",
     "two-sites",

@@ -197,7 +197,7 @@ impl World {
         }
     }
 
-    fn set_paused(&mut self, id: HostId, begins: bool) {
+    pub(super) fn set_paused(&mut self, id: HostId, begins: bool) {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         host.paused = if begins { host.paused + 1 } else { host.paused.saturating_sub(1) };
         self.check(Observation::Pause { host: id.index(), begins });
@@ -294,6 +294,10 @@ impl World {
     fn swap_address(&mut self, id: HostId, number: usize) {
         let hosts = self.faults.get(number).and_then(|it| it.hosts_of(HostFault::SwapAddresses));
         let Some(first) = hosts.and_then(|hosts| hosts.iter().next()) else { return };
+        self.swap_addresses_of(first, id);
+    }
+
+    pub(super) fn swap_addresses_of(&mut self, first: usize, id: HostId) {
         // That fails for the first host itself, which has nothing to do.
         let Ok([one, other]) = self.hosts.get_disjoint_mut([first, id.index()]) else { return };
         std::mem::swap(&mut one.place.address, &mut other.place.address);

@@ -10,6 +10,7 @@ mod checks;
 pub(super) mod long_life;
 pub(super) mod ordinary;
 mod records;
+pub(super) mod routing;
 mod services;
 mod sessions;
 mod turn;

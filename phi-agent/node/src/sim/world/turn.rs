@@ -52,6 +52,7 @@ impl World {
         }
         if host.process.is_none() {
             if let Packet::Datagram(bytes) = packet
+                && !host.drops_icmp
                 && host.may_refuse(from.host, now)
             {
                 self.refuse(from, to, bytes);

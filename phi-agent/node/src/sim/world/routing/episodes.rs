@@ -1,0 +1,119 @@
+//! Draws what happens to a site: a fault, some trouble while it lasts, and then the repair.
+
+use std::time::Duration;
+
+use super::facts::{Agent, Machine};
+use super::steps::Step::{
+    Hang, KillAgent, PowerOff, PowerOn, Resume, StartAgent, StartServer, StopAgent, StopServer,
+};
+use super::{SECOND, Site};
+
+/// Long enough for each limit of the checker to run out.
+const LONG: Duration = Duration::from_secs(25);
+
+impl Site {
+    pub(super) fn episode(&mut self) {
+        self.fault();
+        for _ in 0..self.rng.below(3) {
+            self.pass_up_to(LONG);
+            self.trouble();
+        }
+        self.pass_up_to(2 * LONG);
+        self.repair();
+    }
+
+    /// Hits one server, or any number of them.
+    fn fault(&mut self) {
+        let servers = self.facts.layout.servers;
+        let count = if self.rng.chance(0.5) { 1 } else { 1 + self.rng.below(servers) };
+        let hosts = self.rng.choose(count, servers);
+        match self.rng.below(10) {
+            0 => self.take_on(Hang, &hosts, SECOND),
+            1 => {
+                self.take_on(Hang, &hosts, SECOND);
+                self.pass(10 * SECOND);
+                self.take_on(KillAgent, &hosts, 10 * SECOND);
+            }
+            2 => self.take_all(&[StopAgent, StopServer, PowerOff], &hosts, 5 * SECOND),
+            3 => self.take_all(&[StopServer, StopAgent, PowerOff], &hosts, 5 * SECOND),
+            4 => self.take_on(PowerOff, &hosts, SECOND),
+            5 => self.take_on(StopAgent, &hosts, 3 * SECOND),
+            6 => self.take_on(KillAgent, &hosts, 3 * SECOND),
+            7 => self.take_all(&[StopAgent, StopServer], &hosts, LONG),
+            8 => self.take_on(StopServer, &hosts, SECOND),
+            _ => {} // the trouble hits a healthy site
+        }
+    }
+
+    fn trouble(&mut self) {
+        let mut running = self.facts.running();
+        running.sort_by_cached_key(|_| self.rng.bits());
+        let Some(&first) = running.first() else { return };
+        match self.rng.below(7) {
+            0 => self.restart_in_turn(&[first]),
+            1 => self.restart_in_turn(&running),
+            2 => self.restart_all(&running, &[]),
+            3 => {
+                let (prompt, late) = running.split_at(self.rng.below(running.len().div_ceil(2)));
+                self.restart_all(prompt, late);
+            }
+            4 => {
+                let length = self.rng.between(SECOND / 2, 3 * SECOND);
+                let hosts = if self.rng.chance(0.5) { vec![first] } else { running };
+                self.blip(&hosts, length);
+            }
+            5 => {
+                let server = self.rng.below(self.facts.layout.servers);
+                // Without a third host, no other member would reach the server.
+                if running.iter().any(|other| ![first, server].contains(other)) && first != server {
+                    self.break_link([first, server], LONG);
+                }
+            }
+            _ => {
+                if let Some(&dead) = self.facts.select(|host| host.machine == Machine::Off).first() {
+                    self.hand_over_address(dead, first);
+                }
+            }
+        }
+    }
+
+    pub(super) fn restart_in_turn(&mut self, hosts: &[usize]) {
+        let end = if self.rng.chance(0.7) { StopAgent } else { KillAgent };
+        for host in hosts {
+            self.take_all(&[end, StartAgent], &[*host], 3 * SECOND);
+            self.pass(3 * SECOND);
+        }
+    }
+
+    /// Restarts all running agents within three seconds, but the `late` ones start 15 s later.
+    pub(super) fn restart_all(&mut self, prompt: &[usize], late: &[usize]) {
+        for host in &mut self.facts.hosts {
+            host.is_missing = host.agent != Agent::Runs;
+        }
+        let end = if self.rng.chance(0.7) { StopAgent } else { KillAgent };
+        self.take_on(end, late, SECOND);
+        self.take_all(&[end, StartAgent], prompt, 3 * SECOND);
+        if !late.is_empty() {
+            self.pass(15 * SECOND);
+            self.take_on(StartAgent, late, 3 * SECOND);
+        }
+    }
+
+    /// Brings all hosts back. After a boot, either the agent or the server starts first.
+    pub(super) fn repair(&mut self) {
+        let hung = self.facts.select(|host| host.machine == Machine::Hung);
+        self.take_on(Resume, &hung, SECOND);
+        let off = self.facts.select(|host| host.machine == Machine::Off);
+        self.take_on(PowerOn, &off, 3 * SECOND);
+        let mut starts = [
+            (StartAgent, self.facts.select(|host| host.agent != Agent::Runs)),
+            (StartServer, self.facts.select(|host| host.broken_since.is_some())),
+        ];
+        starts.rotate_left(self.rng.below(2));
+        for (step, hosts) in starts {
+            self.take_on(step, &hosts, 3 * SECOND);
+        }
+        self.pass(15 * SECOND);
+        self.pass_up_to(10 * SECOND);
+    }
+}

@@ -1,0 +1,104 @@
+//! The truth about a site: which servers can serve, and what has become of their agents.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::Layout;
+
+#[derive(Debug)]
+pub(super) struct Facts {
+    pub(super) layout: Layout,
+    pub(super) now: Timestamp,
+    pub(super) hosts: Vec<HostFacts>,
+    /// Until then, the network has a blip, or the cluster recovers from one.
+    pub(super) blip_until: Timestamp,
+    /// Two hosts that cannot reach each other, or could not a moment ago.
+    pub(super) bad_link: Option<[usize; 2]>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct HostFacts {
+    pub(super) machine: Machine,
+    pub(super) agent: Agent,
+    pub(super) agent_since: Timestamp,
+    /// Since when its server cannot serve, if that is so.
+    pub(super) broken_since: Option<Timestamp>,
+    /// How long its agent has run since the server was last broken, or the agent silent.
+    pub(super) reported_for: Duration,
+    /// Whether all other agents have restarted while its own was absent.
+    pub(super) is_missing: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Machine {
+    On,
+    /// Only its kernel runs. That accepts connections, which no process answers.
+    Hung,
+    Off,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Agent {
+    Runs,
+    /// It has stopped or crashed, and the other members can tell.
+    Ended,
+    Silent,
+    /// It was silent, and then a watchdog killed it.
+    Killed,
+}
+
+impl Facts {
+    pub(super) fn new(layout: Layout, now: Timestamp) -> Self {
+        let host = HostFacts {
+            machine: Machine::On,
+            agent: Agent::Ended,
+            agent_since: now,
+            broken_since: None,
+            reported_for: Duration::ZERO,
+            is_missing: false,
+        };
+        Self { layout, now, hosts: vec![host; layout.hosts], blip_until: now, bad_link: None }
+    }
+
+    pub(super) fn advance(&mut self, now: Timestamp) {
+        let passed = Duration::from(now.saturating_since(self.now));
+        self.now = now;
+        for host in &mut self.hosts {
+            if host.broken_since.is_some() || host.is_silent() || host.is_missing {
+                host.reported_for = Duration::ZERO;
+            } else if host.agent == Agent::Runs {
+                host.reported_for += passed;
+            }
+        }
+    }
+
+    pub(super) fn servers(&self) -> impl Iterator<Item = &HostFacts> {
+        self.hosts.iter().take(self.layout.servers)
+    }
+
+    /// Returns the numbers of the hosts that are `wanted`.
+    pub(super) fn select(&self, wanted: impl Fn(&HostFacts) -> bool) -> Vec<usize> {
+        let hosts = self.hosts.iter().enumerate();
+        hosts.filter(|(_, host)| wanted(host)).map(|(number, _)| number).collect()
+    }
+
+    pub(super) fn running(&self) -> Vec<usize> {
+        self.select(|host| host.agent == Agent::Runs)
+    }
+
+    pub(super) fn since(&self, then: Timestamp) -> Duration {
+        self.now.saturating_since(then).into()
+    }
+}
+
+impl HostFacts {
+    pub(super) const fn is_silent(&self) -> bool {
+        matches!(self.agent, Agent::Silent | Agent::Killed)
+    }
+
+    pub(super) const fn set_agent(&mut self, agent: Agent, now: Timestamp) {
+        self.agent = agent;
+        self.agent_since = now;
+    }
+}

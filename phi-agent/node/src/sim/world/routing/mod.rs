@@ -1,0 +1,177 @@
+//! Routing: the list that clients route by must have exactly the servers that can serve.
+//!
+//! [`episodes`] draws what happens, and [`steps`] does it to the world. [`facts`] keeps the truth,
+//! and [`checker`] compares each agent's list with it.
+
+mod checker;
+mod episodes;
+mod facts;
+mod steps;
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::World;
+use super::event_queue::EventQueue;
+use crate::ident::Name;
+use crate::proto::Suspicion;
+use crate::sim::history::{Finding, Moment};
+use crate::sim::outcome::Outcome;
+use crate::sim::place::HostId;
+use crate::sim::rng::SimRng;
+use crate::sim::scenario::Scenario;
+use crate::sim::workload::Program;
+use checker::{Checker, List};
+use facts::Facts;
+
+const CHECKER: &str = "routing";
+/// The time between two looks at all lists.
+const LOOK: Duration = Duration::from_millis(100);
+const SECOND: Duration = Duration::from_secs(1);
+
+/// A world whose hosts run one service, and the clients that follow its list on each host.
+#[derive(Debug)]
+struct Site {
+    world: World,
+    facts: Facts,
+    checker: Checker,
+    /// The draws of the episodes. The world has its own.
+    rng: SimRng,
+    service: Option<Name>,
+    /// The list that the clients on each host use. They keep it while their agent is stale.
+    kept: Vec<List>,
+    /// Only the first one counts, because a wrong list is wrong at many looks.
+    violation: Option<Finding>,
+    next_look: Timestamp,
+    next_report: Timestamp,
+}
+
+/// The hosts of a site. The first ones run the service, and the rest are only clients.
+#[derive(Clone, Copy, Debug)]
+struct Layout {
+    hosts: usize,
+    servers: usize,
+    has_ports: bool,
+    drops_icmp: bool,
+}
+
+/// Runs one site. The scenario gives the most hosts, and the time in which episodes begin.
+pub(in crate::sim) fn run(
+    scenario: &Scenario,
+    seed: u64,
+    with_story: bool,
+) -> (Outcome, Vec<Moment>) {
+    let layout = Layout::draw(scenario.nodes, &mut SimRng::new(seed, 6));
+    let mut site = Site::new(scenario, layout, seed, with_story);
+    while site.world.elapsed() < scenario.duration && site.violation.is_none() {
+        site.episode();
+    }
+    site.world.scenario.duration = site.world.elapsed();
+    let (mut outcome, story) = site.world.finish();
+    // The traffic above is for each member that ran. A replay needs the scenario's own number.
+    outcome.nodes = scenario.nodes;
+    outcome.findings.extend(site.violation);
+    outcome.in_force_s.insert(CHECKER, site.checker.in_force().as_secs_f64());
+    (outcome, story)
+}
+
+impl Layout {
+    fn draw(hosts_max: usize, rng: &mut SimRng) -> Self {
+        let hosts = 2 + rng.below(hosts_max.max(2) - 1);
+        let clients_max = if rng.chance(0.7) { 1 } else { hosts - 1 };
+        let servers = hosts - rng.below(clients_max + 1);
+        Self { hosts, servers, has_ports: rng.chance(0.85), drops_icmp: rng.chance(0.2) }
+    }
+}
+
+impl Site {
+    /// Starts all hosts, and lets the cluster settle.
+    fn new(scenario: &Scenario, layout: Layout, seed: u64, with_story: bool) -> Self {
+        let mut sized = scenario.clone();
+        sized.nodes = layout.hosts;
+        let mut world = World::new(&sized, seed, with_story).without_checkers();
+        // Here it is the episodes that start agents.
+        world.event_queue = EventQueue::default();
+        world.note_fault(|| format!("{layout:?}"));
+        let mut rng = SimRng::new(seed, 1);
+        for (index, host) in world.hosts.iter_mut().enumerate() {
+            host.drops_icmp = layout.drops_icmp;
+            let program = Program::server(layout.has_ports, &mut rng, world.now);
+            host.programs.extend(program.filter(|_| index < layout.servers));
+        }
+        let mut programs = world.hosts.iter().flat_map(|host| &host.programs);
+        let mut site = Self {
+            service: programs.next().map(|program| program.name.clone()),
+            facts: Facts::new(layout, world.now),
+            checker: Checker::default(),
+            kept: vec![List::new(); layout.hosts],
+            violation: None,
+            next_look: world.now,
+            next_report: world.now,
+            world,
+            rng,
+        };
+        site.repair();
+        site
+    }
+
+    fn pass(&mut self, time: Duration) {
+        let end = self.world.now.saturating_add(time);
+        while self.next_look <= end {
+            self.world.run_until(self.next_look);
+            self.next_look = self.next_look.saturating_add(LOOK);
+            if self.world.now >= self.next_report {
+                self.next_report = self.world.now.saturating_add(SECOND);
+                self.report_programs();
+            }
+            self.look();
+        }
+        self.world.run_until(end);
+    }
+
+    fn pass_up_to(&mut self, most: Duration) {
+        let time = self.rng.between(Duration::ZERO, most);
+        self.pass(time);
+    }
+
+    fn report_programs(&mut self) {
+        for host in self.world.hosts.iter_mut().filter(|host| host.powered && host.paused == 0) {
+            for program in &mut host.programs {
+                program.report(host.process.is_some(), self.world.now);
+            }
+        }
+        for server in 0..self.facts.layout.servers {
+            self.world.wake(HostId::new(server));
+        }
+    }
+
+    /// Shows the checker the list of each agent that is not stale.
+    fn look(&mut self) {
+        self.facts.advance(self.world.now);
+        for reader in 0..self.facts.layout.hosts {
+            let Some(list) = self.list_of(reader) else { continue };
+            if let Err(text) = self.checker.check(reader, &list, &self.facts) {
+                let at = self.world.elapsed();
+                self.violation.get_or_insert(Finding { at, checker: CHECKER, text });
+            }
+            if let Some(kept) = self.kept.get_mut(reader).filter(|kept| **kept != list) {
+                self.world.note_fault(|| format!("n{reader} routes to {list:?}"));
+                *kept = list;
+            }
+        }
+    }
+
+    /// Returns the answer to `/v1/available?below=2`, unless the agent is stale or does not run.
+    fn list_of(&self, reader: usize) -> Option<List> {
+        let host = self.world.hosts.get(reader).filter(|host| host.can_run())?;
+        let engine = host.process.as_ref()?.engine();
+        let now = host.clock.shown(self.world.now);
+        let targets = engine.available(self.service.as_ref(), host.place.addr(), now).ok()?;
+        let trusted = targets.iter().filter(|target| target.suspicion < Suspicion::WARNED);
+        Some(trusted.filter_map(|target| self.world.truth.home(target.id)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,149 @@
+//! What an episode can do to a site. Each step keeps the facts up to date.
+
+use std::time::Duration;
+
+use super::facts::{Agent, Machine};
+use super::{LOOK, SECOND, Site};
+use crate::engine::Input;
+use crate::sim::facts::Phase;
+use crate::sim::network::effect::Effect;
+use crate::sim::network::rule::{Rule, Ways};
+use crate::sim::place::{HostId, Hosts};
+
+/// The default of `away-on-stop`.
+const AWAY_ON_STOP: Duration = Duration::from_secs(300);
+/// How long a fault of the network may show in the lists after its end.
+const RECOVERY: Duration = Duration::from_secs(5);
+
+/// One thing that happens to a host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    StopAgent,
+    KillAgent,
+    StartAgent,
+    StopServer,
+    StartServer,
+    Hang,
+    Resume,
+    PowerOff,
+    PowerOn,
+}
+
+impl Site {
+    pub(super) fn take(&mut self, step: Step, number: usize) {
+        let id = HostId::new(number);
+        // A graceful leave takes a moment, and a service manager waits for it.
+        while matches!(step, Step::StartAgent | Step::PowerOff) && self.is_stopping(number) {
+            self.pass(LOOK);
+        }
+        self.world.note_fault(|| format!("n{number}: {step:?}"));
+        self.record(step, number);
+        let now = self.world.now;
+        let Some(host) = self.world.hosts.get_mut(number) else { return };
+        let programs = host.programs.iter_mut();
+        match step {
+            Step::StopAgent => {
+                let back_within = Some(AWAY_ON_STOP);
+                host.told_to_leave = Some(Input::Leave { back_within, is_maintenance: false });
+                self.world.truth.leaves(number);
+                self.world.wake(id);
+            }
+            Step::KillAgent => self.world.kill(id, Phase::Crashed, "crash"),
+            Step::StartAgent => self.world.start(id),
+            Step::StopServer => {
+                programs.for_each(|program| program.stop(host.process.is_some(), now));
+                self.world.wake(id);
+            }
+            Step::StartServer => programs.for_each(|program| program.start(&mut self.rng, now)),
+            Step::Hang | Step::Resume => self.world.set_paused(id, step == Step::Hang),
+            Step::PowerOff => self.world.kill(id, Phase::Dead, "host-death"),
+            Step::PowerOn => host.powered = true,
+        }
+    }
+
+    fn is_stopping(&self, number: usize) -> bool {
+        let has_ended = self.facts.hosts.get(number).is_some_and(|host| host.agent == Agent::Ended);
+        has_ended && self.world.process(HostId::new(number)).is_some()
+    }
+
+    fn record(&mut self, step: Step, number: usize) {
+        let now = self.world.now;
+        let Some(host) = self.facts.hosts.get_mut(number) else { return };
+        let agent = match (step, host.agent) {
+            (Step::KillAgent, Agent::Silent) => Agent::Killed,
+            (Step::KillAgent, _) if self.facts.layout.drops_icmp => Agent::Silent,
+            (Step::KillAgent | Step::StopAgent, _) => Agent::Ended,
+            (Step::StartAgent, _) | (Step::Resume, Agent::Silent) => Agent::Runs,
+            (Step::Hang | Step::PowerOff, Agent::Runs) => Agent::Silent,
+            (_, unchanged) => unchanged,
+        };
+        if agent != host.agent {
+            host.set_agent(agent, now);
+        }
+        host.is_missing &= agent != Agent::Runs;
+        host.machine = match step {
+            Step::Hang => Machine::Hung,
+            Step::PowerOff => Machine::Off,
+            Step::Resume | Step::PowerOn => Machine::On,
+            Step::StopAgent | Step::KillAgent | Step::StartAgent => return,
+            Step::StopServer | Step::StartServer => host.machine,
+        };
+        if matches!(step, Step::StartServer | Step::Resume) {
+            host.broken_since = None;
+        } else {
+            host.broken_since.get_or_insert(now);
+        }
+    }
+
+    /// Takes the same step on each of `hosts`, at random moments `within` this time.
+    pub(super) fn take_on(&mut self, step: Step, hosts: &[usize], within: Duration) {
+        self.take_all(&[step], hosts, within);
+    }
+
+    /// Takes `steps` in their order on each of `hosts`, at random moments `within` this time.
+    pub(super) fn take_all(&mut self, steps: &[Step], hosts: &[usize], within: Duration) {
+        let mut plan = Vec::new();
+        for host in hosts {
+            let draw = |_| self.world.now.saturating_add(self.rng.between(Duration::ZERO, within));
+            let mut times: Vec<_> = steps.iter().map(draw).collect();
+            times.sort_unstable();
+            plan.extend(times.into_iter().zip(steps).map(|(at, step)| (at, *step, *host)));
+        }
+        plan.sort_by_key(|(at, ..)| *at);
+        for (at, step, host) in plan {
+            self.pass(at.saturating_since(self.world.now).into());
+            self.take(step, host);
+        }
+    }
+
+    /// Reboots `heir` with the address of `dead`, which gets the other address when it returns.
+    pub(super) fn hand_over_address(&mut self, dead: usize, heir: usize) {
+        self.take_all(&[Step::StopServer, Step::StopAgent, Step::PowerOff], &[heir], 2 * SECOND);
+        self.pass(10 * SECOND);
+        self.world.note_fault(|| format!("n{heir} gets the address of n{dead}"));
+        self.world.swap_addresses_of(dead, HostId::new(heir));
+        self.take_all(&[Step::PowerOn, Step::StartAgent, Step::StartServer], &[heir], 2 * SECOND);
+    }
+
+    /// Cuts each of `hosts` from all others for a moment.
+    pub(super) fn blip(&mut self, hosts: &[usize], length: Duration) {
+        self.facts.blip_until = self.world.now.saturating_add(length + RECOVERY);
+        let all = Hosts::all(self.facts.layout.hosts);
+        self.cut(&Ways::Both(Hosts::of(hosts.iter().copied()), all), length);
+    }
+
+    pub(super) fn break_link(&mut self, ends: [usize; 2], length: Duration) {
+        self.facts.bad_link = Some(ends);
+        let [one, other] = ends.map(|end| Hosts::of([end]));
+        self.cut(&Ways::Both(one, other), length);
+        self.facts.bad_link = None;
+    }
+
+    fn cut(&mut self, ways: &Ways, length: Duration) {
+        self.world.note_fault(|| format!("cut {ways} for {length:.1?}"));
+        for (begins, time) in [(true, length), (false, RECOVERY)] {
+            self.world.switch_rule(0, Rule::new(0, ways.clone(), Effect::Cut), begins);
+            self.pass(time);
+        }
+    }
+}

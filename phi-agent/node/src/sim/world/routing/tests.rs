@@ -1,0 +1,300 @@
+//! One situation at a time, with tighter limits than the checker has. The checker runs as well.
+
+use std::ops::RangeInclusive;
+
+use super::steps::Step::*;
+use super::*;
+
+const ZERO: Duration = Duration::ZERO;
+
+/// Runs `test` on sites of random sizes. The last host is only a client.
+fn on_sites(hosts: RangeInclusive<usize>, test: impl Fn(&mut Site)) {
+    on_layouts(hosts, |layout| layout, test);
+}
+
+fn on_layouts(hosts: RangeInclusive<usize>, change: fn(Layout) -> Layout, test: impl Fn(&mut Site)) {
+    let seeds = if std::env::var_os("PHI_ALL_SEEDS").is_some() { 60 } else { 5 };
+    for seed in 0..seeds {
+        // The smallest site is the hardest in most tests.
+        let drawn = fastrand::Rng::with_seed(seed).usize(hosts.clone());
+        let hosts = if seed == 0 { *hosts.start() } else { drawn };
+        let layout = change(Layout { hosts, servers: hosts - 1, has_ports: true, drops_icmp: false });
+        println!("seed {seed}: {layout:?}");
+        let mut site = Site::new(&Scenario::named("routing").unwrap(), layout, seed, false);
+        test(&mut site);
+        assert_eq!(site.violation, None);
+    }
+}
+
+impl Site {
+    const fn client(&self) -> usize {
+        self.facts.layout.hosts - 1
+    }
+
+    fn servers(&self) -> Vec<usize> {
+        (0..self.facts.layout.servers).collect()
+    }
+
+    /// Asserts that the clients of all running agents use all servers but `out`.
+    #[track_caller]
+    fn assert_without(&self, out: &[usize]) {
+        let expected: List = self.servers().into_iter().filter(|it| !out.contains(it)).collect();
+        for reader in self.facts.running() {
+            assert_eq!(self.kept[reader], expected, "n{reader} at {:?}", self.world.elapsed());
+        }
+    }
+
+    #[track_caller]
+    fn assert_stays_without(&mut self, out: &[usize], seconds: u32) {
+        for _ in 0..seconds * 10 {
+            self.assert_without(out);
+            self.pass(LOOK);
+        }
+    }
+
+    fn pause(&mut self, host: usize, length: Duration) {
+        self.take(Hang, host);
+        self.pass(length);
+        self.take(Resume, host);
+    }
+
+    fn time_until(&mut self, holds: impl Fn(&Self) -> bool) -> Duration {
+        let began = self.world.elapsed();
+        for _ in 0..600 {
+            if holds(self) {
+                break;
+            }
+            self.pass(LOOK);
+        }
+        self.world.elapsed().saturating_sub(began)
+    }
+}
+
+#[test]
+fn a_hung_host_stays_out_even_if_a_watchdog_kills_its_agent() {
+    on_sites(3..=10, |site| {
+        site.take(Hang, 0);
+        site.pass(2 * SECOND);
+        site.pass_up_to(10 * SECOND);
+        site.take(KillAgent, 0);
+        site.assert_stays_without(&[0], 30);
+        site.repair();
+        site.assert_without(&[]);
+    });
+}
+
+#[test]
+fn a_server_that_stops_just_after_its_agent_is_out_within_four_seconds() {
+    on_sites(6..=16, |site| {
+        site.take(StopAgent, 0);
+        site.take_on(StopServer, &[0], 3 * SECOND);
+        let deadline = site.world.elapsed() + 4 * SECOND;
+        site.take_on(PowerOff, &[0], 4 * SECOND);
+        site.pass(deadline.saturating_sub(site.world.elapsed()));
+        site.assert_stays_without(&[0], 10);
+        site.repair();
+    });
+}
+
+#[test]
+fn hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_failed() {
+    on_sites(2..=12, |site| {
+        let half: Vec<_> = (0..site.facts.layout.hosts.div_ceil(2)).collect();
+        site.take_all(&[StopAgent, StopServer, PowerOff], &half, SECOND);
+        site.pass(19 * SECOND);
+        site.assert_stays_without(&half, 20);
+        // Released agents read only the trials and the checks.
+        let node = site.world.process(HostId::new(site.client())).unwrap().node();
+        for member in node.members() {
+            let results = crate::proto::CheckResults::of(member, node.records().unwrap());
+            assert!(!results.is_lost(None) && !results.is_unreachable(None));
+        }
+    });
+}
+
+#[test]
+fn the_evidence_outlasts_a_restart_of_each_witness() {
+    on_sites(3..=9, |site| {
+        site.take_all(&[StopAgent, StopServer], &[0], SECOND);
+        site.pass(12 * SECOND);
+        site.restart_in_turn(&site.facts.running());
+        site.assert_stays_without(&[0], 10);
+    });
+}
+
+#[test]
+fn a_server_that_no_member_can_check_stays_listed() {
+    on_layouts(2..=6, |layout| Layout { has_ports: false, ..layout }, |site| {
+        site.take(StopAgent, 0);
+        site.assert_stays_without(&[], 320);
+    });
+}
+
+#[test]
+fn a_dead_host_stays_out_if_its_address_is_reused_and_the_reader_restarts() {
+    on_sites(4..=8, |site| {
+        let last_words = if site.rng.chance(0.5) { StopAgent } else { KillAgent };
+        site.take_all(&[last_words, PowerOff], &[0], SECOND);
+        site.pass(10 * SECOND);
+        site.hand_over_address(0, 1);
+        site.pass(10 * SECOND);
+        site.restart_in_turn(&[site.client(), 1]);
+        site.assert_stays_without(&[0], 20);
+    });
+}
+
+#[test]
+fn a_reader_that_pauses_as_a_verdict_arrives_has_it_a_second_later() {
+    on_sites(24..=32, |site| {
+        let dead = site.world.hosts[0].id;
+        let reader = site.client();
+        site.take(PowerOff, 0);
+        site.pass(2 * SECOND + SECOND / 2);
+        let length = site.rng.between(SECOND * 12 / 10, SECOND * 19 / 10);
+        site.pause(reader, length);
+        let delay = site.time_until(|site| {
+            let node = site.world.process(HostId::new(reader)).unwrap().node();
+            assert!(node.suspicion(dead, site.world.hosts[reader].clock.shown(site.world.now)) > Suspicion::NONE);
+            !node.member(dead).unwrap().is_present()
+        });
+        assert!(delay <= SECOND, "{delay:?}");
+    });
+}
+
+#[test]
+fn a_stall_delays_the_next_warning_to_three_intervals_at_most() {
+    on_sites(3..=10, |site| {
+        let length = site.rng.between(2 * SECOND, 8 * SECOND);
+        site.pause(0, length);
+        site.pass(10 * SECOND);
+        site.take(PowerOff, 0);
+        site.pass(3 * SECOND + 2 * LOOK);
+        site.assert_stays_without(&[0], 15);
+    });
+}
+
+#[test]
+fn no_list_gets_shorter_while_agents_restart() {
+    on_sites(4..=12, |site| {
+        let all = site.facts.running();
+        let (prompt, late) = all.split_at(2);
+        site.restart_in_turn(&all);
+        for (prompt, late) in [(&all[..], &[][..]), (prompt, late)] {
+            site.restart_all(prompt, late);
+            site.assert_stays_without(&[], 8);
+            assert!(all.iter().all(|reader| site.list_of(*reader).is_some()));
+        }
+    });
+}
+
+#[test]
+fn the_wait_for_missing_members_ends_sooner_with_a_majority() {
+    on_sites(5..=9, |site| {
+        let all = site.facts.running();
+        for (back, expected) in [(all.len() - 1, 5..7), (2, 30..32)] {
+            site.take_on(StopAgent, &all, ZERO);
+            site.pass(2 * SECOND);
+            site.facts.hosts.iter_mut().for_each(|host| host.is_missing = true);
+            site.take_on(StartAgent, &all[..back], ZERO);
+            let wait = site.time_until(|site| site.list_of(0).is_some());
+            assert!(expected.contains(&wait.as_secs()), "{wait:?}");
+            site.repair();
+        }
+    });
+}
+
+#[test]
+fn a_restarted_reader_does_not_wait_for_a_host_that_is_known_to_be_dead() {
+    on_sites(3..=10, |site| {
+        site.take(PowerOff, 0);
+        site.pass(15 * SECOND);
+        site.take_all(&[StopAgent, StartAgent], &[site.client()], SECOND);
+        let wait = site.time_until(|site| site.list_of(site.client()).is_some());
+        println!("WAIT {wait:?}");
+        assert!(wait < 3 * SECOND, "{wait:?}");
+    });
+}
+
+#[test]
+fn the_last_agent_answers_and_keeps_all_servers_if_the_others_have_ended() {
+    on_sites(2..=16, |site| {
+        let end = if site.rng.chance(0.7) { KillAgent } else { StopAgent };
+        let within = if site.rng.chance(0.5) { ZERO } else { 10 * SECOND };
+        site.take_on(end, &site.servers(), within);
+        site.assert_stays_without(&[], 30);
+        assert!(site.list_of(site.client()).is_some());
+        site.take(StopServer, 0);
+        site.pass(12 * SECOND);
+        site.assert_without(&[0]);
+    });
+}
+
+#[test]
+fn the_last_agent_is_stale_if_it_may_be_cut_off() {
+    on_sites(3..=6, |site| {
+        site.take_on(StopAgent, &site.servers()[1..], SECOND);
+        site.pass(10 * SECOND);
+        site.take(PowerOff, 0);
+        site.pass(320 * SECOND);
+        assert_eq!(site.list_of(site.client()), None);
+    });
+}
+
+#[test]
+fn without_icmp_the_servers_of_crashed_agents_are_back_within_ten_seconds() {
+    let one_client = |layout| Layout { drops_icmp: true, ..layout };
+    let many_clients = |layout: Layout| Layout { servers: layout.hosts / 2, drops_icmp: true, ..layout };
+    for change in [one_client, many_clients] {
+        on_layouts(2..=12, change, |site| {
+            let within = site.rng.between(ZERO, 8 * SECOND);
+            site.take_on(KillAgent, &site.servers(), within);
+            site.pass(10 * SECOND);
+            site.assert_stays_without(&[], 20);
+        });
+    }
+}
+
+#[test]
+fn a_blip_empties_no_list_with_or_without_agents() {
+    on_sites(3..=10, |site| {
+        let length = site.rng.between(SECOND, 3 * SECOND);
+        site.blip(&site.servers(), length);
+        site.take_on(KillAgent, &site.servers(), SECOND);
+        site.pass(10 * SECOND);
+        site.blip(&site.servers(), 2 * length);
+        site.assert_without(&[]);
+    });
+}
+
+#[test]
+fn one_witness_with_a_bad_link_takes_out_no_server() {
+    on_sites(3..=8, |site| {
+        site.take(KillAgent, 0);
+        site.pass_up_to(20 * SECOND);
+        site.break_link([0, 1], 40 * SECOND);
+        site.assert_without(&[]);
+    });
+}
+
+// TEMP
+#[test]
+#[ignore]
+fn tmp_sweep() {
+    let var = |name: &str| std::env::var(name).unwrap().parse::<u64>().unwrap();
+    let (mut all, mut force) = (0.0, 0.0);
+    for seed in var("FROM")..var("FROM") + var("N") {
+        let (outcome, story) = run(&Scenario::named("routing").unwrap(), seed, true);
+        all += outcome.simulated_s; force += outcome.in_force_s["routing"];
+        let Some(finding) = outcome.findings.first() else { continue };
+        println!("SEED {seed} {:.1?} {}", finding.at, finding.text);
+        let reader: usize = finding.text.split([' ', ',']).find_map(|w| w.strip_prefix('n')?.parse().ok()).unwrap();
+        for moment in story {
+            match moment {
+                Moment::Fault { at, text } if !text.contains("routes") || text.starts_with(&format!("n{reader} ")) => println!("F {:.2} {text}", at.as_nanos() as f64 / 1e9),
+                Moment::Change(c) if c.observer == reader => println!("C {:.2} n{}={:?}", c.at.as_nanos() as f64 / 1e9, c.subject, c.state),
+                _ => {}
+            }
+        }
+    }
+    println!("FORCE {}", force / all);
+}
