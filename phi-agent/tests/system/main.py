@@ -17,6 +17,7 @@ from declared import declared
 from failover import FAILOVER
 from failover_guide import FAILOVER_GUIDE
 from gray import GRAY
+from half_dead import HALF_DEAD
 from history import HISTORY
 from majority import MAJORITY
 from nat import NAT
@@ -39,7 +40,7 @@ from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
-GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *ROUTING)
+GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *ROUTING, *HALF_DEAD)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}
 RUNS = 3

@@ -7,7 +7,7 @@
 //! more time. The node counts a check as lost when the next one is due, so late answers could make
 //! it trust the check, and then call a living host failed.
 //!
-//! For the port of a service, it is the other way round: only a connection counts.
+//! For the port of a service, it is the other way round: only a connection shows life.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -44,12 +44,15 @@ impl Connects {
             return;
         }
         self.tasks.spawn(async move {
-            let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-            let shows_life = match to {
-                Connect::Host(addr) => connect(bound, addr, wait).await.is_err_and(is_refusal),
-                Connect::Port(addr) => connect(bound, addr, wait).await.is_ok(),
-            };
-            shows_life.then_some(Answer::Lives(to))
+            let (Connect::Host(addr) | Connect::Port(addr)) = to;
+            match (to, connect(bound, addr, wait).await.map_err(|error| error.kind())) {
+                (Connect::Host(_), Err(io::ErrorKind::ConnectionRefused))
+                | (Connect::Port(_), Ok(())) => Some(Answer::Lives(to)),
+                (Connect::Port(_), Err(io::ErrorKind::ConnectionRefused)) => {
+                    Some(Answer::Closed(addr))
+                }
+                _ => None,
+            }
         });
     }
 

@@ -47,10 +47,11 @@ pub(super) fn instances(
     own_addr: SocketAddr,
     now: Timestamp,
 ) -> Vec<Target> {
+    let needs_reserve = listing.needs_reserve(service);
     let targets = listing.named(service).cloned().filter_map(|mut instance| {
         let host = member(instance.id, node, own_addr, now)?;
         instance.addr = host.addr;
-        instance.rate(host.suspicion);
+        instance.rate(host.suspicion, needs_reserve);
         let (ip, port, suspicion) = (instance.ip(), instance.port, instance.suspicion);
         instance.is_available().then_some(Target { ip, port, suspicion, ..host })
     });

@@ -126,8 +126,10 @@ pub(crate) enum Connect {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
-    /// A connect had the result that shows life. Any other result needs no answer.
+    /// A connect had the result that shows life. A timeout needs no answer.
     Lives(Connect),
+    /// The port of a service on another host has refused the connection.
+    Closed(SocketAddr),
     /// An [`OwnCheck`] has ended.
     Own(Box<Checked>),
 }

@@ -5,13 +5,20 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::proto::{Node, Standing, Suspicion};
+use crate::ident::NodeId;
+use crate::proto::{Liveness, Node, Standing, Suspicion};
+use crate::wire::{Cause, Presence};
 
 /// While members come and go, no neighbour may ever know exactly the same ones. An agent that has
 /// been connected for so many intervals has caught up all the same.
 const CATCH_UP_MAX: u32 = 10;
 /// An agent that has met nobody after so many intervals is not starting any more, but cut off.
 const START_MAX: u32 = 5;
+/// After a restart of all agents, only a member itself knows its services. An agent waits so many
+/// intervals for the members that it remembers, …
+const WAIT_IN_MINORITY: u32 = 30;
+/// … and so many once it has a majority, because it then knows most servers.
+const WAIT_IN_MAJORITY: u32 = 5;
 
 /// Why an agent's levels and lists may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,43 +50,127 @@ pub(super) struct Staleness {
     cause: Option<Stale>,
     /// When the agent was last cut off, or has started.
     cut_at: Timestamp,
+    /// Whether it has never caught up.
+    is_starting: bool,
+    /// The members from before its start that it may still have to wait for.
+    awaited: Vec<NodeId>,
+    company: Company,
+}
+
+/// Whether an agent still hears others, and if not, whether it knows why.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Company {
+    Peers,
+    /// The last peer, if it had any, has fallen silent. The agent itself may be cut off.
+    Lost(Option<NodeId>),
+    /// The host of the last peer has outlived its agent, so the network was working.
+    Survivor,
 }
 
 impl Staleness {
     pub(super) const fn new(now: Timestamp) -> Self {
-        Self { cause: Some(Stale::Starting), cut_at: now }
+        Self {
+            cause: Some(Stale::Starting),
+            cut_at: now,
+            is_starting: true,
+            awaited: Vec::new(),
+            company: Company::Peers,
+        }
+    }
+
+    /// Begins to wait for the members that `node` has read from its disk.
+    pub(super) fn on_restored(&mut self, node: &Node) {
+        // An earlier process has already waited for these in vain.
+        let was_missing = |member: &Presence| member.cause.as_ref().is_some_and(Cause::is_missing);
+        self.awaited =
+            node.not_met().filter(|member| !was_missing(member)).map(|it| it.id).collect();
+    }
+
+    pub(super) const fn is_starting(&self) -> bool {
+        self.is_starting
     }
 
     /// Returns why the view of `node` is stale, if it is.
     pub(super) fn cause(&self, node: &Node, now: Timestamp) -> Option<Stale> {
-        let intervals = |count: u32| node.config().identity.interval.get() * count;
-        if is_cut_off(node, now) {
-            let age = Duration::from(now.saturating_since(node.started()));
-            let is_starting = self.cause == Some(Stale::Starting) && age < intervals(START_MAX);
+        if self.is_cut_off(node, now) {
+            let is_young = now < node.started().saturating_add(intervals(START_MAX, node));
+            let is_starting = self.cause == Some(Stale::Starting) && is_young;
             return Some(if is_starting { Stale::Starting } else { Stale::CutOff });
         }
-        let is_overdue = now >= self.cut_at.saturating_add(intervals(CATCH_UP_MAX));
+        if self.awaits_members(node, now) {
+            return Some(Stale::Starting);
+        }
+        let is_overdue = now >= self.cut_at.saturating_add(intervals(CATCH_UP_MAX, node));
         self.cause.filter(|_| !is_overdue && !has_caught_up(node))
     }
 
     pub(super) fn update(&mut self, node: &Node, now: Timestamp) {
+        self.company = self.company.next(node, now);
+        // This keeps the search for an awaited member short in a large cluster.
+        while self.awaited.pop_if(|id| is_accounted_for(*id, node)).is_some() {}
         self.cause = self.cause(node, now);
-        if self.cause.is_some() && is_cut_off(node, now) {
+        if self.cause.is_none() {
+            self.is_starting = false;
+            self.awaited = Vec::new();
+        } else if self.is_cut_off(node, now) {
             self.cut_at = now;
+        }
+    }
+
+    fn awaits_members(&self, node: &Node, now: Timestamp) -> bool {
+        if self.awaited.iter().rev().all(|id| is_accounted_for(*id, node)) {
+            return false;
+        }
+        let (since, wait) = match node.majority_since() {
+            Some(since) => (since, WAIT_IN_MAJORITY),
+            None => (self.cut_at, WAIT_IN_MINORITY),
+        };
+        now < since.saturating_add(intervals(wait, node))
+    }
+
+    fn is_cut_off(&self, node: &Node, now: Timestamp) -> bool {
+        match node.standing() {
+            (Standing::Connected, _) => matches!(self.company.next(node, now), Company::Lost(_)),
+            // If hosts answer, all other agents may have crashed where ICMP is dropped. The first
+            // ones have left the list by now, so clients get a full one before they must keep it.
+            (Standing::CutOff, since) => {
+                let is_new = self.cause.is_none() && now < since.saturating_add(intervals(1, node));
+                !(is_new && node.reaches_silent_host())
+            }
+            (Standing::NotHeard, _) => true,
         }
     }
 }
 
-fn is_cut_off(node: &Node, now: Timestamp) -> bool {
-    if node.standing().0 != Standing::Connected {
-        return true;
+impl Company {
+    fn next(self, node: &Node, now: Timestamp) -> Self {
+        // The protocol lets the last two members judge each other, because neither can tell which
+        // one is cut off. Only for a pair is that as good as any answer.
+        let is_alone = node.present_count() < 2
+            && node.majority().known > 2
+            && node.members().all(|member| node.suspicion(member.id, now) > Suspicion::NONE);
+        let last = match self {
+            _ if !is_alone => return Self::Peers,
+            Self::Survivor => return self,
+            Self::Lost(id) => id.and_then(|id| node.member(id)),
+            Self::Peers => node.members().min_by_key(|it| (!it.is_present(), it.lasted(now))),
+        };
+        match last {
+            Some(member) if member.has_host_outlived_agent() => Self::Survivor,
+            last => Self::Lost(last.map(|member| member.id)),
+        }
     }
-    // The protocol lets the last two members judge each other, because neither can tell which one
-    // is cut off. Only for a pair is that as good as any answer.
-    node.present_count() < 2 && node.majority().known > 2 && {
-        let mut levels = node.members().map(|member| node.suspicion(member.id, now));
-        levels.all(|level| level > Suspicion::NONE)
-    }
+}
+
+fn intervals(count: u32, node: &Node) -> Duration {
+    node.config().identity.interval.get() * count
+}
+
+/// Returns whether `node` knows the services of a member that it remembers, or that it is gone.
+fn is_accounted_for(id: NodeId, node: &Node) -> bool {
+    let Some(member) = node.member(id) else { return !node.has_not_met(id) };
+    member.state.liveness == Liveness::Left
+        || node.records().is_some_and(|all| all.get(id).is_some())
 }
 
 fn has_caught_up(node: &Node) -> bool {

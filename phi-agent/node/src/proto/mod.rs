@@ -126,7 +126,8 @@ pub use config::{
 pub use context::Patience;
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
-pub(crate) use hosts::results::{CheckResults, is_check_blocked};
+pub(crate) use hosts::reach;
+pub(crate) use hosts::results::{CheckResults, is_uncheckable};
 pub use io::{
     Change, Event, Fault, ForgetError, Heard, Input, LISTENED_MAX, Majority, Memory, NotDrained,
     Output, REMEMBERED_MAX, SEEDS_MAX, SeedState, Standing,

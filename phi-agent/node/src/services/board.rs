@@ -1,19 +1,20 @@
 //! The services of all members, and their changes as numbered events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
 
+use super::agentless::{Agentless, Evidence, Look};
 use super::failure;
 use super::reading::{changes_at, services_of};
 use super::removed::{Instance, Removed};
 use super::usability::Usability;
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
-use crate::proto::{Node, Suspicion, is_check_blocked};
+use crate::proto::{Liveness, Member, Node, Suspicion, is_uncheckable};
 use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
 
 /// A service, as the local agent sees it.
@@ -37,7 +38,7 @@ pub struct ServiceObservation {
     pub code: Option<u8>,
     /// When the local agent learned of this state.
     pub since: Timestamp,
-    /// False if a neighbour cannot check the host. Its death may then leave the service unknown.
+    /// False if most neighbours cannot check the host. Its death may leave the service unknown.
     pub host_check: bool,
     /// The raw φ of its heartbeats, if it runs on this host.
     pub phi: Option<Phi>,
@@ -62,6 +63,9 @@ pub struct ServiceObservation {
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
     usability: Usability,
+    /// Its port, if other hosts can check that.
+    witnessed_port: Option<NonZeroU16>,
+    agentless: Option<Agentless>,
     /// Whether it has failed at any time since it was last up or ended.
     has_outage_failed: bool,
     /// Whether the members can say if it has failed.
@@ -106,18 +110,30 @@ impl Listing {
 
     /// Returns a copy with the levels of this moment.
     pub(crate) fn rated(&self, node: &Node, now: Timestamp) -> Self {
+        let reserves = self.iter().filter(|instance| instance.usability == Usability::Reserve);
+        let mut short: BTreeSet<&Name> = reserves.map(|instance| &instance.name).collect();
+        short.retain(|name| self.needs_reserve(name));
         let mut copy = self.clone();
         for (id, instances) in &mut copy.0 {
             let host = node.suspicion(*id, now);
             // Most levels are unchanged, and their lists stay shared.
-            if instances.iter().all(|it| it.suspicion == it.level(host)) {
+            if instances.iter().all(|it| it.suspicion == it.level(host, short.contains(&it.name))) {
                 continue;
             }
             for instance in Arc::make_mut(instances) {
-                instance.rate(host);
+                instance.rate(host, short.contains(&instance.name));
             }
         }
         copy
+    }
+
+    /// Returns whether fewer than half of the instances of `name` would remain without those in
+    /// reserve. Instances that certainly cannot serve do not count: hosts that were retired last
+    /// week must not bring back one that hangs today.
+    pub(crate) fn needs_reserve(&self, name: &Name) -> bool {
+        let public = || self.named(name).filter(|instance| !instance.local_only);
+        let reserve = public().filter(|instance| instance.usability == Usability::Reserve).count();
+        reserve > 0 && reserve > public().filter(|instance| instance.usability.is_usable()).count()
     }
 
     /// Returns the instances of the service `name`.
@@ -138,6 +154,8 @@ pub(crate) struct Board {
     due: BTreeMap<NodeId, Timestamp>,
     /// Counts the updates. Not every change of a level is an event.
     pub(crate) generation: u64,
+    /// Whether the agent is still catching up after its start, and gives clients no list.
+    pub(crate) is_starting: bool,
 }
 
 impl Board {
@@ -174,15 +192,16 @@ impl Board {
     ) -> Vec<Arc<ServiceEvent>> {
         self.generation += 1;
         self.update_host(id, node, now);
-        self.due.remove(&id);
-        self.due.extend(changes_at(id, node, now).map(|at| (id, at)));
         let before = self.listing.0.remove(&id).unwrap_or_default();
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
         for new in &mut after {
-            let is_event = new.follow(find(&before, &new.name), now);
+            let old = find(&before, &new.name);
+            let is_event = new.follow(old, now);
             let is_newly_failed = new.failed && !new.has_outage_failed;
             new.has_outage_failed |= new.failed;
-            new.rate(node.suspicion(id, now));
+            new.weigh(old.and_then(|old| old.agentless), node, self.is_starting, now);
+            // The level in an event is about this instance alone.
+            new.rate(node.suspicion(id, now), false);
             if is_event || is_newly_failed {
                 events.push(self.emit(new.clone(), is_newly_failed, now));
             }
@@ -197,6 +216,9 @@ impl Board {
             self.removed.add(&old.name, instance);
             events.push(self.emit(gone, false, now));
         }
+        let settles_at = after.iter().filter_map(|instance| instance.agentless?.changes_at());
+        self.due.remove(&id);
+        self.due.extend(settles_at.chain(changes_at(id, node, now)).min().map(|at| (id, at)));
         if !after.is_empty() {
             self.listing.0.insert(id, after.into());
         }
@@ -242,21 +264,56 @@ impl ServiceObservation {
     }
 
     /// Sets its level, given that of its member. That one changes with time alone.
-    pub(crate) fn rate(&mut self, host: Suspicion) {
-        self.suspicion = self.level(host);
+    pub(crate) fn rate(&mut self, host: Suspicion, needs_reserve: bool) {
+        self.suspicion = self.level(host, needs_reserve);
     }
 
-    fn level(&self, host: Suspicion) -> Suspicion {
-        // After a failure, only a new sign of life makes it usable. Its host may have rebooted.
-        let usability = if self.has_outage_failed { Usability::Unusable } else { self.usability };
-        usability.suspicion(host)
+    fn level(&self, host: Suspicion, needs_reserve: bool) -> Suspicion {
+        let is_called_up = needs_reserve && self.usability == Usability::Reserve;
+        if is_called_up { Suspicion::WITHOUT_AGENT } else { self.usability.suspicion(host) }
     }
 
     /// Returns whether clients on other hosts should use it.
     pub(crate) fn is_available(&self) -> bool {
-        let is_suspect =
-            self.reason == ServiceReason::Suspect && self.suspicion >= Suspicion::SUSPECT;
-        self.suspicion < Suspicion::ABSENT && !is_suspect && !self.local_only
+        let is_called_up = self.suspicion == Suspicion::WITHOUT_AGENT;
+        (self.usability.is_usable() || is_called_up) && !self.local_only
+    }
+
+    /// Returns the evidence against it while it has no news from its agent.
+    pub(super) fn evidence(&self) -> Evidence {
+        self.agentless.map_or(Evidence::None, Agentless::evidence)
+    }
+
+    /// Adds the evidence that has come up without its agent, `before` or now.
+    fn weigh(&mut self, before: Option<Agentless>, node: &Node, is_starting: bool, now: Timestamp) {
+        let member = node.member(self.id);
+        let missed = member.filter(|member| member.state.liveness != Liveness::Up);
+        self.agentless = match missed.zip(node.records()) {
+            Some((member, records)) => {
+                let look =
+                    Look { member, port: self.witnessed_port, node, records, is_starting, now };
+                Some(Agentless::after(before, look))
+            }
+            None if self.usability == Usability::Unconfirmed => before.map(Agentless::after_return),
+            None => None,
+        };
+        self.usability = self.usability.given(self.evidence());
+        // To an agent that is cut off, all others are silent, so none is worse than another.
+        let is_candidate = match self.usability {
+            Usability::Unusable => false,
+            Usability::RuledOut => missed.is_some_and(Member::is_present),
+            Usability::WithHost
+            | Usability::Unconfirmed
+            | Usability::WithoutAgent
+            | Usability::Reserve => true,
+        };
+        if self.reason == ServiceReason::CutOff && is_candidate {
+            self.usability = Usability::WithoutAgent;
+        }
+        // After a failure, only a new sign of life makes it usable. Its host may have rebooted.
+        if self.has_outage_failed {
+            self.usability = Usability::Unusable;
+        }
     }
 
     const fn is_lost_to_witnesses(&self) -> bool {
@@ -308,10 +365,12 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
     };
     // A restarted member is known before its new record is, and the count belongs to the record.
     let start = records.get(id).map_or(0, |record| record.version.incarnation.start);
-    let (host_check, is_away) = (!is_check_blocked(records, id), records.is_in_maintenance(id));
+    let (host_check, is_away) = (!is_uncheckable(records, id), records.is_in_maintenance(id));
     let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
     let observe = |(it, written): (Service, &Service)| ServiceObservation {
         usability: Usability::of(id, written, it.reason, node),
+        witnessed_port: written.witnessed_port(),
+        agentless: None,
         suspicion: Suspicion::ABSENT,
         member: member.clone(),
         id,

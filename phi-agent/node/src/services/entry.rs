@@ -172,8 +172,10 @@ impl Entry {
         // A declared service is starting until its first check has ended.
         let is_unchecked = own == ServiceReason::Starting && self.is_declared();
         let has_no_news = !in_maintenance && (own == AgentRestarted || is_unchecked);
+        // The disk does not know of a server that stopped after the agent, as in a reboot.
+        let is_port_closed = self.watch.reports().is_some_and(Reports::has_last_connect_failed);
         let new = Service {
-            was_up: self.published.was_up && has_no_news,
+            was_up: self.published.was_up && has_no_news && !is_port_closed,
             reason,
             code,
             failed,

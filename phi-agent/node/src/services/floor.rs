@@ -25,8 +25,6 @@ pub(crate) fn fallback_level(
     let passing = Service { reason: ServiceReason::Alive, ..written.clone() };
     // Any other reason is a conclusion about its host, and still holds.
     let reason = if instance.reason == written.reason { passing.reason } else { instance.reason };
-    let level = Usability::of(instance.id, &passing, reason, node).suspicion(host);
-    let limit =
-        if reason == ServiceReason::Suspect { Suspicion::SUSPECT } else { Suspicion::ABSENT };
-    (level < limit).then_some(level)
+    let usability = Usability::of(instance.id, &passing, reason, node).given(instance.evidence());
+    usability.is_usable().then(|| usability.suspicion(host))
 }

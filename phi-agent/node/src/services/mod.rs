@@ -4,6 +4,7 @@
 //! program with an embedded agent, use [`Handle::beat`](crate::driver::Handle::beat).
 
 mod address;
+mod agentless;
 mod board;
 mod check;
 mod check_result;

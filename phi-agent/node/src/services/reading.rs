@@ -39,7 +39,9 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         let last = &Service { reason, ..last.clone() };
         let (reason, evidence) = match (doubt, &results) {
             // A node that was cut off may hold the last record of a member that is long gone.
-            (None, _) if last.failed == Some(true) && member.is_some_and(is_said_to_be_down) => {
+            (None, _)
+                if last.failed == Some(true) && member.is_some_and(Member::is_said_to_be_down) =>
+            {
                 (last.reason, Evidence::Nothing)
             }
             (None, _) => (last.reason, Evidence::Published(last.failed)),
@@ -76,17 +78,12 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
     let member = node.member(id)?;
     let is_absent = member.state.liveness.is_absent();
     // The answer that ends such a claim is no event.
-    let next_look = is_said_to_be_down(member).then(|| now.saturating_add(member.interval.get()));
+    let next_look = member.is_said_to_be_down().then(|| now.saturating_add(member.interval.get()));
     let times = record.body.content.services.iter().flat_map(|service| {
         let maintenance_ends = record.maintenance_ends(service).filter(|_| is_absent);
         [maintenance_ends, Some(caught_up_at(node)), next_look]
     });
     times.flatten().filter(|at| *at > now).min()
-}
-
-/// Returns whether others say that `member` is down, and this node still waits for its answer.
-fn is_said_to_be_down(member: &Member) -> bool {
-    member.unconfirmed_claim().is_some_and(|claim| claim.state.liveness == Liveness::Down)
 }
 
 fn caught_up_at(node: &Node) -> Timestamp {

@@ -1,9 +1,9 @@
 //! May clients use an instance of a service? Its state alone does not say: an instance whose agent
 //! is upgraded is `unknown`, and serves as well as before.
 
+use super::agentless::Evidence;
 use crate::ident::NodeId;
-use crate::proto::{CheckResults, Liveness, Member, Node, Reading, Suspicion};
-use crate::wire::Reason;
+use crate::proto::{Liveness, Node, Suspicion};
 use crate::wire::service::{Service, ServiceReason};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,14 +12,18 @@ pub(super) enum Usability {
     WithHost,
     /// It was up, and its agent is back but has not said so again.
     Unconfirmed,
-    /// It was up, and only its agent is away or dead.
+    /// It was up, and its agent is suspect or absent.
     WithoutAgent,
+    /// There is weak evidence against it. It is used only if too few instances would remain.
+    Reserve,
+    /// There is strong evidence against it, and it has no news from its agent.
+    RuledOut,
     Unusable,
 }
 
 impl Usability {
     /// Judges an instance on the member `id`. `written` is what its record says, and `reason` what
-    /// `node` concludes from that.
+    /// `node` concludes from that. [`given`](Self::given) adds the evidence against it.
     pub(super) fn of(id: NodeId, written: &Service, reason: ServiceReason, node: &Node) -> Self {
         use ServiceReason::{AgentAbsent, AgentRestarted, Alive, CutOff, Outdated, Suspect};
         let Some(records) = node.records() else { return Self::Unusable };
@@ -36,11 +40,21 @@ impl Usability {
         match node.member(id).filter(|member| member.state.liveness != Liveness::Up) {
             None if awaits_news || reason == Outdated => Self::Unconfirmed,
             None => Self::WithHost,
-            Some(member) if has_only_lost_agent(member, records) => Self::WithoutAgent,
-            Some(member) if member.state.liveness == Liveness::Suspect => Self::WithHost,
-            // The host went silent. The witnesses may need seconds to confirm that it is lost.
-            Some(_) => Self::Unusable,
+            Some(_) => Self::WithoutAgent,
         }
+    }
+
+    /// Applies the `evidence` that has come up since its agent went away.
+    pub(super) const fn given(self, evidence: Evidence) -> Self {
+        match (self, evidence) {
+            (Self::Unconfirmed | Self::WithoutAgent, Evidence::Weak) => Self::Reserve,
+            (Self::Unconfirmed | Self::WithoutAgent, Evidence::Strong) => Self::RuledOut,
+            _ => self,
+        }
+    }
+
+    pub(super) const fn is_usable(self) -> bool {
+        matches!(self, Self::WithHost | Self::Unconfirmed | Self::WithoutAgent)
     }
 
     /// Returns the level of an instance whose member has the level `host`.
@@ -49,22 +63,9 @@ impl Usability {
             Self::WithHost => host,
             Self::Unconfirmed => host.max(Suspicion::WITHOUT_AGENT),
             Self::WithoutAgent => Suspicion::WITHOUT_AGENT,
-            Self::Unusable => Suspicion::ABSENT,
-        }
-    }
-}
-
-/// Returns whether the host of a member that is not up is known to have outlived its agent.
-fn has_only_lost_agent(member: &Member, records: Reading<'_>) -> bool {
-    let cause = member.known_cause();
-    match (member.state.liveness, cause.map(|cause| cause.reason)) {
-        (Liveness::Up | Liveness::Left, _) => false,
-        (Liveness::Away, _) | (_, Some(Reason::Refused | Reason::DidNotReturn)) => true,
-        // An agent that hangs may be the first sign of a host that does. The verdict decides.
-        (Liveness::Suspect, _) => false,
-        (Liveness::Down, _) => {
-            cause.is_some_and(|cause| cause.host_answers)
-                || CheckResults::of(member, records).host_answers()
+            // The level rises with that of a silent member, until the verdict.
+            Self::Reserve | Self::RuledOut if host >= Suspicion::SUSPECT => host,
+            Self::Reserve | Self::RuledOut | Self::Unusable => Suspicion::ABSENT,
         }
     }
 }

@@ -91,13 +91,19 @@ pub(super) enum Packet {
     Dial(u16),
     /// The answer of that service.
     Accepted(u16),
+    /// The answer of the kernel, if no service has that port.
+    Closed(u16),
 }
 
 impl Packet {
     pub(super) fn bytes(&self) -> &[u8] {
         match self {
             Self::Datagram(bytes) | Self::Unreachable(bytes) => bytes,
-            Self::Connect | Self::ConnectRefused | Self::Dial(_) | Self::Accepted(_) => &[],
+            Self::Connect
+            | Self::ConnectRefused
+            | Self::Dial(_)
+            | Self::Accepted(_)
+            | Self::Closed(_) => &[],
         }
     }
 }
@@ -238,6 +244,7 @@ impl Process {
             Packet::Accepted(port) => {
                 Input::Answered(&Answer::Lives(Connect::Port((from.ip(), *port).into())))
             }
+            Packet::Closed(port) => Input::Answered(&Answer::Closed((from.ip(), *port).into())),
             Packet::Connect | Packet::Dial(_) => return, // the kernel has answered it
         };
         self.handle(input, now, outputs);

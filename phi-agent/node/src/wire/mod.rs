@@ -149,6 +149,7 @@
 //! 19    The seconds of "phi leave --back-within".
 //! 20    Empty. It says that the member's disk refuses the changes of its services.
 //! 21    Empty. The member understands warnings, and passes them on.
+//! 22    Whether the member still reaches absent hosts and their ports. Only routing uses it.
 //!
 //! packet field
 //! 10    Limits a pull to some parts of the digest. Only members that send field 11 get it.
@@ -162,8 +163,8 @@
 //! ```
 //!
 //! Without values, 64 services always fit. With 2 KiB of values, they fit if their names have at
-//! most 22 bytes. If a record would be too long, it omits the services' messages first, and then
-//! all addresses.
+//! most 22 bytes. If a record would be too long, it omits the services' messages first, then field
+//! 22, and then all addresses.
 //!
 //! Packets also carry the age of each record with link reports, because the reports' ages are
 //! relative to when it was written.
@@ -205,6 +206,7 @@ mod header;
 pub(crate) mod link_report;
 mod message;
 pub(crate) mod path;
+pub(crate) mod reach;
 pub(crate) mod record;
 mod report;
 mod rumor;

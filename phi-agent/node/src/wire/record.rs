@@ -13,6 +13,7 @@ use super::bounded::{Labels, List};
 use super::link_report::{self, LINK_REPORTS_MAX, LinkReport, ROUND_TRIPS_MAX, RoundTrip};
 use super::message::Digest;
 use super::path::PathNote;
+use super::reach::ReachReport;
 use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
 use super::service_extra::Extra;
 use super::trial::{PORTS_MAX, Trial};
@@ -65,6 +66,8 @@ pub(crate) struct Content {
     pub(crate) in_maintenance: bool,
     /// The details of its checks of absent members.
     pub(crate) trials: Vec<Trial>,
+    /// Whether it still reaches absent members. Only routing may use that.
+    pub(crate) reaches: Vec<ReachReport>,
     /// The absent members without services whose hosts it asks the witnesses to check.
     pub(crate) asks: Vec<NodeId>,
     /// Whether it reports faults of its links, and answers a survey.
@@ -94,7 +97,9 @@ pub(crate) struct Content {
 enum Room {
     ForAll,
     NoMessages,
-    /// Neither messages nor addresses.
+    /// Neither messages nor the evidence for routing, which other witnesses have too.
+    NoReaches,
+    /// None of those, and no addresses.
     NoAddresses,
 }
 
@@ -191,6 +196,7 @@ impl Content {
     const fn has_no_evidence(&self) -> bool {
         self.checks.is_empty()
             && self.trials.is_empty()
+            && self.reaches.is_empty()
             && self.asks.is_empty()
             && self.link_reports.is_empty()
             && !self.in_maintenance
@@ -206,8 +212,9 @@ impl Content {
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let mut all =
-            [Room::ForAll, Room::NoMessages].into_iter().map(|room| self.encode_with(room));
+        let mut all = [Room::ForAll, Room::NoMessages, Room::NoReaches]
+            .into_iter()
+            .map(|room| self.encode_with(room));
         all.find(|it| it.len() <= BYTES_MAX).unwrap_or_else(|| self.encode_with(Room::NoAddresses))
     }
 
@@ -244,6 +251,7 @@ impl Content {
             self.back_within_s.map(|seconds| (19, bytes(&seconds))),
             self.is_unsaved.then_some((20, Vec::new())),
             self.warns.then_some((21, Vec::new())),
+            list(22, &self.reaches).filter(|_| matches!(room, Room::ForAll | Room::NoMessages)),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -277,6 +285,7 @@ impl Content {
                 19 => content.back_within_s = Some(body::decode(&value)?),
                 20 => content.is_unsaved = true,
                 21 => content.warns = true,
+                22 => content.reaches = decode_reaches(&value)?,
                 _of_a_later_version => {}
             }
         }
@@ -304,6 +313,12 @@ pub(crate) fn overflow<'a>(values: &Values, services: impl Iterator<Item = &'a N
 fn decode_link_reports(bytes: &[u8]) -> Result<Vec<LinkReport>, DecodeBodyError> {
     let list: List<link_report::Encoded, LINK_REPORTS_MAX> = body::decode(bytes)?;
     Ok(list.as_slice().iter().copied().filter_map(LinkReport::decode).collect())
+}
+
+fn decode_reaches(bytes: &[u8]) -> Result<Vec<ReachReport>, DecodeBodyError> {
+    let list: List<ReachReport, CHECKED_MAX> = body::decode(bytes)?;
+    let results: usize = list.as_slice().iter().map(|report| report.results.len()).sum();
+    (results <= CHECKED_MAX + PORTS_MAX).then(|| list.as_slice().to_vec()).ok_or(DecodeBodyError)
 }
 
 fn decode_services(bytes: &[u8]) -> Result<Vec<Service>, DecodeBodyError> {
@@ -514,6 +529,7 @@ mod tests {
             services: services.iter().map(service).collect(),
             checks: vec![(id, Check::Fails(u64::MAX)); CHECKED_MAX],
             trials: vec![trial; CHECKED_MAX],
+            reaches: Vec::new(),
             asks: vec![id; CHECKED_MAX],
             is_witness: true,
             is_reached: true,
@@ -564,6 +580,22 @@ mod tests {
         let bytes = content.encode();
         assert!(bytes.len() <= usize::from(CHUNKS_MAX) * CHUNK_BYTES, "{}", bytes.len());
         assert_eq!(Content::decode(&bytes).unwrap().trials, content.trials);
+    }
+
+    #[test]
+    fn the_evidence_for_routing_gives_way_only_in_the_longest_records() {
+        let results = vec![(Some(NonZeroU16::MAX), crate::wire::reach::Reach::Gone); 5];
+        let report = ReachReport { subject: NodeId::from_bits(1), start: u64::MAX, results };
+        for services in [1, 32, SERVICES_MAX] {
+            let mut content = longest(&names(services, 64), Values::default());
+            content.reaches = vec![report.clone(); CHECKED_MAX];
+            let bytes = content.encode();
+            let read = Content::decode(&bytes).unwrap();
+            assert!(bytes.len() <= BYTES_MAX && read.trials == content.trials);
+            assert!(read.reaches == content.reaches || services == SERVICES_MAX);
+        }
+        let too_many = Content { reaches: vec![report; CHECKED_MAX + 1], ..Content::default() };
+        assert!(Content::decode(&too_many.encode()).is_err());
     }
 
     #[test]

@@ -25,6 +25,8 @@ pub(crate) struct Health {
     stalls: VecDeque<(Timestamp, Duration)>,
     /// When any member was last heard.
     heard: Timestamp,
+    /// When the host of a present member last answered "port unreachable".
+    refused: Timestamp,
     /// When somebody last asked this node who it is.
     asked: Timestamp,
     /// When a member last showed that it hears this node.
@@ -52,7 +54,17 @@ impl Health {
         let hold_until = Timestamp::ORIGIN;
         let standing = Standing::Connected;
         let (heard, confirmed, since, next_ping) = (now, now, now, now);
-        Self { stalls, heard, asked: now, confirmed, standing, since, next_ping, hold_until }
+        Self {
+            stalls,
+            heard,
+            refused: now,
+            asked: now,
+            confirmed,
+            standing,
+            since,
+            next_ping,
+            hold_until,
+        }
     }
 
     /// Records that this node dealt with something `late`, if that was a stall. Stalls before
@@ -78,6 +90,11 @@ impl Health {
     /// Records that a member was heard at `arrived`.
     pub(crate) fn record_heard(&mut self, arrived: Timestamp) {
         self.heard = self.heard.max(arrived);
+    }
+
+    /// Records that the host of a present member has refused a datagram. So the network works.
+    pub(crate) const fn record_refused(&mut self, now: Timestamp) {
+        self.refused = now;
     }
 
     /// Returns whether any member was heard after `then`.
@@ -109,7 +126,7 @@ impl Health {
         patience: Duration,
         now: Timestamp,
     ) -> bool {
-        let unheard = Duration::from(now.saturating_since(self.heard));
+        let unheard = Duration::from(now.saturating_since(self.heard.max(self.refused)));
         neighbours.unanswering == neighbours.all && unheard > patience / 10 * ISOLATED_TENTHS
     }
 

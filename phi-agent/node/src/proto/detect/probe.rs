@@ -118,6 +118,7 @@ pub(crate) fn on_unreachable(
         return;
     }
     let Some(id) = there.into_iter().find(|id| members.is_present(*id)) else { return };
+    net.cx.health.record_refused(net.cx.now);
     verify::on_refusal(id, members, net);
     let Some(watch) = members.watch_mut(id) else { return };
     let is_first = watch.doubt(net.cx.now).count_refusal(net.cx.now);

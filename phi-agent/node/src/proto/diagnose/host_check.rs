@@ -17,8 +17,7 @@ use crate::wire::Reason;
 /// Asks whether the host of `id` answers, once in each doubt.
 pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     let now = cx.now;
-    // Behind a mapped port, another host would answer.
-    let Some(mut member) = members.get_mut(id).filter(|m| m.is_met() && !m.path.advertises) else {
+    let Some(mut member) = members.get_mut(id).filter(|member| member.may_check_host()) else {
         return;
     };
     let addr = member.host();

@@ -4,11 +4,14 @@
 //! witness    chooses the hosts that this node checks
 //! target     checks one of them, with a series of connects for the host and for each port
 //! results    reads what all witnesses have written into their records
+//! reach      the weaker evidence that only routing uses
 //! ```
 //!
 //! A *witness* is a member that checks hosts. This layer only collects facts. The module `services`
 //! decides whether they mean that something has failed.
 
+mod port_schedule;
+pub(crate) mod reach;
 pub(crate) mod results;
 mod series;
 mod target;
@@ -102,8 +105,9 @@ impl HostChecks {
         }
         let mut round = Round::default();
         let due = self.witness.proceed(read, net, &mut round);
-        let Round { connects, checks, mut trials, reached } = round;
+        let Round { connects, checks, mut trials, mut reaches, reached } = round;
         trials.retain(|_| is_witness);
+        reaches.retain(|_| is_witness);
         self.is_reached &= !results::is_check_blocked(read, net.cx.me.id());
         self.asks
             .retain(|id, until| now < *until && !members.is_present(*id) && !has_services(*id));
@@ -113,10 +117,12 @@ impl HostChecks {
         // Without services, the fact is of no use to others, and the record can stay bare.
         let is_reached = self.is_reached && !draft.services.is_empty();
         if (&checks, &trials, is_reached) != (&draft.checks, &draft.trials, draft.is_reached)
+            || reaches != draft.reaches
             || !self.asks.keys().eq(&draft.asks)
         {
             let draft = records.edit();
             (draft.checks, draft.trials, draft.is_reached) = (checks, trials, is_reached);
+            draft.reaches = reaches;
             draft.asks = self.asks.keys().copied().collect();
         }
         for addr in connects.hosts {

@@ -76,11 +76,6 @@ impl<'a> CheckResults<'a> {
         self.is_heard || answers || self.answers(None)
     }
 
-    /// Returns whether the host answers the host check.
-    pub(crate) fn host_answers(&self) -> bool {
-        self.answers(None)
-    }
-
     fn is_settled(&self, port: Option<NonZeroU16>) -> bool {
         !self.answers(port) && self.have_outsiders(port, Outcome::Exhausted)
     }
@@ -101,8 +96,15 @@ impl<'a> CheckResults<'a> {
 }
 
 /// Returns whether a neighbour cannot check the host of `id`.
-pub(crate) fn is_check_blocked(records: Reading<'_>, id: NodeId) -> bool {
+pub(super) fn is_check_blocked(records: Reading<'_>, id: NodeId) -> bool {
     checks(records, id).any(|check| check == Check::Blocked)
+}
+
+/// Returns whether most neighbours cannot check the host of `id`. If only a few cannot, the fault
+/// is probably theirs.
+pub(crate) fn is_uncheckable(records: Reading<'_>, id: NodeId) -> bool {
+    let blocked = checks(records, id).filter(|check| *check == Check::Blocked).count();
+    blocked > 0 && 2 * blocked > records.table.observers(id).len()
 }
 
 /// Returns whether any member fails to reach the host of `id`.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::reach::Streak;
 use crate::wire::trial::Outcome;
 
 /// So many connects in a row must fail. With 30 % loss, one series in 800 does so by chance.
@@ -32,6 +33,7 @@ pub(super) struct Series {
     /// The connects since the last answer. The last one may still be answered.
     unanswered: u8,
     last: Option<Timestamp>,
+    pub(super) streak: Streak,
 }
 
 impl Series {
@@ -45,7 +47,8 @@ impl Series {
     }
 
     /// Records an answer. Returns whether a connect was open.
-    pub(super) const fn on_answer(&mut self) -> bool {
+    pub(super) fn on_answer(&mut self) -> bool {
+        self.streak = Streak::default();
         (self.has_worked, self.is_blocked) = (true, false);
         std::mem::replace(&mut self.unanswered, 0) > 0
     }
@@ -53,6 +56,16 @@ impl Series {
     /// Returns whether exactly one connect has failed since an answer, and the next is under way.
     pub(super) const fn has_first_miss(self) -> bool {
         self.has_worked && self.unanswered == 2
+    }
+
+    /// Returns when the last connect was, if it has been answered.
+    pub(super) fn answered_at(self) -> Option<Timestamp> {
+        self.last.filter(|_| self.unanswered == 0)
+    }
+
+    /// Returns whether such connects have worked here, or `elsewhere` and no firewall is known.
+    pub(super) const fn should_work(self, elsewhere: bool) -> bool {
+        self.has_worked || elsewhere && !self.is_blocked
     }
 
     /// Ends the pause after an answer.
@@ -73,6 +86,7 @@ impl Series {
     pub(super) fn take_turn(&mut self, spacing: Spacing, in_health: bool, now: Timestamp) -> bool {
         let is_due = self.due_at(spacing) <= now;
         if is_due {
+            self.streak.on_connect(now);
             let counts = spacing.is_heard || self.unanswered == 0;
             (self.last, self.unanswered) =
                 (Some(now), self.unanswered.saturating_add(counts.into()));
@@ -98,7 +112,7 @@ impl Series {
             misses if self.has_worked && misses < MISSES / 2 => Outcome::Answers,
             0..=FIRST_MISSES => Outcome::Open,
             misses if misses <= MISSES => Outcome::Tried,
-            _ if self.has_worked || can_work && !self.is_blocked => Outcome::Lost,
+            _ if self.should_work(can_work) => Outcome::Lost,
             _ => Outcome::Exhausted,
         }
     }

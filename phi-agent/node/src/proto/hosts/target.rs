@@ -7,14 +7,16 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::results;
+use super::port_schedule::{self, PortSchedule};
 use super::series::{Series, Spacing};
+use super::{reach, results};
 use crate::ident::Incarnation;
 use crate::proto::config::Safeguard;
 use crate::proto::records::Reading;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Member;
+use crate::wire::reach::{Reach, ReachReport};
 use crate::wire::record::Check;
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::trial::{Outcome, Trial};
@@ -27,9 +29,6 @@ const STEADY: Duration = Duration::from_secs(1);
 const RARE: Duration = Duration::from_secs(60);
 /// The same for a host without services.
 const RARE_BARE: Duration = Duration::from_secs(300);
-/// The shortest pause after a port has answered. `ufw limit` rejects the sixth connection in 30 s,
-/// which would look like a closed port, and lock this host out.
-const OPEN_PORT: Duration = Duration::from_secs(10);
 /// How long a datagram of an absent agent counts. One that hears nobody sends every 5 s or sooner.
 const HEARD_FOR: Duration = Duration::from_secs(12);
 
@@ -62,6 +61,9 @@ pub(super) struct Target {
     told: Option<u64>,
     host: Series,
     ports: BTreeMap<NonZeroU16, Series>,
+    pub(super) schedule: PortSchedule,
+    /// Whether any witness reported a failure for routing at the last look.
+    is_in_question: bool,
 }
 
 impl Connects {
@@ -74,19 +76,35 @@ impl Connects {
 
 impl Target {
     pub(super) fn new(addr: SocketAddr, role: Role) -> Self {
-        let (host, ports) = Default::default();
-        Self { addr, role, missed: None, heard_until: None, told: None, host, ports }
+        let (host, ports, schedule) = Default::default();
+        Self {
+            addr,
+            role,
+            missed: None,
+            heard_until: None,
+            told: None,
+            host,
+            ports,
+            schedule,
+            is_in_question: false,
+        }
     }
 
     /// Records that the host answers. Returns whether a check of it was open.
-    pub(super) const fn on_answer(&mut self) -> bool {
+    pub(super) fn on_answer(&mut self) -> bool {
         self.told = None;
         self.host.on_answer()
     }
 
-    pub(super) fn on_connected(&mut self, addr: SocketAddr) {
-        let port = NonZeroU16::new(addr.port()).filter(|_| addr.ip() == self.addr.ip());
-        let _was_open = port.and_then(|port| self.ports.get_mut(&port)).map(Series::on_answer);
+    /// Returns the connects to the service at `addr`, if that is on this host.
+    pub(super) fn port_mut(&mut self, addr: SocketAddr) -> Option<&mut Series> {
+        let port = NonZeroU16::new(addr.port()).filter(|_| addr.ip() == self.addr.ip())?;
+        self.ports.get_mut(&port)
+    }
+
+    /// Returns whether the agent is missed, and its host has answered the last check.
+    pub(super) fn is_only_agent_missed(&self) -> bool {
+        self.is_missed() && self.host.answered_at().is_some()
     }
 
     /// Records a datagram of the agent. Returns whether that is news.
@@ -132,6 +150,25 @@ impl Target {
         *room -= self.ports.len();
     }
 
+    /// Ends the pauses of the open ports of an absent member, if this witness has its turn or
+    /// another one has a new failure. Returns when to call again.
+    pub(super) fn plan_ports(&mut self, member: &Member, records: Reading<'_>) -> Timestamp {
+        let now = records.cx.now;
+        let is_in_question = !member.is_present() && reach::is_in_question(member, records);
+        let was_in_question = std::mem::replace(&mut self.is_in_question, is_in_question);
+        let last = self.ports.values().filter_map(|series| series.answered_at()).max();
+        let Some(last) = last.filter(|_| !member.is_present()) else { return Timestamp::MAX };
+        let must_recheck = is_in_question && !was_in_question && self.schedule.take_recheck(now);
+        if !must_recheck {
+            match self.schedule.shift_at(last, member.lasted(now), now) {
+                Some(turn) if turn <= now => self.schedule.on_shift(now),
+                later => return later.unwrap_or(Timestamp::MAX),
+            }
+        }
+        self.ports.values_mut().for_each(Series::hurry);
+        Timestamp::MAX
+    }
+
     /// Starts the checks that are due. Returns when to call again.
     pub(super) fn proceed(
         &mut self,
@@ -163,9 +200,9 @@ impl Target {
         };
         let port_spacing = |series: &Series| {
             let usual = spacing(series);
-            Spacing { answered: usual.answered.max(OPEN_PORT), ..usual }
+            Spacing { answered: usual.answered.max(port_schedule::PAUSE), ..usual }
         };
-        if self.host.take_turn(spacing(&self.host), !is_missed, now) && may_connect(member) {
+        if self.host.take_turn(spacing(&self.host), !is_missed, now) && member.may_check_host() {
             connects.add(self.addr, None);
             // If the host has died, an old answer of a port must not hold up the verdict.
             if is_missed && self.host.has_first_miss() {
@@ -175,7 +212,7 @@ impl Target {
         let mut due =
             self.host.due_at(spacing(&self.host)).min(self.heard_until.unwrap_or(Timestamp::MAX));
         for (port, series) in &mut self.ports {
-            if series.take_turn(port_spacing(series), !is_missed, now) && may_connect(member) {
+            if series.take_turn(port_spacing(series), !is_missed, now) && member.may_check_host() {
                 connects.add(self.addr, Some(*port));
             }
             due = due.min(series.due_at(port_spacing(series)));
@@ -214,18 +251,41 @@ impl Target {
         is_due.then_some(trial)
     }
 
+    /// Returns the evidence for routing about an absent member, once any witness has a failure.
+    pub(super) fn reach(&self, member: &Member, records: Reading<'_>) -> Option<ReachReport> {
+        // A host that has died with its agent is in no list. That common case must cost no record.
+        if !self.is_in_question && !member.has_host_outlived_agent() || !member.may_check_host() {
+            return None;
+        }
+        let last_report = reach::report(records.draft(), member);
+        let result = |(port, series): (Option<NonZeroU16>, &Series)| {
+            // A new witness takes over from the others, so that a rolling restart loses nothing.
+            if !series.has_worked() && reach::was_gone(member, port, records) {
+                return Some((port, Reach::Gone));
+            }
+            let has_worked_elsewhere = port.is_none() && can_host_check_work(member, records);
+            let found = series.streak.reach(member.interval.get().max(STEADY), records.cx.now);
+            // An open connect does not withdraw a result, but a first one waits for its answer.
+            let reach = found.or_else(|| last_report?.result(port))?;
+            series.should_work(has_worked_elsewhere).then_some((port, reach))
+        };
+        let ports = self.ports.iter().map(|(port, series)| (Some(*port), series));
+        let results = ports.chain([(None, &self.host)]).filter_map(result).collect();
+        let report =
+            ReachReport { subject: member.id, start: member.state.incarnation.start, results };
+        (report.has_failure() || self.is_in_question).then_some(report)
+    }
+
     fn host_outcome(&self, member: &Member, records: Reading<'_>) -> Outcome {
-        // A new witness has never seen the check work. It relies on the member's own word.
-        let can_work = may_connect(member)
-            && records.cx.has(Safeguard::HostFact)
-            && records.current(records.cx.me.id()).is_some_and(|own| own.is_witness)
-            && records.current(member.id).is_some_and(|theirs| theirs.is_reached)
-            && !results::is_check_blocked(records, member.id);
-        self.host.outcome(can_work)
+        self.host.outcome(can_host_check_work(member, records))
     }
 }
 
-/// Behind a mapped port, another host would answer. And one member's word shows no address.
-const fn may_connect(member: &Member) -> bool {
-    !member.path.advertises && (member.is_met() || member.claims.is_confirmed)
+/// A new witness has never seen the host check work. It relies on the member's own word.
+fn can_host_check_work(member: &Member, records: Reading<'_>) -> bool {
+    member.may_check_host()
+        && records.cx.has(Safeguard::HostFact)
+        && records.current(records.cx.me.id()).is_some_and(|own| own.is_witness)
+        && records.current(member.id).is_some_and(|theirs| theirs.is_reached)
+        && !results::is_check_blocked(records, member.id)
 }

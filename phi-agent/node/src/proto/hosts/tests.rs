@@ -3,9 +3,29 @@
 use std::time::Duration;
 
 use super::HostChecks;
-use super::results::{CheckResults, is_check_blocked, outsiders};
+use super::results::{CheckResults, is_check_blocked, is_uncheckable, outsiders};
 use crate::proto::test_network::{Net, addr, id};
 use crate::wire::service::ServiceReason::Alive;
+
+/// Runs for some seconds, and returns the witnesses that have connected in each.
+fn connections(net: &mut Net, seconds: u64) -> Vec<Vec<u16>> {
+    let run = |_| {
+        net.run_ms(1_000);
+        std::mem::take(&mut net.connections)
+    };
+    (0..seconds).map(run).collect()
+}
+
+/// Asserts that the port is checked, but that `ufw limit` would reject none of the `witnesses`.
+#[track_caller]
+fn assert_below_rate_limit(seconds: &[Vec<u16>], witnesses: std::ops::RangeInclusive<u16>) {
+    let counts = seconds.windows(30).flat_map(|window| {
+        witnesses
+            .clone()
+            .map(|witness| window.iter().flatten().filter(|it| **it == witness).count())
+    });
+    assert!((4..=5).contains(&counts.max().unwrap()), "{seconds:?}");
+}
 
 #[test]
 fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
@@ -22,6 +42,40 @@ fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
             let results = CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap());
             assert_eq!((results.is_lost(None), results.has_sign_of_life()), (is_lost, false));
         }
+    }
+}
+
+#[test]
+fn a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
+    for size in [3, 5] {
+        let mut net = Net::agents(size, |_| true);
+        net.report(1, Alive);
+        for (last_blocked, is_blamed) in [(2, false), (size, true)] {
+            net.blocked.extend((2..=last_blocked).map(|witness| (witness, 1)));
+            net.run_ms(80_000);
+            let records = net.nodes[&1].records().unwrap();
+            assert!(is_check_blocked(records, id(1)));
+            assert_eq!(is_uncheckable(records, id(1)), is_blamed);
+        }
+    }
+}
+
+#[test]
+fn no_witness_trips_a_rate_limit_while_another_one_loses_its_link_again_and_again() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for size in [3, 6, 9] {
+        let mut net = Net::agents(size, |_| true);
+        net.is_open = true;
+        net.report(1, Alive);
+        net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = 22.try_into().ok();
+        let mut seconds = connections(&mut net, rng.u64(5..20));
+        net.cuts.extend((2..=size).flat_map(|other| [(1, other), (other, 1)]));
+        for _ in 0..120 {
+            net.blocked.clear();
+            net.blocked.extend(rng.bool().then_some((2, 1)));
+            seconds.extend(connections(&mut net, 1));
+        }
+        assert_below_rate_limit(&seconds, 3..=size);
     }
 }
 
@@ -76,12 +130,12 @@ fn an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
         net.is_open = true;
         net.report(1, Alive);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = port;
-        net.run_ms(5_000);
+        let mut seconds = connections(&mut net, 5);
         // Only the agent is lost: its host still answers.
         net.cuts.extend((2..=8).flat_map(|other| [(1, other), (other, 1)]));
-        net.run_ms(rng.u64(30_000..40_000));
-        let count = |witness| net.connections.iter().filter(|from| **from == witness).count();
-        assert!((4..=5).contains(&(2..=8).map(count).max().unwrap()));
+        seconds.extend(connections(&mut net, 35));
+        assert_below_rate_limit(&seconds, 2..=8);
+        net.run_ms(rng.u64(..10_000));
 
         net.is_open = false;
         net.blocked.extend((2..=8).filter(|_| does_host_die).map(|witness| (witness, 1)));

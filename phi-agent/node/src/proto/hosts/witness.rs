@@ -19,6 +19,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Header;
+use crate::wire::reach::ReachReport;
 use crate::wire::record::{CHECKED_MAX, Check, Content};
 use crate::wire::trial::{PORTS_MAX, Trial};
 
@@ -44,6 +45,7 @@ pub(super) struct Round {
     pub(super) connects: Connects,
     pub(super) checks: Vec<(NodeId, Check)>,
     pub(super) trials: Vec<Trial>,
+    pub(super) reaches: Vec<ReachReport>,
     /// The members to tell that their host answers.
     pub(super) reached: Vec<NodeId>,
 }
@@ -125,6 +127,19 @@ impl Witness {
                 self.take_on(member, Role::Helper); // a small cluster has too few non-neighbours
             }
         }
+        self.assign_turns(records);
+    }
+
+    /// Spreads the witnesses of each absent member evenly over the pause between two port checks.
+    fn assign_turns(&mut self, records: Reading<'_>) {
+        let has_ports =
+            |id: &NodeId| self.absent.contains(id) && !records.store.services(*id).is_empty();
+        for (id, target) in self.targets.iter_mut().filter(|(id, _)| has_ports(id)) {
+            let mut witnesses = records.table.observers(*id);
+            witnesses.extend(results::outsiders(records, *id, OUTSIDERS));
+            let rank = witnesses.range(..records.cx.me.id()).count();
+            target.schedule.set_rank(rank, witnesses.len());
+        }
     }
 
     /// Records a datagram, which may be from an agent that is missed. Returns whether that is news.
@@ -158,7 +173,23 @@ impl Witness {
 
     /// Records that a service takes connections at `addr`.
     pub(crate) fn on_connected(&mut self, addr: SocketAddr) {
-        self.targets.values_mut().for_each(|target| target.on_connected(addr));
+        for series in self.targets.values_mut().filter_map(|target| target.port_mut(addr)) {
+            series.on_answer();
+        }
+    }
+
+    /// Records that a connection to the service at `addr` was refused.
+    pub(crate) fn on_port_closed(&mut self, addr: SocketAddr) {
+        for series in self.targets.values_mut().filter_map(|target| target.port_mut(addr)) {
+            series.streak.on_refusal();
+        }
+    }
+
+    /// Returns whether the host of a present member answers, while its agent is silent.
+    pub(crate) fn reaches_silent_host(&self, table: &Table) -> bool {
+        self.targets
+            .iter()
+            .any(|(id, target)| table.is_present(*id) && target.is_only_agent_missed())
     }
 
     /// Discards the failures of absent members' hosts. In a minority, the fault may be here.
@@ -186,9 +217,13 @@ impl Witness {
             let mut room = PORTS_MAX;
             let room = if member.is_present() { &mut room } else { &mut absent_room };
             target.follow(member, services, room);
+            due = due.min(target.plan_ports(member, records));
             due = due.min(target.proceed(member, !services.is_empty(), &mut round.connects, net));
             if !member.is_present() {
                 round.trials.extend(target.trial(member, records));
+                round
+                    .reaches
+                    .extend(target.reach(member, records).filter(|_| !services.is_empty()));
             } else if records.current(member.id).is_some_and(lacks_fact) && target.take_news(member)
             {
                 round.reached.push(member.id);
@@ -202,6 +237,7 @@ impl Witness {
         // In a fixed order, so that the same results are no change of the record.
         round.checks.sort_by_key(|it| it.0);
         round.trials.sort_by_key(|it| it.subject);
+        round.reaches.sort_by_key(|it| it.subject);
         due
     }
 

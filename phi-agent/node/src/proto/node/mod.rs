@@ -314,6 +314,18 @@ impl Node {
         self.members.expected().remembered()
     }
 
+    /// Returns whether `id` is one of those.
+    pub(crate) fn has_not_met(&self, id: NodeId) -> bool {
+        self.members.expected().misses(id)
+    }
+
+    /// Returns whether `member` is absent, and this node or another member has had its address since.
+    pub(crate) fn has_lost_address(&self, member: &Member, now: Timestamp) -> bool {
+        let mut there = self.members.all_at(member.path.source);
+        let is_taken = there.any(|other| other.has_outlasted(member, now));
+        !member.is_present() && (is_taken || self.addr() == Some(member.addr))
+    }
+
     /// Returns whether [`Input::Forget`] may remove the member `id` now.
     ///
     /// # Errors

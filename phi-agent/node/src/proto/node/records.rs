@@ -15,6 +15,7 @@ use crate::proto::links::LinkProbes;
 use crate::proto::records::{Reading, Records, Reminder, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
+use crate::proto::table::Member;
 use crate::proto::warnings::{Suspicion, Warnings};
 use crate::wire::link_report::RoundTrip;
 use crate::wire::record::Content;
@@ -55,8 +56,14 @@ impl Node {
 
     /// Returns the members that are under a warning. Their levels change with time alone.
     pub(crate) fn warned(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
-        let warned = self.layers.iter().flat_map(move |layers| layers.warnings.warned(now));
+        let warned =
+            self.layers.iter().flat_map(move |layers| layers.warnings.warned(&self.members, now));
         warned.filter(|id| self.members.is_up(*id))
+    }
+
+    /// Returns whether a warning about `member` stands, whatever its state is by now.
+    pub(crate) fn is_warned(&self, member: &Member, now: Timestamp) -> bool {
+        self.layers.as_ref().is_some_and(|layers| layers.warnings.is_warned(member, now))
     }
 
     /// Returns a number that changes when a member, a record or a warning does.
@@ -96,6 +103,18 @@ impl Node {
         let (layers, cx) = self.layers(now);
         wake(cx);
         layers.hosts.witness.on_connected(addr);
+    }
+
+    /// Records that such a connection was refused.
+    pub(crate) fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp) {
+        let (layers, cx) = self.layers(now);
+        wake(cx);
+        layers.hosts.witness.on_port_closed(addr);
+    }
+
+    /// Returns whether the host of a neighbour answers, while its agent is silent.
+    pub(crate) fn reaches_silent_host(&self) -> bool {
+        self.layers.as_ref().is_some_and(|it| it.hosts.witness.reaches_silent_host(&self.members))
     }
 
     /// Asks the witnesses to check the host of the absent member `id`, also without services.

@@ -171,6 +171,8 @@ impl Records {
         }
         let Some(member) = table.get(id) else { return self.store.remove(id) };
         self.store.touch(id, member.is_present());
+        // The services of an earlier member at its address are gone.
+        self.store.mark(table.all_at(member.path.source).map(|other| other.id));
         // The record was in no digest while the member was absent.
         if member.is_present() && self.store.get(id).is_none_or(|it| !it.body.content.is_bare()) {
             self.overlay.doubt();

@@ -148,6 +148,12 @@ impl Member {
         self.path.tokens.is_some()
     }
 
+    /// Returns whether this node may connect to its host. Behind a mapped port, another host would
+    /// answer. And one member's word shows no address.
+    pub(crate) const fn may_check_host(&self) -> bool {
+        !self.path.advertises && (self.is_met() || self.claims.is_confirmed)
+    }
+
     /// Returns whether others are told about it. What one liar says must not come back as a second
     /// word.
     pub(crate) const fn is_reported(&self) -> bool {
@@ -244,6 +250,11 @@ impl Member {
             claim.liveness == Liveness::Up && self.state.yields_to(*claim)
         };
         self.state.liveness == Liveness::Down && self.claims.word.as_deref().is_some_and(says_back)
+    }
+
+    /// Returns whether others say that it is down, and this node still waits for its answer.
+    pub(crate) fn is_said_to_be_down(&self) -> bool {
+        self.unconfirmed_claim().is_some_and(|claim| claim.state.liveness == Liveness::Down)
     }
 
     /// Returns whether the last word about the member was this one.

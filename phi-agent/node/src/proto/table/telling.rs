@@ -12,6 +12,25 @@ use crate::proto::state::{Liveness, State};
 use crate::wire::{Cause, Finding, Presence, Reason, Span};
 
 impl Member {
+    /// Returns whether its agent is known to have stopped or crashed, as opposed to being silent.
+    pub(crate) fn has_agent_ended(&self) -> bool {
+        let reason = self.known_cause().map(|cause| cause.reason);
+        matches!(self.state.liveness, Liveness::Away | Liveness::Left)
+            || matches!(reason, Some(Reason::Refused | Reason::DidNotReturn))
+    }
+
+    /// Returns whether its host still ran when its agent had ended or fallen silent.
+    pub(crate) fn has_host_outlived_agent(&self) -> bool {
+        self.has_agent_ended() || self.known_cause().is_some_and(|cause| cause.host_answers)
+    }
+
+    /// Returns whether it is known to have run after the `absent` member went away.
+    pub(crate) fn has_outlasted(&self, absent: &Self, now: Timestamp) -> bool {
+        // The age of a member that did not return counts from its deadline, not from its stop.
+        let is_overdue = self.known_cause().is_some_and(|it| it.reason == Reason::DidNotReturn);
+        self.is_present() || !is_overdue && self.lasted(now) < absent.lasted(now)
+    }
+
     /// Returns what others are told about it at `now`.
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
         let gone_for =

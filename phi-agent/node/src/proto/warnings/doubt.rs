@@ -13,6 +13,9 @@ use crate::proto::watch::Watch;
 const PROBES: u32 = 3;
 /// The unanswered probes before a warning that no other observer confirms.
 const PROBES_ALONE: u32 = 8;
+/// The most intervals of silence that a stall of the member excuses. Sick hosts often stall before
+/// they die, and a warning about a host that pauses again is true.
+const EXCUSED_MAX: u32 = 3;
 /// The least time that the last of these probes gets for its answer.
 const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
 
@@ -53,11 +56,15 @@ fn unanswered_at(probes: u32, watch: &Watch, net: &Transport) -> Option<Timestam
 /// Returns the longest silence that is no news. A deaf member answers no probe, but is not silent.
 fn normal_silence(watch: &Watch, net: &Transport) -> Duration {
     let interval = watch.interval.get();
-    let stall = watch.stall.max(net.cx.longest_stall());
+    let of_member = silence_after(watch.stall, interval).min(interval * EXCUSED_MAX);
+    let own = silence_after(net.cx.longest_stall(), interval);
+    of_member.max(own).min(net.cx.patience(watch).length)
+}
+
+/// Returns the silence to expect after a recent `stall`. Such a host is likely to stall again.
+fn silence_after(stall: Duration, interval: Duration) -> Duration {
     if stall < timing::STALL.of(interval) {
         return timing::DOUBT_MIN.of(interval);
     }
-    // A host that has stalled lately, on either side, is likely to do so again.
-    let excused = timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
-    excused.min(net.cx.patience(watch).length)
+    timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2)
 }

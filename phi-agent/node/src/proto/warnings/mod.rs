@@ -54,7 +54,7 @@ pub(crate) struct Warnings {
 impl Warnings {
     /// Returns the level of `member`.
     pub(crate) fn suspicion(&self, member: &Member, cx: &Context, now: Timestamp) -> Suspicion {
-        let warning = self.about(member).filter(|notice| notice.warns(now));
+        let warning = self.about(member).filter(|notice| notice.raises_level(member, now));
         match (member.state.liveness, warning) {
             (Liveness::Away | Liveness::Down | Liveness::Left, _) => Suspicion::ABSENT,
             (Liveness::Suspect, _) => Suspicion::SUSPECT,
@@ -68,8 +68,13 @@ impl Warnings {
     }
 
     /// Returns the members that are under a warning.
-    pub(crate) fn warned(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
-        self.notices.iter().filter(move |(_, notice)| notice.warns(now)).map(|(id, _)| *id)
+    pub(crate) fn warned(&self, table: &Table, now: Timestamp) -> impl Iterator<Item = NodeId> {
+        let members = self.notices.keys().filter_map(|id| table.get(*id));
+        members.filter(move |member| self.is_warned(member, now)).map(|member| member.id)
+    }
+
+    pub(crate) fn is_warned(&self, member: &Member, now: Timestamp) -> bool {
+        self.about(member).is_some_and(|notice| notice.raises_level(member, now))
     }
 
     /// Returns a number that changes with each new warning or all-clear.
@@ -155,7 +160,9 @@ impl Warnings {
                 None => self.history.forget(id),
             }
         }
-        self.notices.retain(|_, notice| notice.is_kept(now));
+        self.notices.retain(|id, notice| {
+            notice.is_kept(now) || table.get(*id).is_some_and(|it| notice.raises_level(it, now))
+        });
         self.doubts_told.retain(|id, _| table.watch(*id).and_then(Watch::probing).is_some());
     }
 

@@ -85,6 +85,12 @@ impl Notice {
         self.kind == NoteKind::Warning && !self.has_expired(now)
     }
 
+    /// Returns whether it raises the level of `member`. Observers stop renewing a warning when they
+    /// have their verdict, so it also lasts while this node checks that verdict.
+    pub(super) fn raises_level(&self, member: &Member, now: Timestamp) -> bool {
+        self.warns(now) || self.kind == NoteKind::Warning && member.is_said_to_be_down()
+    }
+
     pub(super) fn is_kept(&self, now: Timestamp) -> bool {
         now < self.after(KEPT)
     }

@@ -8,7 +8,7 @@ use std::num::NonZeroU16;
 use super::ServiceReason::*;
 use super::*;
 use crate::proto::test_network::{Net, addr, id};
-use crate::proto::{Input, is_check_blocked};
+use crate::proto::{Input, is_uncheckable};
 
 impl Net {
     fn with_service(count: u16, change: impl FnOnce(&mut Service)) -> Self {
@@ -201,7 +201,7 @@ fn a_check_that_a_firewall_blocks_proves_nothing() {
         let _bytes = worked_for.map(|millis| net.run_ms(millis));
         net.blocked.extend([(2, 1), (3, 1)]);
         net.run_ms(75_000);
-        assert!(is_check_blocked(net.nodes[&1].records().unwrap(), id(1)));
+        assert!(is_uncheckable(net.nodes[&1].records().unwrap(), id(1)));
         net.nodes.remove(&1);
         net.run_ms(20_000);
         net.assert_verdict(AgentAbsent, false);

@@ -27,11 +27,11 @@ const ELSEWHERE: Duration = Duration::from_secs(10);
 pub(super) struct Port {
     pub(super) number: NonZeroU16,
     has_worked: bool,
-    /// Whether the last connect that has ended was accepted.
-    pub(super) accepts: bool,
     /// The connects since the last answer. The last one may still be answered.
     unanswered: u8,
     last: Option<Timestamp>,
+    /// Whether the last connect that has ended found the port open.
+    pub(super) was_open: Option<bool>,
     since_crash: SinceCrash,
     whereabouts: Whereabouts,
     /// Whether the service has come back since its address was found, perhaps at another one.
@@ -55,9 +55,9 @@ impl Port {
         Self {
             number,
             has_worked: false,
-            accepts: false,
             unanswered: 0,
             last: None,
+            was_open: None,
             since_crash: SinceCrash::Unknown,
             whereabouts: Whereabouts::default(),
             must_search: false,
@@ -80,7 +80,7 @@ impl Port {
             self.unanswered = self.unanswered.saturating_sub(1); // that was no try
             return;
         }
-        self.accepts = is_open;
+        self.was_open = Some(is_open);
         self.since_crash = match (self.since_crash, is_gone, is_open) {
             (_, None, _) => SinceCrash::Unknown,
             (SinceCrash::Unknown, Some(true), true) => SinceCrash::Outlives,
@@ -159,6 +159,10 @@ impl Port {
             self.unanswered = self.unanswered.saturating_add(1);
         }
         is_due
+    }
+
+    pub(super) fn has_last_connect_failed(&self) -> bool {
+        self.was_open == Some(false)
     }
 
     pub(super) const fn may_be_open(&self) -> bool {

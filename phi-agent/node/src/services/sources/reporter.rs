@@ -55,7 +55,7 @@ impl ByReporter {
     /// Waits for a reporter of the agent's last process to find this one.
     pub(super) fn restore(reports: Reports, who: Reporter, now: Timestamp) -> Self {
         let held_until = Some(now.saturating_add(RECONNECT));
-        let was_fallback = reports.port.as_ref().is_some_and(|port| port.accepts);
+        let was_fallback = reports.port.as_ref().is_some_and(|port| port.was_open == Some(true));
         let has_been_up = was_fallback || reports.said.word == Alive;
         Self { reports, who, contact: Contact::Alive, held_until, has_been_up }
     }
@@ -196,7 +196,8 @@ impl ByReporter {
     }
 
     pub(super) fn is_fallback(&self) -> bool {
-        self.is_ailing() && self.reports.port.as_ref().is_some_and(|port| port.accepts)
+        self.is_ailing()
+            && self.reports.port.as_ref().is_some_and(|port| port.was_open == Some(true))
     }
 
     /// Returns whether the service has been up, and now fails its check.

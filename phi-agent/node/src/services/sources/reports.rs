@@ -104,7 +104,7 @@ impl Reports {
         it.has_stopped = saved.reason == Some(Silent);
         it.port = saved.port.map(if it.has_stopped { Port::closed } else { Port::new });
         if let Some(port) = &mut it.port {
-            port.accepts = saved.fallback;
+            port.was_open = saved.fallback.then_some(true);
         }
         it.schedule.grace = saved.grace.map(|grace| grace.min(TIME_MAX));
         let grace = it.schedule.grace.unwrap_or_default();
@@ -442,6 +442,10 @@ impl Reports {
             port.on_result(checked, self.said.is_crash().then_some(self.said.is_evidence), now);
             self.confirm(stamp);
         }
+    }
+
+    pub(in crate::services) fn has_last_connect_failed(&self) -> bool {
+        self.port.as_ref().is_some_and(Port::has_last_connect_failed)
     }
 
     pub(super) fn port_number(&self) -> Option<NonZeroU16> {

@@ -37,11 +37,14 @@ impl World {
         self.trace.number(u64::from(to.host.0) << 16 | u64::from(from.host.0));
         self.trace.bytes(packet.bytes());
         if let Packet::Dial(port) = packet {
-            let answer = Flight { from: to, to: from, sent: now, packet: Packet::Accepted(port) };
-            if is_open(&host.programs, port) {
-                self.enter_network(answer);
-            }
-            return;
+            let answer =
+                if is_open(&host.programs, port) { Packet::Accepted } else { Packet::Closed };
+            return self.enter_network(Flight {
+                from: to,
+                to: from,
+                sent: now,
+                packet: answer(port),
+            });
         }
         if host.firewalls > 0 && matches!(packet, Packet::Connect | Packet::Datagram(_)) {
             return;
@@ -59,7 +62,8 @@ impl World {
             }
             return;
         }
-        let is_refusal = matches!(packet, Packet::ConnectRefused | Packet::Accepted(_));
+        let is_refusal =
+            matches!(packet, Packet::ConnectRefused | Packet::Accepted(_) | Packet::Closed(_));
         if !host.receive(from, packet, now) {
             self.tally.socket_drops += 1;
         }
@@ -289,9 +293,11 @@ impl World {
         let bytes = match &packet {
             Packet::Datagram(bytes) => AROUND_BYTES + wire_len(bytes),
             Packet::Unreachable(quoted) => 2 * AROUND_BYTES + quoted.len(),
-            Packet::Connect | Packet::ConnectRefused | Packet::Dial(_) | Packet::Accepted(_) => {
-                AROUND_BYTES
-            }
+            Packet::Connect
+            | Packet::ConnectRefused
+            | Packet::Dial(_)
+            | Packet::Accepted(_)
+            | Packet::Closed(_) => AROUND_BYTES,
         };
         match self.network.fate(from.host, to.host, bytes, now) {
             Fate::Lost => {}

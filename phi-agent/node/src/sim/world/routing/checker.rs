@@ -12,6 +12,10 @@ use super::facts::{Agent, Facts, HostFacts, Machine};
 const OUT_WITHIN: Duration = Duration::from_secs(20);
 /// A server that is new, or is needed despite its silent agent, must be listed within this time.
 const IN_WITHIN: Duration = Duration::from_secs(10);
+/// How long a restarted agent needs to find a port closed, …
+const FIRST_CHECK: Duration = Duration::from_secs(1);
+/// … and how long it waits for a service that it cannot check.
+const FIRST_REPORT: Duration = Duration::from_secs(15);
 
 /// The numbers of the hosts in a list.
 pub(super) type List = BTreeSet<usize>;
@@ -43,12 +47,13 @@ impl Checker {
         self.looks += u32::from(self.last_look != facts.now);
         self.last_look = facts.now;
         for (number, server) in facts.servers().enumerate() {
-            if !list.contains(&number) {
+            let is_listed = list.contains(&number);
+            let is_cut = [Some([reader, number]), Some([number, reader])].contains(&facts.bad_link);
+            if !is_listed && !is_cut && is_due(server, facts) {
+                return Err(format!("n{reader} leaves out n{number}, which serves"));
+            }
+            if !is_listed {
                 self.left_out.insert((reader, number), facts.now);
-                let ends = [Some([reader, number]), Some([number, reader])];
-                if is_due(server, facts) && !ends.contains(&facts.bad_link) {
-                    return Err(format!("n{reader} leaves out n{number}, which serves"));
-                }
                 continue;
             }
             let Some(broken_since) = server.broken_since else { continue };
@@ -99,7 +104,13 @@ fn is_unknowable(server: &HostFacts, reader: usize, facts: &Facts) -> bool {
         // It looks like an agent that has crashed on a healthy host.
         Agent::Killed => started >= Some(server.agent_since),
         Agent::Ended => !facts.layout.has_ports && server.machine == Machine::On,
-        Agent::Runs | Agent::Silent => false,
+        // The new agent has only its disk, and the reader has forgotten what the witnesses said.
+        Agent::Runs => {
+            let unchecked_for = if server.checks_own_port { FIRST_CHECK } else { FIRST_REPORT };
+            started.min(Some(server.agent_since)) >= server.broken_since
+                && facts.since(server.agent_since) < unchecked_for
+        }
+        Agent::Silent => false,
     }
 }
 

@@ -70,7 +70,8 @@ impl Site {
                 }
             }
             _ => {
-                if let Some(&dead) = self.facts.select(|host| host.machine == Machine::Off).first() {
+                if let Some(&dead) = self.facts.select(|host| host.machine == Machine::Off).first()
+                {
                     self.hand_over_address(dead, first);
                 }
             }

@@ -28,6 +28,8 @@ pub(super) struct HostFacts {
     pub(super) reported_for: Duration,
     /// Whether all other agents have restarted while its own was absent.
     pub(super) is_missing: bool,
+    /// Whether its agent connects to the port of its server.
+    pub(super) checks_own_port: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +59,7 @@ impl Facts {
             broken_since: None,
             reported_for: Duration::ZERO,
             is_missing: false,
+            checks_own_port: false,
         };
         Self { layout, now, hosts: vec![host; layout.hosts], blip_until: now, bad_link: None }
     }

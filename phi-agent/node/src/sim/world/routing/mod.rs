@@ -21,7 +21,7 @@ use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
-use crate::sim::workload::Program;
+use crate::sim::workload::{Program, Watch};
 use checker::{Checker, List};
 use facts::Facts;
 
@@ -100,10 +100,15 @@ impl Site {
             let program = Program::server(layout.has_ports, &mut rng, world.now);
             host.programs.extend(program.filter(|_| index < layout.servers));
         }
+        let mut facts = Facts::new(layout, world.now);
+        for (host, facts) in world.hosts.iter().zip(&mut facts.hosts) {
+            let is_checked = |program: &Program| program.watch != Watch::Heartbeats;
+            facts.checks_own_port = layout.has_ports && host.programs.iter().all(is_checked);
+        }
         let mut programs = world.hosts.iter().flat_map(|host| &host.programs);
         let mut site = Self {
             service: programs.next().map(|program| program.name.clone()),
-            facts: Facts::new(layout, world.now),
+            facts,
             checker: Checker::default(),
             kept: vec![List::new(); layout.hosts],
             violation: None,

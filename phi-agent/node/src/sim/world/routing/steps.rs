@@ -77,7 +77,8 @@ impl Site {
             (Step::Hang | Step::PowerOff, Agent::Runs) => Agent::Silent,
             (_, unchanged) => unchanged,
         };
-        if agent != host.agent {
+        // A boot begins a new silence, in which the host answers.
+        if agent != host.agent || step == Step::PowerOn {
             host.set_agent(agent, now);
         }
         host.is_missing &= agent != Agent::Runs;

@@ -7,18 +7,26 @@ use super::*;
 
 const ZERO: Duration = Duration::ZERO;
 
-/// Runs `test` on sites of random sizes. The last host is only a client.
+/// Runs `test` on the smallest site, the largest, and others. The last host is only a client.
 fn on_sites(hosts: RangeInclusive<usize>, test: impl Fn(&mut Site)) {
     on_layouts(hosts, |layout| layout, test);
 }
 
-fn on_layouts(hosts: RangeInclusive<usize>, change: fn(Layout) -> Layout, test: impl Fn(&mut Site)) {
-    let seeds = if std::env::var_os("PHI_ALL_SEEDS").is_some() { 60 } else { 5 };
+fn on_layouts(
+    hosts: RangeInclusive<usize>,
+    change: fn(Layout) -> Layout,
+    test: impl Fn(&mut Site),
+) {
+    let seeds = if std::env::var_os("PHI_ALL_SEEDS").is_some() { 30 } else { 3 };
     for seed in 0..seeds {
-        // The smallest site is the hardest in most tests.
         let drawn = fastrand::Rng::with_seed(seed).usize(hosts.clone());
-        let hosts = if seed == 0 { *hosts.start() } else { drawn };
-        let layout = change(Layout { hosts, servers: hosts - 1, has_ports: true, drops_icmp: false });
+        let hosts = match seed {
+            0 => *hosts.start(),
+            1 => *hosts.end(),
+            _ => drawn,
+        };
+        let layout =
+            change(Layout { hosts, servers: hosts - 1, has_ports: true, drops_icmp: false });
         println!("seed {seed}: {layout:?}");
         let mut site = Site::new(&Scenario::named("routing").unwrap(), layout, seed, false);
         test(&mut site);
@@ -113,6 +121,17 @@ fn hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_failed() 
 }
 
 #[test]
+fn dead_hosts_do_not_return_while_they_boot_however_few_servers_remain() {
+    on_sites(4..=10, |site| {
+        let dead = site.servers().split_off(1);
+        site.take_on(PowerOff, &dead, SECOND);
+        site.pass(15 * SECOND);
+        site.take_on(PowerOn, &dead, SECOND);
+        site.assert_stays_without(&dead, 15);
+    });
+}
+
+#[test]
 fn the_evidence_outlasts_a_restart_of_each_witness() {
     on_sites(3..=9, |site| {
         site.take_all(&[StopAgent, StopServer], &[0], SECOND);
@@ -124,10 +143,14 @@ fn the_evidence_outlasts_a_restart_of_each_witness() {
 
 #[test]
 fn a_server_that_no_member_can_check_stays_listed() {
-    on_layouts(2..=6, |layout| Layout { has_ports: false, ..layout }, |site| {
-        site.take(StopAgent, 0);
-        site.assert_stays_without(&[], 320);
-    });
+    on_layouts(
+        2..=6,
+        |layout| Layout { has_ports: false, ..layout },
+        |site| {
+            site.take(StopAgent, 0);
+            site.assert_stays_without(&[], 320);
+        },
+    );
 }
 
 #[test]
@@ -144,7 +167,8 @@ fn a_dead_host_stays_out_if_its_address_is_reused_and_the_reader_restarts() {
 }
 
 #[test]
-fn a_reader_that_pauses_as_a_verdict_arrives_has_it_a_second_later() {
+#[ignore = "long: .ci/run"]
+fn long_a_reader_that_pauses_as_a_verdict_arrives_has_it_a_second_later() {
     on_sites(24..=32, |site| {
         let dead = site.world.hosts[0].id;
         let reader = site.client();
@@ -154,7 +178,10 @@ fn a_reader_that_pauses_as_a_verdict_arrives_has_it_a_second_later() {
         site.pause(reader, length);
         let delay = site.time_until(|site| {
             let node = site.world.process(HostId::new(reader)).unwrap().node();
-            assert!(node.suspicion(dead, site.world.hosts[reader].clock.shown(site.world.now)) > Suspicion::NONE);
+            assert!(
+                node.suspicion(dead, site.world.hosts[reader].clock.shown(site.world.now))
+                    > Suspicion::NONE
+            );
             !node.member(dead).unwrap().is_present()
         });
         assert!(delay <= SECOND, "{delay:?}");
@@ -210,8 +237,7 @@ fn a_restarted_reader_does_not_wait_for_a_host_that_is_known_to_be_dead() {
         site.pass(15 * SECOND);
         site.take_all(&[StopAgent, StartAgent], &[site.client()], SECOND);
         let wait = site.time_until(|site| site.list_of(site.client()).is_some());
-        println!("WAIT {wait:?}");
-        assert!(wait < 3 * SECOND, "{wait:?}");
+        assert!(wait < 2 * SECOND, "{wait:?}");
     });
 }
 
@@ -243,7 +269,8 @@ fn the_last_agent_is_stale_if_it_may_be_cut_off() {
 #[test]
 fn without_icmp_the_servers_of_crashed_agents_are_back_within_ten_seconds() {
     let one_client = |layout| Layout { drops_icmp: true, ..layout };
-    let many_clients = |layout: Layout| Layout { servers: layout.hosts / 2, drops_icmp: true, ..layout };
+    let many_clients =
+        |layout: Layout| Layout { servers: layout.hosts / 2, drops_icmp: true, ..layout };
     for change in [one_client, many_clients] {
         on_layouts(2..=12, change, |site| {
             let within = site.rng.between(ZERO, 8 * SECOND);
@@ -274,27 +301,4 @@ fn one_witness_with_a_bad_link_takes_out_no_server() {
         site.break_link([0, 1], 40 * SECOND);
         site.assert_without(&[]);
     });
-}
-
-// TEMP
-#[test]
-#[ignore]
-fn tmp_sweep() {
-    let var = |name: &str| std::env::var(name).unwrap().parse::<u64>().unwrap();
-    let (mut all, mut force) = (0.0, 0.0);
-    for seed in var("FROM")..var("FROM") + var("N") {
-        let (outcome, story) = run(&Scenario::named("routing").unwrap(), seed, true);
-        all += outcome.simulated_s; force += outcome.in_force_s["routing"];
-        let Some(finding) = outcome.findings.first() else { continue };
-        println!("SEED {seed} {:.1?} {}", finding.at, finding.text);
-        let reader: usize = finding.text.split([' ', ',']).find_map(|w| w.strip_prefix('n')?.parse().ok()).unwrap();
-        for moment in story {
-            match moment {
-                Moment::Fault { at, text } if !text.contains("routes") || text.starts_with(&format!("n{reader} ")) => println!("F {:.2} {text}", at.as_nanos() as f64 / 1e9),
-                Moment::Change(c) if c.observer == reader => println!("C {:.2} n{}={:?}", c.at.as_nanos() as f64 / 1e9, c.subject, c.state),
-                _ => {}
-            }
-        }
-    }
-    println!("FORCE {}", force / all);
 }

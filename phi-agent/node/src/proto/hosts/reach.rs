@@ -1,0 +1,95 @@
+//! The evidence for routing: does a check that has worked before fail now?
+//!
+//! One witness is enough, with or without a majority. It reports its failure, and the other
+//! witnesses then check at once, and report an answer if they get one. `failed` never reads this.
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::records::Reading;
+use crate::proto::table::Member;
+use crate::wire::reach::{Reach, ReachReport};
+use crate::wire::record::Content;
+use crate::wire::trial::Outcome;
+
+/// So many connects in a row must be lost. Fewer would let common loss cause a stream of records.
+const MISSES: u8 = 4;
+/// A blip of the network lasts less than so many intervals.
+const BLIP: u32 = 8;
+
+/// The connects to one address since its last answer. They also count in a minority.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Streak {
+    /// The last one may still be answered.
+    connects: u8,
+    began: Option<Timestamp>,
+    is_refused: bool,
+}
+
+impl Streak {
+    pub(super) fn on_connect(&mut self, now: Timestamp) {
+        self.connects = self.connects.saturating_add(1);
+        self.began.get_or_insert(now);
+    }
+
+    pub(super) const fn on_refusal(&mut self) {
+        self.is_refused = true;
+    }
+
+    /// Returns what to report, or `None` while the latest connects leave that open.
+    pub(super) fn reach(self, interval: Duration, now: Timestamp) -> Option<Reach> {
+        let is_lasting =
+            self.began.is_some_and(|began| now >= began.saturating_add(interval * BLIP));
+        match self.connects {
+            _ if self.is_refused => Some(Reach::Gone),
+            0 => Some(Reach::Answers),
+            1..=MISSES => None,
+            _ if is_lasting => Some(Reach::Gone),
+            _ => Some(Reach::Unanswered),
+        }
+    }
+}
+
+/// Returns what all witnesses together find at a `port` of `member`, or at its host. One answer
+/// overrules all failures. The result is `None` while no witness reports a failure.
+pub(crate) fn of(member: &Member, port: Option<NonZeroU16>, records: Reading<'_>) -> Option<Reach> {
+    let result = |witness: &Content| match report(witness, member) {
+        Some(report) => report.result(port),
+        // A witness up to version 0.7.0 can only object in its trial.
+        None => has_answer_in_trial(witness, member, port).then_some(Reach::Answers),
+    };
+    let results = || records.about(member.id).filter_map(result);
+    results().find(|reach| *reach == Reach::Answers).or_else(|| results().max())
+}
+
+/// Returns whether any witness reports a failure, so that the others must speak.
+pub(super) fn is_in_question(member: &Member, records: Reading<'_>) -> bool {
+    all_reports(member, records).any(ReachReport::has_failure)
+}
+
+/// Returns whether any witness has found this check gone, and none gets an answer now.
+pub(super) fn was_gone(member: &Member, port: Option<NonZeroU16>, records: Reading<'_>) -> bool {
+    all_reports(member, records).any(|report| report.result(port) == Some(Reach::Gone))
+        && of(member, port, records) != Some(Reach::Answers)
+}
+
+/// Returns the reports about `member`, including the last ones of witnesses that are restarting.
+fn all_reports<'a>(member: &Member, records: Reading<'a>) -> impl Iterator<Item = &'a ReachReport> {
+    records.store.about(member.id).filter_map(|(_, record)| report(&record.body.content, member))
+}
+
+/// Returns what the record of a `witness` says about the present absence of `member`.
+pub(super) fn report<'a>(witness: &'a Content, member: &Member) -> Option<&'a ReachReport> {
+    let absence: (NodeId, u64) = (member.id, member.state.incarnation.start);
+    witness.reaches.iter().find(|report| (report.subject, report.start) == absence)
+}
+
+fn has_answer_in_trial(witness: &Content, member: &Member, port: Option<NonZeroU16>) -> bool {
+    witness.trials.iter().any(|trial| {
+        (trial.subject, trial.incarnation) == (member.id, member.state.incarnation)
+            && trial.outcome(port) == Outcome::Answers
+    })
+}

@@ -1,0 +1,147 @@
+//! What speaks against an instance while its agent cannot speak for it. There are two rules:
+//!
+//! - If the agent stopped or crashed, the instance stays until there is evidence against it.
+//! - If the agent is silent, the instance is out, because its host may hang.
+
+use std::num::NonZeroU16;
+
+use phi_core::Timestamp;
+
+use crate::ident::Incarnation;
+use crate::proto::{Liveness, Member, Node, Reading, reach};
+use crate::wire::reach::Reach;
+
+/// The evidence against an instance, in rising order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Evidence {
+    None,
+    /// A fault of phi or a blip of the network would look the same, and can hit all instances.
+    Weak,
+    Strong,
+}
+
+/// How an agent went away.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Departure {
+    Ended,
+    Silent,
+    /// It was silent, and its host refused datagrams before any verdict.
+    Killed,
+}
+
+/// What this reader has concluded about one instance since its agent went away.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Agentless {
+    incarnation: Incarnation,
+    /// The first known one stays. A watchdog that kills a hung agent does not cure its host.
+    departure: Option<Departure>,
+    /// Whether another member has had the address. Any answer from there is then not its own.
+    is_replaced: bool,
+    evidence: Evidence,
+    /// When different evidence takes effect, if it still stands then.
+    changes_at: Option<Timestamp>,
+}
+
+/// One look at an instance on a member that is not up.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Look<'a> {
+    pub(super) member: &'a Member,
+    /// The port that witnesses can check.
+    pub(super) port: Option<NonZeroU16>,
+    pub(super) node: &'a Node,
+    pub(super) records: Reading<'a>,
+    /// Whether this reader is still catching up, so that what it reads may be of any age.
+    pub(super) is_starting: bool,
+    pub(super) now: Timestamp,
+}
+
+impl Agentless {
+    /// Returns the conclusion from a new `look`, and from what was known `before`.
+    pub(super) fn after(before: Option<Self>, look: Look<'_>) -> Self {
+        let incarnation = look.member.state.incarnation;
+        let same_absence = before.filter(|before| before.incarnation == incarnation);
+        let mut new = Self {
+            incarnation,
+            departure: same_absence.and_then(|it| it.departure).or_else(|| look.departure()),
+            is_replaced: same_absence.is_some_and(|it| it.is_replaced)
+                || look.node.has_lost_address(look.member, look.now),
+            evidence: before.map_or(Evidence::None, |before| before.evidence),
+            changes_at: None,
+        };
+        let own = new.own_evidence(look);
+        let found = own.max(look.evidence_of_witnesses());
+        new.evidence = new.evidence.max(own);
+        // A witness with a bad link reports before the others can object. And witnesses withdraw
+        // their reports when the agent is back, which this reader may learn a moment later.
+        let settles_at = look.now.saturating_add(look.member.interval.get() * 3 / 4);
+        let due = before.and_then(|before| before.changes_at).unwrap_or(settles_at);
+        if look.is_starting || look.now >= due {
+            new.evidence = found;
+        }
+        new.changes_at = (new.evidence != found).then_some(due);
+        new
+    }
+
+    /// Returns what remains when the agent is back, but has no news of the instance yet. After a
+    /// reboot, the agent may run long before the server does.
+    pub(super) const fn after_return(self) -> Self {
+        Self { changes_at: None, ..self }
+    }
+
+    pub(super) const fn evidence(self) -> Evidence {
+        self.evidence
+    }
+
+    pub(super) const fn changes_at(self) -> Option<Timestamp> {
+        self.changes_at
+    }
+
+    /// Returns the evidence that needs no witness.
+    fn own_evidence(self, look: Look<'_>) -> Evidence {
+        match self.departure {
+            _ if self.is_replaced => Evidence::Strong,
+            Some(Departure::Ended) => Evidence::None,
+            Some(Departure::Killed) => Evidence::Weak,
+            Some(Departure::Silent) if look.has_host_answered() => Evidence::Weak,
+            Some(Departure::Silent) | None => Evidence::Strong,
+        }
+    }
+}
+
+impl Look<'_> {
+    /// Returns `None` if the verdict has arrived before its cause.
+    fn departure(self) -> Option<Departure> {
+        if self.member.state.liveness == Liveness::Away {
+            return Some(Departure::Ended);
+        }
+        self.member.known_cause()?;
+        Some(if !self.member.has_agent_ended() {
+            Departure::Silent
+        } else if self.node.is_warned(self.member, self.now) {
+            Departure::Killed
+        } else {
+            Departure::Ended
+        })
+    }
+
+    /// Returns whether the host answered as its agent fell silent. A later refusal may be that of a
+    /// dead host that boots, so it counts only where refusals cannot cause the verdict themselves.
+    fn has_host_answered(self) -> bool {
+        self.member.known_cause().is_some_and(|cause| cause.host_answers)
+            || self.member.has_agent_ended() && !self.node.config().detection.trusts_refusals()
+    }
+
+    fn evidence_of_witnesses(self) -> Evidence {
+        let of_host = reach::of(self.member, None, self.records);
+        let of_port = self.port.and_then(|port| reach::of(self.member, Some(port), self.records));
+        // A firewall may have begun to block the host check alone.
+        let worst = if of_port == Some(Reach::Answers) { of_port } else { of_host.max(of_port) };
+        match worst {
+            Some(Reach::Gone) => Evidence::Strong,
+            Some(Reach::Unanswered) => Evidence::Weak,
+            // Where no check works, a host that stops refusing datagrams is the only hint.
+            None if !self.member.has_host_outlived_agent() => Evidence::Weak,
+            Some(Reach::Answers) | None => Evidence::None,
+        }
+    }
+}
