@@ -74,6 +74,7 @@ def agent_stops_first(program: Path) -> Figures:
         out_s = site.seconds_until_without(host)
         seen = len(site.lists())
         site.bed.power_off(host)
+        host.reporters[0].wait()  # a zombie would keep the name of the service
         time.sleep(10)
         site.bed.drop()
         host.start_agent()

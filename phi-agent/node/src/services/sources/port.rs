@@ -23,7 +23,6 @@ const RARE: Duration = Duration::from_secs(60);
 const ELSEWHERE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Port {
     pub(super) number: NonZeroU16,
     has_worked: bool,
