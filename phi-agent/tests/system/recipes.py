@@ -353,7 +353,16 @@ def haproxy_stale(program: Path) -> Figures:
             web.output("phi beat web --back-within 0s")
             bed.drop()
             proxy.until("UP", "the handler learns what it missed")
-    return {"used_in_maintenance": (wrong, 0)}
+
+        # Where ICMP is dropped, crashed agents are silent. No warning may outlast that.
+        time.sleep(10)  # the host check must have worked
+        bed.drop("ip protocol icmp")
+        for host in bed.hosts[1:]:
+            host.stop(signal.SIGKILL)
+            time.sleep(0.5)
+        time.sleep(10)
+        is_lost = proxy.leaves("UP", 5)
+    return {"used_in_maintenance": (wrong, 0), "lost_with_all_agents": (is_lost, 0)}
 
 
 def haproxy_namesake(program: Path) -> Figures:
