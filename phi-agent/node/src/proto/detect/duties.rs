@@ -38,6 +38,9 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
         if let Some(watch) = members.watch_mut(id) {
             watch.duty.keep();
         }
+    }
+    // A watch also resumes when its member returns, even one that this node had only taken over.
+    for id in members.watched() {
         if !net.cx.timers.contains(Timer::Judge(id)) {
             net.cx.timers.set(Timer::Judge(id), net.cx.now);
         }
@@ -136,5 +139,27 @@ pub(crate) fn take_over(members: &mut Membership, net: &mut Transport) {
             watch.duty.take_over(net.cx.now.saturating_add(length));
         }
         net.cx.timers.set(Timer::Judge(id), net.cx.now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ident::Incarnation;
+    use crate::proto::fixture::*;
+    use crate::proto::state::State;
+
+    #[test]
+    fn a_member_that_returns_during_a_takeover_is_judged_again() {
+        let (mut members, mut net) = layers(20);
+        review(&mut members, &mut net);
+        let far = (1..=20).map(id).find(|id| members.watch(*id).is_none()).unwrap();
+        begin(far, &mut members, &mut net);
+        members.watch_mut(far).unwrap().duty.take_over(net.cx.after(timing::HOLD));
+        for state in [State::down(FIRST), State::up(Incarnation { refutation: 1, ..FIRST })] {
+            members.apply(far, state, None, &mut net);
+            review(&mut members, &mut net);
+        }
+        assert!(members.watch(far).is_some() && net.cx.timers.contains(Timer::Judge(far)));
     }
 }

@@ -29,8 +29,7 @@ impl Node {
             if member.unconfirmed_claim().is_some() {
                 ensure_for(id, will_fire(Timer::Answer(id)), "every open claim has a timer")?;
             }
-            // A takeover resumes without a timer if its member returns before it has run out.
-            if member.active_watch().is_some_and(|watch| !watch.duty.is_takeover()) {
+            if member.is_observed() {
                 ensure_for(id, will_fire(Timer::Judge(id)), "every watch has a timer")?;
             }
         }
