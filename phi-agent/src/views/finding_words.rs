@@ -116,11 +116,14 @@ pub(super) fn advice(it: &Finding) -> String {
     let has_place = matches!(&it.subject, Subject::Label(key, _) if is_place(key));
     let text = match (it.kind, &it.subject, &it.hint) {
         (_, Subject::Service(host, _), _) => {
-            return format!("read its log on {}: it starts, but fails again", host.name);
+            return format!("read its log on {}: it recovers, but fails again", host.name);
         }
         (Kind::Stalling, ..) => "look for swapping, a CPU limit, or a busy hypervisor: vmstat 1",
         (_, _, Some(Hint::SharesAddress(other))) => {
             return format!("{other} has the same address: give each host its own");
+        }
+        (_, _, Some(Hint::Stalls)) => {
+            "it seems to stall: look for swapping, a CPU limit, or a busy hypervisor: vmstat 1"
         }
         (Kind::Flapping, _, Some(Hint::IsOwn)) => {
             "run `phi` on a host elsewhere: it shows whether this host or its whole zone drops out"
@@ -129,7 +132,7 @@ pub(super) fn advice(it: &Finding) -> String {
             "check what they share: power, switch, uplink, or the status page of the provider"
         }
         (Kind::Flapping, Subject::Host(_), _) => {
-            "check its cable and switch port, and whether its agent crashes: journalctl -u phi"
+            "check its cable and switch port, and whether it stalls or crashes: journalctl -u phi"
         }
         (Kind::Cut, Subject::Host(_) | Subject::Link(_), _) => {
             "check routes and firewall rules; if ping works, allow the agents' UDP port"

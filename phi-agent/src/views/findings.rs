@@ -306,6 +306,7 @@ mod tests {
         let name = |text: &str| text.parse::<Name>().unwrap();
         let host = || Subject::Host(Who { name: name("db7"), id: NodeId::from_bits(7) });
         assert!(advice(host(), Some(Hint::IsOwn), Some(0)).contains("cable"));
+        assert!(advice(host(), Some(Hint::Stalls), None).contains("swapping"));
         assert!(advice(host(), None, Some(9)).contains("cable"));
         assert!(!advice(host(), Some(Hint::IsOwn), Some(9)).contains("cable"));
         assert!(!advice(host(), Some(Hint::SharesAddress(name("db8"))), None).contains("cable"));

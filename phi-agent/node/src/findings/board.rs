@@ -66,7 +66,7 @@ impl Board {
     }
 
     pub(crate) fn on_event(&mut self, event: &Event, node: &Node) {
-        self.flaps.on_event(event, node.config().identity.id, node.majority().is_held());
+        self.flaps.on_event(event, node);
         if event.change == Change::State && event.liveness == Liveness::Down {
             self.signs.on_down(event.id, event.at);
         }
@@ -75,7 +75,7 @@ impl Board {
 
     pub(crate) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
         self.flaps.on_service(service, now);
-        self.has_news |= service.failed;
+        self.has_news |= service.failed || service.is_alarm();
     }
 
     pub(crate) fn matrices(&self, node: &Node, now: Timestamp) -> Vec<Matrix> {
@@ -93,6 +93,7 @@ impl Board {
         let pause = Duration::from_millis(900 + per_member * node.majority().known as u64);
         self.next_update = now.saturating_add(pause);
         self.flaps.expire(now);
+        self.flaps.note_declared_stalls(node, now);
         self.has_news |= self.signs.update(node, now);
         let is_ending = |it: &Entry| !it.found.finding.is_over && now >= it.ends_at();
         let is_due = now >= self.last_update.saturating_add(STEADY.max(pause));

@@ -59,7 +59,7 @@ pub(super) fn all(
         let is_named = |scope| map.subject(scope).is_some_and(|it| is_named(kind, &it));
         for cause in explain(map, &links, is_named) {
             let Some(mut it) = found((kind, &cause), map, &links, now) else { continue };
-            it.finding.hint = hint(&it.finding, node, now);
+            it.finding.hint = hint(&it.finding, flaps, node, now);
             // The cut links of this host also delay the records that would show a larger cut.
             let is_own_cut = kind == Kind::Cut && it.finding.hint == Some(Hint::IsOwn);
             it.is_settled &= !is_own_cut || cause.sign.ages.raised >= cause.sign.ripe;
@@ -170,14 +170,19 @@ fn is_a_loss(it: &Found, node: &Node) -> bool {
     is_place(key) || it.links.iter().any(stays)
 }
 
-fn hint(finding: &Finding, node: &Node, now: Timestamp) -> Option<Hint> {
+fn hint(finding: &Finding, flaps: &Flaps, node: &Node, now: Timestamp) -> Option<Hint> {
     let Subject::Host(Who { id, .. }) = finding.subject else { return None };
     let addr = node.member(id).map_or_else(|| node.addr(), |it| Some(it.addr));
     // A member that has long been gone from the address was simply replaced.
     let is_active = |it: &Member| it.is_present() || it.lasted(now) < WINDOW;
     let other = node.members().find(|it| it.id != id && Some(it.addr) == addr && is_active(it));
-    let is_own = id == node.config().identity.id;
-    other.map(|it| Hint::SharesAddress(it.name.clone())).or_else(|| is_own.then_some(Hint::IsOwn))
+    if let Some(other) = other {
+        Some(Hint::SharesAddress(other.name.clone()))
+    } else if id == node.config().identity.id {
+        Some(Hint::IsOwn)
+    } else {
+        (finding.kind == Kind::Flapping && flaps.is_stalling(id)).then_some(Hint::Stalls)
+    }
 }
 
 /// Returns the other groups whose links to both of a pair are good.

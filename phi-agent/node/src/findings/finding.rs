@@ -81,6 +81,8 @@ pub enum Hint {
     SharesAddress(Name),
     /// It is the agent's own host. Its failures are then losses of contact with the majority.
     IsOwn,
+    /// It flaps because its agent stalls.
+    Stalls,
 }
 
 /// Returns whether labels with this key say where a host is, and so what power and switches it has.

@@ -7,13 +7,16 @@ use phi_core::Timestamp;
 
 use super::evidence::Sign;
 use crate::ident::{Name, NodeId};
-use crate::proto::{Change, Event, Liveness, MembersMax, Standing};
+use crate::proto::{Absent, Change, Event, Liveness, Majority, Member, MembersMax, Node, Standing};
 use crate::services::{ServiceObservation, ServiceReason, ServiceState};
+use crate::wire::Reason;
 use crate::wire::link_report::Ages;
 
 /// So many failures in this time are flapping.
 const FLAPS: usize = 3;
 pub(super) const WINDOW: Duration = Duration::from_secs(600);
+/// So are this many outages of a service, however short. An unannounced deploy causes one.
+const OUTAGES: usize = 10;
 /// The most failures that are counted for one subject.
 const COUNTED_MAX: usize = 200;
 /// The most services whose failures are counted.
@@ -25,7 +28,9 @@ const DOUBTED: Duration = Duration::from_secs(15);
 #[derive(Debug, Default)]
 pub(super) struct Flaps {
     hosts: BTreeMap<NodeId, Failures>,
-    services: BTreeMap<(NodeId, Name), Failures>,
+    services: BTreeMap<(NodeId, Name), ServiceFailures>,
+    /// When each of these hosts last showed that it stalls.
+    stalled: BTreeMap<NodeId, Timestamp>,
     /// The start of each suspect. One that returns with another start has crashed.
     suspects: BTreeMap<NodeId, u64>,
 }
@@ -37,12 +42,21 @@ struct Failures {
     is_failing: bool,
 }
 
+#[derive(Debug, Default)]
+struct ServiceFailures {
+    /// The outages with the verdict *failed*.
+    failed: Failures,
+    all: Failures,
+}
+
 impl Flaps {
-    pub(super) fn on_event(&mut self, event: &Event, own: NodeId, has_majority: bool) {
+    pub(super) fn on_event(&mut self, event: &Event, node: &Node) {
+        let (own, has_majority) = (node.config().identity.id, node.majority().is_held());
         let is_down = event.change == Change::State && event.liveness == Liveness::Down;
         let is_cut_off = matches!(event.change, Change::Standing(it) if it != Standing::Connected);
         // In a zone that is cut off, the hosts still hear each other, and only lose the majority.
-        let is_outvoted = matches!(event.change, Change::Majority(it) if !it.is_held());
+        let is_outvoted =
+            matches!(event.change, Change::Majority(it) if is_unplanned_loss(it, node));
         if is_cut_off || is_outvoted {
             let from = event.at.saturating_sub(DOUBTED);
             let others = self.hosts.iter_mut().filter(|(id, _)| **id != own);
@@ -62,6 +76,10 @@ impl Flaps {
         if is_cut_off || is_outvoted || has_majority && (is_down || has_crashed) {
             self.hosts.entry(event.id).or_default().add(event.at.saturating_sub(event.before));
         }
+        let cause = event.cause.as_ref().filter(|_| is_down);
+        if cause.is_some_and(|cause| cause.reason == Reason::Silent && cause.host_answers) {
+            self.stalled.insert(event.id, event.at);
+        }
         let is_up = event.change == Change::State && event.liveness.is_present();
         // This host's own outage ends with the majority, which comes after the connection.
         let is_back = matches!(event.change, Change::Majority(it) if it.is_held());
@@ -78,35 +96,87 @@ impl Flaps {
         failures.is_failing = true;
     }
 
+    /// Reads the stalls that neighbours declare after an outage. A paused virtual machine shows
+    /// only in this way, because its kernel is silent too.
+    pub(super) fn note_declared_stalls(&mut self, node: &Node, now: Timestamp) {
+        for id in self.hosts.keys() {
+            let Some(watch) = node.member(*id).and_then(Member::active_watch) else { continue };
+            let silence = watch.stall.saturating_add(watch.interval.get());
+            if silence >= node.config().detection.patience(watch.interval) {
+                self.stalled.insert(*id, now);
+            }
+        }
+    }
+
+    /// Returns whether a stall explains one of the last two failures of a host. The last one may
+    /// still go on, and not have shown its cause.
+    pub(super) fn is_stalling(&self, id: NodeId) -> bool {
+        let from = self.hosts.get(&id).and_then(|failures| failures.times.iter().nth_back(1));
+        from.is_some() && self.stalled.get(&id) >= from
+    }
+
     pub(super) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
         let key = (service.id, service.name.clone());
         if service.state == ServiceState::Up {
-            self.services.entry(key).and_modify(|it| it.is_failing = false);
+            self.services.entry(key).and_modify(|it| it.set_failing(false));
         } else if service.reason == ServiceReason::Removed {
             self.services.remove(&key);
         } else if self.services.len() >= SERVICES_MAX && !self.services.contains_key(&key) {
             // There is no room.
         } else if service.maintenance || service.state == ServiceState::Ended {
             // Until it is up again, a failed check or a closed port is part of the plan.
-            self.services.entry(key).or_default().is_failing = true;
-        } else if service.failed && service.reason != ServiceReason::HostUnreachable {
-            self.services.entry(key).or_default().add(now);
+            self.services.entry(key).or_default().set_failing(true);
+        } else if (service.failed || service.is_alarm())
+            && service.reason != ServiceReason::HostUnreachable
+        {
+            self.services.entry(key).or_default().add(service.failed, now);
         }
     }
 
     pub(super) fn expire(&mut self, now: Timestamp) {
         self.hosts.retain(|_, it| it.keep(now));
+        self.stalled.retain(|id, _| self.hosts.contains_key(id));
         // A planned outage may be long. The limit on services keeps room for those that fail.
         let has_room = 2 * self.services.len() < SERVICES_MAX;
-        self.services.retain(|_, it| it.keep(now) || it.is_failing && has_room);
+        self.services.retain(|_, it| it.keep(now) || it.failed.is_failing && has_room);
     }
 
     pub(super) fn hosts(&self, now: Timestamp) -> impl Iterator<Item = (NodeId, Sign)> {
-        self.hosts.iter().filter_map(move |(id, it)| Some((*id, it.sign(now)?)))
+        self.hosts.iter().filter_map(move |(id, it)| Some((*id, it.sign(FLAPS, now)?)))
     }
 
     pub(super) fn services(&self, now: Timestamp) -> impl Iterator<Item = (&(NodeId, Name), Sign)> {
         self.services.iter().filter_map(move |(key, it)| Some((key, it.sign(now)?)))
+    }
+}
+
+/// Returns whether the majority is lost even with the members that have announced their absence.
+/// In a pair, each restart takes it away.
+fn is_unplanned_loss(majority: Majority, node: &Node) -> bool {
+    let away = node.members().filter(|member| member.absent() == Some(Absent::Away)).count();
+    !Majority { present: majority.present + away, ..majority }.is_held()
+}
+
+impl ServiceFailures {
+    const fn set_failing(&mut self, is_failing: bool) {
+        self.failed.is_failing = is_failing;
+        self.all.is_failing = is_failing;
+    }
+
+    fn add(&mut self, has_failed: bool, at: Timestamp) {
+        self.all.add(at);
+        if has_failed {
+            self.failed.add(at);
+        }
+    }
+
+    fn keep(&mut self, now: Timestamp) -> bool {
+        let has_failed = self.failed.keep(now);
+        self.all.keep(now) || has_failed
+    }
+
+    fn sign(&self, now: Timestamp) -> Option<Sign> {
+        self.all.sign(OUTAGES, now).or_else(|| self.failed.sign(FLAPS, now))
     }
 }
 
@@ -124,8 +194,8 @@ impl Failures {
         !self.times.is_empty()
     }
 
-    fn sign(&self, now: Timestamp) -> Option<Sign> {
-        let times = [self.times.front()?, self.times.get(FLAPS - 1)?, self.times.back()?];
+    fn sign(&self, least: usize, now: Timestamp) -> Option<Sign> {
+        let times = [self.times.front()?, self.times.get(least - 1)?, self.times.back()?];
         let [began, raised, seen] = times.map(|at| now.saturating_since(*at).into());
         let amount = u32::try_from(self.times.len()).unwrap_or(u32::MAX);
         Some(Sign::of_verdicts(amount, Ages { began, raised, seen }))
@@ -140,10 +210,16 @@ mod tests {
 
     /// Lets member 1 report these reasons three times over. Returns whether member 2 sees it flap.
     fn flaps(round: &[(ServiceReason, bool)]) -> bool {
+        flaps_after(3, round)
+    }
+
+    fn flaps_after(rounds: usize, round: &[(ServiceReason, bool)]) -> bool {
         let (mut net, mut flaps) = (Net::agents(3, |_| true), Flaps::default());
         let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
         let steps = [(ServiceReason::Alive, false)].iter().chain(round);
-        for (changes, &(reason, failed)) in (0..).zip(steps.cycle().take(3 * (round.len() + 1))) {
+        for (changes, &(reason, failed)) in
+            (0..).zip(steps.cycle().take(rounds * (round.len() + 1)))
+        {
             net.report(1, reason);
             let service = &mut net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0];
             (service.failed, service.changes) = (Some(failed), changes);
@@ -157,11 +233,20 @@ mod tests {
     }
 
     #[test]
-    fn only_outages_that_failed_and_were_not_planned_count() {
+    fn three_outages_flap_if_they_failed_and_were_not_planned() {
         use ServiceReason::{CheckFailed, Ended, Exited, Maintenance, Starting};
         assert!(flaps(&[(Exited, true)]) && flaps(&[(CheckFailed, false), (CheckFailed, true)]));
         assert!(!flaps(&[(CheckFailed, false)]));
         assert!(!flaps(&[(Ended, false), (Starting, false), (CheckFailed, true)]));
         assert!(!flaps(&[(Maintenance, false), (CheckFailed, true)]));
+    }
+
+    #[test]
+    fn ten_short_outages_flap_unless_they_were_planned() {
+        use ServiceReason::{CheckFailed, CheckTimeout, Ended, Maintenance, Starting};
+        assert!(flaps_after(10, &[(CheckFailed, false)]));
+        assert!(!flaps_after(9, &[(CheckFailed, false), (CheckTimeout, false)]));
+        assert!(!flaps_after(12, &[(Ended, false), (Starting, false), (CheckFailed, false)]));
+        assert!(!flaps_after(12, &[(Maintenance, false), (CheckFailed, false)]));
     }
 }

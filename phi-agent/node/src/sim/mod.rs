@@ -35,12 +35,13 @@
 //!   vanish, sometimes during a partition.
 //!
 //! `ordinary-days` checks that following the guides triggers no alert. Operators run overlapping
-//! tasks on 3 to 30 hosts: restarts, reboots, maintenance, deploys, key rotations, and adding or
+//! tasks on 2 to 30 hosts: restarts, reboots, maintenance, deploys, key rotations, and adding or
 //! retiring hosts. They keep more than half of the hosts up, and finish within the times that they
 //! announce. No member may report a suspect, an outage or a finding, or lose its majority. All
 //! views must converge within 30 s after the work. Finally, a program, an agent or a host really
 //! dies, and all members must detect that in time. The exit code of `phi` and the alert rules are
-//! not simulated; `.ci/full guides` tests them with real agents.
+//! not simulated; `.ci/full guides` tests them with real agents. In a pair, operators take one host
+//! out at a time, and the other has no majority meanwhile.
 //!
 //! `long-life` checks that an old cluster behaves like a new one. It shortens `forget-after` to one
 //! minute, and runs random episodes for 30 minutes on about 3 to 12 members. They include deploys,

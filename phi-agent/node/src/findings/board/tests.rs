@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::findings::Hint;
 use crate::proto::test_network::{Net, id};
 use crate::wire::Labels;
 
@@ -40,6 +41,21 @@ impl Watched {
             format!("{}{} {subject}", if *is_over { '-' } else { '+' }, kind.as_str())
         };
         events.map(words).collect()
+    }
+
+    /// Lets `seconds` pass, while the board also gets the events of its node.
+    fn follow(&mut self, seconds: u64) {
+        for _ in 0..10 * seconds {
+            self.net.run_ms(100);
+            for (_, event) in self.net.events.drain(..).filter(|(by, _)| *by == 1) {
+                self.board.on_event(&event, &self.net.nodes[&1]);
+            }
+            self.board.update(&self.net.nodes[&1], self.net.now);
+        }
+    }
+
+    fn hints(&self) -> Vec<(Kind, Option<Hint>)> {
+        self.board.findings().into_iter().map(|finding| (finding.kind, finding.hint)).collect()
     }
 
     /// Lets `links` lose one heartbeat in each `period` of seconds, so many times.
@@ -155,4 +171,48 @@ fn a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
     it.run(10);
     it.net.cuts.extend(clients().flat_map(|from| clients().map(move |to| (from, to))));
     assert_eq!(it.run(60), ["+cut role=client"]);
+}
+
+#[test]
+fn a_pair_flaps_only_if_the_absences_were_not_announced() {
+    for is_announced in [true, false] {
+        let mut pair = Watched::new(2, 2, &[]);
+        pair.net.events.clear();
+        for start in 2..6 {
+            if is_announced {
+                pair.net.restart(2, Duration::from_secs(300));
+                pair.follow(1);
+            }
+            pair.net.power_off(2);
+            pair.follow(10);
+            pair.net.start_agent(2, start, true);
+            pair.follow(20);
+        }
+        let expected = (!is_announced).then_some((Kind::Flapping, Some(Hint::IsOwn)));
+        assert_eq!(pair.hints(), Vec::from_iter(expected));
+    }
+}
+
+/// Method: the outages are too far apart for the finding `stalling`.
+#[test]
+fn a_host_that_flaps_is_said_to_stall_only_if_it_does() {
+    for (stalls, host_answers) in [(true, true), (true, false), (false, false)] {
+        let mut cluster = Watched::new(3, 3, &[]);
+        if !host_answers {
+            cluster.net.blocked.extend([(1, 3), (2, 3)]);
+        }
+        for _ in 0..3 {
+            cluster.net.cuts.clear();
+            cluster.follow(70);
+            if stalls {
+                cluster.net.pause(3, Duration::from_secs(12));
+            } else {
+                cluster.net.partition(&[3], &[1, 2], true);
+            }
+            cluster.follow(12);
+        }
+        cluster.net.cuts.clear();
+        cluster.follow(15);
+        assert_eq!(cluster.hints(), [(Kind::Flapping, stalls.then_some(Hint::Stalls))]);
+    }
 }

@@ -24,6 +24,8 @@ pub(super) struct Alarms {
     joined: BTreeMap<HostId, Events>,
     /// From when each process must hold the majority. Before its table agrees, it has no entry.
     majority_from: BTreeMap<HostId, Timestamp>,
+    /// Until then, no process needs the majority, because half of a pair is absent.
+    excused_until: Timestamp,
     /// What has really failed. Alarms about that are right.
     pub(super) victim: Option<Victim>,
     violations: Vec<Finding>,
@@ -70,6 +72,11 @@ impl Alarms {
         self.majority_from.remove(&host);
     }
 
+    /// Records that half of a pair is absent `until` then. A roll call follows its return.
+    pub(super) fn excuse_majority(&mut self, until: Timestamp) {
+        self.excused_until = until.saturating_add(ROLL_CALL_MAX);
+    }
+
     /// Checks the process on `host`, which has just had a turn.
     pub(super) fn look_at(&mut self, host: HostId, world: &mut World) {
         for named in std::mem::take(&mut world.named) {
@@ -100,7 +107,10 @@ impl Alarms {
         if let Some(from) = self.majority_from.get_mut(&host).filter(|_| majority.is_held()) {
             *from = world.now;
         }
-        let needs_majority = self.majority_from.get(&host).is_some_and(|from| world.now >= *from);
+        let needs_majority = self
+            .majority_from
+            .get(&host)
+            .is_some_and(|from| world.now >= self.excused_until.max(*from));
         // Until a joining node has the table of its neighbours, it knows only a part of the
         // members. Like `Cluster::join`, the checker waits for that before it counts on the
         // majority.

@@ -8,10 +8,11 @@ use crate::services::ServiceState;
 use crate::sim::place::HostId;
 use crate::sim::process::Process;
 use crate::sim::rng::SimRng;
+use crate::sim::scenario::SEEDS;
 use crate::sim::world::World;
 
-/// With fewer members, none can be taken out, and no host can be found to have failed.
-pub(super) const MEMBERS_MIN: usize = 3;
+/// The guide to the installation builds a pair.
+pub(super) const MEMBERS_MIN: usize = 2;
 
 #[derive(Debug)]
 pub(super) struct Fleet {
@@ -39,7 +40,7 @@ impl Fleet {
         let mut fleet = Self {
             members: BTreeMap::new(),
             members_max,
-            seeds: (0..=rng.below(MEMBERS_MIN)).map(HostId::new).collect(),
+            seeds: (0..=rng.below(SEEDS.min(members))).map(HostId::new).collect(),
             keys: BTreeSet::from([1]),
             ephemeral_share: if rng.chance(0.5) { rng.unit() } else { 0.0 },
             zones: 1 + rng.below(3),
@@ -66,6 +67,10 @@ impl Fleet {
     pub(super) fn unused_host(&mut self) -> HostId {
         self.hosts_used += 1;
         HostId::new(self.hosts_used - 1)
+    }
+
+    pub(super) fn is_pair(&self) -> bool {
+        self.members.len() == 2
     }
 
     pub(super) fn hosts(&self) -> Vec<HostId> {

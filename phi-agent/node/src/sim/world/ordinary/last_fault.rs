@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use super::Days;
 use super::alarms::Victim;
 use crate::ident::Name;
@@ -67,10 +69,15 @@ impl Days {
             let victim = Victim::Service(member, name.clone());
             return Some(Expected { victim, services: vec![name], delay });
         }
-        let (kind, fault, victim, services) = match roll {
+        let (kind, fault, victim, mut services) = match roll {
             1 => ("crash", HostFault::Crash, Victim::Agent(member), Vec::new()),
             _ => ("host-death", HostFault::HostDeath, Victim::Host(member), all),
         };
+        if self.fleet.is_pair() {
+            // The survivor has no majority, and so says of no service that it has failed.
+            self.alarms.excuse_majority(Timestamp::MAX);
+            services.clear();
+        }
         self.world.faults.push(Fault {
             kind: FaultKind::named(kind).ok()?,
             at: self.world.elapsed(),

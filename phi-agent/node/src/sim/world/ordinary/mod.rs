@@ -133,6 +133,9 @@ impl Days {
     }
 
     fn run_agents(&mut self, until: Timestamp) {
+        if self.is_half_out() {
+            self.alarms.excuse_majority(until);
+        }
         while let Some((at, event)) = self.world.event_queue.next(until) {
             self.world.set_time(at);
             let host = if let Event::Run(host, _) = event { Some(host) } else { None };

@@ -101,6 +101,12 @@ impl Days {
         self.add_job(work, host, service, steps);
     }
 
+    /// Returns whether one host of a pair is taken out, so that the other has no majority.
+    pub(super) fn is_half_out(&self) -> bool {
+        let turnover = self.jobs.iter().filter(|job| job.work.is_turnover()).count();
+        self.fleet.members.len() == 2 + turnover && self.jobs.iter().any(|job| job.work.takes_out())
+    }
+
     fn may_begin(&self, work: Work, host: HostId, service: Option<&Service>) -> bool {
         let here = || self.jobs.iter().filter(|job| job.host == host);
         let count = |is: fn(Work) -> bool| self.jobs.iter().filter(|job| is(job.work)).count();
@@ -108,8 +114,9 @@ impl Days {
         let is_idle = is_agent_free && here().all(|job| job.service.is_none());
         let absent = count(Work::takes_out);
         let staying = self.fleet.members.len() - count(Work::is_turnover);
-        // "Do not take half of the hosts out at once."
-        let may_take_out = is_agent_free && 2 * (absent + 1) < staying;
+        // "Do not take half of the hosts out at once." A pair has no other way.
+        let is_whole_pair = self.fleet.is_pair() && staying == 2 && absent == 0;
+        let may_take_out = is_agent_free && (2 * (absent + 1) < staying || is_whole_pair);
         let may_remove = is_idle && 2 * absent + 1 < staying;
         let may_use_service = service.is_some_and(|service| {
             here().all(|job| job.work != Work::Reboot && !job.work.is_turnover())
