@@ -131,3 +131,24 @@ fn idle_clients_do_not_delay_the_page() {
     let (addr, path) = url.trim_start_matches("http://").split_once('/').expect("a path");
     assert_idle_clients_yield(|| TcpStream::connect(addr).expect("open"), 256, &format!("/{path}"));
 }
+
+/// Method: the host lacks the address of a service. Without descriptors, the agent cannot tell.
+#[cfg(target_os = "linux")]
+#[test]
+fn an_agent_without_descriptors_gives_the_real_error() {
+    use rustix::process::{Pid, prlimit};
+
+    use super::declared::{ask, with_settings};
+
+    if !is_in_namespace() {
+        return;
+    }
+    let web = "[services.web]\nport = 80\naddress = '192.0.2.1'\nevery = '50ms'\n";
+    let one = with_settings("one", web, &[]);
+    one.logged(&["name=web", "does not have the address"]);
+    // The next state comes with the message of its own time.
+    assert_eq!(ask(&one, "beat web --back-within 3s").0, 0);
+    let none = Rlimit { current: Some(3), maximum: Some(3) };
+    prlimit(Some(Pid::from_child(&one.child)), Resource::Nofile, none).expect("its own child");
+    one.logged(&["name=web", "the agent cannot check", "Too many open files"]);
+}

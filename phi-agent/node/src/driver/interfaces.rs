@@ -61,9 +61,11 @@ pub(super) fn own_addr(node: &Node, bound: SocketAddr) -> Option<SocketAddr> {
 
 /// Returns the addresses at which a service of this host may listen.
 pub(super) fn host_addresses(node: &Node, bound: SocketAddr) -> HostAddresses {
+    let listed = system::addresses();
+    let error = listed.as_ref().err().map(ToString::to_string);
     // kube-proxy gives each node the addresses of all Services, which lead to other hosts.
-    let all = local_addrs().into_iter().filter(|it| it.interface != "kube-ipvs0");
-    let all: Vec<_> = all.map(|it| it.ip).collect();
+    let all = listed.into_iter().flatten().filter(|(interface, _)| interface != "kube-ipvs0");
+    let all: Vec<_> = all.map(|(_, ip)| ip).collect();
     let known_as = own_addr(node, bound).map(|addr| addr.ip());
     // What others call this host may be a gateway, whose ports say nothing about this host.
     let own = known_as.filter(|ip| all.contains(ip));
@@ -72,7 +74,7 @@ pub(super) fn host_addresses(node: &Node, bound: SocketAddr) -> HostAddresses {
     let advertises = node.config().identity.advertise.is_some();
     let agent =
         |ip| AgentAddress { ip, is_translated: advertises || known_as.is_some_and(|it| it != ip) };
-    HostAddresses { agent: ip.map(agent), all }
+    HostAddresses { agent: ip.map(agent), all, error }
 }
 
 /// Returns whether a datagram to `addr` comes back to the socket that is bound to `local`.

@@ -28,6 +28,8 @@ const SURVEY_PAUSE: Duration = Duration::from_secs(60);
 pub(crate) struct HostAddresses {
     pub(crate) agent: Option<AgentAddress>,
     pub(crate) all: Vec<IpAddr>,
+    /// Why `all` is empty, if the agent could not read the addresses.
+    pub(crate) error: Option<String>,
 }
 
 /// The address of this host through which the agent talks to the other members. An agent that
@@ -74,7 +76,7 @@ impl HostAddresses {
     /// Returns those of a host with one address next to loopback.
     #[cfg(feature = "sim")]
     pub(crate) fn of_one(ip: IpAddr) -> Self {
-        Self { agent: Some(AgentAddress { ip, is_translated: false }), all: vec![ip] }
+        Self { agent: Some(AgentAddress { ip, is_translated: false }), all: vec![ip], error: None }
     }
 
     fn has(&self, ip: IpAddr) -> bool {

@@ -102,7 +102,7 @@ impl Host {
     fn addresses(&self) -> HostAddresses {
         let has_route = !self.is_alone && self.all.contains(&MEMBER);
         let agent = has_route.then_some(AgentAddress { ip: MEMBER, is_translated: false });
-        HostAddresses { agent, all: self.all.clone() }
+        HostAddresses { agent, all: self.all.clone(), error: None }
     }
 
     fn plan(&self) -> Result<Plan, String> {

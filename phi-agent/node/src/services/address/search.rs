@@ -28,7 +28,10 @@ impl Search {
 
     /// Returns where to connect. The error says why the check cannot be made.
     pub(crate) fn plan(&self, host: &HostAddresses, listeners: &Listeners) -> Result<Plan, String> {
-        let lacks = |ip| format!("this host does not have the address {ip}");
+        let lacks = |ip| match &host.error {
+            Some(error) => format!("listing the addresses of this host failed: {error}"),
+            None => format!("this host does not have the address {ip}"),
+        };
         if let Freedom::Only(ip) = self.freedom {
             return if host.has(ip) { Ok(Plan::only(ip)) } else { Err(lacks(ip)) };
         }

@@ -26,7 +26,7 @@ const fn agent(ip: IpAddr) -> Option<AgentAddress> {
 
 impl Host {
     fn new(freedom: Freedom) -> Self {
-        let addresses = HostAddresses { agent: agent(MEMBER), all: ALL.into() };
+        let addresses = HostAddresses { agent: agent(MEMBER), all: ALL.into(), error: None };
         Self {
             addresses,
             known: Whereabouts::default(),

@@ -616,7 +616,7 @@ fn a_rare_check_is_repeated_when_the_agent_learns_its_address() {
 fn the_longest_file_is_one_that_released_agents_read() {
     let all: Vec<IpAddr> = (0..40).map(|it| Ipv6Addr::from(!0 >> 3 ^ it).into()).collect();
     let agent = Some(AgentAddress { ip: all[0], is_translated: false });
-    let addresses = HostAddresses { agent, all: all.clone() };
+    let addresses = HostAddresses { agent, all: all.clone(), error: None };
     let named = |number: usize| Declared {
         name: format!("{number:064}").parse().unwrap(),
         port: NonZeroU16::MAX,
