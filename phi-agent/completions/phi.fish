@@ -147,7 +147,7 @@ wan\t'Several sites'"
 complete -c phi -n "__fish_phi_using_subcommand run" -l interval -d 'Heartbeat interval, 10ms to 1h [default: 1s; local 200ms, wan 3s]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l model -d 'Model that computes φ: calibrated or normal [default: calibrated]' -r -f -a "calibrated\t'Calibrated so that φ matches the observed rate of false positives'
 normal\t'The published formula, over a window of intervals'"
-complete -c phi -n "__fish_phi_using_subcommand run" -l threshold -d 'φ at which a silent member can be suspected [default: 2; model normal: 8]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l false-alarms-per-day -d 'Maximum false positives per member per day, up to 24; replaces the threshold' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l tolerate-pause -d 'How long a member may pause without being suspected [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
@@ -192,7 +192,7 @@ wan\t'Several sites'"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l interval -d 'Heartbeat interval, 10ms to 1h [default: 1s; local 200ms, wan 3s]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l model -d 'Model that computes φ: calibrated or normal [default: calibrated]' -r -f -a "calibrated\t'Calibrated so that φ matches the observed rate of false positives'
 normal\t'The published formula, over a window of intervals'"
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l threshold -d 'φ at which a silent member can be suspected [default: 2; model normal: 8]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l false-alarms-per-day -d 'Maximum false positives per member per day, up to 24; replaces the threshold' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l tolerate-pause -d 'How long a member may pause without being suspected [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r

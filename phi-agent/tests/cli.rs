@@ -12,6 +12,8 @@ mod hosts;
 mod limits;
 #[path = "cli/lists.rs"]
 mod lists;
+#[path = "cli/morning.rs"]
+mod morning;
 #[path = "cli/planned.rs"]
 mod planned;
 #[path = "cli/pods.rs"]

@@ -192,6 +192,9 @@ impl Metrics {
         out.counter("refused_datagrams", help, stats.refusals)?;
         let help = "How often the agent itself was late by more than half an interval";
         out.counter("stalls", help, stats.stalls)?;
+        out.counter("warnings", "Warnings that a member is silent", stats.warnings)?;
+        let help = "Warnings that were ignored or not passed on, because there were too many";
+        out.counter("dropped_warnings", help, stats.dropped_warnings)?;
         if let Some(drops) = self.receive_drops {
             let help = "Datagrams that the kernel dropped because the receive buffer was full";
             out.counter("receive_buffer_drops", help, drops)?;

@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use super::exit::{self, Exit};
 use super::path_or_nothing;
 use super::sources::{ignored_variables, sources};
-use crate::settings::{Bind, Key, Layer, ModelName, Settings, Sources, Surroundings, keys};
+use crate::settings::{
+    Bind, HumanDuration, Key, Layer, ModelName, Settings, Sources, Surroundings, keys,
+};
+use crate::wire::Interval;
 
 /// The column of the origins, for lines that are not longer.
 const ORIGIN_COLUMN: usize = 40;
@@ -76,7 +79,21 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     let bind = format!("# On this host, the agent listens on {}.\n", settings.options.bind);
     let both = "# Without bind and advertise, the agent listens on all IPv6 addresses, too.\n";
     let both = if settings.is_dual_stack { both } else { "" };
-    Ok(lines + &patience + if is_addr { both } else { &bind })
+    let cap = threshold_cap(&settings).unwrap_or_default();
+    Ok(lines + &patience + &cap + if is_addr { both } else { &bind })
+}
+
+/// Says how far the threshold can delay a suspicion, if the operator has set one. In other systems,
+/// a higher one tolerates ever longer pauses.
+fn threshold_cap(settings: &Settings) -> Option<String> {
+    if settings.values.threshold.is_none() && settings.values.false_alarms_per_day.is_none() {
+        return None;
+    }
+    let interval = Interval::new(settings.options.interval)?;
+    let cap = HumanDuration(settings.options.detection.silence_max(interval));
+    Some(format!(
+        "# No threshold delays that beyond {cap}. To tolerate longer pauses, set tolerate-pause.\n"
+    ))
 }
 
 /// Describes a setting without a value of its own: its value depends on the watched member, or on

@@ -31,6 +31,8 @@ pub(crate) struct MemberReport {
     pub(crate) seen: Option<String>,
     /// How long silence is tolerated, if that is longer than usual.
     pub(crate) wait: Option<String>,
+    /// The recent warnings that it was silent.
+    pub(crate) warnings: Option<String>,
     pub(crate) advice: Vec<String>,
     pub(crate) namesakes: Vec<String>,
     /// Whether any of this is a problem for `phi`.
@@ -76,6 +78,7 @@ impl MemberReport {
             runs: runs(member),
             seen: seen(member),
             wait: wait(member),
+            warnings: warnings(member),
             advice,
             namesakes: namesakes(member, all),
             is_troubled,
@@ -162,6 +165,19 @@ fn seen(member: &MemberView) -> Option<String> {
     }
     let phi = member.phi.map(|phi| format!(", φ {}", level(phi)));
     Some(format!("last heartbeat {} ago{}", length(age), phi.unwrap_or_default()))
+}
+
+fn warnings(member: &MemberView) -> Option<String> {
+    let recent = member.warnings.as_ref()?;
+    let count = match recent.count {
+        1 => "1 warning of silence in 24 h:".to_owned(),
+        count => format!("{count} warnings of silence in 24 h, the last"),
+    };
+    let lasted = match recent.last_length_s {
+        Some(seconds) => format!("for {}", length(seconds)),
+        None => "and it still stands".to_owned(),
+    };
+    Some(format!("{count} at {}, {lasted}", time(&recent.last_time, recent.last_age_s)))
 }
 
 /// Returns how long silence is tolerated, if that is longer than usual.

@@ -117,7 +117,8 @@ layer! {
         #[arg(long, value_enum, hide_possible_values = true)]
         pub model: Option<ModelName>,
 
-        /// φ at which a silent member can be suspected [default: 2; model normal: 8]
+        /// φ at which a silent member can be suspected; it waits for 5 intervals at most, so use
+        /// tolerate-pause for longer pauses [default: 2; model normal: 8]
         #[arg(long, value_name = "PHI")]
         pub threshold: Option<Level>,
 

@@ -11,7 +11,7 @@ use super::filter::Filter;
 use super::own::MajorityView;
 use super::terms::{LinkFault, Standing};
 use super::testimony::{PatienceView, TestimonyView};
-use super::value::{MonoNs, label_table, seconds, wall_after, wall_before};
+use super::value::{MonoNs, label_table, seconds, wall, wall_after, wall_before};
 use crate::driver::{MemberObservation, Observation, Testimony, finite};
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::Liveness;
@@ -56,6 +56,9 @@ pub struct MemberView {
     /// Its level of suspicion, from 0 to 10. Only agents up to version 0.6.0 omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suspicion: Option<f64>,
+    /// The recent warnings that it was silent, if there were any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) warnings: Option<WarningsView>,
     /// Since when it has been in that state, as wall-clock time for people. Null while it is up,
     /// and if it is away without a word.
     pub since: Option<String>,
@@ -123,6 +126,16 @@ pub struct MemberView {
     pub duplicates: u64,
     /// The round-trip time of the last heartbeat or probe that the member answered (s).
     pub rtt_s: Option<f64>,
+}
+
+/// The warnings about one member in the last 24 hours.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct WarningsView {
+    pub(crate) count: u32,
+    pub(crate) last_time: String,
+    pub(crate) last_age_s: f64,
+    /// Null while the last one stands.
+    pub(crate) last_length_s: Option<f64>,
 }
 
 /// The most ids in [`MemberView::same_name`]. Without a limit, a thousand hosts called `localhost`
@@ -209,6 +222,12 @@ impl MemberView {
             addr: member.addr,
             state: member.liveness,
             suspicion: Some(member.suspicion.get()),
+            warnings: member.warnings.map(|recent| WarningsView {
+                count: recent.count,
+                last_time: wall(recent.last_began),
+                last_age_s: age(recent.last_began),
+                last_length_s: recent.last_length.map(seconds),
+            }),
             since: lasted.map(|lasted| wall_before(as_of, lasted)),
             state_age_s: lasted.map(seconds),
             agent_since: member.runs_for.map(|age| wall_before(as_of, age)),

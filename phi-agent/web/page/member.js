@@ -136,6 +136,7 @@ export function memberView(state, tile, detail) {
         ["Runs", [report.runs]],
         ["Seen", [report.seen]],
         ["Wait", [report.wait]],
+        ["Had", [report.warnings]],
         ["Do", report.advice],
         ["Also", report.namesakes],
       ]),

@@ -91,7 +91,7 @@ interface Detail {
     told_by?: (Sight & { by: string })[];
   };
   report: Record<"why" | "advice" | "namesakes", string[]> &
-    Record<"headline" | "who" | "runs" | "seen" | "wait", string | null>;
+    Record<"headline" | "who" | "runs" | "seen" | "wait" | "warnings", string | null>;
   link: [string | null, string | null];
   services: Entry[];
   window_s: number;

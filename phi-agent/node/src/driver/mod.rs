@@ -37,6 +37,7 @@ mod history;
 mod inquiries;
 mod interfaces;
 mod join_problem;
+mod journal;
 mod keys;
 mod lateness;
 mod listeners;
@@ -84,6 +85,8 @@ pub use inquiries::Testimony;
 pub use interfaces::{LocalAddr, local_addrs};
 #[cfg(feature = "testing")]
 pub(crate) use join_problem::join_problem;
+#[doc(hidden)]
+pub use journal::finite;
 pub use keys::KeyObservation;
 pub use lateness::Lateness;
 pub use listeners::ListenError;
@@ -92,7 +95,7 @@ pub use news::News;
 pub use observation::{MemberObservation, Observation, SelfObservation};
 pub use options::{Options, StartError};
 #[doc(hidden)]
-pub use outputs::{explain_refusal, finite};
+pub use outputs::explain_refusal;
 #[doc(hidden)]
 pub use own_port::read_status;
 pub use seed_watch::{SeedObservation, SeedProblem};

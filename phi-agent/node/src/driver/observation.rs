@@ -13,8 +13,8 @@ use crate::engine::Stale;
 use crate::findings::Finding;
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
-    Config, Fault, Liveness, Majority, Member, Node, Patience, Standing, State, Stats, Suspicion,
-    UnknownKey, Watch,
+    Config, Fault, Liveness, Majority, Member, Node, Patience, RecentWarnings, Standing, State,
+    Stats, Suspicion, UnknownKey, Watch,
 };
 use crate::services::Listing;
 use crate::wire::{Cause, Labels, Refusal, Values};
@@ -125,6 +125,8 @@ pub struct MemberObservation {
     pub back_within: Option<Duration>,
     /// Its level of suspicion at this instant. Every member has one.
     pub suspicion: Suspicion,
+    /// The recent warnings that it was silent, if there were any.
+    pub warnings: Option<RecentWarnings>,
     /// Whether this node is one of its observers. If not, the fields below are empty, or date from
     /// the time when it was.
     pub observed: bool,
@@ -178,6 +180,7 @@ impl SelfObservation {
             cause: None,
             back_within: None,
             suspicion: Suspicion::NONE,
+            warnings: None,
             observed: false,
             phi: None,
             patience: None,
@@ -240,6 +243,7 @@ impl MemberObservation {
             cause: member.known_cause().cloned(),
             back_within: member.back_within(now),
             suspicion: node.suspicion(member.id, now),
+            warnings: node.recent_warnings(member.id),
             observed: member.is_observed(),
             phi: member.phi(now),
             patience: node.patience(member),

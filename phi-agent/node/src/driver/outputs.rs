@@ -3,10 +3,11 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use phi_core::{Phi, Timestamp};
+use phi_core::Timestamp;
 
 use super::connects::Connects;
 use super::inquiries::{Inquiries, Testimony};
+use super::journal::Journal;
 use super::listeners::Listeners;
 use super::news::{News, NewsChannel};
 use super::overflow::Overflow;
@@ -16,12 +17,12 @@ use super::socket::{Arrival, Socket};
 use super::state_writer::StateWriter;
 use super::subscribers::Subscribers;
 use super::unsent::Unsent;
-use super::{findings, interfaces, services};
+use super::{findings, interfaces};
 use crate::engine::{Engine, Input, Output, Update};
 use crate::event_log::EventLog;
 use crate::findings::FindingEvent;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, Change, Event, Liveness, Majority, Node, Standing};
+use crate::proto::{self, Event, Node};
 use crate::services::ServiceError;
 use crate::wire::Refusal;
 
@@ -39,6 +40,7 @@ pub(super) struct Outputs {
     pub(super) news: NewsChannel,
     /// It is there if this agent is the node of a `Cluster`.
     pub(super) mailbox: Option<Arc<Mailbox>>,
+    journal: Journal,
     routes: Routes,
     socket: Arc<Socket>,
     overflow: Overflow,
@@ -59,6 +61,7 @@ impl Outputs {
             of_findings: Subscribers::NONE,
             news: NewsChannel::NONE,
             mailbox: None,
+            journal: Journal::default(),
             routes: Routes::default(),
             socket,
             overflow: Overflow::default(),
@@ -77,6 +80,7 @@ impl Outputs {
         now: Timestamp,
     ) -> Result<(), ServiceError> {
         let handled = engine.handle(input, now);
+        self.journal.catch_up(now);
         let mut host = None;
         while let Some(output) = engine.poll_output() {
             let (node, bound) = (engine.node(), self.socket.local_addr());
@@ -90,7 +94,7 @@ impl Outputs {
                     self.connects.start_own(check, Arc::clone(host));
                 }
                 Output::Service(event) => {
-                    services::log(&event.service, node);
+                    self.journal.on_service(&event, node.config().identity.id);
                     self.news.send(News::Service(event));
                 }
                 Output::Finding(event) => {
@@ -158,8 +162,8 @@ impl Outputs {
                 self.send(to, from, &bytes, now);
             }
             Output::Event(event) => {
-                log(&event, self.mailbox.is_some());
                 let event = self.member_log.add(|_numbered_by_the_node| *event);
+                self.journal.on_member(&event, self.mailbox.is_some());
                 self.news.send(News::Member(Arc::clone(&event)));
                 self.of_members.send(event);
             }
@@ -176,7 +180,10 @@ impl Outputs {
             }
             Output::Persist { id, start } => self.state_writer.save_start(id, start),
             Output::Remember(memory) => self.state_writer.save_memory(&memory, &node.saved_setup()),
-            Output::Stopped => self.stopped = true,
+            Output::Stopped => {
+                self.journal.flush(now);
+                self.stopped = true;
+            }
             Output::CheckHost(_) | Output::Timeout(_) => {} // the core keeps these
         }
     }
@@ -188,63 +195,6 @@ impl Outputs {
             self.unsent.record(to, &error);
         }
     }
-}
-
-/// Logs an event: as a warning if an operator may have to act.
-fn log(event: &Event, is_embedded: bool) {
-    let Event { name, id, addr, incarnation, phi, .. } = event;
-    let phi = phi.and_then(finite);
-    let state = event.liveness.as_str();
-    match event.change {
-        Change::Standing(Standing::Connected) => {
-            log!(info, "Connected to the other members again");
-        }
-        Change::Standing(Standing::CutOff) => {
-            log!(warn, "Cut off: this agent hears no other member");
-        }
-        Change::Standing(Standing::NotHeard) => {
-            log!(warn, "Cut off: the other members do not hear this agent");
-        }
-        Change::Majority(seen @ Majority { present, known }) if seen.is_held() => {
-            log!(info, present, known, "This agent sees a majority of the members");
-        }
-        // A `Cluster` warns only if the loss lasts, and then names the way out.
-        Change::Majority(Majority { present, known }) if is_embedded => {
-            log!(info, present, known, "This agent sees no majority of the members");
-        }
-        Change::Majority(Majority { present, known }) => {
-            log!(warn, present, known, "This agent sees no majority of the members");
-        }
-        Change::State if event.liveness == Liveness::Down => {
-            let reason = event.cause.as_ref().map(|cause| cause.reason.as_str());
-            log!(warn, %name, %id, %addr, %incarnation, reason, phi, "Member is down");
-        }
-        Change::Stalled(length) => {
-            let length = length.as_secs_f64();
-            log!(warn, length, "This agent was stalled");
-        }
-        Change::State
-        | Change::Link(_)
-        | Change::NameTaken { .. }
-        | Change::Reason
-        | Change::Restarted
-        | Change::Renamed
-        | Change::Moved { .. }
-        | Change::Forgotten
-        | Change::Replaced
-        | Change::NewIdentity => {
-            let change = event.change.as_str();
-            log!(info, %name, %id, %addr, %incarnation, change, state, phi, "Member changed");
-        }
-    }
-}
-
-/// Returns the value of φ. It says nothing if it is beyond all numbers: the member was not expected
-/// any more.
-#[doc(hidden)]
-#[must_use]
-pub fn finite(phi: Phi) -> Option<f64> {
-    Some(phi.value()).filter(|phi| *phi < f64::MAX)
 }
 
 /// Returns the cause of a refusal, and what an operator can do.

@@ -123,13 +123,3 @@ impl LiveMembers {
         self.list.send_if_modified(|known| std::mem::replace(known, live) != *known);
     }
 }
-
-/// Logs failures, and all changes on this host. A start would otherwise log the whole cluster.
-pub(super) fn log(service: &ServiceObservation, node: &Node) {
-    let ServiceObservation { member, name, reason, code, failed, .. } = service;
-    if service.is_alarm() {
-        log!(warn, %member, %name, ?reason, code, failed, "Service is down");
-    } else if service.id == node.config().identity.id {
-        log!(info, %member, %name, ?reason, "Service changed");
-    }
-}

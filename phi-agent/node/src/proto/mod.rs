@@ -151,7 +151,7 @@ pub(crate) use table::rings::Rings;
 pub use table::{Member, Seals};
 #[cfg(feature = "sim")]
 pub(crate) use wait::{Step, WaitReason};
-pub use warnings::Suspicion;
+pub use warnings::{RecentWarnings, Suspicion};
 #[cfg(feature = "sim")]
 pub(crate) use watch::Gauge;
 pub use watch::{Counts, Watch};

@@ -145,6 +145,10 @@ pub struct Stats {
     pub stalls: u64,
     /// Datagrams that were answered with "port unreachable".
     pub refusals: u64,
+    /// Warnings that a member is silent, from any observer. A renewal does not count.
+    pub warnings: u64,
+    /// Warnings that this node has ignored or not passed on, because there were too many.
+    pub dropped_warnings: u64,
     /// Datagrams dropped, by reason. Reasons that never occurred are absent.
     pub dropped: BTreeMap<DropReason, u64>,
 }

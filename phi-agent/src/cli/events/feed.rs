@@ -112,6 +112,18 @@ impl Past {
         all.into_iter().map(|(at, line)| (age(at), line)).collect()
     }
 
+    /// Returns the time and the age of the moment from which no event is missing, if the agent has
+    /// dropped events of services or findings that the history of the members would cover.
+    pub(super) fn cut(&self) -> Option<(&str, Duration)> {
+        let service = self.services.events.first().map(|it| (it.mono_ns, it.seq, &it.time));
+        let finding = self.findings.events.first().map(|it| (it.mono_ns, it.seq, &it.time));
+        // Each stream numbers its events from 1.
+        let (at, _, time) =
+            service.into_iter().chain(finding).filter(|(_, seq, _)| *seq > 1).max()?;
+        let age = Duration::from(self.members.as_of_ns.0.saturating_since(at.0));
+        (age.as_secs_f64() < self.members.complete_since_age_s).then_some((time, age))
+    }
+
     /// Returns whether this line of a stream tells something that is part of the past already.
     pub(super) fn covers(&self, line: &Value) -> bool {
         let last = match text(line, "event").split_once('-') {

@@ -34,6 +34,7 @@ pub(super) struct Story<'a> {
 
 /// One event in words.
 struct Row {
+    age: Duration,
     time: String,
     subject: String,
     what: String,
@@ -67,11 +68,19 @@ impl<'a> Story<'a> {
         self.failing.extend(failing.map(|it| (it.id.clone(), it.service.clone())));
         self.width = rows.iter().map(|row| row.subject.chars().count()).fold(WIDTH_MIN, usize::max);
 
-        let age = past.members.complete_since_age_s;
-        let head =
-            format!("Events since {} ({}):", time(&past.members.complete_since, age), coarse(age));
-        let none = rows.is_empty().then(|| "none".to_owned());
-        [head].into_iter().chain(rows.iter().map(|row| self.align(row))).chain(none).collect()
+        let mut lines = Vec::new();
+        let mut start = (past.members.complete_since.as_str(), past.members.complete_since_age_s);
+        if let Some((time, age)) = past.cut() {
+            start = (time, age.as_secs_f64());
+            lines.push("Some older events are only in the log: journalctl -u phi".to_owned());
+            let older = rows.partition_point(|row| row.age > age);
+            lines.extend(rows.drain(..older).map(|row| self.align(&row)));
+        }
+        let (since, age) = start;
+        lines.push(format!("Events since {} ({}):", time(since, age), coarse(age)));
+        lines.extend(rows.iter().map(|row| self.align(row)));
+        lines.extend(rows.is_empty().then(|| "none".to_owned()));
+        lines
     }
 
     /// Returns the text for a new line of the feed, if people want to see it.
@@ -84,7 +93,7 @@ impl<'a> Story<'a> {
         self.row(line, Duration::ZERO).map(|row| self.align(&row))
     }
 
-    fn align(&self, Row { time, subject, what }: &Row) -> String {
+    fn align(&self, Row { time, subject, what, .. }: &Row) -> String {
         format!("{time}  {subject:<width$} {what}", width = self.width)
     }
 
@@ -99,7 +108,7 @@ impl<'a> Story<'a> {
             let it = EventView::deserialize(line).ok()?;
             (self.names.shown(&it), words::event(&it))
         };
-        Some(Row { time: time(text(line, "time"), age.as_secs_f64()), subject, what })
+        Some(Row { age, time: time(text(line, "time"), age.as_secs_f64()), subject, what })
     }
 
     fn shows_finding(&self, finding: &FindingView) -> bool {

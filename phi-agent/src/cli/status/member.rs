@@ -117,6 +117,7 @@ fn text(
         ("Has", services.iter().map(|it| format!("{}  {}", it.path(), change(it))).collect()),
         ("Seen", report.seen.into_iter().collect()),
         ("Wait", report.wait.into_iter().collect()),
+        ("Had", report.warnings.into_iter().collect()),
         ("Then", then(member, events, all)),
         ("Do", report.advice),
         ("Also", report.namesakes),

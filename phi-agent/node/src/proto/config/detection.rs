@@ -8,6 +8,7 @@ use phi_core::ported::{CAPACITY_MAX, Normal, NormalConfig};
 use phi_core::{Calibrated, ConfigError, Detector, Threshold, Timestamp};
 
 use super::{Arrivals, NodeConfigError};
+use crate::proto::timing;
 use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Interval};
 
 /// The packet loss that is normal by default, and the most that can be normal.
@@ -265,6 +266,13 @@ impl Detection {
                 threshold_of(rate, interval.get()).unwrap_or_else(|| self.default_threshold())
             }
         }
+    }
+
+    /// Returns the silence that counts however low φ is, for a member that promises `interval`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn silence_max(&self, interval: Interval) -> Duration {
+        self.patience(interval).max(timing::PHI_WAIT.of(interval.get()))
     }
 
     /// Returns the patience with a member that promises `interval`: the shortest silence that

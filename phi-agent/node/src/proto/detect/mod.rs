@@ -58,7 +58,7 @@ mod tests {
                 net.run_ms(rng.u64(15_000..30_000));
                 match fault {
                     (Reason::Deaf, _) => net.cuts.extend((2..=size).map(|from| (from, 1))),
-                    (_, true) => _ = net.nodes.remove(&1),
+                    (_, true) => drop(net.nodes.remove(&1)),
                     (_, false) => net.power_off(1),
                 }
                 net.run_ms(5_500);

@@ -16,7 +16,7 @@ use crate::proto::records::{Reading, Records, Reminder, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::proto::table::Member;
-use crate::proto::warnings::{Suspicion, Warnings};
+use crate::proto::warnings::{RecentWarnings, Suspicion, Warnings};
 use crate::wire::link_report::RoundTrip;
 use crate::wire::record::Content;
 use crate::wire::{Labels, Message};
@@ -64,6 +64,10 @@ impl Node {
     /// Returns whether a warning about `member` stands, whatever its state is by now.
     pub(crate) fn is_warned(&self, member: &Member, now: Timestamp) -> bool {
         self.layers.as_ref().is_some_and(|layers| layers.warnings.is_warned(member, now))
+    }
+
+    pub(crate) fn recent_warnings(&self, id: NodeId) -> Option<RecentWarnings> {
+        self.layers.as_ref()?.warnings.history().recent(id)
     }
 
     /// Returns a number that changes when a member, a record or a warning does.
@@ -169,6 +173,7 @@ impl Node {
             return;
         }
         warnings.proceed(is_timer, records, members, net);
+        warnings.history().write_totals(net.cx.outbox.stats_mut());
         if !is_timer {
             return;
         }

@@ -1,17 +1,53 @@
 //! When each member was under a warning. It is only for explanations: no decision reads it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::table::Member;
+use crate::proto::deadlines::Deadlines;
+use crate::proto::stats::Stats;
+use crate::proto::table::{Member, Table};
+use crate::proto::timing;
+
+/// How long a warning is recent: long enough to ask about last night.
+const RECENT: Duration = Duration::from_secs(24 * 3_600);
+/// Warnings within this time share one counter, which bounds the memory for each member.
+const BUCKET: Duration = Duration::from_secs(3_600);
+/// The time between two looks for what has expired.
+const PRUNE_SPACING: Duration = Duration::from_secs(60);
+
+/// The warnings about one member in about the last 24 hours, as this node has held them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RecentWarnings {
+    /// How many have begun.
+    pub count: u32,
+    /// When the last one began.
+    pub last_began: Timestamp,
+    /// How long it lasted, once it is over.
+    pub last_length: Option<Duration>,
+}
 
 #[derive(Debug, Default)]
-pub(super) struct History {
+pub(crate) struct History {
     /// When each warning began that still stands. A renewal is not a new warning.
     standing: BTreeMap<NodeId, Timestamp>,
+    recent: BTreeMap<NodeId, Warned>,
+    prune_at: Timestamp,
+    /// The members whose current warning was counted as dropped.
+    dropped: Deadlines<NodeId>,
+    total_begun: u64,
+    total_dropped: u64,
+}
+
+#[derive(Debug, Default)]
+struct Warned {
+    /// When each bucket began, and its count. The oldest comes first.
+    buckets: VecDeque<(Timestamp, u32)>,
+    last_began: Timestamp,
+    last_length: Option<Duration>,
 }
 
 impl History {
@@ -21,13 +57,25 @@ impl History {
             return;
         }
         self.standing.insert(member.id, now);
+        self.total_begun += 1;
+        let warned = self.recent.entry(member.id).or_default();
+        warned.last_began = now;
+        warned.last_length = None;
+        match warned.buckets.back_mut() {
+            Some((began, count)) if now < began.saturating_add(BUCKET) => *count += 1,
+            Some(_) | None => warned.buckets.push_back((now, 1)),
+        }
         log!(debug, name = %member.name, own = is_own, "Warning: a member is silent");
     }
 
     /// Records that the warning about `member` has ended `at` that time, if there was one.
     pub(super) fn end(&mut self, member: &Member, reason: &str, at: Timestamp) {
         let Some(began) = self.standing.remove(&member.id) else { return };
-        let lasted_ms = Duration::from(at.saturating_since(began)).as_millis();
+        let length = Duration::from(at.saturating_since(began));
+        if let Some(warned) = self.recent.get_mut(&member.id) {
+            warned.last_length = Some(length);
+        }
+        let lasted_ms = length.as_millis();
         log!(debug, name = %member.name, %reason, lasted_ms, "Warning is over");
     }
 
@@ -38,5 +86,37 @@ impl History {
     /// Drops the warning about a member that has left the table.
     pub(super) fn forget(&mut self, id: NodeId) {
         self.standing.remove(&id);
+        self.recent.remove(&id);
+    }
+
+    /// Counts a warning for which there was no budget. Until it `expires`, its copies and further
+    /// attempts do not count again.
+    pub(super) fn on_drop(&mut self, member: &Member, expires: Timestamp, now: Timestamp) {
+        if !self.dropped.holds(&member.id, now) {
+            self.dropped.set(member.id, expires, now);
+            self.total_dropped += 1;
+            log!(debug, name = %member.name, "Warning is dropped: there are too many");
+        }
+    }
+
+    pub(super) fn prune(&mut self, table: &Table, now: Timestamp) {
+        if !timing::may_again(&mut self.prune_at, PRUNE_SPACING, now) {
+            return;
+        }
+        self.recent.retain(|id, warned| {
+            warned.buckets.retain(|(began, _)| now < began.saturating_add(RECENT));
+            !warned.buckets.is_empty() && table.get(*id).is_some()
+        });
+    }
+
+    pub(crate) fn recent(&self, id: NodeId) -> Option<RecentWarnings> {
+        let Warned { buckets, last_began, last_length } = self.recent.get(&id)?;
+        let count = buckets.iter().map(|(_, count)| count).sum();
+        Some(RecentWarnings { count, last_began: *last_began, last_length: *last_length })
+    }
+
+    pub(crate) const fn write_totals(&self, stats: &mut Stats) {
+        stats.warnings = self.total_begun;
+        stats.dropped_warnings = self.total_dropped;
     }
 }

@@ -32,6 +32,7 @@ use crate::wire::record::Packet;
 use crate::wire::warning::{NOTES_MAX, Note, NoteKind};
 use budget::Budget;
 use history::History;
+pub use history::RecentWarnings;
 pub use level::Suspicion;
 use notice::Notice;
 use queue::Queue;
@@ -80,6 +81,10 @@ impl Warnings {
     /// Returns a number that changes with each new warning or all-clear.
     pub(crate) const fn generation(&self) -> u64 {
         self.generation
+    }
+
+    pub(crate) const fn history(&self) -> &History {
+        &self.history
     }
 
     /// Handles the notes of one datagram.
@@ -160,6 +165,7 @@ impl Warnings {
                 None => self.history.forget(id),
             }
         }
+        self.history.prune(table, now);
         self.notices.retain(|id, notice| {
             notice.is_kept(now) || table.get(*id).is_some_and(|it| notice.raises_level(it, now))
         });
@@ -173,7 +179,7 @@ impl Warnings {
                 self.history.end(member, member.state.liveness.as_str(), member.since);
             }
             None => self.history.end(member, "restarted", member.since),
-            Some(notice) if notice.warns(now) => {}
+            Some(notice) if notice.raises_level(member, now) => {}
             Some(notice) => self.history.end(member, "expired", notice.expires_at()),
         }
     }
@@ -254,7 +260,13 @@ impl Warnings {
         let standing = old.filter(|old| old.warns(now));
         // Half of the budget is kept to end the warnings that this node has accepted.
         let ends_warning = standing.is_some() && new.kind == NoteKind::AllClear;
-        if new.has_expired(now) || self.budget.is_low(now) && !ends_warning {
+        if new.has_expired(now) {
+            return false;
+        }
+        if self.budget.is_low(now) && !ends_warning {
+            if new.kind == NoteKind::Warning {
+                self.history.on_drop(member, new.expires_at(), now);
+            }
             return false;
         }
         // A renewal by another observer must not lower the level.
@@ -282,13 +294,24 @@ impl Warnings {
         let batch = self.queue.pop(is_lossy, now);
         let reading = records.read(table, &net.cx);
         let is_warned = |id| self.notices.get(&id).is_some_and(|notice| notice.warns(now));
+        let mut unsent = Vec::new();
         for to in table.neighbours_without(&|id| !reading.warns(id) || is_warned(id)) {
             let unknown = batch.iter().filter(|(id, holders)| **id != to && !holders.contains(&to));
             let note_about = |id: &NodeId| Some(self.notices.get(id)?.to_note(*id, &net.cx));
             let notes: Vec<Note> = unknown.filter_map(|(id, _)| note_about(id)).collect();
-            for notes in notes.chunks(NOTES_MAX).filter(|notes| self.budget.take(notes.len(), now))
+            for notes in notes.chunks(NOTES_MAX) {
+                if self.budget.take(notes.len(), now) {
+                    send_notes(to, notes, records, table, net);
+                } else {
+                    unsent.extend_from_slice(notes);
+                }
+            }
+        }
+        for note in unsent.iter().filter(|note| note.kind == NoteKind::Warning) {
+            if let Some((member, notice)) =
+                table.get(note.subject).zip(self.notices.get(&note.subject))
             {
-                send_notes(to, notes, records, table, net);
+                self.history.on_drop(member, notice.expires_at(), now);
             }
         }
         self.queue.collect_until(now.saturating_add(self.budget.spacing(now)));

@@ -1,7 +1,10 @@
 //! Warnings among the nodes of a small network.
 
+use std::time::Duration;
+
 use super::*;
 use crate::proto::test_network::{Net, id};
+use crate::proto::{Stats, fixture};
 
 /// Returns the level of member 1 on each of the other nodes.
 fn levels(net: &Net) -> Vec<Suspicion> {
@@ -86,7 +89,7 @@ fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
     let member = net.nodes[&2].member(id(1)).unwrap();
     let mut warnings = Warnings::default();
     let mut is_stored = |kind, round, millis| {
-        let now = net.now.saturating_add(std::time::Duration::from_millis(millis));
+        let now = net.now.saturating_add(Duration::from_millis(millis));
         warnings.store(member, Notice::issue(member, kind, round, now, now), None, now)
     };
     assert!(is_stored(NoteKind::Warning, 1, 0));
@@ -95,4 +98,58 @@ fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
     assert!(!is_stored(NoteKind::Warning, 2, 500), "too soon");
     assert!(is_stored(NoteKind::Warning, 2, 800));
     assert!(!is_stored(NoteKind::AllClear, 1, 900), "it ends an earlier round");
+}
+
+#[test]
+fn each_member_remembers_the_warnings_and_the_length_of_the_last() {
+    let mut net = Net::agents(8, |_| true);
+    for count in 1..=3 {
+        let cut_at = net.now;
+        cut_off_member_1(&mut net);
+        net.run_ms(2_000);
+        assert_eq!(net.nodes[&2].recent_warnings(id(1)).unwrap().last_length, None);
+        net.cuts.clear();
+        net.run_ms(10_000);
+        for node in net.nodes.values().skip(1) {
+            let recent = node.recent_warnings(id(1)).unwrap();
+            assert_eq!((recent.count, node.stats().warnings), (count, count.into()));
+            let ended = recent.last_began.saturating_add(recent.last_length.unwrap());
+            let after = Duration::from(ended.saturating_since(cut_at));
+            assert!(recent.last_began > cut_at && (2_000..2_400).contains(&after.as_millis()));
+            assert_eq!((node.recent_warnings(id(2)), node.stats().dropped_warnings), (None, 0));
+        }
+    }
+    net.power_off(1);
+    net.run_ms(10_000);
+    let recent = net.nodes[&2].recent_warnings(id(1)).unwrap();
+    assert!(recent.count == 4 && recent.last_length.unwrap().as_secs() < 3, "the verdict ends it");
+}
+
+#[test]
+fn warnings_are_recent_for_a_day() {
+    let (table, net) = fixture::layers(1);
+    let member = table.get(fixture::id(1)).unwrap();
+    let at = |minutes: u64| net.cx.now.saturating_add(Duration::from_secs(60 * minutes));
+    let mut history = History::default();
+    for minute in 0..3_000 {
+        history.begin(member, true, at(minute));
+        history.end(member, "heard", at(minute));
+        history.prune(&table, at(minute));
+    }
+    assert_eq!(history.recent(member.id).unwrap().count, 1_440);
+    history.prune(&table, at(3_000 + 1_440));
+    assert_eq!(history.recent(member.id), None);
+}
+
+#[test]
+fn a_warning_beyond_the_budget_is_counted_once() {
+    let (table, net) = fixture::layers(3);
+    let (mut warnings, now) = (Warnings::default(), net.cx.now);
+    while warnings.budget.take(1, now) {}
+    for member in table.iter().chain(table.iter()) {
+        warnings.warn(member, now, now);
+    }
+    let mut stats = Stats::default();
+    warnings.history.write_totals(&mut stats);
+    assert_eq!((stats.warnings, stats.dropped_warnings), (0, 3));
 }

@@ -1,0 +1,191 @@
+//! Writes the events of members and services to the log, which is the agent's durable history.
+//!
+//! Text from a check goes only into a quoted field, so that it cannot pass for a line or a field.
+
+#[cfg(test)]
+mod tests;
+mod throttle;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use phi_core::{Phi, Timestamp};
+
+use crate::ident::{Name, NodeId};
+use crate::proto::{Change, Event, Liveness, Majority, Standing};
+use crate::services::{ServiceEvent, ServiceObservation, ServiceReason};
+use crate::wire::Reason;
+use throttle::{Due, Role, Throttle};
+
+/// The targets that users have in their log filters.
+const MEMBERS: &str = "phi_agent::driver::outputs";
+const SERVICES: &str = "phi_agent::driver::services";
+
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    /// Its subjects are members, and their services.
+    throttle: Throttle<(NodeId, Option<Name>), Line>,
+    /// When each outage of a service began that has not ended. A removal ends it too.
+    outages: BTreeMap<(NodeId, Name), Timestamp>,
+}
+
+#[derive(Debug)]
+enum Line {
+    Member(Arc<Event>),
+    Service {
+        event: Arc<ServiceEvent>,
+        /// The length of the outage that this event ends.
+        outage: Option<Duration>,
+    },
+}
+
+impl Journal {
+    /// Logs an event: as a warning if an operator may have to act.
+    pub(super) fn on_member(&mut self, event: &Arc<Event>, is_embedded: bool) {
+        match event.change {
+            Change::Standing(Standing::Connected) => {
+                log!(target: MEMBERS, info, "Connected to the other members again");
+            }
+            Change::Standing(Standing::CutOff) => {
+                log!(target: MEMBERS, warn, "Cut off: this agent hears no other member");
+            }
+            Change::Standing(Standing::NotHeard) => {
+                log!(target: MEMBERS, warn,
+                    "Cut off: the other members do not hear this agent");
+            }
+            Change::Majority(seen @ Majority { present, known }) if seen.is_held() => {
+                log!(target: MEMBERS, info, present, known,
+                    "This agent sees a majority of the members");
+            }
+            // A `Cluster` warns only if the loss lasts, and then names the way out.
+            Change::Majority(Majority { present, known }) if is_embedded => {
+                log!(target: MEMBERS, info, present, known,
+                    "This agent sees no majority of the members");
+            }
+            Change::Majority(Majority { present, known }) => {
+                log!(target: MEMBERS, warn, present, known,
+                    "This agent sees no majority of the members");
+            }
+            Change::Stalled(length) => {
+                let length = length.as_secs_f64();
+                log!(target: MEMBERS, warn, length, "This agent was stalled");
+            }
+            Change::State if event.liveness == Liveness::Down => self.offer(event, Role::Alarm),
+            Change::State | Change::Forgotten | Change::Replaced => self.offer(event, Role::End),
+            Change::Link(_)
+            | Change::NameTaken { .. }
+            | Change::Reason
+            | Change::Restarted
+            | Change::Renamed
+            | Change::Moved { .. }
+            | Change::NewIdentity => self.offer(event, Role::Other),
+        }
+    }
+
+    /// Logs each outage until its end, and all changes on the `own` host. A start would otherwise
+    /// log the whole cluster.
+    pub(super) fn on_service(&mut self, event: &Arc<ServiceEvent>, own: NodeId) {
+        let service = &event.service;
+        let key = (service.id, service.name.clone());
+        let is_over = service.state.ends_outage() || service.reason == ServiceReason::Removed;
+        let (role, outage) = if service.is_alarm() {
+            self.outages.entry(key).or_insert(event.at);
+            (Role::Alarm, None)
+        } else if is_over && let Some(began) = self.outages.remove(&key) {
+            (Role::End, Some(event.at.saturating_since(began).into()))
+        } else if service.id == own || self.outages.contains_key(&key) {
+            (Role::Other, None)
+        } else {
+            return;
+        };
+        let subject = (service.id, Some(service.name.clone()));
+        let line = Line::Service { event: Arc::clone(event), outage };
+        self.throttle.offer(subject, line, role, event.at).iter().for_each(write);
+    }
+
+    /// Writes the lines that had to wait, and are due.
+    pub(super) fn catch_up(&mut self, now: Timestamp) {
+        if self.throttle.is_due(now) {
+            self.throttle.take_due(now).iter().for_each(write);
+        }
+    }
+
+    /// Writes all lines that wait, because the agent stops.
+    pub(super) fn flush(&mut self, now: Timestamp) {
+        self.throttle.take_all(now).iter().for_each(write);
+    }
+
+    fn offer(&mut self, event: &Arc<Event>, role: Role) {
+        let line = Line::Member(Arc::clone(event));
+        self.throttle.offer((event.id, None), line, role, event.at).iter().for_each(write);
+    }
+}
+
+fn write(due: &Due<Line>) {
+    let skipped = (due.skipped > 0).then_some(due.skipped);
+    let delayed_s = (!due.delay.is_zero()).then(|| seconds(due.delay));
+    match &due.line {
+        Line::Member(event) => write_member(event, skipped, delayed_s),
+        Line::Service { event, outage } => {
+            write_service(&event.service, *outage, skipped, delayed_s)
+        }
+    }
+}
+
+fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
+    let Event { name, id, addr, incarnation, .. } = event;
+    let phi = event.phi.and_then(finite);
+    let cause = event.cause.as_ref();
+    let reason = cause.map(|cause| cause.reason.as_str());
+    // A refusal is an answer of the host, too.
+    let host_answers = cause.map(|cause| cause.host_answers || cause.reason == Reason::Refused);
+    let accusers = cause.iter().flat_map(|cause| cause.accusers.as_slice());
+    let accusers: Vec<&str> = accusers.map(Name::as_str).collect();
+    let accused_by = (!accusers.is_empty()).then(|| accusers.join(","));
+    if event.change == Change::State && event.liveness == Liveness::Down {
+        let observers = cause.map(|cause| cause.observers);
+        let silent_s = cause.and_then(|cause| cause.silent).map(|span| seconds(span.get()));
+        let confirmed = !event.unconfirmed;
+        log!(target: MEMBERS, warn, %name, %id, %addr, %incarnation, reason, phi, host_answers,
+            accused_by, observers, confirmed, silent_s, skipped, delayed_s, "Member is down");
+    } else {
+        let (change, state) = (event.change.as_str(), event.liveness.as_str());
+        let back_within_s = event.back_within.map(seconds);
+        log!(target: MEMBERS, info, %name, %id, %addr, %incarnation, change, state, phi, reason,
+            host_answers, accused_by, back_within_s, skipped, delayed_s, "Member changed");
+    }
+}
+
+fn write_service(
+    service: &ServiceObservation,
+    outage: Option<Duration>,
+    skipped: Option<u64>,
+    delayed_s: Option<f64>,
+) {
+    let ServiceObservation { member, name, state, reason, code, failed, port, .. } = service;
+    // `tracing` would take a field `message` for the text of the line, and not quote it.
+    let detail = service.message.as_deref();
+    if service.is_alarm() {
+        log!(target: SERVICES, warn, %member, %name, ?reason, code, failed, port, detail, skipped,
+            delayed_s, "Service is down");
+    } else {
+        let maintenance = service.maintenance.then_some(true);
+        let outage_s = outage.map(seconds);
+        log!(target: SERVICES, info, %member, %name, ?reason, ?state, maintenance, outage_s, detail,
+            skipped, delayed_s, "Service changed");
+    }
+}
+
+/// Rounds to milliseconds.
+fn seconds(length: Duration) -> f64 {
+    (length.as_secs_f64() * 1e3).round() / 1e3
+}
+
+/// Returns the value of φ. It says nothing if it is beyond all numbers: the member was not expected
+/// any more.
+#[doc(hidden)]
+#[must_use]
+pub fn finite(phi: Phi) -> Option<f64> {
+    Some(phi.value()).filter(|phi| *phi < f64::MAX)
+}
