@@ -8,9 +8,11 @@ import json
 import os
 import random
 import signal
+import socket
 import time
+from collections import deque
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from pathlib import Path
 
 from testbed import Host, Testbed, run, testbed, until
@@ -32,6 +34,7 @@ NGINX = """daemon off; master_process off; pid nginx.pid; events {}
 http { access_log off; server { listen 80; return 200; } }"""
 HAPROXY = """global
   maxconn 500
+  nbthread 1
   stats socket unix@admin level admin
 defaults
   mode http
@@ -102,21 +105,29 @@ def failed_requests(proxy: Host) -> dict[str, int]:
 
     `late_ms` is the longest delay of the sender. If it is large, the machine was too busy.
     """
+    failed = dict.fromkeys(BACKENDS, 0)
+    pending: deque[tuple[str, socket.socket]] = deque()
 
-    def send(backend: str) -> tuple[str, bool]:
-        return backend, " 200 OK" in proxy.tell(f"{backend}.sock", "GET / HTTP/1.0\r\n\r\n")
+    def judge_all_but(count: int) -> None:
+        while len(pending) > count:
+            backend, stream = pending.popleft()
+            with stream:
+                failed[backend] += b" 200 OK" not in stream.recv(999)
 
     began = time.monotonic()
-    requests = []
     late_s = 0.0
-    with ThreadPoolExecutor(2 * REQUESTS_PER_S * len(BACKENDS)) as pool:
-        for number in range(WINDOW_S * REQUESTS_PER_S):
-            due = began + number / REQUESTS_PER_S
-            time.sleep(max(0, due - time.monotonic()))
-            requests += [pool.submit(send, backend) for backend in BACKENDS]
-            late_s = max(late_s, time.monotonic() - due)
-    outcomes = [request.result() for request in requests]
-    failed = {backend: outcomes.count((backend, False)) for backend in BACKENDS}
+    for number in range(WINDOW_S * REQUESTS_PER_S):
+        due = began + number / REQUESTS_PER_S
+        time.sleep(max(0, due - time.monotonic()))
+        for backend in BACKENDS:
+            stream = socket.socket(socket.AF_UNIX)
+            stream.connect(f"{proxy.folder}/{backend}.sock")
+            stream.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            pending.append((backend, stream))
+        late_s = max(late_s, time.monotonic() - due)
+        # After three seconds, HAProxy has answered in any case, so reading delays nothing.
+        judge_all_but(3 * REQUESTS_PER_S * len(BACKENDS))
+    judge_all_but(0)
     return failed | {"late_ms": round(1000 * late_s)}
 
 
@@ -167,8 +178,8 @@ def main() -> None:
     trials: dict[str, list[dict[str, int]]] = {fault: [] for fault in FAULTS}
     for _ in range(arguments.runs):
         # Each fault has a cluster of its own. They mostly wait, so they run side by side.
-        with ThreadPoolExecutor(len(FAULTS)) as pool:
-            results = pool.map(lambda fault: trial(arguments.phi, fault), FAULTS)
+        with ProcessPoolExecutor(len(FAULTS)) as pool:
+            results = pool.map(trial, [arguments.phi] * len(FAULTS), FAULTS)
             for fault, failed in zip(FAULTS, results, strict=True):
                 trials[fault].append(failed)
     versions = [run(str(arguments.phi), "--version").strip(), run("haproxy", "-v").split()[2]]
