@@ -37,12 +37,15 @@ pub(crate) fn accuse(
     let Some(mut member) = members.get_mut(id) else { return Timestamp::MAX };
     let incarnation = member.state.incarnation;
     let Some(watch) = member.active_watch_mut() else { return Timestamp::MAX };
+    let is_silent = net.cx.since(watch.signs.last()) >= net.cx.patience(watch).length;
     // An accusation that stands keeps its number, so that repetitions do not look like new ones.
     let begun = || Accusing::new(grounds, net.cx.me.next_round(), now);
     let is_frozen = watch.probing().is_some_and(Probing::host_answers);
     let is_new = watch.accusing.is_none();
     let accusing = watch.accusing.get_or_insert_with(begun);
     let (grounds, round) = (accusing.grounds(), accusing.round());
+    // A silent member is deaf too, and may be accused of that first. Its silence says more.
+    let grounds = if is_silent && grounds == Grounds::Deaf { Grounds::Silent } else { grounds };
     let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
     let flood_at = accusing.since().saturating_add(timing::ACCUSE_FLOOD.of(net.cx.me.interval()));
     let accusation = Accusation { subject: id, incarnation, round, grounds };

@@ -38,6 +38,9 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     check_link(id, &case, members, &mut net.cx);
     let Some(watch) = members.watch(id) else { return };
     let schedule = Schedule::of(watch, &case, net.cx.now);
+    // The rule for deaf members does not wait for φ, so it can be the first to accuse a silent one.
+    let timeout_at = watch.signs.last().saturating_add(case.patience);
+    let silent_at = schedule.silent.until.min(schedule.deaf.until.max(timeout_at));
     let Some(watch) = members.watch_mut(id) else { return };
     let mut next = schedule.doubt_at;
     if schedule.doubt_at <= net.cx.now {
@@ -49,7 +52,7 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
         }
         // The answer should be there before the verdict.
         let wait = net.answer_wait(members.watch(id));
-        if schedule.silent.until <= net.cx.after(timing::HOST_CHECK).saturating_add(wait) {
+        if silent_at <= net.cx.after(timing::HOST_CHECK).saturating_add(wait) {
             host_check::ask(id, members, &mut net.cx);
         }
         isolation::check_isolation(members, net);

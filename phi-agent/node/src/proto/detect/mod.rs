@@ -52,7 +52,7 @@ mod tests {
         let faults = [(Reason::Silent, true), (Reason::Silent, false), (Reason::Deaf, false)];
         for threshold in [2.0, 4.0, 8.0, 12.0, 16.0, 1e6] {
             for fault in faults {
-                let (mut net, size) = (Net::new(), rng.u16(3..8));
+                let (mut net, size) = (Net::new(), rng.u16(3..12));
                 net.detection = net.detection.with_threshold(Threshold::new(threshold).unwrap());
                 (1..=size).for_each(|number| net.start_agent(number, 1, true));
                 net.run_ms(rng.u64(15_000..30_000));

@@ -68,13 +68,6 @@ impl Schedule {
         let is_doubted = case.is_suspected || refused_at.is_some() || watch.accusing.is_some();
         // Everybody can forge a refusal, so a member that is there can contradict it.
         let answer = watch.answer_wait();
-        let silent = silent(watch, case, now);
-        let deaf = deaf(watch, case, now);
-        // Only a member that is heard can be deaf. A silent one would otherwise be accused before
-        // φ allows it, and before its host is checked.
-        let heard_for = timing::ISOLATED_SILENCE.of(watch.interval.get());
-        let is_silent_by_then = !watch.signs.has_no_sign()
-            && deaf.until >= watch.signs.last().saturating_add(heard_for);
         Self {
             doubt_at: if is_doubted {
                 now
@@ -82,8 +75,8 @@ impl Schedule {
                 doubt_at(watch, case.slack).max(case.storm_ends)
             },
             refused_at: refused_at.map_or(Timestamp::MAX, |at| at.saturating_add(answer)),
-            silent,
-            deaf: if is_silent_by_then { deaf.or_later(silent) } else { deaf },
+            silent: silent(watch, case, now),
+            deaf: deaf(watch, case, now),
         }
     }
 
