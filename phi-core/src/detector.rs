@@ -296,7 +296,8 @@ impl Detector<Responsive> {
 #[cfg(feature = "std")]
 impl<M: Model> Detector<M> {
     /// Records a heartbeat if it takes the common path. Returns whether it does.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "its only caller has made some of these checks")]
     pub(crate) fn try_next(&mut self, seq: Option<u64>, now: Timestamp) -> bool {
         match seq {
             _ if !self.is_common_path(now) => return false,

@@ -35,7 +35,8 @@
 //! [`heartbeat_at`](Peers::heartbeat_at) takes the time at which a heartbeat arrived. If the
 //! heartbeat waited beyond a call of `poll`, the next silence starts at that call, because newer
 //! heartbeats may still be waiting. A time in the future keeps the peer up until then, unless a
-//! heartbeat with an ordinary time follows and corrects it.
+//! heartbeat with an ordinary time follows and corrects it. It does not move the time at which
+//! other peers are judged.
 //!
 //! A heartbeat is *stale* if it was older than the longest silence when your program last
 //! [listened](#when-your-program-is-slow). **A stale heartbeat brings no peer up, and takes none
@@ -49,10 +50,10 @@
 //!
 //! # Restarts of your program
 //!
-//! You can pass on saved last-seen times, up to four years old. A peer that had been silent for
-//! more than the longest silence when you created `Peers` is down at once, with its true time. The
-//! others are up, and their silence starts again. If a peer has [its own
-//! interval](Peers::set_interval), set that first.
+//! You can pass on saved last-seen times, up to four years old. Your downtime does not count as
+//! silence: each peer has the usual timeout to speak, from when you created `Peers`. Until then, it
+//! is up, unless its saved time is stale. If it stays silent, it goes down with its saved time. If
+//! a peer has [its own interval](Peers::set_interval), set that first.
 //!
 //! ```
 //! use std::time::{Duration, Instant};
@@ -62,8 +63,9 @@
 //! // Some systems have no instant before their boot.
 //! if let Some(last_seen) = Instant::now().checked_sub(Duration::from_secs(7_200)) {
 //!     peers.heartbeat_at("sensor", None, last_seen);
-//!     assert_eq!(peers.poll(Instant::now()), Some(Change::Down("sensor")));
-//!     assert!(peers.down().eq([(&"sensor", Some(last_seen))]));
+//!     assert_eq!(peers.poll(Instant::now()), None); // neither up nor down yet
+//!     peers.heartbeat("sensor");
+//!     assert_eq!(peers.poll(Instant::now()), Some(Change::Up("sensor")));
 //! }
 //! ```
 //!
@@ -120,7 +122,9 @@
 //! 30 intervals.
 //!
 //! A program that has never polled has less protection: a time without heartbeats only counts as
-//! its pause if there are several peers, and up to 30 intervals.
+//! its pause if there are several peers, and up to 30 intervals. Such a pause shows only in the
+//! times of arrival, so a time in the future can hide one, or look like one. If you pass on times
+//! from other clocks, poll regularly.
 //!
 //! # Sharing `Peers` between tasks
 //!

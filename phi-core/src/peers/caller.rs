@@ -22,6 +22,8 @@ pub(super) struct Caller {
     /// But they are all that a caller shows if it never polls.
     arrivals: Pauses,
     has_polled: bool,
+    /// Whether it had no peer to watch, and has made no call since.
+    is_idle: bool,
     /// No peer needed calls between the last call and this time.
     watched_from: Timestamp,
     interval: Nanos,
@@ -32,7 +34,7 @@ pub(super) struct Caller {
 
 impl Caller {
     pub(super) fn new(start: Timestamp) -> Self {
-        let mut caller = Self { start, ..Self::default() };
+        let mut caller = Self { start, is_idle: true, ..Self::default() };
         caller.calls.record_listening(start);
         caller.arrivals.record_listening(start);
         caller
@@ -70,6 +72,25 @@ impl Caller {
     pub(super) fn on_call(&mut self, now: Timestamp, watched: usize) {
         self.calls.record(now, self.needed_from(watched));
         self.on_arrival(now, watched);
+        self.is_idle = false;
+    }
+
+    /// Notes that there is no peer to watch. The caller now listens without making calls.
+    pub(super) const fn on_idle(&mut self) {
+        self.is_idle = true;
+        self.calls.leave_common_path();
+    }
+
+    /// Returns whether a caller that polls has listened without calls until `now`.
+    ///
+    /// Its last call then says nothing about the age of the heartbeats that it has passed since.
+    #[inline]
+    pub(super) fn was_idle_until(&self, now: Timestamp) -> bool {
+        self.has_polled && self.is_idle && self.is_pause(self.last_call(), now)
+    }
+
+    pub(super) const fn has_polled(&self) -> bool {
+        self.has_polled
     }
 
     /// Records a time of arrival on the common path. For any other, it only returns false.
@@ -108,8 +129,14 @@ impl Caller {
         self.calls.last()
     }
 
-    /// Returns the latest time that the caller has passed in any way.
+    /// Returns the latest time on the caller's clock. Times of arrival can be wrong, so they count
+    /// only if it never polls.
     pub(super) const fn latest(&self) -> Timestamp {
+        self.evidence().last()
+    }
+
+    #[cfg(test)]
+    pub(super) const fn latest_arrival(&self) -> Timestamp {
         self.arrivals.last()
     }
 
@@ -135,9 +162,20 @@ impl Caller {
         pauses.horizon(since, pauses.pause_before(now, needed_from).unwrap_or(now))
     }
 
+    /// Returns true if the caller is clearly neither paused nor idle at `now`.
+    #[inline]
+    pub(super) fn is_listening(&self, now: Timestamp) -> bool {
+        self.evidence().is_listening(now)
+    }
+
     /// Returns the horizon for a question. Questions do not show that the caller reads, so they
     /// change no later result of `poll`.
+    #[inline]
     pub(super) fn ask(&self, since: Timestamp, now: Timestamp, watched: usize) -> Timestamp {
+        if self.evidence().is_clear(now) { now } else { self.ask_any(since, now, watched) }
+    }
+
+    fn ask_any(&self, since: Timestamp, now: Timestamp, watched: usize) -> Timestamp {
         let mut first_asked = self.first_asked.lock().unwrap_or_else(PoisonError::into_inner);
         let is_in_pause = |time| self.is_pause(self.evidence().last(), time);
         // An earlier question can have been about the future.

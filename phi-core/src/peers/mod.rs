@@ -42,21 +42,18 @@ use crate::time::Timestamp;
 /// - With tokio, wait for [`changed`](Self::changed) next to your socket (feature `tokio`).
 /// - Otherwise, call [`poll`](Self::poll) at each [`next_deadline`](Self::next_deadline).
 ///
-/// To ask about one peer, call [`status`](Self::status).
+/// If you need no changes, never poll, and ask for the [`status`](Self::status) of a peer:
 ///
 /// ```
 /// use std::time::{Duration, Instant};
-/// use phi_core::{Change, Peers};
+/// use phi_core::Peers;
 ///
 /// let mut peers = Peers::responsive(Duration::from_secs(1)); // how often each should be heard
-/// peers.expect("db-1"); // it should be there, so you hear of it even if it never speaks
-/// peers.heartbeat("db-2");
+/// peers.heartbeat("db-1"); // for each message
 ///
-/// let status = peers.status(&"db-2", Instant::now()).expect("it is known");
+/// let status = peers.status(&"db-1", Instant::now()).expect("it is known");
 /// assert!(status.is_up());
-/// println!("φ = {:.1}", status.phi());
-///
-/// assert_eq!(peers.poll(Instant::now()), Some(Change::Up("db-2")));
+/// println!("φ = {:.1}", status.phi().value().min(10.0));
 /// ```
 ///
 /// # When a peer is down
@@ -67,9 +64,9 @@ use crate::time::Timestamp;
 ///
 /// - **Short outages can go unreported** if the peer was late before, which can hide a [crash
 ///   loop](crate::guide#outages-and-crash-loops). [`Config::with_silence`] caps the timeout.
-/// - **Call `poll` at least once per interval**, or wait for `changed`. A longer gap is a [pause of
-///   your program](crate::guide#when-your-program-is-slow). After it, you have 3 intervals to read
-///   the heartbeats that wait.
+/// - **If you poll, do so at least once per interval**, or wait for `changed`. A longer gap is a
+///   [pause of your program](crate::guide#when-your-program-is-slow). After it, you have 3
+///   intervals to read the heartbeats that wait.
 /// - **A test that advances its clock** looks like such a pause. [Turn pause detection
 ///   off](crate::guide#testing) there.
 ///
@@ -136,7 +133,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// The peer is never forgotten, until you [remove](Self::remove) it.
     pub fn expect(&mut self, key: K) {
         self.has_added = true;
-        self.table.expect(key, self.now());
+        self.table.expect(key, self.latest());
     }
 
     /// [Expects](Self::expect) heartbeats of this peer from `at` on, for programs with a clock of
@@ -160,7 +157,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     pub fn set_interval(&mut self, key: K, interval: Duration) {
         let interval = Config::for_nearest(interval).interval;
         self.has_added = true;
-        self.table.set_interval(key, interval, self.now());
+        self.table.set_interval(key, interval, self.latest());
     }
 
     /// Records a heartbeat that arrives now. Any message of the peer can count as one.
@@ -185,11 +182,11 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     ///
     /// Use this if the kernel or a queue has noted the time, or to pass on saved times after a
     /// restart. A heartbeat that is older than the longest silence [brings no peer
-    /// up](crate::guide#times-of-arrival). You still have to poll at least once per interval.
+    /// up](crate::guide#times-of-arrival). Unlike `heartbeat`, it does not replace a regular poll.
     #[inline]
     pub fn heartbeat_at(&mut self, key: K, seq: Option<u64>, at: impl Into<Instant>) {
         let at = self.convert(at.into());
-        self.note_given(at);
+        self.note_stamp(at);
         self.table.heartbeat_at(key, seq, at);
     }
 
@@ -219,7 +216,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         Q: Eq + Hash + ToOwned<Owned = K> + ?Sized,
     {
         let at = self.convert(at.into());
-        self.note_given(at);
+        self.note_stamp(at);
         self.table.note_arrival(at);
         self.table.record_ref(key, seq, at);
     }
@@ -279,7 +276,9 @@ impl<K: Clone + Eq + Hash> Peers<K> {
 
     #[inline(never)]
     fn poll_any(&mut self, now: Timestamp) -> Option<Change<K>> {
-        self.note_given(now);
+        if self.has_added {
+            self.compare_clocks(now);
+        }
         let change = self.table.poll(now)?;
         #[cfg(feature = "tokio")]
         if let Some(live) = &self.live {
@@ -300,8 +299,12 @@ impl<K: Clone + Eq + Hash> Peers<K> {
 
     /// Returns the state of one peer at the current time `now`, or `None` if the peer is unknown.
     ///
-    /// This needs no [`poll`](Self::poll), and agrees with [`up`](Self::up). It cannot look back:
-    /// an earlier time than you have passed before counts as that time.
+    /// **Call [`poll`](Self::poll) regularly, or never.** After the first poll, a gap between calls
+    /// is a [pause of your program](crate::guide#questions-during-a-pause). So if you poll only
+    /// after heartbeats, your last peer stays up for 30 intervals after its crash.
+    ///
+    /// The answer agrees with [`up`](Self::up). It cannot look back: a time before the last call of
+    /// `poll` or [`heartbeat`](Self::heartbeat) counts as the time of that call.
     ///
     /// ```
     /// # use std::time::{Duration, Instant};
@@ -312,12 +315,16 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// assert!(is_up("db-1") && !is_up("db-2"));
     /// ```
     #[must_use]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "a call would cost more than the usual answer")]
     pub fn status<Q>(&self, key: &Q, now: impl Into<Instant>) -> Option<Status<'_>>
     where
         K: Borrow<Q>,
         Q: Eq + Hash + ?Sized,
     {
-        let now = self.clock.at(now).max(self.table.latest());
+        let instant = now.into();
+        let now = if instant == self.given.0 { self.given.1 } else { self.clock.at(instant) };
+        let now = now.max(self.table.caller().last_call());
         Some(Status { question: self.table.question(key, now)?, clock: &self.clock })
     }
 
@@ -392,16 +399,23 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.ignored()
     }
 
-    /// Returns the current time. The caller's clock wins if it is ahead.
+    /// Returns the time at which to judge peers. The clock of the polls wins if it is ahead.
+    ///
+    /// Times of arrival do not count, because one in the future would make all other peers late.
     fn now(&self) -> Timestamp {
-        self.clock.now().max(self.table.latest())
+        self.clock.now().max(self.table.caller().last_call())
     }
 
-    /// Notes a time that the caller has passed. It can come from another clock.
+    /// Returns the time at which to add a peer. The caller's clock wins if it is ahead.
+    fn latest(&self) -> Timestamp {
+        self.clock.now().max(self.table.caller().latest())
+    }
+
+    /// Notes a time of arrival. Without polls, only these show that the caller has another clock.
     #[inline]
-    fn note_given(&mut self, time: Timestamp) {
-        if self.has_added {
-            self.compare_clocks(time);
+    fn note_stamp(&mut self, at: Timestamp) {
+        if self.has_added && !self.table.caller().has_polled() {
+            self.compare_clocks(at);
         }
     }
 
@@ -417,6 +431,6 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     #[cold]
     fn compare_clocks(&mut self, given: Timestamp) {
         self.has_added = false;
-        self.table.adopt_clock(given, self.now());
+        self.table.adopt_clock(given, self.latest());
     }
 }

@@ -119,6 +119,24 @@ impl Pauses {
         (self.is_busy, self.common_gap) = (true, Nanos::ZERO);
     }
 
+    /// Keeps the next call off the common path.
+    pub(super) const fn leave_common_path(&mut self) {
+        self.common_gap = Nanos::ZERO;
+    }
+
+    /// Returns true if `now` is so soon after an ordinary call that no pause can be under way.
+    #[inline]
+    pub(super) fn is_listening(&self, now: Timestamp) -> bool {
+        now.saturating_since(self.last) < self.common_gap
+    }
+
+    /// Returns true on the common path of a question: no pause is under way or held back at `now`.
+    #[inline]
+    pub(super) fn is_clear(&self, now: Timestamp) -> bool {
+        self.is_listening(now)
+            && self.held.back().is_none_or(|pause| self.released_at(pause) <= now)
+    }
+
     /// Notes that no change is left, so the caller can read now.
     ///
     /// A part of the time for handling counts as listening. Otherwise, a steady stream of changes

@@ -24,6 +24,15 @@ pub(super) enum State {
     Down,
 }
 
+/// What a peer's heartbeats have shown, without any poll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Contact {
+    Unheard,
+    Heard,
+    /// It was down before any report, and has sent too few heartbeats since.
+    Recovering,
+}
+
 /// One heartbeat.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Beat {
@@ -43,7 +52,6 @@ impl Beat {
 }
 
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Peer {
     /// Learns from the times of arrival. Its last time is when the peer was last heard.
     detector: Detector<Responsive>,
@@ -51,7 +59,7 @@ pub(super) struct Peer {
     since: Timestamp,
     /// The end of the last interval that was learnt.
     learnt: Timestamp,
-    is_heard: bool,
+    contact: Contact,
     interval: Nanos,
     /// The shortest silence, at this peer's interval.
     shortest: Nanos,
@@ -76,7 +84,7 @@ impl Peer {
             detector: Detector::new(Responsive::around(config.model()), Timestamp::ORIGIN),
             since: now,
             learnt: now,
-            is_heard: false,
+            contact: Contact::Unheard,
             interval: config.interval,
             shortest: config.shortest,
             restart: None,
@@ -91,7 +99,7 @@ impl Peer {
 
     /// Moves the start to `to`, if the peer was added at or after `from` and has not spoken.
     pub(super) fn postpone(&mut self, from: Timestamp, to: Timestamp) {
-        if !self.is_heard && self.since >= from {
+        if self.contact == Contact::Unheard && self.since >= from {
             self.since = self.since.max(to);
         }
     }
@@ -101,7 +109,7 @@ impl Peer {
     #[inline(always)]
     #[expect(clippy::inline_always, reason = "with two types of key, it would become a call")]
     pub(super) fn try_heartbeat(&mut self, beat: Beat) -> bool {
-        if self.state != State::Up
+        if (self.state != State::Up && !self.is_clearly_up(beat.since))
             || beat.at < self.detector.last()
             || self.is_clearly_late(beat.at)
         {
@@ -118,6 +126,17 @@ impl Peer {
         is_next
     }
 
+    /// Returns true if the peer is up at `now` whatever its φ, even if no poll has reported it.
+    #[inline]
+    pub(super) fn is_clearly_up(&self, now: Timestamp) -> bool {
+        let is_trusted = match self.state {
+            State::Awaited => self.in_a_row > 0 && !self.is_recovering(),
+            State::Up => true,
+            State::Down => false,
+        };
+        is_trusted && !self.is_marked_down && now < self.suspicious_from()
+    }
+
     /// Records any heartbeat.
     pub(super) fn heartbeat(&mut self, beat: Beat, horizon: Timestamp, config: &Config) {
         let is_late = self.is_late(horizon, config);
@@ -129,12 +148,14 @@ impl Peer {
         }
         if self.try_accept(beat, horizon) {
             self.restart = None;
-            self.is_heard = true;
             self.is_marked_down = false;
             self.end_recount(beat);
             if self.state != State::Up {
                 self.in_a_row = in_a_row;
             }
+            let was_down = self.state == State::Awaited && (is_late || self.is_recovering());
+            let is_recovering = was_down && in_a_row < config.trust_after;
+            self.contact = if is_recovering { Contact::Recovering } else { Contact::Heard };
         } else if let Some(seq) = beat.seq.filter(|_| self.state != State::Down && !is_late) {
             self.on_old_number(seq, beat);
         }
@@ -156,7 +177,7 @@ impl Peer {
         if self.state == State::Up && !self.is_marked_down {
             return State::Up;
         }
-        self.state_at(horizon, config)
+        if self.is_recovering() { State::Down } else { self.state_at(horizon, config) }
     }
 
     /// Records a stale heartbeat, and leaves the peer in `state`.
@@ -169,24 +190,34 @@ impl Peer {
         horizon: Timestamp,
         config: &Config,
     ) {
-        let Self { since, in_a_row, is_marked_down, .. } = *self;
+        let Self { since, in_a_row, contact, is_marked_down, .. } = *self;
         self.heartbeat(beat, horizon, config);
         match state {
             State::Up => {}
             State::Awaited => self.in_a_row = in_a_row,
             State::Down => (self.since, self.in_a_row) = (since, in_a_row),
         }
+        if contact != Contact::Unheard {
+            self.contact = contact; // a stale heartbeat neither starts nor ends a recovery
+        }
         if is_marked_down {
             self.mark_down();
         }
     }
 
-    /// Judges a last heartbeat from before the caller's `start`, such as a saved one.
-    pub(super) fn apply_start(&mut self, start: Timestamp, config: &Config) {
-        if self.is_stale(self.detector.last(), start, config) {
-            // No backlog of the caller explains this silence.
-            self.mark_down();
-        } else if self.is_clearly_late(start) {
+    /// Returns whether the peer has heartbeats towards an `Up`, but all are stale at `now`.
+    pub(super) fn has_stale_streak(&self, now: Timestamp, config: &Config) -> bool {
+        self.in_a_row > 0 && self.is_stale(self.detector.last(), now, config)
+    }
+
+    /// Stops counting the heartbeats so far towards an `Up`.
+    pub(super) const fn end_streak(&mut self) {
+        self.in_a_row = 0;
+    }
+
+    /// Handles a last heartbeat from before the caller's `start`, such as a saved one.
+    pub(super) fn apply_start(&mut self, start: Timestamp) {
+        if self.is_clearly_late(start) {
             // The caller did not run, so this silence says nothing about the peer's rhythm.
             self.skip_silence();
         }
@@ -326,6 +357,7 @@ impl Peer {
     }
 
     /// Returns the state at `horizon`.
+    #[inline]
     pub(super) fn state_at(&self, horizon: Timestamp, config: &Config) -> State {
         match self.state {
             _ if self.is_late(horizon, config) => State::Down,
@@ -357,6 +389,7 @@ impl Peer {
         self.state != State::Down || self.in_a_row > 0
     }
 
+    #[inline]
     pub(super) fn is_late(&self, horizon: Timestamp, config: &Config) -> bool {
         if self.is_marked_down {
             return true;
@@ -413,6 +446,10 @@ impl Peer {
         self.state
     }
 
+    pub(super) const fn is_recovering(&self) -> bool {
+        matches!(self.contact, Contact::Recovering)
+    }
+
     /// Returns when the silence began.
     pub(super) const fn since(&self) -> Timestamp {
         self.since
@@ -420,7 +457,7 @@ impl Peer {
 
     /// Returns when the last heartbeat arrived.
     pub(super) fn heard(&self) -> Option<Timestamp> {
-        self.is_heard.then(|| self.detector.last())
+        (self.contact != Contact::Unheard).then(|| self.detector.last())
     }
 
     pub(super) const fn detector(&self) -> &Detector<Responsive> {

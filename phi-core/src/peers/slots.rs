@@ -15,11 +15,13 @@ pub(super) struct Slots<K, V> {
     by_key: HashMap<K, usize>,
     entries: Vec<Option<(K, V)>>,
     free: Vec<usize>,
+    /// The slot that was changed last. It may be empty, or have another key by now.
+    recent: usize,
 }
 
 impl<K: Clone + Eq + Hash, V> Slots<K, V> {
     pub(super) fn new() -> Self {
-        Self { by_key: HashMap::new(), entries: Vec::new(), free: Vec::new() }
+        Self { by_key: HashMap::new(), entries: Vec::new(), free: Vec::new(), recent: 0 }
     }
 
     #[inline]
@@ -30,12 +32,40 @@ impl<K: Clone + Eq + Hash, V> Slots<K, V> {
         self.by_key.get(key).copied()
     }
 
+    /// Returns the value of a key. Callers often read what they have just changed, and comparing
+    /// that key costs far less than hashing.
+    #[inline]
+    pub(super) fn value_of<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        match self.get(self.recent) {
+            Some((recent, value)) if recent.borrow() == key => Some(value),
+            _ => self.look_up(key),
+        }
+    }
+
+    #[inline(never)]
+    fn look_up<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        self.get(self.find(key)?).map(|(_, value)| value)
+    }
+
+    /// Returns the slots whose values meet a condition.
+    pub(super) fn slots_where(&self, condition: impl Fn(&V) -> bool) -> Vec<usize> {
+        let is_met = |slot: &usize| self.get(*slot).is_some_and(|(_, value)| condition(value));
+        (0..self.entries.len()).filter(is_met).collect()
+    }
+
     pub(super) fn get(&self, slot: usize) -> Option<&(K, V)> {
         self.entries.get(slot)?.as_ref()
     }
 
     #[inline]
     pub(super) fn value_mut(&mut self, slot: usize) -> Option<&mut V> {
+        self.recent = slot;
         self.entries.get_mut(slot)?.as_mut().map(|(_, value)| value)
     }
 

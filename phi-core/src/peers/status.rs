@@ -24,8 +24,11 @@ impl Status<'_> {
     /// Returns whether the peer is up, as [`Peers::up`](super::Peers::up) would say at that time.
     /// An expected peer is not up before it has spoken.
     #[must_use]
+    #[inline]
     pub fn is_up(&self) -> bool {
-        self.question.state() == State::Up
+        let Question { peer, caller, now, .. } = self.question;
+        // A pause that is held back only shortens the silence. One that is under way needs `ask`.
+        (caller.is_listening(now) && peer.is_clearly_up(now)) || self.question.state() == State::Up
     }
 
     /// Returns the suspicion level φ. It can be high although the peer is up, because a peer is
@@ -35,6 +38,7 @@ impl Status<'_> {
     /// [`Responsive`](crate::Responsive), and when the peer is marked down. Cap it for a graph:
     /// `status.phi().value().min(10.0)`.
     #[must_use]
+    #[inline]
     pub fn phi(&self) -> Phi {
         self.question.phi()
     }
@@ -92,10 +96,26 @@ pub(super) struct Question<'a> {
 }
 
 impl Question<'_> {
-    pub(super) fn state(&self) -> State {
-        self.peer.state_at(self.horizon(), self.config)
+    pub(super) fn state(self) -> State {
+        self.state_at(self.horizon())
     }
 
+    /// Returns the state at the `horizon` of this question.
+    #[inline]
+    pub(super) fn state_at(&self, horizon: Timestamp) -> State {
+        let Self { peer, config, caller, now, .. } = *self;
+        match peer.state_at(horizon, config) {
+            // No poll has recorded that the peer was down.
+            State::Up if peer.is_recovering() && !caller.has_polled() => State::Down,
+            // The next poll will not count these heartbeats either.
+            State::Up if caller.was_idle_until(now) && peer.has_stale_streak(now, config) => {
+                peer.state()
+            }
+            state @ (State::Awaited | State::Up | State::Down) => state,
+        }
+    }
+
+    #[inline]
     pub(super) fn phi(&self) -> Phi {
         // Only a pause within this silence lowers φ.
         let horizon = self.caller.ask(self.peer.since(), self.now, self.watched);

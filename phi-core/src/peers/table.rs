@@ -110,9 +110,27 @@ impl<K: Clone + Eq + Hash> Table<K> {
     #[inline]
     pub(super) fn note_call(&mut self, now: Timestamp) -> Timestamp {
         if !self.caller.try_call(now) {
-            self.caller.on_call(now, self.watched());
+            self.note_any_call(now);
         }
         self.caller.last_call()
+    }
+
+    #[inline(never)]
+    fn note_any_call(&mut self, now: Timestamp) {
+        let watched = self.watched();
+        if watched > 0 && self.caller.was_idle_until(now) {
+            // Only this call shows how old the heartbeats were that ended the idle time.
+            for slot in self.peers.slots_where(|peer| peer.has_stale_streak(now, &self.config)) {
+                self.edit(slot, Peer::end_streak);
+            }
+        }
+        self.caller.on_call(now, watched);
+    }
+
+    fn note_if_idle(&mut self) {
+        if self.watched() == 0 {
+            self.caller.on_idle();
+        }
     }
 
     /// Notes a time of arrival that the caller has passed.
@@ -178,7 +196,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
         } else {
             peer.heartbeat(beat, horizon, &self.config);
         }
-        peer.apply_start(self.caller.start(), &self.config);
+        peer.apply_start(self.caller.start());
         self.schedule(slot, horizon);
     }
 
@@ -214,7 +232,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
     /// Forgets the peers that are dead the longest, until one more fits. Returns whether it does.
     fn make_room(&mut self, now: Timestamp) -> bool {
         while self.peers.len() >= self.config.peers_max {
-            let reported = self.forgotten.expired(Timestamp::MAX);
+            let reported = self.forgotten.first();
             let Some(slot) = reported.or_else(|| self.find_unreported(now)) else { return false };
             self.forget(slot);
         }
@@ -263,7 +281,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
     pub(super) fn try_poll(&mut self, now: Timestamp) -> bool {
         self.caller.on_poll();
         // The horizon is never after `now`.
-        now < self.changed.earliest()
+        self.changed.earliest() == NEVER
             && now < self.late.earliest()
             && now < self.forgotten.earliest()
             && self.caller.try_call(now)
@@ -274,14 +292,16 @@ impl<K: Clone + Eq + Hash> Table<K> {
         if self.try_poll(now) {
             return None;
         }
-        self.caller.on_call(now, self.watched());
-        let change = self.next_change(self.caller.last_call(), self.caller.horizon());
+        self.note_any_call(now);
+        let change = self.next_change(self.caller.horizon());
         self.caller.on_result(change.is_some());
+        self.note_if_idle();
         change
     }
 
-    fn next_change(&mut self, now: Timestamp, horizon: Timestamp) -> Option<Change<K>> {
-        while let Some(slot) = self.late.expired(horizon).or_else(|| self.changed.expired(now)) {
+    fn next_change(&mut self, horizon: Timestamp) -> Option<Change<K>> {
+        // An `Up` does not wait for its time, which a peer with a wrong clock keeps moving ahead.
+        while let Some(slot) = self.late.expired(horizon).or_else(|| self.changed.first()) {
             let state = self.peers.value_mut(slot)?.update(horizon, &self.config);
             self.schedule(slot, horizon);
             let change = match state {
@@ -312,7 +332,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
     /// Returns the peers that are up at `now`.
     pub(super) fn up(&self, now: Timestamp) -> impl Iterator<Item = &K> {
         let horizon = self.caller.ask(Timestamp::ORIGIN, now, self.watched());
-        let is_up = move |peer: &Peer| peer.state_at(horizon, &self.config) == State::Up;
+        let is_up = move |peer| self.question_about(peer, now).state_at(horizon) == State::Up;
         self.peers.iter().filter_map(move |(key, peer)| is_up(peer).then_some(key))
     }
 
@@ -324,7 +344,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
 
     /// Returns whether the last reported change of a peer was "up".
     pub(super) fn is_up(&self, key: &K) -> bool {
-        self.peer(key).is_some_and(|peer| peer.state() == State::Up)
+        self.peers.value_of(key).is_some_and(|peer| peer.state() == State::Up)
     }
 
     /// Returns the peers whose last reported change was "down", and when each was last heard.
@@ -338,24 +358,25 @@ impl<K: Clone + Eq + Hash> Table<K> {
     }
 
     /// Returns what it takes to judge one peer at `now`.
+    #[inline]
     pub(super) fn question<Q>(&self, key: &Q, now: Timestamp) -> Option<Question<'_>>
     where
         K: Borrow<Q>,
         Q: Eq + Hash + ?Sized,
     {
-        let (config, caller, watched) = (&self.config, &self.caller, self.watched());
-        Some(Question { peer: self.peer(key)?, config, caller, watched, now })
+        Some(self.question_about(self.peers.value_of(key)?, now))
     }
 
-    fn peer<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&Peer>
-    where
-        K: Borrow<Q>,
-    {
-        self.peers.get(self.peers.find(key)?).map(|(_, peer)| peer)
+    #[inline]
+    fn question_about<'a>(&'a self, peer: &'a Peer, now: Timestamp) -> Question<'a> {
+        Question { peer, config: &self.config, caller: &self.caller, watched: self.watched(), now }
     }
 
     pub(super) fn remove(&mut self, key: &K) -> bool {
-        self.peers.find(key).inspect(|slot| self.forget(*slot)).is_some()
+        let Some(slot) = self.peers.find(key) else { return false };
+        self.forget(slot);
+        self.note_if_idle();
+        true
     }
 
     /// Forgets all peers, but not what is known about the caller.
@@ -363,6 +384,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
         let empty = Self::starting_at(self.config, self.caller.start());
         let caller = core::mem::take(&mut self.caller);
         *self = Self { caller, ignored: self.ignored, ..empty };
+        self.caller.on_idle();
         self.set_pace();
     }
 
@@ -374,9 +396,8 @@ impl<K: Clone + Eq + Hash> Table<K> {
         self.ignored
     }
 
-    /// Returns the latest time that the caller has passed.
-    pub(super) const fn latest(&self) -> Timestamp {
-        self.caller.latest()
+    pub(super) const fn caller(&self) -> &Caller {
+        &self.caller
     }
 
     /// Returns the number of peers, or 0 if no silence would change any of them.

@@ -71,6 +71,11 @@ impl Timers {
         None
     }
 
+    /// Returns the slot with the earliest timer that is set.
+    pub(super) fn first(&mut self) -> Option<usize> {
+        self.expired(Timestamp::MAX)
+    }
+
     fn set_bound(&mut self, block: usize, at: Timestamp) {
         let Some(bound) = self.bounds.get_mut(block) else { return };
         self.queue.remove(&(*bound, block));

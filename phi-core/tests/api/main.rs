@@ -6,6 +6,7 @@ mod detector;
 mod models;
 mod pauses;
 mod peers;
+mod programs;
 mod properties;
 mod released;
 mod rivals;

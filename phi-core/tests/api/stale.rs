@@ -76,7 +76,7 @@ impl Program {
 
 proptest! {
     #[test]
-    fn saved_times_of_dead_peers_are_down_at_once(
+    fn saved_times_of_dead_peers_are_down_after_the_usual_timeout(
         setup in setups(),
         age in prop_oneof![31..200_u32, 200..1_000_000_u32],
         is_expected: bool,
@@ -92,9 +92,56 @@ proptest! {
         }
         program.peers.heartbeat_at(0, None, last_seen);
         prop_assert!(!program.is_up());
-        prop_assert_eq!(program.wait(100), [Change::Down(0)]);
+        let timeout = if setup.is_responsive { 4 } else { 27 };
+        prop_assert_eq!(program.wait(timeout), []);
+        prop_assert_eq!(program.wait(2), [Change::Down(0)]);
+        prop_assert_eq!(program.wait(98 - timeout), []);
         prop_assert!(program.is_down_since(last_seen));
         prop_assert_eq!(program.deliver(100 + waited..110 + waited), [Change::Up(0)]);
+    }
+
+    #[test]
+    fn a_restart_takes_no_live_peer_down(setup in setups(), age in 0..500_u32, delay in 0..=4_u32) {
+        let mut program = Program::new(setup);
+        for key in 0..100 {
+            program.peers.heartbeat_at(key, None, program.start - setup.interval * age);
+        }
+        let mut changes = program.wait(delay);
+        prop_assert_eq!(changes.is_empty(), age > 30);
+        (0..100).for_each(|key| program.peers.heartbeat_at(key, None, program.now));
+        changes.extend(program.wait(2));
+        prop_assert_eq!(changes, (0..100).map(Change::Up).collect::<Vec<_>>());
+    }
+
+    /// Method: the only peer is down or removed, so the program sleeps until the queue delivers.
+    #[test]
+    fn an_idle_program_tells_stale_heartbeats_from_recent_ones(
+        setup in setups(),
+        first in 50..200_u32,
+        count in 1..40_u32,
+        age in prop_oneof![0..3_u32, 31..500_u32],
+        is_removed: bool,
+    ) {
+        let mut program = Program::new(setup);
+        program.deliver(0..20);
+        if is_removed {
+            program.peers.remove(&0);
+        } else {
+            prop_assert_eq!(program.wait(30), [Change::Down(0)]);
+        }
+        for number in first..first + count {
+            let at = program.start + setup.interval * number;
+            program.peers.heartbeat_at(0, setup.is_numbered.then_some(number.into()), at);
+            program.now = at + setup.interval * age;
+        }
+        let is_recent = age <= 30;
+        prop_assert_eq!(program.is_up(), is_recent);
+        prop_assert_eq!(program.poll(), Vec::from_iter(is_recent.then_some(Change::Up(0))));
+        prop_assert_eq!(program.is_up(), is_recent);
+
+        let next = first + count - 1 + age;
+        program.deliver(next..next + 1);
+        prop_assert!(program.is_up());
     }
 
     /// Method: the peer must get the same timeout as one without a saved time.

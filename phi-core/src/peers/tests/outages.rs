@@ -236,7 +236,7 @@ fn a_stamp_from_the_future_hides_no_later_crash() {
             program.table.heartbeat_at(1, is_numbered.then_some(number), stamp);
         }
         let crash = at(1_000 * last);
-        assert_eq!(program.table.latest(), crash, "seed {seed}");
+        assert_eq!(program.table.caller().latest_arrival(), crash, "seed {seed}");
         assert!(program.table.up(crash).eq([&1]), "seed {seed}");
         let due = crash.saturating_add(config.longest);
         if polls {
