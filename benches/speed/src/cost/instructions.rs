@@ -38,9 +38,9 @@ pub(super) fn count() -> Result<Vec<Line>> {
         let detectors = cases.map(|case| (case.detector, case.goal));
         lines.extend(count_row(row.key(), row.title(), numbers, detectors)?);
     }
-    for (row, title) in [(peers::KEY, peers::TITLE), (peers::NAMED_KEY, peers::NAMED_TITLE)] {
-        let detectors = peers::contenders(row).into_iter().map(|(name, _)| (name, None));
-        lines.extend(count_row(row, title, (20_000, 80_000), detectors)?);
+    for work in peers::Work::ALL {
+        let detectors = peers::contenders(work).into_iter().map(|(name, _)| (name, None));
+        lines.extend(count_row(work.key(), work.title(), (20_000, 80_000), detectors)?);
     }
     Ok(lines)
 }

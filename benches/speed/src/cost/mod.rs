@@ -71,8 +71,8 @@ fn goal(goal: Option<impl ToString>, is_met: Option<bool>) -> String {
 
 /// Does one operation. [`instructions`] starts this in a new process.
 fn run_one(row: &str, detector: &str, count: usize) -> Result<()> {
-    if [peers::KEY, peers::NAMED_KEY].contains(&row) {
-        return peers::run(row, detector, count);
+    if let Some(work) = peers::Work::ALL.into_iter().find(|work| work.key() == row) {
+        return peers::run(work, detector, count);
     }
     let mut cases = cases().into_iter();
     let case = cases.find(|case| case.row.key() == row && case.detector == detector);
@@ -96,8 +96,9 @@ mod tests {
         for case in cases().iter().filter(|case| !with_many.contains(&case.row)) {
             run_one(case.row.key(), case.detector, 3).expect("named");
         }
-        run_one(peers::KEY, peers::NAME, 10_000).expect("named");
-        run_one(peers::NAMED_KEY, peers::NAME, 10_000).expect("named");
+        for work in peers::Work::ALL {
+            run_one(work.key(), peers::NAME, 10_000).expect("named");
+        }
         assert!(run_one("pair", "unknown", 1).is_err());
     }
 

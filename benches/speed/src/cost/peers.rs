@@ -1,6 +1,6 @@
-//! Many peers in a steady state: a heartbeat, then the question whether anything changed.
+//! Many peers in a steady state: a heartbeat, then a poll or a question about one peer.
 //!
-//! Other crates have no table of peers. They get a `HashMap`, and compute φ of the sender only.
+//! Other crates have no table of peers. They get a `HashMap`, and compute φ of one peer only.
 
 use std::collections::HashMap;
 use std::hint::black_box;
@@ -11,24 +11,52 @@ use phi_core::{Clock, Peers, Timestamp};
 use phi_speed::accrual::{AccrualDetector, EmptyLoop, Visitor, visit_linked};
 use phi_speed::replay::SETUP;
 
-/// The name of the row, on the command line and in the table.
-pub(super) const KEY: &str = "poll";
-pub(super) const TITLE: &str = "heartbeat and poll, 1,000 peers";
+/// What a program does for each heartbeat.
+#[derive(Clone, Copy)]
+pub(super) enum Work {
+    Poll,
+    PollNamed,
+    AskSender,
+    AskOther,
+}
+
+impl Work {
+    pub(super) const ALL: [Self; 4] =
+        [Self::Poll, Self::PollNamed, Self::AskSender, Self::AskOther];
+
+    /// Returns the name of the row on the command line.
+    pub(super) const fn key(self) -> &'static str {
+        match self {
+            Self::Poll => "poll",
+            Self::PollNamed => "poll-named",
+            Self::AskSender => "status",
+            Self::AskOther => "status-other",
+        }
+    }
+
+    pub(super) const fn title(self) -> &'static str {
+        match self {
+            Self::Poll => "heartbeat and poll, 1,000 peers",
+            Self::PollNamed => "the same with String keys",
+            Self::AskSender => "heartbeat and status of the sender",
+            Self::AskOther => "the same for another peer and time",
+        }
+    }
+}
 
 pub(super) const NAME: &str = "phi-core Peers";
 const UNNUMBERED: &str = "phi-core Peers, without numbers";
 const POLLED_LATER: &str = "phi-core Peers, poll with another time";
 const CLONED: &str = "phi-core Peers, with a clone of the key";
-
-/// The same for peers with `String` keys.
-pub(super) const NAMED_KEY: &str = "poll-named";
-pub(super) const NAMED_TITLE: &str = "the same with String keys";
+const WITH_PHI: &str = "phi-core Peers, with φ";
 
 const PEERS: u64 = 1_000;
 
 /// One heartbeat, with its time on both kinds of clock.
 pub(super) struct Beat {
     key: u64,
+    /// A peer that was heard about half an interval ago.
+    other: u64,
     name: String,
     seq: u64,
     at: Timestamp,
@@ -40,47 +68,52 @@ pub(super) struct Beat {
 type Run = fn(&[Beat]) -> Result<()>;
 
 struct Contenders {
-    has_names: bool,
+    work: Work,
     all: Vec<(&'static str, Run)>,
 }
 
 impl Visitor for Contenders {
     fn visit<D: AccrualDetector>(&mut self) {
-        self.all.push((D::NAME, if self.has_names { in_named_map::<D> } else { in_map::<D> }));
+        let run = match self.work {
+            Work::Poll => in_map::<D>,
+            Work::PollNamed => in_named_map::<D>,
+            Work::AskSender => ask_map::<D, false>,
+            Work::AskOther => ask_map::<D, true>,
+        };
+        self.all.push((D::NAME, run));
     }
 }
 
 /// Returns all contenders of a row by name. The empty loop comes first.
-pub(super) fn contenders(row: &str) -> Vec<(&'static str, Run)> {
+pub(super) fn contenders(work: Work) -> Vec<(&'static str, Run)> {
     let empty: Run = |beats| {
         for beat in beats {
             black_box(beat);
         }
         Ok(())
     };
-    let has_names = row == NAMED_KEY;
-    let all = if has_names {
-        vec![
-            (EmptyLoop::NAME, empty),
-            (NAME, in_named_peers::<true>),
-            (CLONED, in_named_peers::<false>),
-        ]
-    } else {
-        vec![
-            (EmptyLoop::NAME, empty),
+    let ours: &[(&str, Run)] = match work {
+        Work::Poll => &[
             (NAME, in_peers::<true, false>),
             (UNNUMBERED, in_peers::<false, false>),
             (POLLED_LATER, in_peers::<true, true>),
-        ]
+        ],
+        Work::PollNamed => &[(NAME, in_named_peers::<true>), (CLONED, in_named_peers::<false>)],
+        Work::AskSender => {
+            &[(NAME, ask_peers::<false, false>), (WITH_PHI, ask_peers::<false, true>)]
+        }
+        Work::AskOther => &[(NAME, ask_peers::<true, false>), (WITH_PHI, ask_peers::<true, true>)],
     };
-    let mut contenders = Contenders { has_names, all };
+    let mut contenders = Contenders { work, all: vec![(EmptyLoop::NAME, empty)] };
+    contenders.all.extend(ours);
     visit_linked(&mut contenders);
     contenders.all
 }
 
 /// Passes `count` heartbeats to a contender.
-pub(super) fn run(row: &str, name: &str, count: usize) -> Result<()> {
-    let found = contenders(row).into_iter().find(|(other, _)| *other == name);
+pub(super) fn run(work: Work, name: &str, count: usize) -> Result<()> {
+    let row = work.key();
+    let found = contenders(work).into_iter().find(|(other, _)| *other == name);
     let (_, run) = found.with_context(|| format!("row `{row}` has no detector `{name}`"))?;
     // `Peers` is created later, and all times must be after that.
     let clock = Clock::from_origin(Instant::now() + Duration::from_secs(3_600));
@@ -91,7 +124,8 @@ pub(super) fn run(row: &str, name: &str, count: usize) -> Result<()> {
         let key = number % PEERS;
         let instant = clock.instant(at);
         let later = instant + Duration::from_nanos(1);
-        Beat { key, name: name_of(key), seq: number / PEERS, at, instant, later }
+        let other = (key + PEERS / 2) % PEERS;
+        Beat { key, other, name: name_of(key), seq: number / PEERS, at, instant, later }
     };
     let mut beats: Vec<Beat> = (0..count as u64).map(beat).collect();
     beats.sort_by_key(|beat| beat.at);
@@ -117,6 +151,36 @@ fn in_map<D: AccrualDetector>(beats: &[Beat]) -> Result<()> {
         if let Some(detector) = detectors.get_mut(&beat.key) {
             black_box(detector.phi(beat.at));
             black_box(detector.heartbeat(beat.seq, beat.at));
+        }
+    }
+    Ok(())
+}
+
+fn ask_peers<const ASKS_OTHER: bool, const WANTS_PHI: bool>(beats: &[Beat]) -> Result<()> {
+    let mut peers = Peers::responsive(SETUP.interval);
+    for beat in beats {
+        peers.heartbeat_at(beat.key, Some(beat.seq), beat.instant);
+        let (key, now) =
+            if ASKS_OTHER { (beat.other, beat.later) } else { (beat.key, beat.instant) };
+        let Some(status) = peers.status(&key, now) else { continue };
+        if WANTS_PHI {
+            black_box(status.phi());
+        } else {
+            ensure!(status.is_up(), "each peer should stay up");
+        }
+    }
+    Ok(())
+}
+
+fn ask_map<D: AccrualDetector, const ASKS_OTHER: bool>(beats: &[Beat]) -> Result<()> {
+    let detectors = (0..PEERS).map(|key| Ok((key, D::start(SETUP)?)));
+    let mut detectors = detectors.collect::<Result<HashMap<u64, D>>>()?;
+    for beat in beats {
+        let Some(sender) = detectors.get_mut(&beat.key) else { continue };
+        black_box(sender.heartbeat(beat.seq, beat.at));
+        let asked = if ASKS_OTHER { detectors.get_mut(&beat.other) } else { Some(sender) };
+        if let Some(detector) = asked {
+            black_box(detector.phi(beat.at));
         }
     }
     Ok(())
