@@ -207,6 +207,8 @@ pub use scenario::{
     Bounds, NAMED, Named, ParseScenarioError, Scenario, SizeError, UnknownSafeguard,
     UnknownScenario, random_faults,
 };
+#[doc(hidden)]
+pub use world::levels::{Levels, run_with_levels};
 
 use world::World;
 

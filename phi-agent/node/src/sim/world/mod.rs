@@ -7,6 +7,7 @@ mod faults;
 mod inspect;
 
 mod checks;
+pub(super) mod levels;
 pub(super) mod long_life;
 pub(super) mod ordinary;
 mod records;
