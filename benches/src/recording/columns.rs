@@ -31,6 +31,8 @@ pub(super) struct Columns {
     is_time_unsure: bool,
     /// Whether the heartbeats keep their delays, so that the times of sending follow.
     pub(super) has_delays: bool,
+    /// The most fields in the header or in one of the first rows.
+    width: usize,
     mark: Option<Mark>,
     clock: Clock,
     pub(super) zones: Zones,
@@ -60,14 +62,21 @@ impl Columns {
             info: roles.info,
             is_time_unsure: roles.is_time_unsure,
             has_delays: roles.delay.is_some() || (roles.sent.is_some() && roles.arrival.is_some()),
+            width: names.len(),
             mark: options.decimal,
             clock: Clock::default(),
             zones: Zones::default(),
         }
     }
 
+    /// Notes how many fields a complete row has.
+    pub(super) fn learn_width(&mut self, rows: &[Vec<String>]) {
+        self.width = rows.iter().map(Vec::len).fold(self.width, usize::max);
+    }
+
     /// Infers the decimal mark and the units from the first rows.
     pub(super) fn learn(&mut self, rows: &[Vec<String>], options: &Options) {
+        self.learn_width(rows);
         let mark = self.times().flat_map(|index| values(rows, index)).find_map(Mark::of);
         self.mark = self.mark.or(mark);
         self.info = self
@@ -137,10 +146,14 @@ impl Columns {
             return Ok(None);
         }
         let number = decimal::sequence(&plain(number, self.mark))?;
+        // The row of a lost probe can end early. Its number or time shows that it is a probe.
+        let mut keys = [&self.sequence, &self.sent, &self.arrival].into_iter().flatten();
+        let is_probe = keys.any(|key| fields.get(key.index).is_some_and(|text| !text.is_empty()));
+        let omitted = fields.len()..if is_probe { self.width } else { 0 };
         let mut time =
             |column: &Option<Column>, is_lost: fn(&str) -> bool| -> Result<Option<i64>> {
                 let Some(column) = column else { return Ok(None) };
-                let text = field(column.index)?;
+                let text = if omitted.contains(&column.index) { "" } else { field(column.index)? };
                 if text.is_empty() || is_lost(text) {
                     Ok(None)
                 } else if text.contains(':') || (column.is_clock && is_date(text)) {
@@ -281,8 +294,8 @@ fn read_stamp(text: &str, clock: &mut Clock, zones: &mut Zones) -> Result<i64> {
 
 fn missing(index: usize) -> String {
     format!(
-        "column {} is missing. If the file has several kinds of line, use grep to keep one line \
-         for each heartbeat",
+        "column {} is missing. If this is a lost probe, keep the row and add its empty fields. \
+         Use grep -v only for lines that are not probes",
         index + 1
     )
 }

@@ -26,15 +26,25 @@ pub(super) fn hint(lines: &Lines<'_>) -> Option<String> {
         return None;
     }
     let example = messages
-        .iter()
-        .map(|message| message.trim_matches(|sign: char| !sign.is_alphanumeric()))
+        .into_iter()
+        .map(trimmed)
         .find(|message| !(message.is_empty() || has_figures(message) || is_failure(message)));
+    let failure = lines
+        .head()
+        .filter_map(|line| Stamp::find(&line.text))
+        .map(|stamp| trimmed(stamp.message()))
+        .find(|message| is_failure(message));
     Some(format!(
-        "The file has several kinds of line. Keep one line for each heartbeat, for example with: \
-         grep -F {} {} > one-kind.log",
+        "The file has several kinds of line. Keep one line for each probe, including each lost \
+         one, for example with: grep -F -e {} -e {} {} > one-kind.log",
         quoted(example.unwrap_or("TEXT")),
+        quoted(failure.unwrap_or("TEXT OF A FAILURE")),
         quoted(lines.source())
     ))
+}
+
+fn trimmed(message: &str) -> &str {
+    message.trim_matches(|sign: char| !sign.is_alphanumeric())
 }
 
 /// Returns the letters of a line after its time stamp.

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 
 use super::cells::{has_figures, is_time, is_units, number};
+use super::clock::Stamp;
 use super::coarse;
 use super::columns::Columns;
 use super::decimal::{Unit, is_digits};
@@ -40,7 +41,7 @@ struct Table<'a> {
 struct Fit {
     is_readable: bool,
     has_columns: bool,
-    /// Whether a real separator gives the next row as many fields.
+    /// Whether a real separator gives the next row as many fields, and occurs in most rows.
     is_regular: bool,
     /// A comment is only the header if nothing else speaks against it.
     is_no_comment: bool,
@@ -80,7 +81,11 @@ pub(crate) fn read(
             return Ok(None);
         };
         open_quote = None;
-        ensure!(!line.may_be_cut || fields.len() >= names.len(), "fields are missing");
+        // A last row that is short may still be being written, so it is not a lost probe.
+        let is_whole = || {
+            fields.len() >= names.len() && rows.columns.times().all(|index| index < fields.len())
+        };
+        ensure!(!line.may_be_cut || is_whole(), "fields are missing");
         let is_header = fields == names && !fields.iter().all(|it| is_digits(it));
         if is_header || is_units(&fields) || fields.iter().all(|field| field.is_empty()) {
             return Ok(None);
@@ -152,10 +157,9 @@ impl<'a> Table<'a> {
         if has_words && !is_data && names.iter().any(|name| is_time(name)) {
             return None;
         }
-        let is_guessed_comma = delimiter == Delimiter::COMMA && options.delimiter.is_none();
         if is_data
-            && is_guessed_comma
-            && fractions::find(&sample, options).contains(&AfterComma::Message)
+            && options.delimiter.is_none()
+            && is_punctuation(lines, delimiter, &sample, options)
         {
             return None;
         }
@@ -176,7 +180,8 @@ impl<'a> Table<'a> {
                  {}",
                 hint(&names, is_data)
             );
-            let columns = Columns::new(&roles, &header, options);
+            let mut columns = Columns::new(&roles, &header, options);
+            columns.learn_width(&sample);
             let start = line.number + u64::from(!is_data);
             Ok(Self { options, delimiter, names: header, columns, start })
         };
@@ -191,7 +196,8 @@ impl<'a> Table<'a> {
             is_readable: can_be_header && matches!(readable, Ok(true)),
             has_columns: readable.is_ok() && !line.is_comment(),
             is_regular: row.len() == names.len()
-                && ![Delimiter::NONE, Delimiter::Blanks].contains(&delimiter),
+                && delimiter != Delimiter::NONE
+                && is_in_most_lines(lines, delimiter),
             is_no_comment: !line.is_comment(),
         };
         Some((fit, table().with_context(|| format!("{}:{}", lines.source(), line.number))))
@@ -203,6 +209,32 @@ impl<'a> Table<'a> {
         let is_whole = self.delimiter != Delimiter::Blanks || row.len() >= self.names.len();
         is_whole && self.columns.beat(&fields).is_ok()
     }
+}
+
+/// Returns whether the `delimiter` that has split `sample` is only a sign in the text of a log.
+fn is_punctuation(
+    lines: &Lines<'_>,
+    delimiter: Delimiter,
+    sample: &[Vec<String>],
+    options: &Options,
+) -> bool {
+    if [Delimiter::NONE, Delimiter::Blanks].contains(&delimiter) {
+        return false;
+    }
+    let splits_time = delimiter == Delimiter::COMMA
+        && fractions::find(sample, options).contains(&AfterComma::Message);
+    let mut stamps = sample.iter().take(1).flatten().filter_map(|cell| Stamp::find(cell));
+    let splits_message = stamps.any(|stamp| stamp.message().contains(char::is_alphabetic));
+    splits_time || (splits_message && !is_in_most_lines(lines, delimiter))
+}
+
+/// Returns false for a sign that only some messages of a log contain, such as its errors.
+fn is_in_most_lines(lines: &Lines<'_>, delimiter: Delimiter) -> bool {
+    let Delimiter::Byte(byte) = delimiter else { return false };
+    // Each row has a number or a time. Most titles have neither.
+    let rows =
+        || lines.head().filter(|line| !line.is_comment() && line.text.contains(char::is_numeric));
+    2 * rows().filter(|line| line.text.as_bytes().contains(&byte)).count() >= rows().count()
 }
 
 fn with_hint(error: anyhow::Error, hint: Option<String>) -> anyhow::Error {

@@ -3,6 +3,7 @@
 
 mod advice;
 mod columns;
+mod failures;
 mod files;
 mod forms;
 mod hints;
