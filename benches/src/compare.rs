@@ -37,6 +37,9 @@ pub(crate) struct Judged {
     pub(crate) accuracy: Vec<Quality>,
     /// At all thresholds: threshold, detection time (periods) and false alarms per heartbeat.
     pub(crate) line: Vec<[f64; 3]>,
+    /// The lowest rate for which the line has enough data.
+    #[serde(default)]
+    pub(crate) line_end: f64,
 }
 
 /// One detector on both sets.
@@ -108,7 +111,15 @@ impl<'a> Pair<'a> {
         };
         let at = |&(rate, threshold): &(f64, f64)| accuracy(entry, sweep.set, rate, threshold);
         let accuracy = chosen.iter().map(at).collect::<Result<_>>()?;
-        Ok(Judged { name: entry.name.clone(), accuracy, line: line(entry, sweep) })
+        // With the thresholds of the tables, the line passes through their figures.
+        let line_end = sweep.set.curve_end();
+        let tabled = chosen.iter().filter(|(rate, _)| *rate >= line_end);
+        let mut line: Vec<_> =
+            tabled.filter_map(|(rate, threshold)| dot(sweep, *threshold, *rate)).collect();
+        line.extend(self::line(entry, sweep));
+        line.sort_by(|[a, ..], [b, ..]| a.total_cmp(b));
+        line.dedup_by_key(|[threshold, ..]| *threshold);
+        Ok(Judged { name: entry.name.clone(), accuracy, line, line_end })
     }
 
     fn detector(&self, entry: &Entry, constant: &Self) -> Detector {
@@ -155,12 +166,19 @@ impl<'a> Pair<'a> {
 
 /// Returns each threshold with its detection time and its rate of false alarms.
 fn line(entry: &Entry, sweep: &Sweep<'_>) -> Vec<[f64; 3]> {
-    let all = sweep.set.weights(ANY_RATE);
+    let end = sweep.set.curve_end();
     let place = |threshold: &f64| {
-        let cell = sweep.at(*threshold, &all)?;
-        Some([*threshold, cell.periods, cell.rate].map(six_digits))
+        // As in the tables, the rate decides which recordings count. All of them estimate it.
+        let [_, _, rate] = dot(sweep, *threshold, ANY_RATE)?;
+        dot(sweep, *threshold, rate.max(end)).or_else(|| dot(sweep, *threshold, ANY_RATE))
     };
     entry.thresholds.iter().filter_map(place).collect()
+}
+
+/// Returns one point of a line, from the recordings that count at `rate`.
+fn dot(sweep: &Sweep<'_>, threshold: f64, rate: f64) -> Option<[f64; 3]> {
+    let cell = sweep.at(threshold, &sweep.set.weights(rate))?;
+    Some([threshold, cell.periods, cell.rate].map(six_digits))
 }
 
 /// Returns the results at each chosen threshold, compared with the fixed timeout.
@@ -299,6 +317,7 @@ mod tests {
         assert_eq!(set.weights(1e-3), [vec![(0, 0.75), (1, 0.25)], vec![(2, 0.25)]]);
         assert_eq!(set.weights(1e-4), [vec![(0, 0.15)]]);
         assert_eq!(set.rates().collect::<Vec<_>>(), [1e-2, 1e-3]);
+        assert_eq!(set.curve_end(), 5e-4, "18,000 heartbeats allow nine false alarms");
     }
 
     /// Goal: an interval leaves out 2.5 % of the draws on each side. It is missing if too many

@@ -129,10 +129,23 @@ impl Set {
 
     /// Returns the rates that the recordings are long enough for.
     pub(crate) fn rates(&self) -> impl Iterator<Item = f64> {
-        RATES.into_iter().filter(|rate| {
-            let counted = self.weights(*rate).into_iter().flatten();
-            rate * counted.map(|(place, _)| self.beats(place)).sum::<f64>() >= ALARMS_MIN
-        })
+        RATES.into_iter().filter(|rate| self.is_long_enough(*rate))
+    }
+
+    fn is_long_enough(&self, rate: f64) -> bool {
+        let counted = self.weights(rate).into_iter().flatten();
+        rate * counted.map(|(place, _)| self.beats(place)).sum::<f64>() >= ALARMS_MIN
+    }
+
+    /// Returns the rate at which curves end: the lowest one at which most recordings still count.
+    ///
+    /// Beyond it, a curve would show the change of recordings, not that of the threshold.
+    pub(crate) fn curve_end(&self) -> f64 {
+        let counted = |rate: f64| self.weights(rate).concat().len();
+        let has_data =
+            |rate: &f64| self.is_long_enough(*rate) && 2 * counted(*rate) > counted(ANY_RATE);
+        let steps = RATES.into_iter().flat_map(|rate| [rate, rate / 2.0, rate / 5.0]);
+        steps.take_while(has_data).last().unwrap_or(RATES[0])
     }
 
     fn beats(&self, place: usize) -> f64 {

@@ -55,6 +55,19 @@ fn the_committed_results_are_drawn() {
     }
 }
 
+#[test]
+fn on_a_terminal_the_report_ends_with_its_headline_and_its_page() {
+    let folder = tempfile::tempdir().expect("a folder for the test");
+    let mut command = Command::new("python3");
+    command.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])"]);
+    command.args([env!("CARGO_BIN_EXE_phi-bench"), "report"]).current_dir(folder.path());
+    let text = String::from_utf8(command.output().expect("runs").stdout).expect("text");
+    let lines: Vec<&str> = text.lines().collect();
+    let [notes @ .., headline, "", page] = &lines[..] else { panic!("{text}") };
+    assert!(notes.len() < 10 && headline.starts_with("phi beats a tuned timeout"), "{text}");
+    assert_eq!(*page, "page  target/phi-bench/report.html");
+}
+
 /// Goal: a recording gives a page, a threshold for its network, and the same results each time.
 #[test]
 fn a_recording_gives_a_page_and_a_threshold() {

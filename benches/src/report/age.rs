@@ -3,12 +3,10 @@
 use phi_bench::results::Defaults;
 
 use super::chart::{Chart, Frame, Shape, Tick};
+use super::colours::Colours;
 use super::defaults::AGE_MAX;
 use super::names;
 use super::scale::{Scale, decades, steps, thousands};
-
-/// The colours, in the order of the table of defaults. They match the other pictures.
-const CLASSES: [&str; 7] = ["c1", "c6", "c0", "c2", "c3", "c4", "c5"];
 
 pub(super) fn age(defaults: &[Defaults], narrow: bool) -> Chart {
     let shape = Shape {
@@ -31,10 +29,12 @@ pub(super) fn age(defaults: &[Defaults], narrow: bool) -> Chart {
             .map(|at| (*at).into())
             .collect()
     };
-    for (one, class) in defaults.iter().zip(CLASSES).rev() {
+    let mut colours = Colours::default();
+    let classes: Vec<&str> = defaults.iter().map(|one| colours.assign(&one.name)).collect();
+    for (one, class) in defaults.iter().zip(&classes).rev() {
         frame.line(class, &line(one), &one.name);
     }
-    for (place, (one, class)) in defaults.iter().zip(CLASSES).enumerate() {
+    for (place, (one, class)) in defaults.iter().zip(classes).enumerate() {
         // Both presets end on the same line, so their names go where they differ.
         let is_apart = |(age, _): &(f64, f64)| place > 1 || *age <= 150.0;
         let places: Vec<(f64, f64)> = line(one).into_iter().filter(is_apart).collect();

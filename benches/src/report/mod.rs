@@ -6,6 +6,7 @@
 mod age;
 mod bars;
 mod chart;
+mod colours;
 mod defaults;
 #[cfg(test)]
 mod documents;
@@ -24,7 +25,7 @@ mod tuning;
 #[cfg(test)]
 mod wave;
 
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -135,16 +136,34 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     }
     write_file(&args.out, page::page(&findings, &words)?)?;
     let mut stdout = io::stdout().lock();
-    for paragraph in words.doubts.iter().chain([&words.answer]).chain(&words.notes) {
-        writeln!(stdout, "{paragraph}\n")?;
-    }
-    for table in tables::tables(&findings, true) {
-        writeln!(stdout, "{}\n{}\n\n{}", table.title, table.about, table.markdown())?;
-    }
-    if let Some(advice) = words.advice {
-        writeln!(stdout, "{}", advice.text)?;
+    if stdout.is_terminal() {
+        print_summary(&mut stdout, &words)?;
+    } else {
+        print_all(&mut stdout, &findings, &words)?;
     }
     writeln!(stdout, "page  {}", args.out.display())?;
+    Ok(())
+}
+
+/// Prints the answer last, where the reader of a terminal looks. The page has the tables.
+fn print_summary(out: &mut impl Write, words: &Words) -> io::Result<()> {
+    let advice = words.advice.iter().map(|advice| &advice.answer);
+    for paragraph in words.doubts.iter().chain(advice).chain(&words.notes).chain([&words.answer]) {
+        writeln!(out, "{paragraph}\n")?;
+    }
+    Ok(())
+}
+
+fn print_all(out: &mut impl Write, findings: &Findings, words: &Words) -> io::Result<()> {
+    for paragraph in words.doubts.iter().chain([&words.answer]).chain(&words.notes) {
+        writeln!(out, "{paragraph}\n")?;
+    }
+    for table in tables::tables(findings, true) {
+        writeln!(out, "{}\n{}\n\n{}", table.title, table.about, table.markdown())?;
+    }
+    if let Some(advice) = &words.advice {
+        writeln!(out, "{}", advice.text)?;
+    }
     Ok(())
 }
 

@@ -49,7 +49,13 @@ pub(super) fn add(frame: &mut Frame, class: &str, text: &str, places: &[(f64, f6
             && !taken.iter().any(|other| other.meets(*room))
     };
     let covered = |room: &Room| inked.iter().filter(|dot| room.holds(**dot)).count();
-    let Some(room) = rooms.filter(is_free).min_by_key(covered) else { return };
+    // Without room next to its line, a name goes into the upper right corner, as in a legend.
+    let mut legend = (0..u8::MAX).map(|row| {
+        let (right, top) = (plot.right - APART, plot.top + HEIGHT * f64::from(row));
+        Room { left: right - width, right, top, bottom: top + HEIGHT }
+    });
+    let best = rooms.filter(is_free).min_by_key(covered);
+    let Some(room) = best.or_else(|| legend.find(is_free)) else { return };
     frame.chart.words.push(Word {
         class: class.to_owned(),
         x: room.left.midpoint(room.right),

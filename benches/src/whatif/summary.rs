@@ -9,7 +9,7 @@ use crate::output::three_digits;
 /// The data for the advice in the template `page.html`.
 #[derive(Serialize)]
 pub(crate) struct Summary {
-    answer: String,
+    pub(crate) answer: String,
     rows: Vec<Row>,
     /// The whole advice, with its code.
     pub(crate) text: String,
