@@ -38,6 +38,7 @@ struct Args {
 enum Command {
     Report(report::Args),
     Whatif(whatif::Args),
+    Levels(whatif::levels::Args),
     Traces(traces::Args),
 }
 
@@ -45,6 +46,7 @@ fn main() -> ExitCode {
     let outcome = match Args::parse().command {
         Command::Report(args) => report::run(&args),
         Command::Whatif(args) => whatif::run(&args),
+        Command::Levels(args) => whatif::levels::run(&args),
         Command::Traces(args) => traces::run(&args),
     };
     match outcome {

@@ -33,8 +33,18 @@ impl Link {
         let mut parts: Vec<Self> = courses.flat_map(|(course, base)| parts(course, base)).collect();
         parts.sort_by_key(|part| std::cmp::Reverse(part.stall));
         parts.get_mut(PARTS..).unwrap_or_default().sort_by(|a, b| b.loss.total_cmp(&a.loss));
+        parts.truncate(2 * PARTS);
+        Self::joined(&parts)
+    }
+
+    /// Returns all of a recording but its outages. `base` is its shortest delay in one direction.
+    pub(super) fn whole(course: &Course, base: Duration) -> Self {
+        Self::joined(&parts(course, base))
+    }
+
+    pub(super) fn joined(parts: &[Self]) -> Self {
         let mut link = Self::default();
-        for part in parts.iter().take(2 * PARTS) {
+        for part in parts {
             link.samples.extend(part.starting_at(link.length, Duration::ZERO));
             link.length += part.length;
         }

@@ -2,9 +2,11 @@
 //! set instead.
 
 mod agent;
+pub(crate) mod levels;
 mod library;
 mod link;
 mod presets;
+mod simulation;
 mod summary;
 mod words;
 

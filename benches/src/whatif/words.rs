@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Advice;
-use super::agent::MEMBERS;
+use super::simulation::{MEMBERS, WARNED};
 use crate::output::three_digits;
 
 /// The most outages that are listed.
@@ -22,7 +22,7 @@ pub(super) fn in_words(advice: &Advice) -> String {
     } else {
         parts.push(answer(advice));
         parts.extend(outages(advice));
-        parts.push(agent(advice));
+        parts.extend([agent(advice), routing(advice)]);
     }
     parts.extend([peers(advice), library(advice)]);
     parts.join("\n\n")
@@ -56,7 +56,7 @@ pub(super) fn answer(advice: &Advice) -> String {
         let timeout = three_digits(advice.peers.plain_timeout.timeout_mean_s);
         format!(" On this recording, a plain timeout of {timeout} s is as good as phi's presets.\n")
     } else {
-        " ".to_owned()
+        "\n".to_owned()
     };
     let (patience, silence) = (defaults.patience_s, three_digits(advice.ordinary_silence_s));
     if defaults.false_verdicts > 0 {
@@ -64,10 +64,7 @@ pub(super) fn answer(advice: &Advice) -> String {
             Some(_) => "A change is needed.",
             None => "This network is too bad for any tolerate-pause up to a minute.",
         };
-        let times = match defaults.false_verdicts {
-            1 => "once".to_owned(),
-            count => format!("{count} times"),
-        };
+        let times = times(defaults.false_verdicts);
         return format!(
             "{what}{plain}With its defaults, the agent would have declared a live host down\n\
              {times} in {}{apart}. The longest silence was {silence} s.{}",
@@ -81,7 +78,7 @@ pub(super) fn answer(advice: &Advice) -> String {
         format!("Its probes and its quorum bridge the recorded silences, up to {silence} s")
     };
     let what = if advice.doubts.is_empty() {
-        "No change is needed."
+        &changes_beyond_the_agent(advice)
     } else {
         "Settle this doubt before you rely on the rest, which is for the rows as they were read."
     };
@@ -89,6 +86,31 @@ pub(super) fn answer(advice: &Advice) -> String {
         "{what}{plain}With its defaults, the agent would have declared no live host down.\n\
          {why}{apart}."
     )
+}
+
+/// Returns the first sentence for a network on which the agent's own settings can stay.
+fn changes_beyond_the_agent(advice: &Advice) -> String {
+    let routing = match advice.agent.defaults.lowest_below {
+        Some(WARNED) => None,
+        Some(level) => Some(format!("routing needs --below {level}")),
+        None => Some("routing drops a live host at any --below".to_owned()),
+    };
+    let peers = &advice.peers;
+    let [responsive, _] = &peers.presets;
+    let library = match peers.shortest_silence_s {
+        Some(_) => Some("the library needs other limits".to_owned()),
+        None if peers.take == responsive.name => None,
+        None => Some(format!("the library needs {}", peers.take)),
+    };
+    let changes: Vec<String> = routing.into_iter().chain(library).collect();
+    if changes.is_empty() {
+        return "No change is needed.".to_owned();
+    }
+    format!("The agent can keep its defaults, but {}.", changes.join(", and "))
+}
+
+fn times(count: usize) -> String {
+    if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }
 
 /// Names what takes a live host down besides silences: its probes can be late or lost.
@@ -137,6 +159,23 @@ fn agent(advice: &Advice) -> String {
         detection.unwrap_or_default(),
         if is_part { "the worst " } else { "" },
         span(advice.agent.simulated_s),
+    )
+}
+
+fn routing(advice: &Advice) -> String {
+    let chosen = advice.agent.chosen();
+    let remedy = match chosen.lowest_below {
+        Some(WARNED) => {
+            return "Routing: there was no false warning, so you can use --below 2.".to_owned();
+        }
+        Some(level) => format!("The lowest level that avoids this is --below {level}."),
+        None => "No --below avoids them all, because the host also became suspect.".to_owned(),
+    };
+    format!(
+        "Routing: with these settings and `phi available --below 2`, false warnings would have \
+         dropped\nthe live host {} in {}. {remedy}",
+        times(chosen.false_warnings),
+        span(advice.agent.simulated_s)
     )
 }
 

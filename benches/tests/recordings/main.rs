@@ -14,6 +14,7 @@ mod promises;
 mod refusals;
 mod scripts;
 mod tables;
+mod warnings;
 
 use std::path::Path;
 use std::process::{Command, Output};
