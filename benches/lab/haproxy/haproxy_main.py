@@ -1,6 +1,7 @@
 """Counts the requests that HAProxy loses after a fault: with phi's list, and with its own checks.
 
-All contenders are backends of one HAProxy, and see the same fault of the same server. Needs root.
+All contenders are backends of one HAProxy, and see the same fault of the same server.
+Needs root, and spare CPU time: phi and its handler suffer more from a busy machine than HAProxy.
 """
 
 import argparse
@@ -46,10 +47,14 @@ defaults
   timeout server 1s
   timeout client 10s
 """
+# It avoids jq, whose start alone takes 30 ms of CPU time. Its file is named after its backend.
 HANDLER = r"""#!/bin/sh
-jq -j --arg backend "${0##*/}" '[.available[].name] as $listed | "n\(range(%d) + 1)"
-  | "set server \($backend)/\(.) state \(if IN($listed[]) then "ready" else "maint" end);"' |
-  { cat; echo; } | socat - UNIX-CONNECT:admin
+read -r list
+for server in %s; do
+  case $list in *\"name\":\"$server\"*) state=ready ;; *) state=maint ;; esac
+  commands="${commands:-}set server ${0##*/}/$server state $state;"
+done
+echo "$commands" | socat - UNIX-CONNECT:admin
 """
 
 
@@ -89,7 +94,7 @@ def start_proxy(proxy: Host, webs: list[Host]) -> None:
     proxy.start("haproxy.log", "haproxy -f haproxy.conf")
     until(lambda: is_whole(proxy), "HAProxy runs")
     for backend in ("phi", "phi-1s"):
-        (proxy.folder / backend).write_text(HANDLER % SERVERS)
+        (proxy.folder / backend).write_text(HANDLER % " ".join(web.name for web in webs))
         (proxy.folder / backend).chmod(0o755)
         proxy.start(f"{backend}.log", f"phi available /{backend} --below 2 -f --exec ./{backend}")
 
@@ -174,7 +179,6 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=10, help="trials of each fault")
     parser.add_argument("--out", type=Path, default=RESULTS, help="where to save all counts")
     arguments = parser.parse_args()
-    os.nice(-15)  # other work on this machine must delay neither the requests nor a contender
     trials: dict[str, list[dict[str, int]]] = {fault: [] for fault in FAULTS}
     for _ in range(arguments.runs):
         # Each fault has a cluster of its own. They mostly wait, so they run side by side.
