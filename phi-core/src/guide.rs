@@ -123,8 +123,9 @@
 //!
 //! A program that has never polled has less protection: a time without heartbeats only counts as
 //! its pause if there are several peers, and up to 30 intervals. Such a pause shows only in the
-//! times of arrival, so a time in the future can hide one, or look like one. If you pass on times
-//! from other clocks, poll regularly.
+//! times of arrival, so a time in the future can hide one, or look like one. In a full table, a new
+//! peer with such a time can also replace a live one. If you pass on times from other clocks, poll
+//! regularly.
 //!
 //! # Sharing `Peers` between tasks
 //!

@@ -128,7 +128,7 @@ fn write(due: &Due<Line>) {
     match &due.line {
         Line::Member(event) => write_member(event, skipped, delayed_s),
         Line::Service { event, outage } => {
-            write_service(&event.service, *outage, skipped, delayed_s)
+            write_service(&event.service, *outage, skipped, delayed_s);
         }
     }
 }

@@ -319,7 +319,7 @@ impl Node {
         self.members.expected().misses(id)
     }
 
-    /// Returns whether `member` is absent, and this node or another member has had its address since.
+    /// Returns whether `member` is absent, and another one or this node has taken its address.
     pub(crate) fn has_lost_address(&self, member: &Member, now: Timestamp) -> bool {
         let mut there = self.members.all_at(member.path.source);
         let is_taken = there.any(|other| other.has_outlasted(member, now));

@@ -299,13 +299,12 @@ impl Warnings {
             let unknown = batch.iter().filter(|(id, holders)| **id != to && !holders.contains(&to));
             let note_about = |id: &NodeId| Some(self.notices.get(id)?.to_note(*id, &net.cx));
             let notes: Vec<Note> = unknown.filter_map(|(id, _)| note_about(id)).collect();
-            for notes in notes.chunks(NOTES_MAX) {
-                if self.budget.take(notes.len(), now) {
-                    send_notes(to, notes, records, table, net);
-                } else {
-                    unsent.extend_from_slice(notes);
-                }
+            let (allowed, refused): (Vec<_>, Vec<_>) =
+                notes.chunks(NOTES_MAX).partition(|notes| self.budget.take(notes.len(), now));
+            for notes in allowed {
+                send_notes(to, notes, records, table, net);
             }
+            unsent.extend(refused.concat());
         }
         for note in unsent.iter().filter(|note| note.kind == NoteKind::Warning) {
             if let Some((member, notice)) =
