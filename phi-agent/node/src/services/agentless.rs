@@ -25,8 +25,8 @@ pub(super) enum Evidence {
 enum Departure {
     Ended,
     Silent,
-    /// It was silent, and its host refused datagrams before any verdict.
-    Killed,
+    /// It was silent while its host answered.
+    Hung,
 }
 
 /// What this reader has concluded about one instance since its agent went away.
@@ -68,7 +68,11 @@ impl Agentless {
             evidence: before.map_or(Evidence::None, |before| before.evidence),
             changes_at: None,
         };
-        let own = new.own_evidence(look);
+        // The answer of the host can come after the accusation.
+        if new.departure == Some(Departure::Silent) && look.has_host_answered() {
+            new.departure = Some(Departure::Hung);
+        }
+        let own = new.own_evidence();
         let found = own.max(look.evidence_of_witnesses());
         new.evidence = new.evidence.max(own);
         // A witness with a bad link reports before the others can object. And witnesses withdraw
@@ -97,12 +101,11 @@ impl Agentless {
     }
 
     /// Returns the evidence that needs no witness.
-    fn own_evidence(self, look: Look<'_>) -> Evidence {
+    const fn own_evidence(self) -> Evidence {
         match self.departure {
             _ if self.is_replaced => Evidence::Strong,
             Some(Departure::Ended) => Evidence::None,
-            Some(Departure::Killed) => Evidence::Weak,
-            Some(Departure::Silent) if look.has_host_answered() => Evidence::Weak,
+            Some(Departure::Hung) => Evidence::Weak,
             Some(Departure::Silent) | None => Evidence::Strong,
         }
     }
@@ -118,7 +121,7 @@ impl Look<'_> {
         Some(if !self.member.has_agent_ended() {
             Departure::Silent
         } else if self.node.is_warned(self.member, self.now) {
-            Departure::Killed
+            Departure::Hung // it was silent before it was killed
         } else {
             Departure::Ended
         })

@@ -294,6 +294,22 @@ fn a_blip_empties_no_list_with_or_without_agents() {
 }
 
 #[test]
+fn the_only_server_stays_listed_after_a_hang_of_its_agent_and_a_bad_link() {
+    on_layouts(
+        3..=6,
+        |layout| Layout { servers: 1, ..layout },
+        |site| {
+            site.take(Hang, 0);
+            site.pass(10 * SECOND);
+            site.take_all(&[KillAgent, Resume], &[0], SECOND);
+            site.pass(10 * SECOND);
+            site.break_link([0, 1], 20 * SECOND);
+            site.assert_without(&[]);
+        },
+    );
+}
+
+#[test]
 fn one_witness_with_a_bad_link_takes_out_no_server() {
     on_sites(3..=8, |site| {
         site.take(KillAgent, 0);
