@@ -1,5 +1,4 @@
 //! Goal: on the morning after, an operator can learn what has happened, and why.
-#![expect(clippy::indexing_slicing, reason = "a test may fail with a panic")]
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
