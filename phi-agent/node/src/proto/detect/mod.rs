@@ -50,27 +50,25 @@ mod tests {
     fn a_hung_agent_a_dead_host_and_a_deaf_one_are_told_apart_at_any_threshold() {
         let mut rng = fastrand::Rng::with_seed(0);
         let faults = [(Reason::Silent, true), (Reason::Silent, false), (Reason::Deaf, false)];
-        for threshold in [2.0, 4.0, 8.0, 12.0, 16.0, 1e6] {
-            for fault in faults {
-                let (mut net, size) = (Net::new(), rng.u16(3..12));
-                net.detection = net.detection.with_threshold(Threshold::new(threshold).unwrap());
-                (1..=size).for_each(|number| net.start_agent(number, 1, true));
-                net.run_ms(rng.u64(15_000..30_000));
-                match fault {
-                    (Reason::Deaf, _) => net.cuts.extend((2..=size).map(|from| (from, 1))),
-                    (_, true) => drop(net.nodes.remove(&1)),
-                    (_, false) => net.power_off(1),
-                }
-                net.run_ms(5_500);
-                for observer in 2..=size {
-                    let mut events = net.events.iter();
-                    let (_, down) = events
-                        .find(|(by, event)| *by == observer && event.liveness == Down)
-                        .unwrap();
-                    assert_eq!(down.id, test_network::id(1));
-                    let cause = down.cause.as_ref().unwrap();
-                    assert_eq!((cause.reason, cause.host_answers), fault, "threshold {threshold}");
-                }
+        let thresholds = [2.0, 4.0, 8.0, 12.0, 16.0, 1e6].into_iter();
+        for (threshold, fault) in thresholds.flat_map(|it| faults.map(|fault| (it, fault))) {
+            let (mut net, size) = (Net::new(), rng.u16(3..12));
+            net.detection = net.detection.with_threshold(Threshold::new(threshold).unwrap());
+            (1..=size).for_each(|number| net.start_agent(number, 1, true));
+            net.run_ms(rng.u64(15_000..30_000));
+            match fault {
+                (Reason::Deaf, _) => net.cuts.extend((2..=size).map(|from| (from, 1))),
+                (_, true) => drop(net.nodes.remove(&1)),
+                (_, false) => net.power_off(1),
+            }
+            net.run_ms(5_500);
+            for observer in 2..=size {
+                let mut events = net.events.iter();
+                let (_, down) =
+                    events.find(|(by, event)| *by == observer && event.liveness == Down).unwrap();
+                assert_eq!(down.id, test_network::id(1));
+                let cause = down.cause.as_ref().unwrap();
+                assert_eq!((cause.reason, cause.host_answers), fault, "threshold {threshold}");
             }
         }
     }

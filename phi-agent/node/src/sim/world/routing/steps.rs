@@ -29,6 +29,23 @@ pub(super) enum Step {
     PowerOn,
 }
 
+impl Step {
+    /// Returns its name in the story and in the summary.
+    const fn name(self) -> &'static str {
+        match self {
+            Self::StopAgent => "stop-agent",
+            Self::KillAgent => "kill-agent",
+            Self::StartAgent => "start-agent",
+            Self::StopServer => "stop-server",
+            Self::StartServer => "start-server",
+            Self::Hang => "hang",
+            Self::Resume => "resume",
+            Self::PowerOff => "power-off",
+            Self::PowerOn => "power-on",
+        }
+    }
+}
+
 impl Site {
     pub(super) fn take(&mut self, step: Step, number: usize) {
         let id = HostId::new(number);
@@ -36,7 +53,8 @@ impl Site {
         while matches!(step, Step::StartAgent | Step::PowerOff) && self.is_stopping(number) {
             self.pass(LOOK);
         }
-        self.world.note_fault(|| format!("n{number}: {step:?}"));
+        self.world.note_fault(|| format!("n{number}: {}", step.name()));
+        *self.world.tally.occurred.entry(step.name()).or_default() += 1;
         self.record(step, number);
         let now = self.world.now;
         let Some(host) = self.world.hosts.get_mut(number) else { return };
