@@ -117,10 +117,10 @@ impl Look<'_> {
         if self.member.state.liveness == Liveness::Away {
             return Some(Departure::Ended);
         }
-        self.member.known_cause()?;
-        Some(if !self.member.has_agent_ended() {
-            Departure::Silent
-        } else if self.node.is_warned(self.member, self.now) {
+        if !self.member.has_agent_ended() {
+            return self.member.known_cause().map(|_| Departure::Silent);
+        }
+        Some(if self.node.is_warned(self.member, self.now) {
             Departure::Hung // it was silent before it was killed
         } else {
             Departure::Ended

@@ -26,6 +26,8 @@ pub(crate) struct SinceVerdict {
     pub(crate) unrefused: u8,
     /// The next of these questions counts from this time on.
     pub(super) refusable_from: Timestamp,
+    /// The start in which its host refused the question that this node asks before any verdict.
+    pub(super) refused_in: Option<u64>,
     /// When it was first heard again.
     pub(super) heard_again: Option<Timestamp>,
 }

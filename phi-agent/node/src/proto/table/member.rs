@@ -81,7 +81,12 @@ impl Member {
                 launch: None,
                 has_announced_leave: is_graceful_leave(presence.finding, presence.session),
             },
-            since_verdict: SinceVerdict { unrefused: 0, refusable_from: now, heard_again: None },
+            since_verdict: SinceVerdict {
+                unrefused: 0,
+                refusable_from: now,
+                refused_in: None,
+                heard_again: None,
+            },
         }
     }
 

@@ -90,4 +90,9 @@ impl MemberMut<'_> {
     ) {
         self.0.learn_details(told, source, now);
     }
+
+    /// Records that its host has refused the question that checks a verdict.
+    pub(crate) const fn note_refused_question(&mut self) {
+        self.0.since_verdict.refused_in = Some(self.0.state.incarnation.start);
+    }
 }

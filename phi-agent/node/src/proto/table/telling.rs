@@ -14,9 +14,15 @@ use crate::wire::{Cause, Finding, Presence, Reason, Span};
 impl Member {
     /// Returns whether its agent is known to have stopped or crashed, as opposed to being silent.
     pub(crate) fn has_agent_ended(&self) -> bool {
-        let reason = self.known_cause().map(|cause| cause.reason);
-        matches!(self.state.liveness, Liveness::Away | Liveness::Left)
-            || matches!(reason, Some(Reason::Refused | Reason::DidNotReturn))
+        match (self.state.liveness, self.known_cause()) {
+            (Liveness::Away | Liveness::Left, _) => true,
+            (_, Some(cause)) => matches!(cause.reason, Reason::Refused | Reason::DidNotReturn),
+            // If many agents crash at once, a verdict can arrive without its cause.
+            (Liveness::Down, None) => {
+                self.since_verdict.refused_in == Some(self.state.incarnation.start)
+            }
+            (Liveness::Up | Liveness::Suspect, None) => false,
+        }
     }
 
     /// Returns whether its host still ran when its agent had ended or fallen silent.
