@@ -24,89 +24,65 @@
 //! }
 //! ```
 
+// `agent` starts the loop in `runner`, and sends it the requests of each `Handle`. The loop drives
+// the core, and `outputs` passes the results on to `network`, `state`, `seeds`, `checks`, `clients`
+// and `journal`. Only `system` knows the operating system.
 mod agent;
 mod alarm;
-mod available;
-mod bare_connect;
+mod checks;
+mod clients;
 pub mod clock;
-mod connects;
 mod entropy;
-mod findings;
-mod followers;
-mod history;
-mod inquiries;
-mod interfaces;
-mod join_problem;
 mod journal;
-mod keys;
-mod lateness;
-mod listeners;
-mod memory_file;
-mod news;
-mod news_handle;
-mod observation;
+mod network;
 mod options;
 mod outputs;
-mod overflow;
-mod own_port;
 #[doc(hidden)]
 pub mod private;
-mod resolver;
-mod routes;
 mod runner;
-mod seed_sample;
-mod seed_watch;
 mod seeds;
-mod service_handle;
-mod services;
-mod services_file;
-mod socket;
-mod state_dir;
-mod state_error;
-mod state_writer;
-mod subscribers;
+mod state;
 mod system;
 mod thread;
-mod unsent;
 
 pub use crate::engine::Stale;
 #[doc(hidden)]
 pub use crate::engine::{Relabelled, Target};
+#[doc(hidden)]
+pub use agent::available::Availability;
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
 #[doc(hidden)]
-pub use available::Availability;
+pub use checks::own_port::read_status;
+#[doc(hidden)]
+pub use clients::findings::{FindingEvents, FindingSnapshot};
+pub use clients::history::Recent;
+pub use clients::inquiries::Testimony;
+pub use clients::keys::KeyObservation;
+pub use clients::lateness::Lateness;
+pub use clients::listeners::ListenError;
+#[doc(hidden)]
+pub use clients::news::News;
+pub use clients::observation::{MemberObservation, Observation, SelfObservation};
+pub use clients::services::LiveMember;
+#[doc(hidden)]
+pub use clients::services::ServiceSnapshot;
 #[doc(hidden)]
 pub use entropy::bits as random_bits;
 pub use entropy::new_key;
 #[doc(hidden)]
-pub use findings::{FindingEvents, FindingSnapshot};
-pub use history::Recent;
-pub use inquiries::Testimony;
-pub use interfaces::{LocalAddr, local_addrs};
-#[cfg(feature = "testing")]
-pub(crate) use join_problem::join_problem;
-#[doc(hidden)]
 pub use journal::finite;
-pub use keys::KeyObservation;
-pub use lateness::Lateness;
-pub use listeners::ListenError;
-#[doc(hidden)]
-pub use news::News;
-pub use observation::{MemberObservation, Observation, SelfObservation};
+pub use network::interfaces::{LocalAddr, local_addrs};
+pub use network::socket::BindError;
 pub use options::{Options, StartError};
 #[doc(hidden)]
 pub use outputs::explain_refusal;
+#[cfg(feature = "testing")]
+pub(crate) use seeds::join_problem::join_problem;
+pub use seeds::seed::{PORT_DEFAULT, ParseSeedError, Seed, reaches};
+pub use seeds::watch::{SeedObservation, SeedProblem};
 #[doc(hidden)]
-pub use own_port::read_status;
-pub use seed_watch::{SeedObservation, SeedProblem};
-pub use seeds::{PORT_DEFAULT, ParseSeedError, Seed, reaches};
-pub use services::LiveMember;
-#[doc(hidden)]
-pub use services::ServiceSnapshot;
-pub use socket::BindError;
-#[doc(hidden)]
-pub use state_dir::{LEFT_FILE, STATE_FILE};
-pub use state_error::StateError;
+pub use state::dir::{LEFT_FILE, STATE_FILE};
+pub use state::error::StateError;
 #[cfg(feature = "testing")]
 pub(crate) use thread::reworded;
 pub(crate) use thread::start_thread;

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use super::seeds::{PORT_DEFAULT, Seed};
-use super::socket::BindError;
-use super::state_error::StateError;
+use super::network::socket::BindError;
+use super::seeds::seed::{PORT_DEFAULT, Seed};
+use super::state::error::StateError;
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::log::Author;
 use crate::proto::{

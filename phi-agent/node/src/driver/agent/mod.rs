@@ -1,0 +1,490 @@
+//! The library interface of an agent: start it, ask it, subscribe to events, make it leave.
+
+pub(super) mod available;
+mod news;
+mod services;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use thiserror::Error;
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
+use tokio::task::{AbortHandle, JoinHandle};
+
+use super::clients::history::Recent;
+use super::clients::inquiries::Testimony;
+use super::clients::listeners::ListenError;
+use super::clients::observation::{MemberObservation, Observation};
+use super::network::socket::{BindError, Inbox, Socket};
+use super::options::{Options, StartError};
+use super::outputs::Outputs;
+use super::runner::{Command, Runner, Sources};
+use super::seeds::resolver;
+use super::seeds::seed::Seed;
+use super::state::dir::{State, StateDir};
+use super::state::services_file;
+use super::state::writer::StateWriter;
+use super::system::DropCounter;
+use super::{clock, entropy};
+use crate::engine::{Engine, Input, Launch};
+use crate::ident::{Name, NodeId};
+use crate::mailbox::Mailbox;
+use crate::proto::{self, Event, ForgetError, Heard, SEEDS_MAX};
+use crate::seal::Ring;
+use crate::services::Calendar;
+
+/// The most requests that wait for the loop. Further callers wait until there is room.
+const COMMANDS_MAX: usize = 64;
+
+/// The longest wait for the observers of a member. Most answer within a round trip.
+const ANSWERS_WITHIN: Duration = Duration::from_millis(500);
+
+/// A running agent. It ends when it is told to leave, or when all its handles have been dropped.
+///
+/// If a panic drops it, the agent ends without a graceful leave, and the others report it as down.
+#[derive(Debug)]
+pub struct Agent {
+    _on_panic: AbortOnPanic,
+    handle: Handle,
+    task: JoinHandle<()>,
+    first_events: Option<broadcast::Receiver<Arc<Event>>>,
+}
+
+impl Agent {
+    /// Starts an agent on the current tokio runtime.
+    ///
+    /// This reads and writes the state directory, so a disk that hangs blocks the thread. Use
+    /// [`spawn_blocking`](tokio::task::spawn_blocking) if that can happen.
+    ///
+    /// # Errors
+    ///
+    /// [`StartError`] when an option is illegal, the address cannot be bound, or the state
+    /// directory cannot be used. No task is left running, but the state directory may already
+    /// count this start.
+    pub fn start(options: Options) -> Result<Self, StartError> {
+        Self::start_on(options, false)
+    }
+
+    /// The same. With `dual_stack`, an agent on `0.0.0.0` listens on all IPv6 addresses, too.
+    #[doc(hidden)]
+    pub fn start_on(options: Options, dual_stack: bool) -> Result<Self, StartError> {
+        Self::start_with(options, dual_stack, None)
+    }
+
+    /// The same. With a `mailbox`, the agent is the node of a `Cluster`.
+    pub(super) fn start_with(
+        options: Options,
+        dual_stack: bool,
+        mailbox: Option<&Arc<Mailbox>>,
+    ) -> Result<Self, StartError> {
+        let keys = options.ring()?;
+        let entropy = entropy::seed().map_err(StartError::Entropy)?;
+        let bind = if dual_stack { Socket::bind_dual_stack } else { Socket::bind };
+        let socket = Arc::new(bind(options.bind)?);
+        let mut state = match &options.state_dir {
+            Some(dir) => State::open(dir)?,
+            None => State::ephemeral().map_err(StartError::Entropy)?,
+        };
+        let (local_addr, drops) = (socket.local_addr(), watch::Sender::new(socket.drops()));
+        let config = options.node_config(state.id, state.incarnation, local_addr.port())?;
+
+        // The services of a `Cluster` end with its process.
+        let dir = state.dir.as_mut().filter(|_| mailbox.is_none());
+        let services = dir.map(services_file::load).transpose()?.unwrap_or_default();
+
+        let (command_sender, commands) = mpsc::channel(COMMANDS_MAX);
+        let mut seeds = options.seeds;
+        let seed_names = seeds.iter().map(Seed::to_string).collect();
+        let saved = state.dir.iter().flat_map(StateDir::load_addrs);
+        let room = SEEDS_MAX.saturating_sub(seeds.len());
+        seeds.extend(saved.filter_map(|addr| addr.to_string().parse::<Seed>().ok()).take(room));
+        let has_seeds = !seeds.is_empty();
+        let seeds = resolver::start(seeds, socket.reach());
+        let now = clock::now();
+        let inbox = Inbox::new(Arc::clone(&socket), now);
+        let launch = Launch {
+            config,
+            entropy,
+            seed_names,
+            has_unresolved_seeds: has_seeds,
+            checks_hosts: options.host_check,
+        };
+        let disk = state.take_disk(services.services);
+        let engine = Engine::start(launch, disk, Calendar { now, unix: clock::wall() });
+        let outputs = Outputs::new(socket, StateWriter::start(state));
+        let mut runner = Runner::new(engine, inbox, outputs, Sources { commands, seeds });
+        runner.damaged = services.damaged;
+        if let Some(mailbox) = mailbox {
+            runner.attach(Arc::clone(mailbox), has_seeds);
+        }
+        let first_events = mailbox.is_none().then(|| runner.outputs.of_members.add());
+        let task = tokio::spawn(runner.run(keys));
+        let guard = || AbortOnPanic(task.abort_handle());
+        let handle =
+            Handle { _on_panic: Arc::new(guard()), commands: command_sender, local_addr, drops };
+        Ok(Self { _on_panic: guard(), handle, task, first_events })
+    }
+
+    /// Returns all events since the start, including the first one. Returns `None` on later calls.
+    ///
+    /// Use [`Handle::subscribe`] to subscribe at any other time.
+    pub const fn take_first_events(&mut self) -> Option<broadcast::Receiver<Arc<Event>>> {
+        self.first_events.take()
+    }
+
+    /// Returns a handle, through which any task can use the agent.
+    #[must_use]
+    pub fn handle(&self) -> Handle {
+        self.handle.clone()
+    }
+
+    /// Waits until the agent has ended, after someone has told it to leave through a handle.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] when the agent ended for another reason: a defect, or the end of its runtime.
+    ///
+    /// # Panics
+    ///
+    /// When this method or [`leave`](Self::leave) is called after this method has returned.
+    pub async fn ended(&mut self) -> Result<(), Broken> {
+        (&mut self.task).await.map_err(Broken)
+    }
+
+    /// Announces the leave to the other members and ends the agent, within about half a second.
+    ///
+    /// # Errors
+    ///
+    /// [`Broken`] when the agent ended without a graceful leave, because of a defect or because its
+    /// runtime ended.
+    pub async fn leave(mut self) -> Result<(), Broken> {
+        let _stopped_already = self.handle.leave(None).await;
+        self.ended().await
+    }
+}
+
+/// Ends the agent without a graceful leave if a panic drops this. The others then report it as
+/// down.
+#[derive(Debug)]
+struct AbortOnPanic(AbortHandle);
+
+impl Drop for AbortOnPanic {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.abort();
+        }
+    }
+}
+
+/// Access to a running agent from any task.
+#[derive(Clone, Debug)]
+pub struct Handle {
+    /// It is dropped first, because the end of the channel orders a graceful leave.
+    _on_panic: Arc<AbortOnPanic>,
+    commands: mpsc::Sender<Command>,
+    local_addr: SocketAddr,
+    /// The counter of the current socket.
+    drops: watch::Sender<DropCounter>,
+}
+
+/// The state of the cluster as an agent sees it, and all later events.
+#[derive(Debug)]
+pub struct Subscription {
+    /// The state when the subscription began.
+    pub snapshot: Observation,
+    /// All events after [`Observation::last_event`] of the snapshot, without gaps.
+    ///
+    /// A subscriber that falls too far behind receives [`broadcast::error::RecvError::Lagged`].
+    /// It should then subscribe again.
+    pub events: broadcast::Receiver<Arc<Event>>,
+}
+
+impl Handle {
+    /// Returns the address that the agent is bound to.
+    #[must_use]
+    pub const fn local_addr(&self) -> SocketAddr {
+        self.local_addr
+    }
+
+    /// Returns how many datagrams the kernel has dropped because the receive buffer was full.
+    /// Returns `None` if the kernel does not provide this number.
+    ///
+    /// This reads a table of all UDP sockets, which blocks the thread for a moment.
+    #[must_use]
+    pub fn receive_drops(&self) -> Option<u64> {
+        let counter = *self.drops.borrow();
+        let count = counter.count();
+        count.inspect_err(|error| log!(debug, %error, "Cannot read dropped datagrams")).ok()
+    }
+
+    /// Returns what the agent sees now.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn observe(&self) -> Result<Observation, Stopped> {
+        self.ask(|it| it.observe()).await.map(Observation::sorted)
+    }
+
+    /// Returns what the agent knows of itself, without members, services and findings.
+    #[doc(hidden)]
+    pub async fn observe_self(&self) -> Result<Observation, Stopped> {
+        self.ask(|runner| runner.observe_self()).await
+    }
+
+    /// Returns the same, with the members that are wanted and their namesakes.
+    #[doc(hidden)]
+    pub async fn observe_members(
+        &self,
+        is_wanted: impl Fn(NodeId, &Name) -> bool + Send + 'static,
+    ) -> Result<Observation, Stopped> {
+        let seen = self.ask(move |runner| {
+            let own = runner.observe_self();
+            let members = MemberObservation::matching(is_wanted, runner.engine.node(), own.as_of);
+            Observation { members, ..own }
+        });
+        seen.await.map(Observation::sorted)
+    }
+
+    /// Returns what the agent sees now, and all events from now on.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn subscribe(&self) -> Result<Subscription, Stopped> {
+        let (snapshot, events) = self.ask(|it| (it.observe(), it.outputs.of_members.add())).await?;
+        Ok(Subscription { snapshot: snapshot.sorted(), events })
+    }
+
+    /// Returns the heartbeats of member `id` as they arrive from now on, without duplicates.
+    ///
+    /// The channel closes when the receiver is too slow, or when the agent stops watching the
+    /// member.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended. [`ListenError`] when the agent does not watch the
+    /// member, or when too many recordings are running.
+    pub async fn listen(
+        &self,
+        id: NodeId,
+    ) -> Result<Result<mpsc::Receiver<Heard>, ListenError>, Stopped> {
+        self.ask(move |it| it.listen(id)).await
+    }
+
+    /// Looks for members at `seeds` from now on, and at no other seeds.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn set_seeds(&self, seeds: Vec<Seed>) -> Result<(), Stopped> {
+        self.order(|it| it.set_seeds(seeds)).await
+    }
+
+    /// Returns the newest events, as far back as they are kept.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn recent(&self) -> Result<Recent, Stopped> {
+        self.ask(|it| Recent::of(&it.outputs.member_log, it.engine.node().started(), clock::now()))
+            .await
+    }
+
+    /// Asks the observers of member `id` what they know about it. Returns the answers that come
+    /// within half a second.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn ask_observers(&self, id: NodeId) -> Result<Vec<Testimony>, Stopped> {
+        let (expected, mut answers) = self.ask(move |it| it.ask_observers(id)).await?;
+        let mut testimonies = Vec::new();
+        let all = async {
+            while testimonies.len() < expected
+                && let Some(testimony) = answers.recv().await
+            {
+                testimonies.push(testimony);
+            }
+        };
+        let _some_are_late = tokio::time::timeout(ANSWERS_WITHIN, all).await;
+        Ok(testimonies)
+    }
+
+    /// Accepts these keys from now on, and seals with the last one.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn set_keys(&self, keys: Ring) -> Result<(), Stopped> {
+        self.order(move |it| it.tell_node(proto::Input::Keys(&keys))).await
+    }
+
+    /// Moves the agent to `addr`. [`Self::local_addr`] stays the first address.
+    #[doc(hidden)]
+    pub async fn rebind(&self, addr: SocketAddr) -> Result<(), BindError> {
+        let socket = Arc::new(Socket::bind(addr)?);
+        log!(info, %addr, "Listening on a new address");
+        self.drops.send_replace(socket.drops());
+        let _agent_has_ended = self.order(|it| it.rebind(socket)).await;
+        Ok(())
+    }
+
+    /// Returns whether the agent was told to leave. Any answer shows that its loop runs.
+    #[doc(hidden)]
+    pub async fn is_leaving(&self) -> Result<bool, Stopped> {
+        self.ask(|it| it.engine.is_leaving()).await
+    }
+
+    /// Records why the last reload has failed, or that it has not.
+    #[doc(hidden)]
+    pub async fn set_reload_error(&self, error: Option<String>) {
+        let _agent_has_ended = self.order(|it| it.reload_error = error).await;
+    }
+
+    /// Records the settings that were changed, and take effect only at the next start.
+    #[doc(hidden)]
+    pub async fn set_needs_restart(&self, settings: Vec<String>) {
+        let _agent_has_ended = self.order(|it| it.needs_restart = settings).await;
+    }
+
+    /// Makes all members forget `id`, which is away, down or left.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended, and [`ForgetError`] when the member cannot be
+    /// forgotten.
+    pub async fn forget(
+        &self,
+        id: NodeId,
+        without_majority: bool,
+    ) -> Result<Result<(), ForgetError>, Stopped> {
+        self.ask(move |it| {
+            let checked = it.engine.node().may_forget(id, without_majority);
+            checked.map(|()| it.tell_node(proto::Input::Forget(id)))
+        })
+        .await
+    }
+
+    /// Forgets the members called `name` that were known before the last start and never met since.
+    /// Returns whether there were any.
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent has ended.
+    pub async fn forget_missing(&self, name: String) -> Result<bool, Stopped> {
+        self.ask(move |it| {
+            let before = it.engine.node().majority().known;
+            it.tell_node(proto::Input::ForgetMissing(&name));
+            it.engine.node().majority().known < before
+        })
+        .await
+    }
+
+    /// Announces the leave to the other members and ends the agent. Returns when it has ended,
+    /// within about half a second.
+    ///
+    /// With `back_within`, the agent says that it will be back. The others report it as away until
+    /// that time is over, and then as down. It is at most [`AWAY_MAX`](crate::proto::AWAY_MAX).
+    ///
+    /// # Errors
+    ///
+    /// [`Stopped`] when the agent had already ended.
+    pub async fn leave(&self, back_within: Option<Duration>) -> Result<(), Stopped> {
+        let leave = Input::Leave { back_within, is_maintenance: false };
+        self.order(move |it| it.tell(leave)).await?;
+        self.commands.closed().await;
+        Ok(())
+    }
+
+    /// Leaves for some time, in which the services of this host raise no alarm. Returns whether
+    /// the disk or a neighbour will tell the next process so.
+    #[doc(hidden)]
+    pub async fn leave_for_maintenance(&self, back_within: Duration) -> Result<bool, Stopped> {
+        let order = self.ask(move |it| {
+            // Only the first order counts, and that may have been a signal.
+            let is_first = !it.engine.is_leaving();
+            it.tell(Input::Leave { back_within: Some(back_within), is_maintenance: true });
+            is_first.then(|| it.is_maintenance_kept.subscribe())
+        });
+        let is_kept = order.await?.ok_or(Stopped)?;
+        self.commands.closed().await;
+        Ok(*is_kept.borrow())
+    }
+
+    /// Lets the loop run `command`, and does not wait for that.
+    pub(super) async fn order(
+        &self,
+        command: impl FnOnce(&mut Runner) + Send + 'static,
+    ) -> Result<(), Stopped> {
+        self.commands.send(Box::new(command)).await.map_err(|_| Stopped)
+    }
+
+    /// Lets the loop run `question`, and returns the answer.
+    pub(super) async fn ask<T: Send + 'static>(
+        &self,
+        question: impl FnOnce(&mut Runner) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (reply, answer) = oneshot::channel();
+        self.order(|it| drop(reply.send(question(it)))).await?;
+        answer.await.map_err(|_| Stopped)
+    }
+}
+
+/// The agent has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("the agent has ended")]
+pub struct Stopped;
+
+/// The agent ended without a graceful leave.
+#[derive(Debug, Error)]
+#[error("the agent ended before it could leave the cluster: {0}")]
+pub struct Broken(tokio::task::JoinError);
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::time::timeout;
+
+    use super::*;
+    use crate::driver::clock;
+
+    /// The time limit of every wait. No test comes near it.
+    const LIMIT: Duration = Duration::from_secs(60);
+
+    fn start(name: &str, seeds: Vec<Seed>) -> Agent {
+        let legal = |name: &str| name.parse().expect("a name");
+        let options = Options::new(legal(name), legal("test"));
+        let bind = "127.0.0.1:0".parse().expect("an address");
+        let interval = Duration::from_millis(50);
+        Agent::start(Options { bind, seeds, interval, ..options }).expect("it starts")
+    }
+
+    async fn ten_of(mut heard: mpsc::Receiver<Heard>) {
+        for _ in 0..10 {
+            heard.recv().await.expect("a heartbeat");
+        }
+    }
+
+    /// Goal: a wrong wall clock harms no member.
+    ///
+    /// Method: two agents on real sockets. Their wall clock is set an hour ahead, then an hour
+    /// back, and then right again. Heartbeats must go on, and nothing else may happen.
+    #[tokio::test]
+    async fn steps_of_the_wall_clock_change_nothing() {
+        let one = start("one", Vec::new());
+        let seed = one.handle().local_addr().to_string().parse().expect("a seed");
+        let _two = start("two", vec![seed]);
+        let mut news = one.handle().subscribe().await.expect("it runs").events;
+        let up = timeout(LIMIT, news.recv()).await.expect("in time").expect("an event");
+        let (hour, right) = (Duration::from_secs(3_600), Duration::ZERO);
+        for step in [(right, hour), (hour, right), (right, right)] {
+            clock::WRONG_BY.set(step);
+            let heard = one.handle().listen(up.id).await.expect("it runs").expect("observed");
+            timeout(LIMIT, ten_of(heard)).await.expect("in time");
+        }
+        assert_eq!(news.try_recv().ok(), None, "there is no further event");
+    }
+}

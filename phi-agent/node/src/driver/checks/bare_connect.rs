@@ -1,0 +1,51 @@
+//! A TCP connect that only asks whether a port is open.
+//!
+//! Servers take a client that says nothing badly: they log it, and some ban its address after
+//! 100. So where the system allows it, the server's `accept` never returns this connection.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+
+use socket2::{Domain, Socket, Type};
+
+use crate::driver::system;
+
+/// Connects to `addr`, and closes at once. Routes and firewalls may depend on the address `from`.
+pub(super) async fn connect(from: Option<IpAddr>, addr: SocketAddr) -> io::Result<()> {
+    let socket = Socket::new(Domain::for_address(addr), Type::STREAM, None)?;
+    socket.set_nonblocking(true)?;
+    if let Some(ip) = from {
+        socket.bind(&SocketAddr::new(ip, 0).into())?;
+    }
+    let local = system::connect_and_close(socket, addr).await?;
+    refuse_loop(local, addr)
+}
+
+/// Now and then, the kernel picks a closed port of this host as the source, and connects it to
+/// itself. That is a refusal.
+pub(super) fn refuse_loop(local: SocketAddr, peer: SocketAddr) -> io::Result<()> {
+    if local == peer { Err(io::ErrorKind::ConnectionRefused.into()) } else { Ok(()) }
+}
+
+#[cfg(all(test, target_os = "linux", not(phi_portable)))]
+mod tests {
+    use std::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_server_accepts_nothing_and_no_socket_is_left() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let addr = listener.local_addr().unwrap();
+        for from in [None, Some(addr.ip())].repeat(100) {
+            connect(from, addr).await.unwrap();
+        }
+        let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
+        // The columns are a number, the local address, the remote address and the state.
+        let rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+        let remote = format!("0100007F:{:04X}", addr.port());
+        assert_eq!(rows.filter(|row| row[2] == remote).count(), 0);
+        let client = TcpStream::connect(addr).unwrap();
+        assert_eq!(listener.accept().unwrap().1, client.local_addr().unwrap());
+    }
+}

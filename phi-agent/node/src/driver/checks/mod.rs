@@ -1,0 +1,5 @@
+//! Health checks over TCP: of silent hosts, and of the services on this host.
+
+mod bare_connect;
+pub(super) mod connects;
+pub(super) mod own_port;

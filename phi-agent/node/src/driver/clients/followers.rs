@@ -1,0 +1,38 @@
+//! Wakes the tasks that follow the list that programs route by.
+
+use tokio::sync::watch;
+
+use crate::driver::clock;
+use crate::engine::{Engine, Stale};
+use crate::proto::Majority;
+
+/// The list can only change together with this, or while a level rises.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Basis {
+    of_node: u64,
+    of_services: u64,
+    majority: Option<Majority>,
+    stale: Option<Stale>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Followers(watch::Sender<Basis>);
+
+impl Followers {
+    pub(crate) fn add(&self) -> watch::Receiver<Basis> {
+        self.0.subscribe()
+    }
+
+    pub(crate) fn update(&self, engine: &Engine) {
+        if self.0.is_closed() {
+            return;
+        }
+        let basis = Basis {
+            of_node: engine.node().generation(),
+            of_services: engine.services().board.generation,
+            majority: Some(engine.node().majority()),
+            stale: engine.stale(clock::now()),
+        };
+        self.0.send_if_modified(|known| std::mem::replace(known, basis) != basis);
+    }
+}

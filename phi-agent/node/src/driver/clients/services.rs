@@ -1,0 +1,126 @@
+//! What a [`Handle`](crate::driver::Handle) gets of the services and of the live members.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use phi_core::{Phi, Timestamp};
+use tokio::sync::watch;
+
+use crate::driver::clock;
+use crate::driver::network::interfaces;
+use crate::engine::{Engine, Stale};
+use crate::ident::{Name, NodeId};
+use crate::proto::{Node, Reading};
+use crate::services::{Listing, ServiceEvent, ServiceObservation};
+use crate::wire::Labels;
+
+/// A member that is up or suspect. The local agent is one, too.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LiveMember {
+    /// Its name.
+    pub name: Name,
+    /// Its id.
+    pub id: NodeId,
+    /// The address of its agent.
+    pub addr: SocketAddr,
+    /// Its current labels.
+    pub labels: Labels,
+}
+
+/// All services at one instant.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct ServiceSnapshot {
+    #[doc(hidden)]
+    pub as_of: Timestamp,
+    /// The newest events, the oldest first.
+    #[doc(hidden)]
+    pub history: Vec<Arc<ServiceEvent>>,
+    /// Where a damaged file of services was set aside.
+    #[doc(hidden)]
+    pub damaged: Option<PathBuf>,
+    /// Whether this agent sees a majority, and has the records of the others.
+    #[doc(hidden)]
+    pub is_current: bool,
+    /// Whether that was so at any time since its start.
+    #[doc(hidden)]
+    pub has_been_current: bool,
+    /// Why its levels may be wrong.
+    #[doc(hidden)]
+    pub stale: Option<Stale>,
+    listing: Listing,
+    own: (NodeId, SocketAddr),
+    levels: BTreeMap<Name, Phi>,
+}
+
+impl ServiceSnapshot {
+    pub(crate) fn of(engine: &Engine, bound: SocketAddr, damaged: Option<PathBuf>) -> Self {
+        let (node, services, as_of) = (engine.node(), engine.services(), clock::now());
+        Self {
+            as_of,
+            history: services.board.log.events().iter().cloned().collect(),
+            damaged,
+            is_current: services.is_current(node, as_of),
+            has_been_current: services.has_been_current,
+            stale: engine.stale(as_of),
+            listing: services.board.listing().rated(node, as_of),
+            own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),
+            levels: services.registry.levels(as_of),
+        }
+    }
+
+    /// Returns the services by member and name. The loop leaves this to the task that asked.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sorted(&self) -> Vec<ServiceObservation> {
+        let mut all: Vec<_> = self.listing.iter().cloned().collect();
+        for own in all.iter_mut().filter(|it| it.id == self.own.0) {
+            (own.addr, own.phi) = (self.own.1, self.levels.get(&own.name).copied());
+        }
+        all.sort_by(|a, b| a.member.cmp(&b.member));
+        all
+    }
+}
+
+/// The list that [`Handle::watch`](crate::driver::Handle::watch) keeps current.
+#[derive(Debug, Default)]
+pub(crate) struct LiveMembers {
+    list: watch::Sender<Vec<LiveMember>>,
+    /// The generation of the records that the list shows.
+    generation: Option<u64>,
+}
+
+impl LiveMembers {
+    pub(crate) fn subscribe(
+        &mut self,
+        node: &Node,
+        bound: SocketAddr,
+    ) -> watch::Receiver<Vec<LiveMember>> {
+        let (mut list, _outdated) = (self.list.subscribe(), self.generation.take());
+        self.update(node, bound);
+        list.mark_unchanged();
+        list
+    }
+
+    pub(crate) fn update(&mut self, node: &Node, bound: SocketAddr) {
+        // A list that no task watches is not worth a walk through the table.
+        let generation = node.records().map(Reading::generation).filter(|_| !self.list.is_closed());
+        if std::mem::replace(&mut self.generation, generation) == generation || generation.is_none()
+        {
+            return;
+        }
+        let (own, addr) = (&node.config().identity, interfaces::own_addr(node, bound));
+        let present = node.members().filter(|it| it.state.liveness.is_present());
+        let mut live: Vec<_> = present
+            .map(|it| (&it.name, it.id, it.addr, &it.labels))
+            .chain([(&own.name, own.id, addr.unwrap_or(bound), &own.labels)])
+            .map(|(name, id, addr, labels)| (name.clone(), id, addr, labels.clone()))
+            .map(|(name, id, addr, labels)| LiveMember { name, id, addr, labels })
+            .collect();
+        live.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+        self.list.send_if_modified(|known| std::mem::replace(known, live) != *known);
+    }
+}

@@ -1,0 +1,183 @@
+//! The file with what this member knows about the others, for its next process.
+//!
+//! ```text
+//! 89ab…            checksum of the rest
+//! 1797924000.25    when it was written, in seconds since 1970
+//! AbCd…            one member per line
+//! - 4f2a… 3.0      a forgotten member, with its last incarnation
+//! = phi 1f2e3d4c db1:16180      the cluster, the ids of the keys, and the seeds
+//! ```
+//!
+//! Agents up to 0.4.0 skip the last line, and drop it when they write the file.
+
+use std::fmt::Write as _;
+use std::time::{Duration, SystemTime};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use sha2::{Digest, Sha256};
+
+use crate::ident::{Incarnation, KeyId, NodeId};
+use crate::proto::{MembersMax, Memory, Setup};
+use crate::wire::{Finding, Presence, Span};
+
+/// The largest valid file (bytes). Each member takes less than a datagram.
+pub(crate) const BYTES_MAX: u64 = 2 * 1_200 * MembersMax::MAX as u64;
+
+/// A [`Memory`] as the lines of its file. They take a third of the room.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Lines {
+    text: Box<str>,
+    pub(crate) members: usize,
+}
+
+impl Lines {
+    pub(crate) fn new(memory: &Memory, setup: &Setup) -> Self {
+        let mut text = String::new();
+        for bytes in memory.members.iter().filter_map(|member| member.to_bytes().ok()) {
+            STANDARD.encode_string(bytes, &mut text);
+            text.push('\n');
+        }
+        for (id, last) in &memory.forgotten {
+            // Writing to a string cannot fail.
+            let _ = writeln!(text, "- {id} {last}");
+        }
+        let keys: Vec<String> = setup.keys.iter().map(KeyId::to_string).collect();
+        let _ = write!(text, "= {} {}", setup.cluster, keys.join(","));
+        text.extend(setup.seeds.iter().flat_map(|seed| [" ", seed]));
+        text.push('\n');
+        Self { text: text.into(), members: memory.members.len() }
+    }
+
+    /// Returns the content of the file that is written at `now`.
+    pub(crate) fn file(&self, now: SystemTime) -> String {
+        let lines = format!("{}\n{}", since_1970(now).as_secs_f64(), self.text);
+        format!("{}\n{lines}", checksum(lines.as_bytes()))
+    }
+}
+
+/// The content of the file.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Remembered {
+    pub(crate) memory: Memory,
+    pub(crate) setup: Option<Setup>,
+}
+
+/// Returns what the file says at `now`. A damaged file says nothing, because a member that never
+/// existed would be missed.
+pub(crate) fn parse(text: &str, now: SystemTime) -> Option<Remembered> {
+    let (check, lines) = text.split_once('\n')?;
+    let (written, members) =
+        lines.split_once('\n').filter(|_| check == checksum(lines.as_bytes()))?;
+    // The wall clock may be wrong. So this time never decides who counts. It can make an alarm
+    // earlier, but a member that is late has five minutes in any case.
+    let written = Duration::try_from_secs_f64(written.parse().ok()?).ok()?;
+    let ago = since_1970(now).saturating_sub(written);
+    let member = |line: &str| {
+        let mut member = Presence::from_bytes(&STANDARD.decode(line).ok()?).ok()?;
+        // The age of a down member decides when it stops counting, and all hosts may have been off.
+        if !matches!(member.finding, Finding::Alive | Finding::Down) {
+            member.lasted = Span::of(member.lasted.get().saturating_add(ago));
+        }
+        if let Finding::Away { left, .. } = &mut member.finding {
+            *left = Span::of(left.get().saturating_sub(ago));
+        }
+        Some(member)
+    };
+    let memory = Memory {
+        members: members.lines().filter_map(member).take(MembersMax::MAX).collect(),
+        forgotten: members.lines().filter_map(forgotten).collect(),
+    };
+    Some(Remembered { memory, setup: members.lines().find_map(setup) })
+}
+
+/// Returns the setup in this line, if it has one.
+fn setup(line: &str) -> Option<Setup> {
+    let mut words = line.strip_prefix("= ")?.split(' ');
+    let cluster = words.next()?.parse().ok()?;
+    let key = |id| u32::from_str_radix(id, 16).ok().map(KeyId::from_bits);
+    let keys = words.next()?.split(',').map(key).collect::<Option<_>>()?;
+    Some(Setup { cluster, keys, seeds: words.map(str::to_owned).collect() })
+}
+
+/// Returns the forgotten member in this line, if it has one.
+fn forgotten(line: &str) -> Option<(NodeId, Incarnation)> {
+    let (id, last) = line.strip_prefix("- ")?.split_once(' ')?;
+    let (start, refutation) = last.split_once('.')?;
+    let incarnation =
+        Incarnation { start: start.parse().ok()?, refutation: refutation.parse().ok()? };
+    Some((id.parse().ok()?, incarnation))
+}
+
+fn since_1970(time: SystemTime) -> Duration {
+    time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default()
+}
+
+/// Returns the first 64 bits of SHA-256. They detect damaged files, but not forged ones.
+pub(crate) fn checksum(content: &[u8]) -> String {
+    let digest = Sha256::digest(content);
+    let bits = digest.first_chunk().copied().map_or(0, u64::from_be_bytes);
+    format!("{bits:016x}")
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+    use crate::wire::member;
+
+    /// Returns a memory of this many members that are up.
+    pub(in crate::driver) fn memory(members: u16) -> Memory {
+        let forgotten = vec![(NodeId::from_bits(9), Incarnation { start: 3, refutation: 1 })];
+        Memory { members: (1..=members).map(|number| member(number, 7)).collect(), forgotten }
+    }
+
+    pub(in crate::driver) fn setup() -> Setup {
+        let keys = [KeyId::PLAINTEXT, KeyId::from_bits(0xabc)].into();
+        let seeds = ["db1:16180", "[::1]:7"].map(str::to_owned).into();
+        Setup { cluster: "staging".parse().expect("a name"), keys, seeds }
+    }
+
+    /// Goal: what is written comes back. A member that has left ages on the disk, and one that is
+    /// down does not.
+    #[test]
+    fn the_members_come_back() {
+        let mut written = memory(3);
+        written.members[0].finding = Finding::Left { farewell: crate::wire::Farewell::default() };
+        written.members[1].finding = Finding::Down;
+        let at = |ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
+        let text = Lines::new(&written, &setup()).file(at(1_999));
+        let mut read = parse(&text, at(2_001)).expect("valid").memory;
+        let lasted = read.members.iter().map(|it| it.lasted.get().as_millis());
+        assert_eq!(lasted.collect::<Vec<_>>(), [2, 0, 0]);
+        read.members.iter_mut().for_each(|member| member.lasted = Span::default());
+        assert_eq!(read, written);
+        let all = Remembered { memory: written, setup: Some(setup()) };
+        assert_eq!(parse(&text, at(0)), Some(all), "the clock of the host was reset");
+    }
+
+    #[test]
+    fn the_setup_and_the_tombstone_of_349287f_are_read() {
+        let text = include_str!("../../../../tests/released/349287f/members");
+        let read = parse(text, SystemTime::UNIX_EPOCH).expect("valid");
+        assert_eq!((read.memory.members.len(), read.memory.forgotten.len()), (6, 1));
+        let keys = [KeyId::from_bits(0x72f5_15db)].into();
+        let seeds = ["192.0.2.2:16180".to_owned()].into();
+        let cluster = "shop".parse().expect("a name");
+        assert_eq!(read.setup, Some(Setup { cluster, keys, seeds }));
+    }
+
+    /// Goal: no damage makes up a member, not even that of a single letter.
+    #[test]
+    fn a_damaged_file_says_nothing() {
+        let now = SystemTime::UNIX_EPOCH;
+        let text = Lines::new(&memory(1), &setup()).file(now);
+        assert!(parse(&text, now).is_some());
+        for place in 0..text.len() {
+            let mut bytes = text.clone().into_bytes();
+            bytes.get_mut(place).into_iter().for_each(|byte| *byte ^= 1);
+            let damaged = String::from_utf8(bytes).expect("ASCII");
+            assert_eq!(parse(&damaged, now), None, "byte {place}");
+            assert_eq!(parse(text.get(..place).expect("ASCII"), now), None);
+        }
+    }
+}
