@@ -119,8 +119,9 @@ impl<'a> Handler<'a> {
             command.env(format!("PHI_EVENT_{name}"), value);
         }
         let input = format!("{}\n", call.input);
+        let group = limited::Group::start(&mut command)?;
         self.is_running.set(true);
-        let ended = limited::run(&mut command, input.as_bytes(), self.limit).await;
+        let ended = Box::pin(group.finish(input.as_bytes(), self.limit)).await;
         self.is_running.set(false);
         ended
     }

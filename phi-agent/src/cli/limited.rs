@@ -15,17 +15,38 @@ use crate::settings::HumanDuration;
 const STEPS: u32 = 20;
 
 /// A child in its own process group. If it still runs at the end, the whole group is killed.
-struct Group(Child);
+pub(super) struct Group(Child);
 
-impl Drop for Group {
-    fn drop(&mut self) {
-        let _has_ended = pid(&self.0).map(|pid| killpg(pid, Signal::SIGKILL));
+impl Group {
+    pub(super) fn start(command: &mut Command) -> io::Result<Self> {
+        command.process_group(0).stdin(Stdio::piped()).spawn().map(Self)
+    }
+
+    /// Returns the id of the group, unless its first process has been waited for.
+    pub(super) fn id(&self) -> Option<Pid> {
+        self.0.id()?.try_into().ok().map(Pid::from_raw)
+    }
+
+    /// Writes `input`, and waits for the end. Returns `None` if it took too long and was killed.
+    pub(super) async fn finish(
+        mut self,
+        input: &[u8],
+        limit: Duration,
+    ) -> io::Result<Option<ExitStatus>> {
+        let finished = async {
+            if let Some(mut stdin) = self.0.stdin.take() {
+                let _need_not_read = stdin.write_all(input).await;
+            }
+            self.0.wait().await
+        };
+        within(limit, finished).await.transpose()
     }
 }
 
-/// Returns the id of a child that has not been waited for.
-pub(super) fn pid(child: &Child) -> Option<Pid> {
-    child.id()?.try_into().ok().map(Pid::from_raw)
+impl Drop for Group {
+    fn drop(&mut self) {
+        let _has_ended = self.id().map(|pid| killpg(pid, Signal::SIGKILL));
+    }
 }
 
 /// Parses a time limit.
@@ -34,24 +55,13 @@ pub(super) fn limit(text: &str) -> Result<Duration, String> {
     if limit.is_zero() { Err("the limit must be above 0".to_owned()) } else { Ok(limit) }
 }
 
-/// Runs `command` with `input`. Returns `None` if it took too long and was killed.
-pub(super) async fn run(
-    command: &mut Command,
-    input: &[u8],
-    limit: Duration,
-) -> io::Result<Option<ExitStatus>> {
-    let mut group = Group(command.process_group(0).stdin(Stdio::piped()).spawn()?);
-    let finished = async {
-        if let Some(mut stdin) = group.0.stdin.take() {
-            let _need_not_read = stdin.write_all(input).await;
-        }
-        group.0.wait().await
-    };
-    tokio::pin!(finished);
+/// Returns the result of `work`, or `None` after `limit`.
+pub(super) async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+    tokio::pin!(work);
     for _ in 0..STEPS {
-        if let Ok(status) = tokio::time::timeout(limit / STEPS, &mut finished).await {
-            return status.map(Some);
+        if let Ok(result) = tokio::time::timeout(limit / STEPS, &mut work).await {
+            return Some(result);
         }
     }
-    Ok(None)
+    None
 }

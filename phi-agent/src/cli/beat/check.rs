@@ -2,8 +2,10 @@
 
 use std::cell::Cell;
 use std::io;
+use std::time::Duration;
 
-use nix::sys::signal::Signal;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
 use tokio::process::Command;
 use tokio::signal::unix::{self, SignalKind};
 use tokio::time::{Interval, sleep};
@@ -12,13 +14,16 @@ use super::output::Output;
 use super::report::Report;
 use super::reporter::Reporter;
 use super::streak::{Outcome, Streak};
-use super::{BeatArgs, tree};
+use super::{BeatArgs, system, tree};
 use crate::cli::exit::Exit;
-use crate::cli::limited;
+use crate::cli::limited::{self, Group};
 use crate::cli::signal::Signals;
 use crate::cli::stderr::warn;
 use crate::driver::clock;
 use crate::services::{ServiceReason, ServiceState};
+
+/// The time between two looks for the processes of a killed check.
+const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
 /// Repeats the check until SIGTERM or SIGINT.
 pub(super) async fn run(command: &str, args: &BeatArgs, reporter: Reporter) -> Result<(), Exit> {
@@ -31,14 +36,17 @@ pub(super) async fn run(command: &str, args: &BeatArgs, reporter: Reporter) -> R
              or a pattern such as '[w]orker'",
         );
     }
+    // In a container, process 1 may never reap. A killed check would then seem to exist forever.
+    let _left_to_process_one = system::adopt_orphans(true);
     let (mut checks, mut beats) = (reporter.ticks(), reporter.ticks());
     let last = Cell::new(Report::of(ServiceReason::Starting));
     let checking = async {
         let mut streak = Streak::new(args.ended_on);
+        let mut check = Check { command, limit: args.limit, killed: None };
         loop {
             reap_during(next_check(&streak, &mut checks), &mut children).await;
             let began = clock::now();
-            let (outcome, line) = check(command, args).await.unwrap_or_else(|error| {
+            let (outcome, line) = check.run().await.unwrap_or_else(|error| {
                 let line = format!("cannot start the check: {error}");
                 warn(&line);
                 (Outcome::NotStarted, line)
@@ -80,17 +88,51 @@ async fn next_check(streak: &Streak, checks: &mut Interval) {
     }
 }
 
-async fn check(command: &str, args: &BeatArgs) -> io::Result<(Outcome, String)> {
-    let mut shell = Command::new("/bin/sh");
-    let output = Output::capture(shell.args(["-c", command]))?;
-    let (status, line) = output.during(limited::run(&mut shell, &[], args.limit)).await;
-    let outcome = status?.map_or(Outcome::TimedOut, |status| {
-        status.code().and_then(|code| code.try_into().ok()).map_or(Outcome::Killed, Outcome::Status)
-    });
-    Ok((outcome, line))
+/// A shell command that never runs twice at the same time.
+struct Check<'a> {
+    command: &'a str,
+    limit: Duration,
+    /// The process group of the last run, if that was killed. On a hung disk, it outlives SIGKILL.
+    killed: Option<Pid>,
 }
 
-/// Reaps the orphans that process 1 inherits. During a check, that would take its exit status.
+impl Check<'_> {
+    /// Returns the outcome, and a line that explains it.
+    async fn run(&mut self) -> io::Result<(Outcome, String)> {
+        if let Some(group) = self.killed
+            && limited::within(self.limit, until_gone(group)).await.is_none()
+        {
+            let line = format!("the last check (process group {group}) still hangs after SIGKILL");
+            return Ok((Outcome::TimedOut, line));
+        }
+        self.killed = None;
+        let mut shell = Command::new("/bin/sh");
+        let output = Output::capture(shell.args(["-c", self.command]))?;
+        let group = Group::start(&mut shell)?;
+        let id = group.id();
+        let (status, line) = output.during(group.finish(&[], self.limit)).await;
+        let Some(status) = status? else {
+            self.killed = id;
+            return Ok((Outcome::TimedOut, line));
+        };
+        let code = status.code().and_then(|code| code.try_into().ok());
+        Ok((code.map_or(Outcome::Killed, Outcome::Status), line))
+    }
+}
+
+async fn until_gone(group: Pid) {
+    loop {
+        while tree::wait().is_some() {}
+        // Processes of another user, as under `sudo`, count as gone. They got no SIGKILL, so they
+        // may hang long after the service has recovered.
+        if killpg(group, None).is_err() {
+            return;
+        }
+        sleep(LOOK_AGAIN).await;
+    }
+}
+
+/// Reaps the orphans that this process inherits. During a check, that would take its exit status.
 async fn reap_during(pause: impl Future<Output = ()>, children: &mut unix::Signal) {
     tokio::pin!(pause);
     loop {
