@@ -1,4 +1,4 @@
-//! Keeps the model current: asks the agent after each event, and on a timer for φ.
+//! Keeps the model current for browsers: asks the agent after each event, and on a timer for φ.
 
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -37,9 +37,27 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 const HANGS: &str = "the agent does not respond: its process hangs or is overloaded; to start it \
                      again: systemctl restart phi";
 
+/// Follows the agent while a browser follows the model. Each new browser signals `news`.
+pub(super) async fn run(
+    client: &ApiClient,
+    model: &watch::Sender<Model>,
+    news: &Notify,
+) -> Infallible {
+    loop {
+        while model.is_closed() {
+            news.notified().await;
+        }
+        tokio::select! {
+            never = follow(client, model, news) => return never,
+            () = model.closed() => {}
+        }
+    }
+}
+
 /// Follows the agent, also over its restarts.
-pub(super) async fn follow(client: &ApiClient, model: &watch::Sender<Model>) -> Infallible {
-    let (news, has_service_news) = (Notify::new(), Cell::new(false));
+async fn follow(client: &ApiClient, model: &watch::Sender<Model>, news: &Notify) -> Infallible {
+    // Services may have changed while there was no browser.
+    let has_service_news = Cell::new(true);
     let on_member = || news.notify_one();
     let on_service = || {
         has_service_news.set(true);

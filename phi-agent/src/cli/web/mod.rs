@@ -14,9 +14,10 @@ mod server;
 
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
 
 use tokio::net::TcpListener;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::exit::{self, Exit};
 use super::signal::Signals;
@@ -88,9 +89,16 @@ pub(super) async fn serve(
         exit::warn(&format!("listening on {addr} without encryption; forward {shown} to it"));
     }
     exit::warn("open this address in a browser; Ctrl-C stops the page");
-    let site = Site { token, client: client.clone(), model: model.clone(), controls };
+    let news = Arc::new(Notify::new());
+    let site = Site {
+        token,
+        client: client.clone(),
+        model: model.clone(),
+        news: Arc::clone(&news),
+        controls,
+    };
     tokio::select! {
-        never = feed::follow(&client, &model) => Ok(never),
+        never = feed::run(&client, &model, &news) => Ok(never),
         never = server::serve(listener, site) => Ok(never),
     }
 }

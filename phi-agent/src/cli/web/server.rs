@@ -13,7 +13,7 @@ use futures_util::stream;
 use hyper::server::conn::http1;
 use hyper_util::rt::TokioTimer;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::access::Token;
 use super::controls::Controls;
@@ -56,6 +56,8 @@ pub(super) struct Site {
     pub(super) token: Token,
     pub(super) client: ApiClient,
     pub(super) model: watch::Sender<Model>,
+    /// Asks the feed for a new snapshot.
+    pub(super) news: Arc<Notify>,
     pub(super) controls: Option<Controls>,
 }
 
@@ -106,8 +108,9 @@ impl Site {
 
     /// Returns server-sent events with the parts that have changed. A slow reader skips versions.
     fn stream(&self) -> Body {
-        let mut model = self.model.subscribe();
-        model.mark_changed();
+        // The model may be hours old, so the stream begins with its next version.
+        let model = self.model.subscribe();
+        self.news.notify_one();
         let demo = self.controls.as_ref().map(|controls| controls.processes.clone());
         let start = (model, demo, Vec::<Part>::new());
         Body::from_stream(stream::unfold(start, |(mut model, demo, sent)| async move {
