@@ -4,6 +4,8 @@ use std::io::{self, IsTerminal};
 
 use crossterm::event::{self, Event, KeyCode, KeyModifiers};
 use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
+use rustix::process::getpgrp;
+use rustix::termios::tcgetpgrp;
 
 use super::exit::Exit;
 use super::signal::Signals;
@@ -17,9 +19,11 @@ impl Drop for RawMode {
     }
 }
 
-/// Waits until the user presses `q` or Ctrl-C. Without a terminal, it waits forever.
+/// Waits until the user presses `q` or Ctrl-C. Without a keyboard, it waits forever.
 pub(super) async fn until_quit() -> Exit {
-    let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal();
+    // The kernel stops a background job that changes the terminal. `timeout` makes such a job.
+    let is_background = tcgetpgrp(io::stdin()).is_ok_and(|foreground| foreground != getpgrp());
+    let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal() && !is_background;
     // A signal that ended the process at once would leave the terminal raw.
     let signals = is_interactive.then(Signals::catch).and_then(Result::ok);
     let Some(mut signals) = signals.filter(|_| enable_raw_mode().is_ok()) else {

@@ -44,7 +44,7 @@ impl Screen {
             return out.flush();
         }
         // A frame that wraps or scrolls could not be erased later.
-        let (columns, rows) = crossterm::terminal::size().unwrap_or((80, 24));
+        let (columns, rows) = size();
         let shown = fit(&frame, usize::from(columns), usize::from(rows.saturating_sub(1)));
         // A terminal that passes on single keys does not return to the first column by itself.
         write!(out, "{}\r\n", shown.join("\r\n"))?;
@@ -60,6 +60,12 @@ impl Screen {
         }
         Ok(())
     }
+}
+
+/// Returns the columns and rows of the terminal. One that was never given a size reports zero.
+fn size() -> (u16, u16) {
+    let reported = crossterm::terminal::size().ok();
+    reported.filter(|&(columns, rows)| columns > 0 && rows > 0).unwrap_or((80, 24))
 }
 
 /// Returns the lines of `frame` that fit, and says how many do not.
