@@ -9,6 +9,7 @@ use thiserror::Error;
 
 use super::json::text;
 use super::value::short_id;
+use super::visible::quoted;
 use crate::ident::{Name, ParseNameError};
 use crate::proto::ForgetError;
 use crate::services::ServiceError;
@@ -47,8 +48,9 @@ pub(super) enum Problem {
     )]
     MethodNotAllowed,
     #[error(
-        "no member has the name or id {name:?}; {}list all members with `phi members` or \
+        "no member has the name or id {}; {}list all members with `phi members` or \
          GET /v1/members",
+        quoted(name),
         similar.as_ref().map(|name| format!("try \"{name}\", or ")).unwrap_or_default()
     )]
     NoSuchMember { name: String, similar: Option<Name> },

@@ -7,9 +7,6 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-/// Letters that show nothing. The standard library counts them as printable.
-const EMPTY_LETTERS: [char; 4] = ['\u{115f}', '\u{1160}', '\u{3164}', '\u{ffa0}'];
-
 /// Returns `text` with all hidden characters escaped as in JSON: `\u202e`.
 ///
 /// This does not change the meaning of a JSON document, because such characters occur only inside
@@ -31,9 +28,37 @@ pub(crate) fn visible(text: &str) -> Cow<'_, str> {
     Cow::Owned(visible)
 }
 
+/// Returns `text` in quotes and on one line, like `{:?}`, which would also escape vowel marks.
+pub(crate) fn quoted(text: &str) -> String {
+    let mut quoted = String::from('"');
+    for c in text.chars() {
+        if c.is_control() || is_hidden(c) || matches!(c, '"' | '\\') {
+            quoted.extend(c.escape_default());
+        } else {
+            quoted.push(c);
+        }
+    }
+    quoted + "\""
+}
+
 fn is_hidden(c: char) -> bool {
-    // The standard library escapes all characters that it does not count as printable.
-    !c.is_ascii() && (c.escape_debug().len() > 1 || EMPTY_LETTERS.contains(&c))
+    !c.is_ascii() && (!is_printable(c) || is_blank(c))
+}
+
+/// Asks the standard library, which escapes all that is not printable.
+fn is_printable(c: char) -> bool {
+    // It also escapes a combining mark, such as a Thai vowel, unless that follows other text.
+    c.escape_debug().len() == 1 || format!("a{c}").escape_debug().count() == 2
+}
+
+/// Returns whether `c` is a letter or a mark that shows nothing.
+///
+/// Source: the Unicode property `Default_Ignorable_Code_Point`.
+const fn is_blank(c: char) -> bool {
+    let is_filler = matches!(c, '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}');
+    let is_variation_selector =
+        matches!(c, '\u{180b}'..='\u{180f}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0100}'..='\u{e01ef}');
+    is_filler || is_variation_selector || matches!(c, '\u{34f}' | '\u{17b4}' | '\u{17b5}')
 }
 
 #[cfg(test)]
@@ -51,7 +76,7 @@ mod tests {
         }
         let directions = ('\u{202a}'..='\u{202e}').chain('\u{2066}'..='\u{2069}');
         let others = "\u{61c}\u{200b}\u{200c}\u{200d}\u{200e}\u{200f}\u{2028}\u{2060}\u{feff}\
-            \u{ad}\u{9b}\u{fe0f}\u{3164}\u{e0041}";
+            \u{ad}\u{9b}\u{fe0f}\u{3164}\u{e0041}\u{34f}\u{17b4}\u{180b}\u{e0100}";
         for hidden in directions.chain(others.chars()) {
             let text = hidden.to_string();
             let json = format!("\"{}\"", visible(&text));

@@ -9,6 +9,7 @@ use super::exit::{self, Exit};
 use super::terminal::{length, level};
 use super::{SocketArg, connect, formats};
 use crate::api::view::{MemberView, MembersView};
+use crate::api::visible::quoted;
 use crate::diagnosis::Bearing;
 use crate::diagnosis::words::{self, address, coarse, is_missing, name, warning};
 use crate::ident::Name;
@@ -271,7 +272,7 @@ pub(super) fn labels(labels: &BTreeMap<Name, String>) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "._-/:@+".contains(c);
     let written = labels.iter().map(|(key, value)| {
         let bare = !value.is_empty() && value.chars().all(plain);
-        if bare { format!("{key}={value}") } else { format!("{key}={value:?}") }
+        if bare { format!("{key}={value}") } else { format!("{key}={}", quoted(value)) }
     });
     written.collect::<Vec<_>>().join(" ")
 }

@@ -8,13 +8,14 @@ use clap::{Args, Command, FromArgMatches};
 use thiserror::Error;
 
 use super::{Key, Layer, keys};
+use crate::api::visible::quoted;
 
 /// Variables of this program that are not settings.
 const OTHERS: [&str; 1] = ["PHI_CONFIG"];
 
 /// A variable with an illegal value.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("{name}={value:?}: {reason}")]
+#[error("{name}={}: {reason}", quoted(value))]
 pub struct EnvError {
     /// The name of the variable.
     pub name: String,

@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use thiserror::Error;
 
+use crate::api::visible::quoted;
 use crate::ident::Name;
 use crate::wire::{Labels, LabelsError};
 
@@ -20,7 +21,8 @@ pub struct Label {
 /// The text is not a label.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error(
-    "{0:?} is not a label like rack=a; the key can have ASCII letters, digits, '.', '_' and '-'"
+    "{} is not a label like rack=a; the key can have ASCII letters, digits, '.', '_' and '-'",
+    quoted(.0)
 )]
 pub struct ParseLabelError(String);
 

@@ -2,6 +2,7 @@
 
 use super::services::slips;
 use super::{Layer, keys};
+use crate::api::visible::quoted;
 
 /// Lines that are longer get no suggestion (bytes).
 const LINE_BYTES_MAX: usize = 200;
@@ -55,7 +56,7 @@ fn respelled(line: &str, before: &str) -> Option<String> {
     let list: Vec<&str> = value.split(',').map(str::trim).collect();
     let spellings = [
         port.map(|port| format!("\"0.0.0.0:{port}\"")),
-        Some(format!("{value:?}")),
+        Some(quoted(value)),
         Some(format!("{list:?}")),
         Some(format!("{plain:?}")),
         plain.parse::<f64>().ok().map(|_| format!("\"{plain}s\"")),

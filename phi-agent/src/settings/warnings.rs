@@ -5,6 +5,7 @@ use std::path::Path;
 use super::key_dir::ignored_file;
 use super::value::MONTH;
 use super::{Label, Layer, Settings};
+use crate::api::visible::quoted;
 
 /// The name of a setting, and what is doubtful about its value.
 type Warning = (&'static str, String);
@@ -61,7 +62,8 @@ fn seeds(set: &Layer) -> impl Iterator<Item = Warning> {
 fn labels(set: &Layer) -> impl Iterator<Item = Warning> {
     let has_more = |it: &&Label| it.value.split(',').skip(1).any(|it| it.parse::<Label>().is_ok());
     set.labels.iter().flatten().filter(has_more).map(|Label { key, value }| {
-        ("labels", format!("this is one label, {key} = {value:?}; repeat --label for two labels"))
+        let value = quoted(value);
+        ("labels", format!("this is one label, {key} = {value}; repeat --label for two labels"))
     })
 }
 
