@@ -6,9 +6,18 @@ use std::process::ExitCode;
 use serde::Serialize;
 
 use crate::api::ask_error::AskError;
+use crate::api::listener::BindSocketError;
 use crate::api::visible::visible;
-use crate::driver::StartError;
+use crate::driver::{StartError, StateError};
 use crate::settings::{EnvError, ReadError, SettingsError, SourcedError};
+
+/// Follows the error for anything that another agent may hold. The start ends at the first of them.
+const SECOND_AGENT: &str = "
+
+A second agent on this host needs its own name, port, state directory and socket, and the address of
+the first one as its seed. For example:
+
+  phi run --name two --bind 127.0.0.1:7002 --state-dir two --socket two.sock --seed 127.0.0.1";
 
 /// The result of a subcommand.
 #[derive(Debug)]
@@ -131,12 +140,25 @@ impl From<SourcedError> for Exit {
     }
 }
 
+impl From<BindSocketError> for Exit {
+    fn from(error: BindSocketError) -> Self {
+        let is_taken = matches!(error, BindSocketError::InUse { .. });
+        Self::Failed(error.to_string() + if is_taken { SECOND_AGENT } else { "" })
+    }
+}
+
 impl From<StartError> for Exit {
     fn from(error: StartError) -> Self {
         match error {
             StartError::PlaintextBeyondLoopback { .. }
             | StartError::Keys(_)
             | StartError::Config(_) => Self::BadSettings(error.to_string()),
+            StartError::Bind(bind) if bind.source.kind() == io::ErrorKind::AddrInUse => {
+                Self::Failed(bind.to_string() + SECOND_AGENT)
+            }
+            StartError::State(StateError::InUse { .. }) => {
+                Self::Failed(error.to_string() + SECOND_AGENT)
+            }
             StartError::Bind(_) | StartError::State(_) | StartError::Entropy(_) | _ => {
                 Self::Failed(error.to_string())
             }

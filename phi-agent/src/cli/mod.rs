@@ -10,6 +10,7 @@ mod events;
 mod exit;
 mod forget;
 mod formats;
+mod guesses;
 mod handler;
 mod key;
 mod keyboard;
@@ -46,8 +47,7 @@ use exit::Exit;
 /// Cluster membership, failure detection and health checks, with a gossip agent on each host
 #[derive(Debug, Parser)]
 #[command(name = "phi", version, after_help = AFTER_HELP, max_term_width = 100,
-          args_override_self = true, args_conflicts_with_subcommands = true,
-          disable_help_flag = true, arg = help())]
+          args_override_self = true, disable_help_flag = true, arg = help())]
 struct Args {
     #[command(flatten)]
     output: status::OutputArgs,
@@ -155,7 +155,7 @@ fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
 /// Runs the subcommand that the command line names.
 #[must_use]
 pub fn main() -> ExitCode {
-    let args = Args::parse();
+    let args: Args = guesses::parse();
     let runtime = match runtime() {
         Ok(runtime) => runtime,
         Err(error) => return Exit::Failed(format!("cannot start: {error}")).report(),

@@ -88,7 +88,7 @@ impl Sockets {
 /// Opens the local socket on the current tokio runtime, and gives `group` access to it.
 pub(super) fn open_socket(path: &Path, group: Option<&str>) -> Result<Clients, Exit> {
     create_private_dir(path).map_err(|error| Exit::Failed(error.to_string()))?;
-    let api = ApiListener::bind(path).map_err(|error| Exit::Failed(error.to_string()))?;
+    let api = ApiListener::bind(path)?;
     if let Some(group) = group {
         api.share(group).map_err(|error| Exit::BadSettings(error.to_string()))?;
     }

@@ -2,7 +2,7 @@
 //! share one config file.
 
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 
 use nix::net::if_::if_nametoindex;
@@ -106,12 +106,19 @@ impl FromStr for Bind {
         if let Ok(addr) = text.parse::<SocketAddr>() {
             return Ok(addr.into());
         }
-        let wrong = || ParseValueError::Bind(text.to_owned());
+        // A port alone could mean loopback or all addresses, and a wrong guess is hard to notice.
+        let wrong = || match text.trim_start_matches(':').parse() {
+            Ok(port) => ParseValueError::BindPort(port),
+            Err(_) => ParseValueError::Bind(text.to_owned()),
+        };
         let bare = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
         if let Ok(ip) = bare.parse() {
             return Ok(SocketAddr::new(ip, PORT_DEFAULT).into());
         }
         let (place, port) = split_port(text).ok_or_else(wrong)?;
+        if place.eq_ignore_ascii_case("localhost") {
+            return Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into());
+        }
         let place = match place.split_once('/') {
             Some((ip, prefix)) => network(ip, prefix),
             None => interface(place),
@@ -139,7 +146,9 @@ fn network(ip: &str, prefix: &str) -> Option<Place> {
 fn interface(name: &str) -> Option<Place> {
     let legal = |c: char| c.is_ascii_graphic() && !"/:[]".contains(c);
     let is_legal = (1..=INTERFACE_BYTES_MAX).contains(&name.len()) && name.chars().all(legal);
-    is_legal.then(|| Place::Interface(name.to_owned()))
+    // The agent waits for an interface that is missing. It must not wait for `7001` or `10.0.0`.
+    let is_plausible = name.contains(char::is_alphabetic) || if_nametoindex(name).is_ok();
+    (is_legal && is_plausible).then(|| Place::Interface(name.to_owned()))
 }
 
 impl fmt::Display for Bind {
@@ -196,6 +205,8 @@ mod tests {
         for (text, written, addr) in [
             ("10.0.0.1:7", "10.0.0.1:7", Some("10.0.0.1:7")),
             ("10.0.0.1", "10.0.0.1:16180", Some("10.0.0.1:16180")),
+            ("localhost:7001", "127.0.0.1:7001", Some("127.0.0.1:7001")),
+            ("localhost", "127.0.0.1:16180", Some("127.0.0.1:16180")),
             ("::1", "[::1]:16180", Some("[::1]:16180")),
             ("[::1]", "[::1]:16180", Some("[::1]:16180")),
             ("10.0.0.0/24", "10.0.0.0/24", Some("10.0.0.7:16180")),

@@ -60,6 +60,8 @@ pub fn add_key(dir: &Path, key: &Key) -> Result<PathBuf, KeyFolderError> {
             let _may_not = std::os::unix::fs::chown(dir, None, Some(group.gid.as_raw()));
         }
     }
+    // This comes first, so that a user without access gets the advice for writing.
+    let mut file = NamedTempFile::new_in(dir).map_err(failed)?;
     let last = files(dir)?.pop();
     let last_name = last.as_deref().and_then(Path::file_name).map(|name| name.to_string_lossy());
     let last_name = last_name.unwrap_or_default();
@@ -71,7 +73,6 @@ pub fn add_key(dir: &Path, key: &Key) -> Result<PathBuf, KeyFolderError> {
     }
     // A reader sees the whole file or none.
     let write = || {
-        let mut file = NamedTempFile::new_in(dir)?;
         file.write_all(key.to_line().as_bytes())?;
         fchown(file.as_file(), None, Some(fs::metadata(dir)?.gid()))?;
         file.as_file().set_permissions(Permissions::from_mode(0o640))?;
@@ -163,6 +164,14 @@ fn read_advice(path: &Path, error: &io::Error) -> String {
     }
 }
 
+fn write_advice(error: &io::Error) -> &'static str {
+    if error.kind() == io::ErrorKind::PermissionDenied {
+        "; run this as root, or give --keys DIR to both `phi key new` and `phi run`"
+    } else {
+        ""
+    }
+}
+
 /// The keys in a directory cannot be used. Each text says what to do.
 #[derive(Debug, Error)]
 #[non_exhaustive]
@@ -176,7 +185,7 @@ pub enum KeyFolderError {
         source: io::Error,
     },
     /// A new key cannot be written.
-    #[error("cannot write to {folder}: {source}")]
+    #[error("cannot write to {folder}: {source}{}", write_advice(source))]
     Write {
         /// The directory.
         folder: PathBuf,

@@ -68,7 +68,7 @@ layer! {
         pub seeds: Option<Vec<Seed>>,
 
         /// Name of this agent, up to 253 characters [default: the host name]
-        #[arg(long, value_parser = Name::of_host)]
+        #[arg(long, value_parser = agent_name)]
         #[serde(default, deserialize_with = "host_name")]
         pub name: Option<Name>,
 
@@ -314,7 +314,12 @@ fn illegal(key: &'static str) -> impl Fn(NodeConfigError) -> SettingsError {
     move |source| SettingsError::Parameter { key, source }
 }
 
+/// Parses the name of an agent, which may be longer than other names.
+fn agent_name(text: &str) -> Result<Name, &'static str> {
+    Name::of_host(text).map_err(|_| "a name has 1 to 253 ASCII letters, digits, '.', '_' or '-'")
+}
+
 fn host_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Name>, D::Error> {
     let host = Option::<String>::deserialize(deserializer)?;
-    host.map(|host| Name::of_host(&host).map_err(serde::de::Error::custom)).transpose()
+    host.map(|host| agent_name(&host).map_err(serde::de::Error::custom)).transpose()
 }

@@ -87,6 +87,9 @@ pub enum ParseValueError {
     /// The text is not a share of lost packets.
     #[error("{0:?} is not a share from 0.01% to 10%, with its percent sign")]
     Loss(String),
+    /// The text names a port, but no place to listen.
+    #[error("the port needs an address: 127.0.0.1:{0} for this host only, or 0.0.0.0:{0} for all")]
+    BindPort(u16),
 }
 
 impl FromStr for HumanDuration {

@@ -33,6 +33,7 @@ pub(super) struct StatusArgs {
     output: OutputArgs,
 }
 
+// `guesses` names these flags too, and passes them on to a subcommand.
 /// What `phi` alone accepts, too.
 #[derive(Debug, clap::Args)]
 pub(super) struct OutputArgs {
