@@ -771,7 +771,7 @@ fn check_config_prints_values_and_origins() {
         [origin("interval"), origin("threshold"), origin("model")],
         ["--interval", "PHI_THRESHOLD", "default"]
     );
-    assert!(text.contains("counts after 9s 750ms"), "{text}");
+    assert!(text.contains("accused after 9s 750ms"), "{text}");
     let printed = dir.path().join("printed.toml");
     fs::write(&printed, &text).expect("writable");
     let (code, reread, why) = outcome(&["check-config", &printed.display().to_string()]);

@@ -104,6 +104,7 @@ impl ApiListener {
     /// `path`, or when the socket cannot be created.
     pub fn bind(path: &Path) -> Result<Self, BindSocketError> {
         let failed = |source| BindSocketError::Io { path: path.to_owned(), source };
+        Self::check_path(path)?;
         if let Some(dir) = path.parent() {
             // A group that may use the socket must also get to it.
             private::make_dir(dir, 0o755).map_err(failed)?;
@@ -121,6 +122,24 @@ impl ApiListener {
         let listener = bind_private(path).map_err(failed)?;
         let inode = fs::symlink_metadata(path).map_err(failed)?.ino();
         Ok(Self { listener, path: path.to_owned(), inode, _lock: lock })
+    }
+
+    /// Checks that a socket can have this path, and changes nothing. An agent may be serving it.
+    pub(crate) fn check_path(path: &Path) -> Result<(), BindSocketError> {
+        let failed = |source| BindSocketError::Io { path: path.to_owned(), source };
+        let invalid = |why| failed(io::Error::new(io::ErrorKind::InvalidInput, why));
+        SockAddr::unix(path).map_err(|_| invalid("the path is too long for a socket"))?;
+        if path.file_name().is_none() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
+            return Err(invalid("the path has no file name"));
+        }
+        match fs::symlink_metadata(path) {
+            Ok(metadata) if !metadata.file_type().is_socket() => {
+                Err(BindSocketError::NoSocket { path: path.to_owned() })
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotADirectory => Err(failed(error)),
+            // The agent creates missing directories, and may run as another user.
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     /// Lets the members of `group` ask the agent.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::exit::{self, Exit};
 use super::path_or_nothing;
 use super::sources::{ignored_variables, sources};
+use crate::api::listener::ApiListener;
 use crate::settings::{
     Bind, HumanDuration, Key, Layer, ModelName, Settings, Sources, Surroundings, keys,
 };
@@ -42,6 +43,9 @@ pub(super) fn run(args: CheckConfigArgs) -> Exit {
 fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     let sources = sources(args.file.as_ref(), args.flags)?;
     let settings = sources.resolve(&Surroundings::here())?;
+    ApiListener::check_path(&settings.socket).map_err(|error| {
+        Exit::BadSettings(format!("{}: {error}", sources.origin("socket", &settings)))
+    })?;
     for warning in &settings.warnings {
         exit::warn(warning);
     }
@@ -71,8 +75,8 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     let lines: String =
         set.iter().map(line).chain(services).chain(unset.iter().map(line)).collect();
     let patience = format!(
-        "# The silence of a member with this interval counts after {} (tolerate-pause and 1.25 \
-         intervals).\n",
+        "# A member with this interval can be accused after {} of silence (tolerate-pause and \
+         1.25 intervals).\n",
         settings.patience
     );
     let is_addr = settings.values.bind.as_ref().is_none_or(Bind::is_addr);
@@ -83,8 +87,8 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     Ok(lines + &patience + &cap + if is_addr { both } else { &bind })
 }
 
-/// Says how far the threshold can delay a suspicion, if the operator has set one. In other systems,
-/// a higher one tolerates ever longer pauses.
+/// Says how far the threshold can delay an accusation, if the operator has set one. In other
+/// systems, a higher one tolerates ever longer pauses.
 fn threshold_cap(settings: &Settings) -> Option<String> {
     if settings.values.threshold.is_none() && settings.values.false_alarms_per_day.is_none() {
         return None;

@@ -1,8 +1,7 @@
 //! The config file: TOML, with errors that name the line and column.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +9,7 @@ use thiserror::Error;
 use toml::de::DeTable;
 
 use super::services::{self, slips};
-use super::{Layer, Services, keys, services_dir, suggest};
+use super::{Layer, Services, file_bytes, keys, services_dir, suggest};
 use crate::services::SERVICES_MAX;
 
 /// The maximum length of a config file (bytes).
@@ -239,10 +238,8 @@ fn is_public(path: &Path) -> bool {
 
 /// Returns the text of a TOML file, and whether bytes that are not UTF-8 were replaced.
 pub(crate) fn read_text(path: &Path) -> Result<(String, bool), ReadError> {
-    let mut bytes = Vec::new();
     // Pipes and devices state no length.
-    File::open(path)
-        .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
+    let bytes = file_bytes::read(path, FILE_BYTES_MAX + 1)
         .map_err(|source| ReadError::Io { path: path.to_owned(), source })?;
     let path = path.to_owned();
     if bytes.len() as u64 > FILE_BYTES_MAX {

@@ -20,6 +20,7 @@ mod config_file;
 mod effective;
 mod environment;
 mod error;
+mod file_bytes;
 mod key_dir;
 mod labels;
 mod layer;
