@@ -39,7 +39,7 @@ impl LeaveRequest {
             .map_err(|error| format!("{error}; send {{\"back_within_s\": 30}}, or an empty body"))
     }
 
-    /// Returns the duration of a restart, or `None` for a graceful leave. The error says what is
+    /// Returns the duration of a restart, or `None` for a permanent leave. The error says what is
     /// wrong.
     pub(super) fn back_within(self) -> Result<Option<Duration>, String> {
         let Some(seconds) = self.back_within_s else { return Ok(None) };

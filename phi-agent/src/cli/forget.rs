@@ -54,9 +54,9 @@ async fn try_run(args: &ForgetArgs) -> Result<String, Exit> {
     let at = forgotten.as_ref().map(|member| format!(" ({})", address(member.addr)));
     let at = at.unwrap_or_default();
     let mut lines = vec![if own.is_connected() {
-        format!("All hosts forget {name}{at}.")
+        format!("Removed {name}{at} from the member list. The other hosts will follow.")
     } else {
-        format!("This host forgets {name}{at}. It is cut off, so the others do not.")
+        format!("Removed {name}{at} on this host only, because this host is cut off.")
     }];
     let members = client.members().await?.members;
     // Another member may have its address now.

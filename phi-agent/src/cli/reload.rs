@@ -40,7 +40,7 @@ impl Reloader {
         let options = Options { bind: agent.local_addr(), ..settings.options.clone() };
         let keys = options.ring().map_err(|error| error.to_string())?;
         let ids: Vec<String> = keys.ids().map(|id| id.to_string()).collect();
-        tracing::info!(keys = ids.join(", "), seals = %keys.sealing(), "The keys are read again");
+        tracing::info!(keys = ids.join(", "), seals = %keys.sealing(), "Reloaded the keys");
         let _agent_has_ended = agent.set_keys(keys).await;
         self.logging.set_levels(&settings.log_levels());
         declare_services(&settings, agent).await;
@@ -55,7 +55,7 @@ impl Reloader {
         if outgrows_loopback && !later.iter().any(|key| key == "bind") {
             later.push("bind".to_owned());
         }
-        tracing::info!(changed = at_once.join(", "), "The settings are read again");
+        tracing::info!(changed = at_once.join(", "), "Reloaded the settings");
         if !later.is_empty() {
             tracing::warn!("Restart the agent to change {}", later.join(", "));
         }

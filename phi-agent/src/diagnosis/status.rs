@@ -91,7 +91,7 @@ fn alone(own: &SelfView) -> String {
         )
     };
     format!(
-        "{name} runs, alone: {why}.\n\nTo connect your hosts:\n\n{key}  \
+        "{name} is running alone: {why}.\n\nTo connect your hosts:\n\n{key}  \
          in /etc/phi/phi.toml     seeds = [\"{name}\"] on all hosts, or a host that has members\n  \
          systemctl restart phi    and open UDP and TCP port {PORT_DEFAULT} between the hosts\n"
     )

@@ -132,7 +132,7 @@ pub(super) fn advice(it: &Finding) -> String {
             "check what they share: power, switch, uplink, or the status page of the provider"
         }
         (Kind::Flapping, Subject::Host(_), _) => {
-            "check its cable and switch port, and whether it stalls or crashes: journalctl -u phi"
+            "check whether it stalls or crashes (journalctl -u phi), then its cable and switch port"
         }
         (Kind::Cut, Subject::Host(_) | Subject::Link(_), _) => {
             "check routes and firewall rules; if ping works, allow the agents' UDP port"

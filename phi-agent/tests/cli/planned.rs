@@ -58,7 +58,7 @@ fn a_reload_with_unchanged_settings_keeps_a_dead_seed_dead() {
         loop {
             let line = two.logged(&[]);
             assert!(!line.contains(&dead), "{line}");
-            if line.contains("The settings are read again") {
+            if line.contains("Reloaded the settings") {
                 break;
             }
         }

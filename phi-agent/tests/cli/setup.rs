@@ -37,7 +37,7 @@ fn dir_of(mut agent: Running) -> TempDir {
 fn reload(agent: &Running, text: &str) {
     fs::write(agent.dir.path().join("phi.toml"), text).expect("writable");
     send(&agent.child, Signal::SIGHUP);
-    agent.logged(&["The settings are read again"]);
+    agent.logged(&["Reloaded the settings"]);
 }
 
 /// Method: the host leaves, or it only stops and gets another key.
