@@ -222,37 +222,35 @@ fn members_of_349287f_open_whole() {
 
 /// Method: the files have three members that are up, one that is down, one that has left, and three
 /// services. One more service makes the agent write its file again.
-#[test]
-fn members_and_services_of_605e3dd_open_whole() {
+fn assert_members_and_services_open(release: &str, services: &str, reasons: &[(&str, &str)]) {
     if !is_in_namespace() {
         return;
     }
     ip("addr add 192.0.2.1/24 dev lo");
     let _web = TcpListener::bind("192.0.2.1:8080").expect("a free port");
-    let mut own = start_from("605e3dd", &["members", "services.json"], &[]);
-    assert_eq!(ask(&own, "status")["majority"], json!({"present": 1, "known": 5, "held": false}));
-    assert_eq!(own.member("left")["state"], "left");
-    until(&own, |all| all.iter().any(|it| it["service"] == "web" && it["state"] == "up"));
+    let mut own = start_from(release, &["members", "services.json"], &[]);
+    let majority = json!({"present": 1, "known": 5, "held": false});
+    assert_eq!(ask(&own, "status").get("majority"), Some(&majority));
+    assert_eq!(own.member("left").get("state"), Some(&json!("left")));
+    for &(name, reason) in reasons {
+        until(&own, |all| all.iter().any(|it| it["service"] == name && it["reason"] == reason));
+    }
     assert_eq!(outcome(&["beat", "zone", "--every", "1h", "--socket", &own.socket()]).0, 0);
-    assert_saves_again(&mut own, include_str!("../released/605e3dd/services.json"));
+    assert_saves_again(&mut own, services);
+}
+
+#[test]
+fn members_and_services_of_605e3dd_open_whole() {
+    let services = include_str!("../released/605e3dd/services.json");
+    assert_members_and_services_open("605e3dd", services, &[("web", "alive")]);
 }
 
 /// Method: the same cluster, with one more job. Its agent had lost its file, and with it the
 /// deadline of that job.
 #[test]
 fn members_and_services_of_7c8afa5_open_whole() {
-    if !is_in_namespace() {
-        return;
-    }
-    ip("addr add 192.0.2.1/24 dev lo");
-    let _web = TcpListener::bind("192.0.2.1:8080").expect("a free port");
-    let mut own = start_from("7c8afa5", &["members", "services.json"], &[]);
-    assert_eq!(ask(&own, "status")["majority"], json!({"present": 1, "known": 5, "held": false}));
-    assert_eq!(own.member("left")["state"], "left");
-    for (name, reason) in [("web", "alive"), ("nightly", "deadline-lost")] {
-        until(&own, |all| all.iter().any(|it| it["service"] == name && it["reason"] == reason));
-    }
-    assert_eq!(outcome(&["beat", "zone", "--every", "1h", "--socket", &own.socket()]).0, 0);
     // Whether `backup` is overdue by now depends on the date. That only adds a field.
-    assert_saves_again(&mut own, include_str!("../released/7c8afa5/services.json"));
+    let services = include_str!("../released/7c8afa5/services.json");
+    let reasons = [("web", "alive"), ("nightly", "deadline-lost")];
+    assert_members_and_services_open("7c8afa5", services, &reasons);
 }
