@@ -14,6 +14,9 @@ mod limits;
 mod lists;
 #[path = "cli/morning.rs"]
 mod morning;
+mod needs;
+#[path = "cli/newcomer.rs"]
+mod newcomer;
 #[path = "cli/planned.rs"]
 mod planned;
 #[path = "cli/pods.rs"]
@@ -111,13 +114,13 @@ impl Running {
     }
 
     fn spawn(mut command: Command, dir: TempDir, args: &[&str]) -> Self {
-        let mut child = command
-            .args(["--interval", "100ms", "--tolerate-pause", "20s", "--events", "-"])
-            .args(args)
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("it starts");
+        command.args(["--interval", "100ms", "--tolerate-pause", "20s", "--events", "-"]);
+        Self::of(command.args(args), dir)
+    }
+
+    fn of(command: &mut Command, dir: TempDir) -> Self {
+        let mut child =
+            command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
         let events = lines_of(child.stdout.take().expect("piped"));
         let log = lines_of(child.stderr.take().expect("piped"));
         Self { child, dir, events, log }

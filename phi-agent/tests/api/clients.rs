@@ -8,6 +8,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use crate::agents::{LIMIT, options, serve, start, until_up};
+use crate::needs::Need;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
 use phi_agent::api::listener::{ApiListener, BindSocketError};
@@ -440,6 +441,9 @@ async fn illegal_options_are_rejected() {
 /// address.
 #[tokio::test]
 async fn ipv6_works_and_bad_seeds_do_no_harm() {
+    if Need::Ipv6.is_missing() {
+        return;
+    }
     let bind = "[::1]:0".parse().expect("an address");
     let one = Agent::start(Options { bind, ..options("one", None) }).expect("it starts");
     let seeds = [one.handle().local_addr().to_string(), "[::1]:9".into(), "nowhere.invalid".into()];

@@ -6,7 +6,10 @@ mod clients;
 mod documents;
 mod findings;
 mod handlers;
+#[path = "../needs/mod.rs"]
+mod needs;
 mod openapi;
 mod released;
+mod requests;
 mod services;
 mod trace;

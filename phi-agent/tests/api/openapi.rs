@@ -15,7 +15,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 use tokio::process::Command;
 
-const DOCUMENT: &str = include_str!("../../openapi/phi.json");
+pub(crate) const DOCUMENT: &str = include_str!("../../openapi/phi.json");
 
 /// Forbids fields that a schema does not name. The published schemas must allow them.
 fn close(schema: &mut Value) {

@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
-use nix::unistd::geteuid;
 use serde_json::{Map, Value, json};
 
 use crate::host::{Host, LIMIT, PHI, Run, SEES_ALL, send};
+use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";
 const PROGRAM: &str = "echo runs; read code; exit $code";
@@ -50,7 +50,7 @@ fn a_program_starts_on_a_full_host() {
 
 #[test]
 fn a_program_starts_without_access_to_the_socket() {
-    if !geteuid().is_root() {
+    if Need::Root.is_missing() {
         return;
     }
     let host = Host::start();

@@ -3,10 +3,12 @@
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
+use std::os::unix::process::CommandExt;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 
 use crate::host::{Host, PHI, Run, send, until};
+use crate::needs::Need;
 
 #[test]
 fn three_failures_are_evidence_at_any_interval_and_show_their_last_line() {
@@ -142,11 +144,11 @@ fn a_check_that_finds_itself_gets_a_warning() {
 /// Method: each check leaves an orphan when it is killed, and counts the zombies that it finds.
 #[test]
 fn process_one_reaps_what_a_check_leaves() {
+    if Need::PidNamespaces.is_missing() {
+        return;
+    }
     let host = Host::start();
     let unshare = ["-rpf", "--mount-proc", "--kill-child"];
-    if !host.command("unshare").args(unshare).arg("true").status().is_ok_and(|it| it.success()) {
-        return; // this host allows no namespaces
-    }
     let check = "echo zombies $(cat /proc/[0-9]*/stat 2>&1 | grep -c '(sleep) Z') >&2; sleep 99; :";
     let words = [PHI, "beat", "job", "--limit", "1s", "--while", check];
     let beat = Run::start(host.command("unshare").args(unshare).args(words));
@@ -154,4 +156,40 @@ fn process_one_reaps_what_a_check_leaves() {
         // A check can start before the orphan of the last one has died.
         assert!(["zombies 0", "zombies 1"].contains(&line.as_str()), "{line}");
     }
+}
+
+/// Method: a child of this test joins the process group of a check. It outlives SIGKILL as a
+/// zombie, until the test reaps it.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
+fn no_check_starts_while_a_killed_one_exists() {
+    let host = Host::start();
+    let check = "echo group $$ >&2; [ -e back ] || exec sleep 99";
+    let beat = host.beat("--every 100ms --limit 1s --while", check);
+    let group = beat.warning("group ").replace("group ", "").parse().expect("a number");
+    let mut stuck = host.command("true").process_group(group).spawn().expect("the check runs");
+    host.until("failed");
+    assert!(host.job().to_string().contains(&format!("group {group})")), "{}", host.job());
+    fs::write(host.dir.path().join("back"), "").expect("writable");
+    host.stays("failed");
+    assert_eq!(beat.warnings(), [""; 0]);
+    stuck.wait().expect("a child");
+    host.until("up");
+}
+
+/// Method: process 1 is `sleep`, as in many containers. Each killed check leaves an orphan.
+#[test]
+#[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
+fn checks_go_on_after_a_timeout_if_process_one_never_reaps() {
+    if Need::PidNamespaces.is_missing() {
+        return;
+    }
+    let host = Host::start();
+    let script =
+        "\"$0\" beat job --limit 300ms --while '[ -e back ] || sleep 99; :' & exec sleep 99";
+    let words = ["-rpf", "--mount-proc", "--kill-child", "sh", "-c", script, PHI];
+    let _beat = Run::start(host.command("unshare").args(words));
+    host.until("failed");
+    fs::write(host.dir.path().join("back"), "").expect("writable");
+    host.until("up");
 }

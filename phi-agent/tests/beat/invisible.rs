@@ -1,6 +1,7 @@
 //! Goal: a program and its caller see the same with and without `phi beat`.
 
 use crate::host::{Host, PHI};
+use crate::needs::Need;
 
 const SCENES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/beat/scenes.py");
 
@@ -9,6 +10,9 @@ const SCENES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/beat/scenes.py"
 #[test]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn programs_see_the_same_with_and_without_phi_beat() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     for (scene, sign) in [
         ("inheritance", "SIGHUP ignored"),

@@ -6,6 +6,7 @@ use std::fs;
 use nix::sys::signal::Signal::{SIGCONT, SIGINT, SIGKILL, SIGQUIT, SIGSTOP, SIGTERM};
 
 use crate::host::{Host, PHI, Run, is_running, send, until};
+use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";
 
@@ -30,6 +31,9 @@ fn a_kill_before_sigterm_is_a_failure() {
 /// The worker is never reaped, so its SIGKILL stays pending.
 #[test]
 fn an_older_kill_of_a_worker_and_a_kill_after_sigterm_are_none() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let program = "
 import os, signal, time
 signal.signal(15, lambda *_: print('term', flush=True))
@@ -62,6 +66,9 @@ fn counters() -> Vec<String> {
 /// exits with 0 at each signal. As `ExecStop=` does, the test also stops it unseen by `phi beat`.
 #[test]
 fn a_stop_just_after_the_counter_of_kills_rose_is_a_failure() {
+    if Need::Python3.is_missing() || Need::UserNamespaces.is_missing() {
+        return;
+    }
     let cases = [
         (Kill::Never, Some(SIGTERM), "ended"),
         (Kill::Old, Some(SIGTERM), "ended"),
@@ -78,9 +85,6 @@ print(os.getpid(), flush=True)
 time.sleep(99)";
     for (file, (kill, signal, state)) in counters().iter().flat_map(|f| cases.map(|it| (f, it))) {
         let host = Host::start();
-        if !host.command("unshare").args(["-rm", "true"]).status().is_ok_and(|it| it.success()) {
-            return; // this host allows no namespaces
-        }
         let file = host.dir.path().join("groups").join(file);
         fs::create_dir_all(file.parent().expect("a folder")).expect("writable");
         let set = |count| fs::write(&file, format!("oom_kill_disable 0\noom_kill {count}\n"));

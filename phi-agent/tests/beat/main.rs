@@ -8,6 +8,8 @@ mod checks;
 mod host;
 mod invisible;
 mod kills;
+#[path = "../needs/mod.rs"]
+mod needs;
 mod routing;
 mod trees;
 mod watchdog;

@@ -7,6 +7,7 @@ use std::path::Path;
 use nix::sys::signal::Signal::SIGTERM;
 
 use crate::host::{Host, PHI, Run, send, until};
+use crate::needs::Need;
 
 /// Feeds its watchdog, if it has one, and goes on after SIGTERM until it reads a line.
 const DRAINS: &str = "
@@ -25,6 +26,9 @@ fn list(host: &Host, flags: &str) -> String {
 
 #[test]
 fn a_server_that_drains_is_out_without_an_alarm() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     for flags in ["", "--grace 1s", "--grace 1s --watchdog"] {
         let host = Host::start();
         let mut beat = host.beat(&format!("--every 100ms {flags} -- python3 -c"), DRAINS);
@@ -65,6 +69,9 @@ fn a_floor_lists_a_failed_check_until_its_port_closes() {
 
 #[test]
 fn the_first_block_of_the_readme_runs_as_printed() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md");
     let readme = fs::read_to_string(readme).expect("text");
     let block = readme.split("```").nth(1).and_then(|block| block.strip_prefix("python"));

@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use nix::sys::signal::Signal::{SIGCONT, SIGINT, SIGIO, SIGKILL, SIGSTOP, SIGTERM, SIGURG};
 
 use crate::host::{Host, PHI, Run, SEES_ALL, is_running, send, until};
+use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";
 /// Starts a master with a worker in a new session, as nginx does, and prints their ids.
@@ -138,6 +139,9 @@ fn the_loss_of_phi_beat_is_no_failure() {
 
 #[test]
 fn a_crash_after_a_handled_sigint_is_a_failure() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     // A background job inherits an ignored SIGINT, and a shell cannot trap that.
     let reset = "import os, signal, sys\n\

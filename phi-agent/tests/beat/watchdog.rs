@@ -6,9 +6,9 @@ use std::os::unix::net::UnixDatagram;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 use nix::sys::signal::killpg;
-use nix::unistd::geteuid;
 
 use crate::host::{Host, Run, send};
+use crate::needs::Need;
 
 /// Runs each line of its input as Python, and feeds the watchdog in between.
 const PROGRAM: &str = "
@@ -41,6 +41,9 @@ fn run(beat: &mut Run, code: &str) {
 
 #[test]
 fn a_hang_is_a_failure_and_shows_the_status() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = start(&host);
     run(&mut beat, "feeds = False; notify('STATUS=waiting for ' + 'ü' * 999)");
@@ -53,7 +56,7 @@ fn a_hang_is_a_failure_and_shows_the_status() {
 #[test]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_program_that_drops_root_can_still_feed() {
-    if !geteuid().is_root() {
+    if Need::Python3.is_missing() || Need::Root.is_missing() {
         return;
     }
     for mode in [0o755, 0o700] {
@@ -70,7 +73,7 @@ fn a_program_that_drops_root_can_still_feed() {
 
 #[test]
 fn another_user_cannot_notify() {
-    if !geteuid().is_root() {
+    if Need::Python3.is_missing() || Need::Root.is_missing() {
         return;
     }
     let host = Host::start();
@@ -87,6 +90,9 @@ fn another_user_cannot_notify() {
 #[test]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn the_watchdog_needs_no_temporary_directory() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = Run::start(host.phi(WORDS).arg(PROGRAM).env("TMPDIR", "/proc"));
     run(&mut beat, "notify('READY=1'); feeds = True");
@@ -96,6 +102,9 @@ fn the_watchdog_needs_no_temporary_directory() {
 #[test]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn a_service_that_is_stopping_has_not_ended() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = start(&host);
     run(&mut beat, "os.wait() if os.fork() else (notify('STOPPING=1'), os._exit(0))");
@@ -112,6 +121,9 @@ fn a_service_that_is_stopping_has_not_ended() {
 
 #[test]
 fn under_a_service_manager_one_heartbeat_does_not_end_the_start() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     for next in ["READY=1", "WATCHDOG=1"] {
         let host = Host::start();
         let path = host.dir.path().join("manager");
@@ -129,6 +141,9 @@ fn under_a_service_manager_one_heartbeat_does_not_end_the_start() {
 
 #[test]
 fn a_slow_stop_is_no_failure() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = start(&host);
     run(&mut beat, "import signal; signal.signal(15, lambda *_: globals().update(feeds=False))");
@@ -141,6 +156,9 @@ fn a_slow_stop_is_no_failure() {
 
 #[test]
 fn a_heartbeat_does_not_undo_a_trigger() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = start(&host);
     run(&mut beat, "notify('WATCHDOG=trigger')");
@@ -150,6 +168,9 @@ fn a_heartbeat_does_not_undo_a_trigger() {
 
 #[test]
 fn a_program_can_ask_for_more_time() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     for (more, less) in [("EXTEND_TIMEOUT_USEC=8000000", ""), ("WATCHDOG_USEC=99000000", "1")] {
         let host = Host::start();
         let mut beat = start(&host);
@@ -163,6 +184,9 @@ fn a_program_can_ask_for_more_time() {
 #[test]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), ignore = "needs Linux")]
 fn mainpid_names_the_process_that_counts() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = start(&host);
     run(&mut beat, "notify('MAINPID=1')"); // not a process of the program
@@ -176,6 +200,9 @@ fn mainpid_names_the_process_that_counts() {
 
 #[test]
 fn the_heartbeats_of_a_child_count() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let mut beat = Run::start(host.phi(WORDS).arg(PROGRAM));
     run(&mut beat, "os.wait() if os.fork() else None; feeds = True");
@@ -186,6 +213,9 @@ fn the_heartbeats_of_a_child_count() {
 /// Method: stop both for longer than the watchdog allows, as a paused container does.
 #[test]
 fn time_in_which_phi_beat_did_not_run_is_no_evidence() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let host = Host::start();
     let beat = start(&host);
     let mut failed = Run::start(&mut host.phi("wait db/job failed --timeout 6s"));

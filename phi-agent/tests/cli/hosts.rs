@@ -7,23 +7,32 @@ use std::{env, fs, thread};
 
 use nix::sys::signal::Signal;
 
+use super::needs::Need;
 use super::{LIMIT, Running, agent, outcome, program, send};
 
 /// Runs this test again in network and mount namespaces of its own, if the host allows that.
 /// Returns true only in there.
 pub(super) fn is_in_namespace() -> bool {
+    is_in_namespace_with(&[])
+}
+
+/// Checks the `needs` outside of the namespaces, where the user sees the output.
+fn is_in_namespace_with(needs: &[Need]) -> bool {
     if env::var_os("IN_NAMESPACE").is_some() {
         ip("link set lo up");
         return true;
     }
-    let mut again = Command::new("unshare");
-    again.args(["-rnm", "sh", "-c", r#"ip -V && exec "$0" --exact "$1""#]).env("IN_NAMESPACE", "1");
-    again.env("RESOLV_MULTI", "on"); // a name in /etc/hosts may have several addresses
-    again.arg(env::current_exe().expect("a path")).arg(thread::current().name().expect("a test"));
-    if let Some(out) = again.output().ok().filter(|out| !out.stdout.is_empty()) {
-        let text = String::from_utf8_lossy(&out.stdout);
-        assert!(text.contains(" 1 passed"), "{text}");
+    if [Need::UserNamespaces, Need::Iproute2].iter().chain(needs).any(|need| need.is_missing()) {
+        return false;
     }
+    let mut again = Command::new("unshare");
+    again.arg("-rnm").env("IN_NAMESPACE", "1");
+    again.env("RESOLV_MULTI", "on"); // a name in /etc/hosts may have several addresses
+    again.arg(env::current_exe().expect("a path"));
+    again.args(["--exact", thread::current().name().expect("a test")]);
+    let output = again.output().expect("it runs");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains(" 1 passed"), "{text}{}", String::from_utf8_lossy(&output.stderr));
     false
 }
 
@@ -105,7 +114,7 @@ fn an_agent_without_its_interface_is_ready_for_systemd_and_feeds_the_watchdog() 
 /// Method: one peer has only IPv6. The other has only IPv4, and its seed is a secondary address.
 #[test]
 fn by_default_an_agent_serves_both_families_at_its_own_addresses() {
-    if !is_in_namespace() {
+    if !is_in_namespace_with(&[Need::Ipv6]) {
         return;
     }
     let dir = tempfile::tempdir().expect("a directory");
@@ -140,7 +149,7 @@ fn a_seed_on_a_secondary_address_lists_itself_there() {
 /// Method: the kernel translates the seed with connection tracking, as for a Kubernetes Service.
 #[test]
 fn a_member_behind_a_service_address_is_listed_under_its_own() {
-    if !is_in_namespace() || Command::new("nft").arg("-v").output().is_err() {
+    if !is_in_namespace_with(&[Need::Nftables]) {
         return;
     }
     ip("addr add 10.1.0.1/24 dev lo");

@@ -1,6 +1,7 @@
-//! Goal: `phi web` listens where it is told to, and keeps its checks there.
+//! Goal: `phi web` listens where it is told to, keeps its checks there, and rests when unused.
 
 use std::net::TcpStream;
+use std::os::unix::net::UnixListener;
 
 use super::*;
 
@@ -27,5 +28,40 @@ fn another_address_needs_bind_and_still_the_token_and_a_loopback_host() {
         web.kill().expect("it runs");
         web.wait().expect("it ends");
         assert_eq!(found, expected, "{flags:?}");
+    }
+}
+
+/// Method: `phi web` finds its agent through a link. Before and after a visit, a socket of this
+/// test takes the place of that link.
+#[test]
+fn the_agent_is_asked_only_for_a_browser_whose_first_message_is_current() {
+    let agent = Running::start("one", &[]);
+    agent.addr();
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("phi.sock");
+    let link = || std::os::unix::fs::symlink(agent.socket(), &path).expect("a free path");
+    link();
+    let web = Running::of(program(&["web", "--socket"]).arg(&path), dir);
+    let url = web.events.recv_timeout(LIMIT).expect("a URL");
+    let (addr, token) = url.trim_start_matches("http://").split_once('/').expect("a path");
+    let is_quiet = || {
+        fs::remove_file(&path).expect("the link");
+        let listener = UnixListener::bind(&path).expect("a free path");
+        listener.set_nonblocking(true).expect("a socket");
+        thread::sleep(Duration::from_secs(1));
+        fs::remove_file(&path).expect("the socket");
+        link();
+        listener.accept().is_err()
+    };
+    for service in ["first-job", "second-job"] {
+        assert!((0..10).any(|_| is_quiet()), "it asks without a browser");
+        assert_eq!(outcome(&["beat", service, "--every", "1h", "--socket", &agent.socket()]).0, 0);
+        let mut browser = TcpStream::connect(addr).expect("it listens");
+        browser.set_read_timeout(Some(LIMIT)).expect("not zero");
+        write!(browser, "GET /{token}stream HTTP/1.0\r\nHost: {addr}\r\n\r\n").expect("it reads");
+        let mut lines = BufReader::new(&browser).lines().map_while(Result::ok);
+        let first = lines.find(|line| line.starts_with("data:")).expect("a message");
+        assert!(first.contains(service), "{first}");
+        assert!((0..10).any(|_| !is_quiet()), "it does not ask for a browser");
     }
 }
