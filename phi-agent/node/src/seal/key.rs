@@ -18,6 +18,9 @@ const PREFIX: &str = "phikey1";
 /// The length of a key (bytes).
 const KEY_LEN: usize = 32;
 
+/// The block size of SHA-256 (bytes).
+const BLOCK_LEN: usize = 64;
+
 /// 32 random bytes that all hosts of a cluster share. They are wiped from memory after use.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Key {
@@ -85,8 +88,11 @@ impl FromStr for Key {
 }
 
 fn hmac(key: &[u8; KEY_LEN], parts: &[&[u8]]) -> [u8; 32] {
-    // A key of any length is legal here, so this cannot fail.
-    let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key) else { return [0; 32] };
+    // HMAC pads a short key with zeros to one block (RFC 2104). Doing that here allows the
+    // constructor that cannot fail.
+    let mut block = Zeroizing::new([0; BLOCK_LEN]);
+    block[..KEY_LEN].copy_from_slice(key);
+    let mut mac = Hmac::<Sha256>::new((&*block).into());
     for part in parts {
         mac.update(part);
     }
