@@ -66,7 +66,15 @@ pub(in crate::driver) fn finish_rename(file: &File, dir: &Path) -> io::Result<()
     if written.uid() == 0 && owner.uid() != 0 && written.nlink() == 1 {
         let _may_not = fchown(file, Some(owner.uid()), Some(owner.gid()));
     }
-    dir.sync_all()
+    unless_unsupported(dir.sync_all())
+}
+
+/// Some file systems cannot sync a directory, and say so with `EINVAL`. The file itself is saved.
+fn unless_unsupported(synced: io::Result<()>) -> io::Result<()> {
+    match synced {
+        Err(error) if error.raw_os_error().map(Errno::from_raw) == Some(Errno::EINVAL) => Ok(()),
+        other => other,
+    }
 }
 
 /// Keeps other sockets from binding an address that this one will have. That is the default here.
@@ -89,4 +97,26 @@ pub(in crate::driver) fn addresses() -> io::Result<Vec<(String, IpAddr)>> {
         Some((found.interface_name, ip))
     });
     Ok(addrs.collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Method: procfs has no `fsync`.
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn a_directory_that_cannot_be_synced_is_no_failure() {
+        let dir = Path::new("/proc/self");
+        let refusal = File::open(dir).unwrap().sync_all().unwrap_err();
+        assert_eq!(refusal.kind(), io::ErrorKind::InvalidInput);
+        finish_rename(&tempfile::tempfile().unwrap(), dir).unwrap();
+    }
+
+    #[test]
+    fn a_disk_error_during_the_sync_is_a_failure() {
+        for errno in [Errno::EIO, Errno::ENOSPC, Errno::EROFS] {
+            assert!(unless_unsupported(Err(errno.into())).is_err(), "{errno}");
+        }
+    }
 }
