@@ -65,6 +65,7 @@ mod tests {
 
     use nix::sys::socket::{setsockopt, sockopt};
 
+    use super::super::loopback;
     use super::*;
 
     /// Goal: each dropped datagram is counted, and only for the socket that dropped it.
@@ -73,8 +74,8 @@ mod tests {
     /// On loopback, each one is delivered or dropped before `send` returns.
     #[test]
     fn dropped_datagrams_are_counted() {
-        for host in ["127.0.0.1:0", "[::1]:0"] {
-            let Ok(socket) = UdpSocket::bind(host) else { continue }; // no IPv6 here
+        for host in loopback::addresses() {
+            let socket = UdpSocket::bind(host).expect("free");
             setsockopt(&socket, sockopt::RcvBuf, &1).expect("Linux");
             let other = UdpSocket::bind(host).expect("as before");
             let count = |socket| DropCounter::of(socket).and_then(DropCounter::count);

@@ -100,6 +100,7 @@ fn address(storage: &SockaddrStorage) -> Option<SocketAddr> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::loopback;
     use super::*;
 
     /// Goal: a datagram to an unused port is reported with its destination and content.
@@ -107,8 +108,8 @@ mod tests {
     /// Method: bind a port and close it. On loopback, the kernel answers before `send_to` returns.
     #[test]
     fn an_unused_port_is_reported() {
-        for host in ["127.0.0.1:0", "[::1]:0"] {
-            let Ok(socket) = UdpSocket::bind(host) else { continue }; // no IPv6 here
+        for host in loopback::addresses() {
+            let socket = UdpSocket::bind(host).expect("free");
             ask_for_refusals(&socket, host.starts_with('[')).expect("Linux");
             assert_eq!(take(&socket).expect_err("empty").kind(), io::ErrorKind::WouldBlock);
             let unused = UdpSocket::bind(host).and_then(|other| other.local_addr()).expect("bound");

@@ -120,6 +120,7 @@ mod tests {
 
     use socket2::Domain;
 
+    use super::super::loopback;
     use super::*;
 
     fn listen(addr: SocketAddr, is_v6_only: bool) -> io::Result<Socket> {
@@ -134,6 +135,9 @@ mod tests {
 
     #[test]
     fn the_kernel_names_what_each_socket_covers() {
+        if !loopback::has_ipv6() {
+            return;
+        }
         let many: Vec<_> = (100..250).map(|last| format!("127.0.1.{last}")).collect();
         let many: Vec<_> = many.iter().map(String::as_str).collect();
         for (bound, is_v6_only, expected) in [
@@ -144,13 +148,11 @@ mod tests {
             (&many, false, &many),
         ] {
             // This port is free at all addresses.
-            let Ok(probe) = listen((Ipv6Addr::UNSPECIFIED, 0).into(), false) else { return };
+            let probe = listen((Ipv6Addr::UNSPECIFIED, 0).into(), false).unwrap();
             let port = probe.local_addr().unwrap().as_socket().unwrap().port();
             drop(probe);
             let listen = |ip: &&str| listen(SocketAddr::new(ip.parse().unwrap(), port), is_v6_only);
-            let Ok(_open) = bound.iter().map(listen).collect::<io::Result<Vec<_>>>() else {
-                continue; // no IPv6 here
-            };
+            let _open = bound.iter().map(listen).collect::<io::Result<Vec<_>>>().unwrap();
             let found = tcp_listeners(port.try_into().unwrap()).unwrap();
             assert_eq!(found.iter().map(IpAddr::to_string).collect::<Vec<_>>(), expected);
         }

@@ -70,3 +70,6 @@ impl PortSharing {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod loopback;
