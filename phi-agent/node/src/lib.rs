@@ -10,6 +10,8 @@
 //! and [`services`]. The `sim` feature adds the simulator.
 //!
 //! Items hidden from this documentation are internal to `phi`, and may change in any release.
+//! Paths that begin with `docs/` name pages of the manual, in the repository's `phi-agent/docs`.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 #[macro_use]
 mod log;
@@ -38,4 +40,4 @@ pub use error::{Error, JoinProblem};
 #[doc(inline)]
 pub use ident::NodeId;
 #[doc(inline)]
-pub use proto::Profile;
+pub use proto::{Majority, Profile, Stats};

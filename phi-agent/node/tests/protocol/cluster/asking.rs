@@ -149,8 +149,8 @@ async fn no_member_sees_half_of_an_update() {
 
 /// Method: count the names that the root of the crate exports. Modules are no such names.
 #[test]
-fn the_root_has_at_most_twelve_items() {
+fn the_root_has_at_most_fourteen_items() {
     let lines = include_str!("../../../src/lib.rs").split(';').filter(|it| it.contains("pub use "));
     let names = lines.flat_map(|it| it.rsplit("::").next().unwrap().split(','));
-    assert!((1..=12).contains(&names.filter(|it| it.contains(char::is_alphabetic)).count()));
+    assert!((1..=14).contains(&names.filter(|it| it.contains(char::is_alphabetic)).count()));
 }
