@@ -74,7 +74,7 @@ pub(super) struct Whereabouts {
 
 impl HostAddresses {
     /// Returns those of a host with one address next to loopback.
-    #[cfg(feature = "sim")]
+    #[cfg(any(test, feature = "sim"))]
     pub(crate) fn of_one(ip: IpAddr) -> Self {
         Self { agent: Some(AgentAddress { ip, is_translated: false }), all: vec![ip], error: None }
     }

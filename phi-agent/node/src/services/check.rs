@@ -147,7 +147,7 @@ impl Declared {
     }
 }
 
-#[cfg(feature = "sim")]
+#[cfg(any(test, feature = "sim"))]
 impl OwnCheck {
     /// Makes a bare check without a network: `probe` says how each address answers.
     pub(crate) fn answer(
