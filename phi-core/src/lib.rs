@@ -32,7 +32,7 @@
 //!
 //! This needs the feature `tokio`. [`Peers`] also works without an async runtime.
 //!
-//! To ask whether one peer is available, and for its suspicion level φ, call [`Peers::status`]:
+//! To ask whether one peer is available, and for its φ, call [`Peers::status`]:
 //!
 //! ```
 //! # use std::time::{Duration, Instant};
@@ -91,7 +91,7 @@
 //!
 //! # φ and thresholds
 //!
-//! φ (phi) is the suspicion level of a silent peer. At φ = 3, a healthy peer stays silent this long
+//! φ (phi) says how unusual a peer's silence is. At φ = 3, a healthy peer stays silent this long
 //! only once in 1,000 heartbeats. Raising the threshold by 1 makes false positives ten times rarer,
 //! at the cost of slower detection.
 //!

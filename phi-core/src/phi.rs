@@ -7,7 +7,7 @@ use core::fmt;
 
 use crate::error::ConfigError;
 
-/// The level of suspicion against one peer (dimensionless, finite, ≥ 0).
+/// How unusual the silence of one peer is (dimensionless, finite, ≥ 0).
 ///
 /// # Formula
 ///

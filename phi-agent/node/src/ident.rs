@@ -286,7 +286,7 @@ impl fmt::Debug for Name {
 
 /// The text is not a legal name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a name has 1 to 64 ASCII letters, digits, '.', '_' or '-'")]
+#[error("a name has 1 to 64 ASCII letters, digits, '.', '_' or '-'; a host name may have 253")]
 pub struct ParseNameError;
 
 #[cfg(test)]

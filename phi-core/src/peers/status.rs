@@ -31,7 +31,7 @@ impl Status<'_> {
         (caller.is_listening(now) && peer.is_clearly_up(now)) || self.question.state() == State::Up
     }
 
-    /// Returns the suspicion level φ. It can be high although the peer is up, because a peer is
+    /// Returns the peer's current φ. It can be high although the peer is up, because a peer is
     /// never down before the [shortest silence](Config::with_silence).
     ///
     /// φ jumps to [`Phi::MAX`], about 1.8e308, after the longest silence or the limit of

@@ -58,7 +58,7 @@ impl Signs {
                 && gone.is_some_and(|at| {
                     now.saturating_sub(it.ages.seen) <= at.saturating_add(NOTICE)
                 });
-            // Both are loss. One that was sure stays so.
+            // `Gaps` is weaker evidence of loss, so both symptoms share one entry.
             let symptom = if it.symptom == Symptom::Gaps { Symptom::Loss } else { it.symptom };
             let known = self.kept.get(&(owner, it.peer, symptom)).map(|kept| aged(*kept, now));
             let has_room = known.is_some() || self.kept.len() < LINK_REPORTS_KEPT_MAX;
@@ -69,6 +69,7 @@ impl Signs {
             it.ages.raised = it.ages.raised.min(CREDIT_MAX);
             // The owner may have forgotten that it has reported this before.
             if let Some(known) = known {
+                // A report of `Gaps` does not weaken an earlier one of `Loss`.
                 it.symptom = it.symptom.min(known.symptom);
                 it.ages.began = it.ages.began.max(known.ages.began);
                 it.ages.raised = known.ages.raised;

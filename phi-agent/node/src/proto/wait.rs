@@ -75,10 +75,10 @@ macro_rules! reasons {
 reasons! {
     /// All rules that can delay a verdict. Within one [`Step`], the longest wait decides.
     ///
-    /// η is the heartbeat interval, and P the suspicion timeout: 1 s and 3.25 s by default. Before
+    /// η is the heartbeat interval, and P the silence timeout: 1 s and 3.25 s by default. Before
     /// each step, a node also reads the datagrams that are waiting in its socket.
     Accusation {
-        /// The usual suspicion timeout: P after the last sign of life. The time for which the
+        /// The usual silence timeout: P after the last sign of life. The time for which the
         /// observer itself was stalled does not count.
         Timeout = "timeout",
         /// The observer has stalled within the last 60 η. That extends P by up to 6 η.

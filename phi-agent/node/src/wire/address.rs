@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 
 /// What two members tell each other about the address of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Note {
+pub(crate) enum AddressNote {
     /// At which address of the receiver did this datagram arrive?
     Question,
     /// The question arrived at this address of the sender.

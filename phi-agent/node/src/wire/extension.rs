@@ -18,7 +18,7 @@ use std::net::SocketAddr;
 
 use bincode::{Decode, Encode};
 
-use super::address::Note;
+use super::address::AddressNote;
 use super::body;
 use super::message::{Hello, Message};
 use super::report::Query;
@@ -42,7 +42,7 @@ pub(crate) enum Extension<'a> {
     /// A busy seed asks the receiver to say hello at `joiner`.
     Introduction { incarnation: Incarnation, joiner: SocketAddr },
     /// A note about the address of the sender or the receiver.
-    Address { incarnation: Incarnation, note: Note },
+    Address { incarnation: Incarnation, note: AddressNote },
     /// The sender is too old to understand such a note.
     AddressDeclined,
     /// The sender offers to exchange records.
@@ -126,7 +126,7 @@ pub(crate) fn introduction(joiner: SocketAddr, incarnation: Incarnation) -> Mess
 }
 
 /// Encodes an [`Extension::Address`].
-pub(crate) fn address(note: Note, incarnation: Incarnation) -> Message {
+pub(crate) fn address(note: AddressNote, incarnation: Incarnation) -> Message {
     query(ADDRESS_SUBJECT, incarnation, &tagged(ADDRESS_TAG, &note))
 }
 
@@ -179,9 +179,9 @@ mod tests {
 
     #[test]
     fn the_format_of_a_note_is_stable_and_any_address_fits() {
-        let short = as_query(&address(Note::ArrivedAt(([10, 0, 0, 1], 7).into()), FIRST));
+        let short = as_query(&address(AddressNote::ArrivedAt(([10, 0, 0, 1], 7).into()), FIRST));
         assert!(short.padding.starts_with(b"address\x07\x01\x00\x0a\x00\x00\x01\x07\x00"));
-        let longest = Note::Translated(([u16::MAX; 8], u16::MAX).into());
+        let longest = AddressNote::Translated(([u16::MAX; 8], u16::MAX).into());
         let expected = Extension::Address { incarnation: FIRST, note: longest };
         assert_eq!(Extension::decode(&address(longest, FIRST), None), Some(expected));
         let mut damaged = short;
@@ -201,7 +201,7 @@ mod tests {
     fn the_report_of_an_older_agent_shows_what_it_declines() {
         for (question, expected) in [
             (offer(PEER, FIRST), Some(Extension::OfferDeclined)),
-            (address(Note::Question, FIRST), Some(Extension::AddressDeclined)),
+            (address(AddressNote::Question, FIRST), Some(Extension::AddressDeclined)),
             (introduction(([10, 0, 0, 1], 7).into(), FIRST), None),
         ] {
             let subject = as_query(&question).subject;

@@ -11,7 +11,7 @@ use crate::proto::timing;
 use crate::proto::wait::WaitReason;
 use crate::wire::{Interval, Stall, Staller};
 
-/// The suspicion timeout: how long a member may be silent now before its silence counts.
+/// The silence timeout: how long a member may be silent now before its silence counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Patience {
     /// The shortest silence that counts.

@@ -9,7 +9,7 @@ use super::mock::{INCARNATION, Mock, age};
 use crate::ident::NodeId;
 use crate::proto::send::{messages, pages};
 use crate::proto::table::digest;
-use crate::wire::address::Note;
+use crate::wire::address::AddressNote;
 use crate::wire::extension::{self, Extension};
 use crate::wire::record::Packet;
 use crate::wire::{
@@ -137,7 +137,7 @@ impl Mocks {
 /// Answers a question about the own address, or about a member.
 fn report(query: &Query, own: SocketAddr) -> Message {
     if let Some(Extension::Address { .. }) = Extension::in_query(query) {
-        return extension::address(Note::ArrivedAt(own), INCARNATION);
+        return extension::address(AddressNote::ArrivedAt(own), INCARNATION);
     }
     Message::Report(Report { incarnation: INCARNATION, subject: query.subject, sight: None })
 }

@@ -159,7 +159,7 @@ impl Broadcasts {
         for topic in old {
             self.remove(topic);
         }
-        // Only those that fitted into the message have used up a piggyback.
+        // A rumor counts as sent only if it fitted into the message.
         for topic in fresh.into_iter().take(rumors.as_slice().len()) {
             if let Some(piggybacked) =
                 self.remove(topic).filter(|piggybacked| piggybacked.piggybacks + 1 < PIGGYBACKS)

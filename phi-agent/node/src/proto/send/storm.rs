@@ -40,7 +40,7 @@ pub(crate) fn ends_at(addr: SocketAddr, table: &Table, net: &Transport) -> Times
 
 /// Returns until when the silence of a neighbour says nothing, if it may not watch this node.
 ///
-/// If its host dies meanwhile, its suspicion timeout starts only then. An ICMP refusal or another
+/// If its host dies meanwhile, its silence timeout starts only then. An ICMP refusal or another
 /// observer's accusation ends the exemption early.
 pub(crate) fn spared_until(it: &Member, watch: &Watch, table: &Table, net: &Transport) -> Wait {
     // Without a table, this node cannot tell how large the join storm is, or who watches whom. The

@@ -25,7 +25,7 @@ use crate::ident::NodeId;
 use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::Table;
-use crate::wire::address::Note;
+use crate::wire::address::AddressNote;
 use crate::wire::extension;
 
 /// The most members that are asked at a time.
@@ -49,7 +49,7 @@ pub(crate) struct Translations {
 #[derive(Debug)]
 struct Asked {
     /// What is sent until the member answers with the address that it is listed under.
-    note: Note,
+    note: AddressNote,
     questions: u8,
     last: Timestamp,
     /// Whether the last question may still be answered.
@@ -69,11 +69,11 @@ impl Translations {
             list_at(source, id, members, net);
         }
         if net.contacts().is_seed(source) && self.asked.len() < ASKED_MAX {
-            self.ask(id, Note::Question, members, net);
+            self.ask(id, AddressNote::Question, members, net);
         }
     }
 
-    fn ask(&mut self, id: NodeId, note: Note, table: &Table, net: &mut Transport) {
+    fn ask(&mut self, id: NodeId, note: AddressNote, table: &Table, net: &mut Transport) {
         let asked = Asked { note, questions: 1, last: net.cx.now, is_open: true, claimed: None };
         self.asked.insert(id, asked);
         send(id, note, table, net);
@@ -93,15 +93,23 @@ impl Translations {
         });
     }
 
-    pub(crate) fn on_note(&mut self, by: NodeId, note: Note, table: &Table, net: &mut Transport) {
+    pub(crate) fn on_note(
+        &mut self,
+        by: NodeId,
+        note: AddressNote,
+        table: &Table,
+        net: &mut Transport,
+    ) {
         match (note, self.local) {
-            (Note::Question, Some(local)) => send(by, Note::ArrivedAt(local), table, net),
-            (Note::ArrivedAt(addr), _) => self.on_answer(by, addr, table, net),
-            (Note::Translated(seed), Some(local)) => {
-                net.cx.me.correct_addr(seed, local);
-                send(by, Note::ArrivedAt(local), table, net);
+            (AddressNote::Question, Some(local)) => {
+                send(by, AddressNote::ArrivedAt(local), table, net)
             }
-            (Note::Question | Note::Translated(_), None) => {}
+            (AddressNote::ArrivedAt(addr), _) => self.on_answer(by, addr, table, net),
+            (AddressNote::Translated(seed), Some(local)) => {
+                net.cx.me.correct_addr(seed, local);
+                send(by, AddressNote::ArrivedAt(local), table, net);
+            }
+            (AddressNote::Question | AddressNote::Translated(_), None) => {}
         }
     }
 
@@ -142,7 +150,7 @@ impl Translations {
             .filter(|it| it.is_present() && [claimed, it.path.source].contains(&from.addr))?;
         let seed = member.path.source;
         list_at(claimed, id, members, net);
-        self.ask(id, Note::Translated(seed), members, net);
+        self.ask(id, AddressNote::Translated(seed), members, net);
         Some(claimed)
     }
 }
@@ -156,6 +164,6 @@ fn list_at(addr: SocketAddr, id: NodeId, members: &mut Membership, net: &mut Tra
     }
 }
 
-fn send(id: NodeId, note: Note, table: &Table, net: &mut Transport) {
+fn send(id: NodeId, note: AddressNote, table: &Table, net: &mut Transport) {
     messages::send(id, extension::address(note, net.cx.me.incarnation()), table, net);
 }
