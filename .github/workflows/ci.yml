@@ -14,10 +14,10 @@ jobs:
   checks:
     runs-on: ubuntu-latest
     timeout-minutes: 40
-    # Debian as root, with the right to create network namespaces.
+    # Debian as root, with the right to create network namespaces, and with IPv6 on loopback.
     container:
       image: rust:1.95-bookworm
-      options: --privileged --init
+      options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
@@ -40,6 +40,7 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: rustup component add clippy
       - run: .ci/full ${{ matrix.part }}
 
   controller:
@@ -66,6 +67,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: apt-get update -qq && apt-get install -qq -y iproute2 nftables # or tests are skipped
       - run: .ci/full portable
 
   advisories:
