@@ -6,7 +6,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::fs;
 use std::hash::Hasher;
+use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -14,8 +16,20 @@ use std::time::Duration;
 use phi_node::proto::Profile;
 use phi_node::sim::{Moment, NAMED, Scenario, run_with_story, safeguard_names};
 
-use super::committed::compare;
 use super::{is_full, is_small, sweep};
+
+/// Compares text with a committed file, or writes the file if `PHI_ACCEPT_BEHAVIOUR` is set.
+fn compare(file: &str, now: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
+    if std::env::var_os("PHI_ACCEPT_BEHAVIOUR").is_some() {
+        fs::write(&path, now).expect("the file can be written");
+        return;
+    }
+    let committed = fs::read_to_string(&path).expect("the file is committed");
+    let new: Vec<_> = now.lines().filter(|line| !committed.lines().any(|l| l == *line)).collect();
+    let (count, all) = (new.len(), now.lines().count());
+    assert!(now == committed, "{file}: {count} of {all} lines are new:\n{}", new.join("\n"));
+}
 
 /// A run and its label in the file.
 struct Case {

@@ -3,7 +3,6 @@
 
 mod behaviour;
 mod busy;
-mod committed;
 mod effects;
 mod findings;
 mod runs;
