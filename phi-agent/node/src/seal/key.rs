@@ -91,7 +91,8 @@ fn hmac(key: &[u8; KEY_LEN], parts: &[&[u8]]) -> [u8; 32] {
     // HMAC pads a short key with zeros to one block (RFC 2104). Doing that here allows the
     // constructor that cannot fail.
     let mut block = Zeroizing::new([0; BLOCK_LEN]);
-    block[..KEY_LEN].copy_from_slice(key);
+    let (start, _padding) = block.split_at_mut(KEY_LEN);
+    start.copy_from_slice(key);
     let mut mac = Hmac::<Sha256>::new((&*block).into());
     for part in parts {
         mac.update(part);

@@ -102,7 +102,7 @@ impl Translations {
     ) {
         match (note, self.local) {
             (AddressNote::Question, Some(local)) => {
-                send(by, AddressNote::ArrivedAt(local), table, net)
+                send(by, AddressNote::ArrivedAt(local), table, net);
             }
             (AddressNote::ArrivedAt(addr), _) => self.on_answer(by, addr, table, net),
             (AddressNote::Translated(seed), Some(local)) => {
