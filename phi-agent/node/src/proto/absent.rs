@@ -14,8 +14,7 @@ use crate::wire::{Cause, Farewell, Finding, Presence, Span};
 pub(crate) enum Absent {
     /// An earlier process of this node has saved it. It is not in the table yet.
     Remembered,
-    /// It was remembered, and is not back. Either all hosts have restarted, as after a power cut,
-    /// or another member still counts it.
+    /// It was remembered, and is not back. No member knows what became of it, as after a power cut.
     Missing,
     /// It has announced a restart, and still has time to return.
     Away,

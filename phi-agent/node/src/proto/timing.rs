@@ -243,7 +243,7 @@ pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 /// The longest round trip that counts in a roll call.
 pub(crate) const ROLL_CALL_ANSWER: Permille = Permille(3_000);
 
-/// How long beyond the suspicion timeout a neighbour counts towards the majority without hearing
+/// How long beyond the silence timeout a neighbour counts towards the majority without hearing
 /// this node. It covers the longest extension of that timeout for a stall.
 pub(crate) const MAJORITY_LEASE: Permille = Permille(7_000);
 
@@ -266,3 +266,6 @@ pub(crate) const SAME_NEWS: Permille = Permille(3_000);
 /// sent in that time, so no timer is needed. If probes have become rare, the check starts with the
 /// accusation instead.
 pub(crate) const HOST_CHECK: Permille = Permille(300);
+
+/// The time for the objection of one member to reach the others, before more of them object.
+pub(crate) const OBJECTION_STEP: Permille = Permille(50);

@@ -68,7 +68,7 @@ pub fn safeguard_names() -> impl Iterator<Item = &'static str> {
 
 fn safeguards_by_name() -> impl Iterator<Item = (&'static str, Safeguard)> {
     let all = Safeguard::ALL.into_iter().chain(Safeguard::OF_SERVICES);
-    all.chain(Safeguard::OF_HISTORY).chain(Safeguard::OF_MAJORITY)
+    all.chain(Safeguard::OF_HISTORY).chain(Safeguard::OF_MAJORITY).chain(Safeguard::OF_BROKEN_LINKS)
 }
 
 /// Switches one safeguard off. Returns `None` if no safeguard has this name.
@@ -263,6 +263,11 @@ impl Process {
             self.is_unsaved = true;
             self.handle(Input::Unsaved(true), now, outputs);
         }
+    }
+
+    /// Returns whether its disk is bad, or its clock wrong.
+    pub(super) fn has_trouble(&self) -> bool {
+        self.boot != Boot::default()
     }
 
     /// Returns the answer of `phi wait … failed`.

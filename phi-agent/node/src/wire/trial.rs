@@ -16,7 +16,7 @@ pub(crate) struct Trial {
     pub(crate) incarnation: Incarnation,
     /// Whether the witness was chosen as one that is no neighbour of the subject.
     pub(crate) is_outsider: bool,
-    /// Whether datagrams of the subject's agent still arrive.
+    /// Whether datagrams of the subject's agent still arrive, here or at a member that vouches.
     pub(crate) hears: bool,
     pub(crate) host: Outcome,
     pub(crate) ports: Vec<(NonZeroU16, Outcome)>,

@@ -5,12 +5,15 @@
 //! 1797924000.25    when it was written, in seconds since 1970
 //! AbCd…            one member per line
 //! - 4f2a… 3.0      a forgotten member, with its last incarnation
+//! + 7c01… 10.0.0.2:16180        the address at which a handshake has shown a member to be
 //! = phi 1f2e3d4c db1:16180      the cluster, the ids of the keys, and the seeds
 //! ```
 //!
-//! Agents up to 0.4.0 skip the last line, and drop it when they write the file.
+//! Agents up to 0.4.0 skip the last line, and drop it when they write the file. Agents up to 0.7.0
+//! do the same with the addresses.
 
 use std::fmt::Write as _;
+use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
 use base64::Engine;
@@ -41,6 +44,9 @@ impl Lines {
         for (id, last) in &memory.forgotten {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "- {id} {last}");
+        }
+        for (id, addr) in &setup.verified {
+            let _ = writeln!(text, "+ {id} {addr}");
         }
         let keys: Vec<String> = setup.keys.iter().map(KeyId::to_string).collect();
         let _ = write!(text, "= {} {}", setup.cluster, keys.join(","));
@@ -88,16 +94,23 @@ pub(crate) fn parse(text: &str, now: SystemTime) -> Option<Remembered> {
         members: members.lines().filter_map(member).take(MembersMax::MAX).collect(),
         forgotten: members.lines().filter_map(forgotten).collect(),
     };
-    Some(Remembered { memory, setup: members.lines().find_map(setup) })
+    Some(Remembered { memory, setup: setup(members) })
 }
 
-/// Returns the setup in this line, if it has one.
-fn setup(line: &str) -> Option<Setup> {
-    let mut words = line.strip_prefix("= ")?.split(' ');
+/// Returns the setup in these lines, if they have one.
+fn setup(text: &str) -> Option<Setup> {
+    let mut words = text.lines().find_map(|line| line.strip_prefix("= "))?.split(' ');
     let cluster = words.next()?.parse().ok()?;
     let key = |id| u32::from_str_radix(id, 16).ok().map(KeyId::from_bits);
     let keys = words.next()?.split(',').map(key).collect::<Option<_>>()?;
-    Some(Setup { cluster, keys, seeds: words.map(str::to_owned).collect() })
+    let verified = text.lines().filter_map(verified).take(MembersMax::MAX).collect();
+    Some(Setup { cluster, keys, seeds: words.map(str::to_owned).collect(), verified })
+}
+
+/// Returns the verified address in this line, if it has one.
+fn verified(line: &str) -> Option<(NodeId, SocketAddr)> {
+    let (id, addr) = line.strip_prefix("+ ")?.split_once(' ')?;
+    Some((id.parse().ok()?, addr.parse().ok()?))
 }
 
 /// Returns the forgotten member in this line, if it has one.
@@ -134,7 +147,9 @@ pub(crate) mod tests {
     pub(in crate::driver) fn setup() -> Setup {
         let keys = [KeyId::PLAINTEXT, KeyId::from_bits(0xabc)].into();
         let seeds = ["db1:16180", "[::1]:7"].map(str::to_owned).into();
-        Setup { cluster: "staging".parse().expect("a name"), keys, seeds }
+        let verified =
+            [(NodeId::from_bits(1), "[fe80::1%2]:7".parse().expect("an address"))].into();
+        Setup { cluster: "staging".parse().expect("a name"), keys, seeds, verified }
     }
 
     /// Goal: what is written comes back. A member that has left ages on the disk, and one that is
@@ -163,7 +178,7 @@ pub(crate) mod tests {
         let keys = [KeyId::from_bits(0x72f5_15db)].into();
         let seeds = ["192.0.2.2:16180".to_owned()].into();
         let cluster = "shop".parse().expect("a name");
-        assert_eq!(read.setup, Some(Setup { cluster, keys, seeds }));
+        assert_eq!(read.setup, Some(Setup { cluster, keys, seeds, verified: [].into() }));
     }
 
     /// Goal: no damage makes up a member, not even that of a single letter.

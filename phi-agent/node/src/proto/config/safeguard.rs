@@ -68,6 +68,14 @@ pub enum Safeguard {
     SameName,
     /// After a start, a stall or a loss of the majority, a node counts only members that answer it.
     RollCall,
+    /// A member that gets answers from the subject of a trial tells the witnesses.
+    Objections,
+    /// An answer to the roll call can come through a member that has itself answered.
+    RelayedAnswers,
+    /// An address at which an earlier process has met a member is tried while that member counts.
+    VerifiedAddresses,
+    /// A node whose neighbours are behind broken links compares its table with that of its helper.
+    HelperPulls,
 }
 
 impl Safeguard {
@@ -120,8 +128,17 @@ impl Safeguard {
         ("roll-call", Self::RollCall),
     ];
 
+    /// The safeguards for partitions that are partial or heal late, with their names.
     #[cfg(feature = "sim")]
-    const fn bit(self) -> u32 {
+    pub(crate) const OF_BROKEN_LINKS: [(&'static str, Self); 4] = [
+        ("objections", Self::Objections),
+        ("relayed-answers", Self::RelayedAnswers),
+        ("verified-addresses", Self::VerifiedAddresses),
+        ("helper-pulls", Self::HelperPulls),
+    ];
+
+    #[cfg(feature = "sim")]
+    const fn bit(self) -> u64 {
         1 << self as u32
     }
 }
@@ -130,7 +147,7 @@ impl Safeguard {
 #[cfg(feature = "sim")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Safeguards {
-    off: u32,
+    off: u64,
 }
 
 #[cfg(feature = "sim")]

@@ -17,7 +17,7 @@ use super::verdict;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::{Membership, claims, evidence, lookup, refute, verify};
+use crate::proto::membership::{Membership, claims, evidence, lookup, majority, refute, verify};
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
@@ -263,6 +263,7 @@ pub(crate) fn on_vouch(
     }
     if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
         verify::on_answer(&mut member, then(heard), &mut net.cx);
+        majority::on_vouch(from.id, (subject, then(heard)), members, net);
     }
     if members.watch(subject).is_some_and(|watch| then(age) > watch.signs.last()) {
         let (name, by) = (members.name(subject), members.name(from.id));

@@ -135,23 +135,20 @@ pub(crate) fn on_unreachable(
 
 /// Asks one of the members that are down whether it is back, so that partitions heal by themselves.
 pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
-    let is_down = |liveness| liveness == Liveness::Down;
-    let down = members.iter().filter(|member| is_down(member.state.liveness));
-    let mut down: Vec<NodeId> = down.map(|member| member.id).collect();
-    if down.is_empty() {
-        return;
+    let down = members.iter().filter(|member| member.state.liveness == Liveness::Down);
+    // They take turns, because only the link to one of them may have healed.
+    let next = down.map(|member| member.id).min_by_key(|id| (*id <= net.last_searched, *id));
+    let Some(id) = next else { return };
+    net.last_searched = id;
+    // One that this node has not met since its start gets no question. If another member has its
+    // address now, silence says nothing about its host.
+    let source = members.get(id).filter(|it| it.is_met()).map(|it| it.path.source);
+    if source.is_some_and(|source| members.at(source) == Some(id))
+        && let Some(mut member) = members.get_mut(id)
+    {
+        cause::note_asked(&mut member, &mut net.cx);
     }
-    for id in net.cx.rng.draw(&mut down, 1) {
-        // One that this node has not met since its start gets no question. If another member has
-        // its address now, silence says nothing about its host.
-        let source = members.get(id).filter(|it| it.is_met()).map(|it| it.path.source);
-        if source.is_some_and(|source| members.at(source) == Some(id))
-            && let Some(mut member) = members.get_mut(id)
-        {
-            cause::note_asked(&mut member, &mut net.cx);
-        }
-        messages::send_search(id, members, net);
-    }
+    messages::send_search(id, members, net);
     // The more members ask, the less often each of them needs to.
     let count = u32::try_from(members.present_count() + 1).unwrap_or(u32::MAX);
     let interval = net.cx.me.interval();

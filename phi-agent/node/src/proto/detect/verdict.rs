@@ -18,7 +18,7 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
-use crate::proto::membership::{Membership, verify};
+use crate::proto::membership::{Membership, evidence, verify};
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Procedure, Table, Urgency, Verdict};
@@ -33,11 +33,25 @@ pub(super) const UNMET: Duration = Duration::from_secs(10);
 /// Counts again, because an accusation is old. Accusers fall silent once they have their verdict,
 /// so that must not end this node's check of the same verdict. Only a sign of life does.
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    let claim = members.get(id).and_then(Member::unconfirmed_claim);
-    if claim.is_some_and(|claim| claim.state.liveness == Liveness::Down) {
+    check_if_lapsed(id, members, net);
+    if members.get(id).is_some_and(Member::is_said_to_be_down) {
         net.cx.timers.set(Timer::Count(id), net.cx.after(timing::CHALLENGE));
     } else {
         count(id, members, net);
+    }
+}
+
+/// Asks a suspect itself if its accusers have fallen silent without withdrawing. They may have
+/// died, or be cut off, which says nothing about the suspect.
+fn check_if_lapsed(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    if members.is_suspected(id, net.cx.now) || evidence::hears(id, members, &net.cx) {
+        return;
+    }
+    let Some(mut member) = members.get_mut(id) else { return };
+    let State { liveness, incarnation, .. } = member.state;
+    if liveness == Liveness::Suspect && member.votes_mut().take_lapsed(incarnation) {
+        log!(debug, name = %member.name, "Accusations have lapsed: asking the member itself");
+        verify::check(id, State::down(incarnation), Urgency::Old, members, net);
     }
 }
 
@@ -113,4 +127,42 @@ fn sole_voter_wait(member: &Member, cx: &Context) -> Duration {
     }
     let wait = timing::SOLE_VOTER.of(member.interval.get());
     wait.saturating_sub(cx.me.config().detection.patience(member.interval))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::detect::accuse;
+    use crate::proto::table::Sender;
+    use crate::proto::test_network::{Net, id};
+    use crate::wire::Accusation;
+
+    /// Method: a node that does not watch the subject gets one accusation, and no member makes
+    /// more.
+    #[test]
+    fn the_suspect_itself_decides_what_follows_a_lapsed_accusation() {
+        for (is_dead, expected) in [(true, Liveness::Down), (false, Liveness::Up)] {
+            let mut net = Net::agents(12, |_| true);
+            let reader = (3..=12).find(|it| !net.node(1).observers(id(1)).contains(&id(*it)));
+            let reader = reader.unwrap();
+            for number in 2..=12 {
+                let (_, _, transport) = net.parts(number);
+                transport.cx.health.hold(Duration::from_secs(60), transport.cx.now);
+            }
+            let incarnation = net.node(1).incarnation();
+            net.nodes.retain(|number, _| *number != 1 || !is_dead);
+            net.events.clear();
+            let from = Sender { id: id(2), arrived: net.now };
+            let charge =
+                Accusation { subject: id(1), incarnation, round: 1, grounds: Grounds::Silent };
+            let (_, members, transport) = net.parts(reader);
+            accuse::on_accusation(from, &charge, members, transport).unwrap();
+            while transport.cx.outbox.poll().is_some() {}
+            net.run_ms(5_000);
+            let seen = net.events.iter().filter(|(at, event)| *at == reader && event.id == id(1));
+            let mut states: Vec<_> = seen.map(|(_, event)| event.liveness).collect();
+            states.dedup();
+            assert_eq!(states, [expected]);
+        }
+    }
 }

@@ -43,7 +43,11 @@ pub(crate) fn on_query(
     messages::send(from.id, Message::Report(report), members, net);
     let can_ask = |it: &&Member| it.is_present() && it.is_met() && !it.is_observed();
     if let Some(known) = members.get(subject).filter(can_ask).map(|it| it.state.incarnation) {
-        verify::check(subject, State::down(known), Urgency::Old, members, net);
+        // A healthy member answers a probe before the check sends its notice. That would make it
+        // refute, and write a new record, for each question of a site that cannot reach it.
+        if verify::check(subject, State::down(known), Urgency::Old, members, net) {
+            messages::send_probe(subject, members, net);
+        }
     }
     Ok(())
 }

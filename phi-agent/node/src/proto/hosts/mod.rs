@@ -4,12 +4,14 @@
 //! witness    chooses the hosts that this node checks
 //! target     checks one of them, with a series of connects for the host and for each port
 //! results    reads what all witnesses have written into their records
+//! objections tells the witnesses that a member on trial still answers this node
 //! reach      the weaker evidence that only routing uses
 //! ```
 //!
 //! A *witness* is a member that checks hosts. This layer only collects facts. The module `services`
 //! decides whether they mean that something has failed.
 
+mod objections;
 mod port_schedule;
 pub(crate) mod reach;
 pub(crate) mod results;
@@ -27,9 +29,12 @@ use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::Output;
 use crate::proto::membership::{Membership, majority};
-use crate::proto::records::Records;
+use crate::proto::records::{Records, wake};
 use crate::proto::send::{Transport, records as send};
+use crate::proto::table::{Sender, Table};
 use crate::wire::record::{CHECKED_MAX, Packet};
+use crate::wire::{Message, Rumor};
+use objections::Objections;
 use witness::{Round, Witness};
 
 /// For so long after a question about an absent host without services, the witnesses check it.
@@ -39,6 +44,7 @@ const ASKED_FOR: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(crate) struct HostChecks {
     pub(crate) witness: Witness,
+    objections: Objections,
     /// Whether a neighbour said that this host answers its check, and none has denied it since.
     is_reached: bool,
     /// The absent members that a program has asked about, and until when that counts.
@@ -64,6 +70,36 @@ impl HostChecks {
         self.is_reached |= packet.is_reached;
     }
 
+    /// Records that the member `id` or its record has changed.
+    pub(crate) fn on_change(&mut self, id: NodeId, records: &Records, table: &Table) {
+        self.witness.on_change(id, table);
+        self.objections.on_change(id, records.store());
+    }
+
+    /// Looks for the two steps of an objection in a message: the answer, and the vouch.
+    pub(crate) fn on_message(
+        &mut self,
+        (from, message): (Sender, &Message),
+        records: &Records,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        if let Message::Ack(ack) = message {
+            let sent = net.cx.time_of(ack.echo);
+            self.objections.on_answer((from.id, sent), records, table, net);
+        }
+        let Message::Gossip(gossip) = message else { return };
+        for rumor in gossip.rumors.as_slice() {
+            let Rumor::Vouch { subject, heard: Some(age), .. } = rumor else { continue };
+            let asked = from.arrived.saturating_sub(age.get());
+            if self.witness.on_vouch(*subject, asked, records.read(table, &net.cx)) {
+                let (name, by) = (table.name(*subject), table.name(from.id));
+                log!(debug, %name, %by, "Absent member still answers another one");
+                wake(&mut net.cx);
+            }
+        }
+    }
+
     /// Returns the ports of services to connect to.
     pub(crate) fn take_connects(&mut self) -> Vec<SocketAddr> {
         std::mem::take(&mut self.connects)
@@ -78,8 +114,19 @@ impl HostChecks {
             && self.asks.insert(id, cx.now.saturating_add(ASKED_FOR)).is_none()
     }
 
-    /// Checks hosts, and puts the results into the own record. Returns when to call again.
+    /// Does all that is due. Returns when to call again.
     pub(crate) fn proceed(
+        &mut self,
+        records: &mut Records,
+        members: &Membership,
+        net: &mut Transport,
+    ) -> Timestamp {
+        let check_at = self.check_hosts(records, members, net);
+        self.objections.proceed(records, members, net).min(check_at)
+    }
+
+    /// Checks hosts, and puts the results into the own record. Returns when the next check is due.
+    fn check_hosts(
         &mut self,
         records: &mut Records,
         members: &Membership,

@@ -4,7 +4,7 @@ use std::num::NonZeroU16;
 
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::records::Reading;
+use crate::proto::records::{Reading, Store};
 use crate::proto::table::Member;
 use crate::wire::record::{Check, Content};
 use crate::wire::trial::{Outcome, Trial};
@@ -114,14 +114,38 @@ pub(super) fn is_accused(records: Reading<'_>, id: NodeId) -> bool {
 
 /// Returns whether any member needs to know what the checks of the absent member `id` find.
 pub(super) fn is_in_question(records: Reading<'_>, id: NodeId) -> bool {
-    is_accused(records, id) || is_asked_for(records, id) || trials(records, id).any(raises_question)
+    is_accused(records, id) || is_asked_for(records, id) || has_open_trial(records, id)
 }
 
-/// Returns whether the other witnesses must speak. A verdict waits for the last tries of the
-/// non-neighbours, so their first failures leave the time to contradict it.
-pub(super) fn raises_question(trial: &Trial) -> bool {
-    let least = if trial.is_outsider { Outcome::Tried } else { Outcome::Lost };
-    trial.outcomes().any(|outcome| outcome >= least)
+pub(super) fn has_open_trial(records: Reading<'_>, id: NodeId) -> bool {
+    trials(records, id).any(is_open)
+}
+
+/// Returns the witnesses whose trial of `id` is open.
+pub(super) fn accusers(store: &Store, id: NodeId) -> impl Iterator<Item = NodeId> {
+    let accuses = move |trial: &Trial| trial.subject == id && is_open(trial);
+    let records = store.about(id).filter(move |(_, it)| it.body.content.trials.iter().any(accuses));
+    records.map(|(owner, _)| owner)
+}
+
+/// A neighbour whose connects have never worked is behind a firewall, and accuses no host.
+fn is_open(trial: &Trial) -> bool {
+    let counts = |outcome| trial.is_outsider || outcome != Outcome::Exhausted;
+    trial.outcomes().any(|outcome| outcome >= Outcome::Tried && counts(outcome))
+}
+
+/// Returns whether all witnesses that fail to reach `id` know that its agent is still heard.
+pub(super) fn is_heard(records: Reading<'_>, id: NodeId) -> bool {
+    trials(records, id).all(|trial| trial.hears || !is_open(trial))
+}
+
+/// Returns whether the other members must hear of this node's `trial`. A verdict waits for the last
+/// tries of the non-neighbours, so their first failures leave the time to contradict it. A small
+/// cluster has none, and its neighbours give that notice.
+pub(super) fn raises_question(trial: &Trial, records: Reading<'_>) -> bool {
+    let is_lost = trial.outcomes().any(|outcome| outcome == Outcome::Lost);
+    is_open(trial)
+        && (is_lost || trial.is_outsider || outsiders(records, trial.subject, 1).is_empty())
 }
 
 /// Returns what remains of this node's trial `last` when its subject is back.
@@ -130,10 +154,10 @@ pub(super) fn raises_question(trial: &Trial) -> bool {
 /// this node's good news keeps them from a verdict.
 pub(super) fn after_return(last: &Trial, records: Reading<'_>) -> Option<Trial> {
     let was_good_news = last.hears || last.outcomes().any(|outcome| outcome == Outcome::Answers);
-    let is_open = |trial: &Trial| trial.incarnation == last.incarnation && raises_question(trial);
+    let goes_on = |trial: &Trial| trial.incarnation == last.incarnation && is_open(trial);
     let is_needed = was_good_news
         && records.table.is_present(last.subject)
-        && trials(records, last.subject).any(is_open);
+        && trials(records, last.subject).any(goes_on);
     is_needed.then(|| Trial { hears: true, host: Outcome::Answers, ports: Vec::new(), ..*last })
 }
 

@@ -111,7 +111,14 @@ impl Target {
     pub(super) fn on_heard(&mut self, member: &Member, now: Timestamp) -> bool {
         // With a long interval, the next datagram may take longer: allow for three lost ones.
         let until = now.saturating_add(HEARD_FOR.max(member.interval.get() * 4));
-        self.heard_until.replace(until).is_none()
+        self.hear_until(until)
+    }
+
+    /// Counts the agent as heard at least `until` then. Returns whether that is news.
+    pub(super) fn hear_until(&mut self, until: Timestamp) -> bool {
+        let is_news = self.heard_until.is_none();
+        self.heard_until = self.heard_until.max(Some(until));
+        is_news
     }
 
     /// Returns whether the agent is missed, and its host has not answered the first checks.
@@ -246,7 +253,7 @@ impl Target {
         let is_awaited = trial.is_outsider && trial.host != Outcome::Open;
         let matters = is_awaited || trial.hears || has(Outcome::Answers);
         // Each trial is a new record for all members. Good news waits until it refutes something.
-        let is_due = results::raises_question(&trial)
+        let is_due = results::raises_question(&trial, records)
             || matters && results::is_in_question(records, member.id);
         is_due.then_some(trial)
     }

@@ -132,9 +132,9 @@ impl Witness {
 
     /// Spreads the witnesses of each absent member evenly over the pause between two port checks.
     fn assign_turns(&mut self, records: Reading<'_>) {
-        let has_ports =
+        let has_services =
             |id: &NodeId| self.absent.contains(id) && !records.store.services(*id).is_empty();
-        for (id, target) in self.targets.iter_mut().filter(|(id, _)| has_ports(id)) {
+        for (id, target) in self.targets.iter_mut().filter(|(id, _)| has_services(id)) {
             let mut witnesses = records.table.observers(*id);
             witnesses.extend(results::outsiders(records, *id, OUTSIDERS));
             let rank = witnesses.range(..records.cx.me.id()).count();
@@ -163,6 +163,16 @@ impl Witness {
                 && (is_gone || self.targets.get(&it.id).is_some_and(Target::is_failing))
         });
         member.is_some_and(|member| self.take_on(member, Role::Helper).on_heard(member, now))
+    }
+
+    /// Records that `id` has answered what another member has `asked`. Returns whether that is news
+    /// for its trial.
+    pub(super) fn on_vouch(&mut self, id: NodeId, asked: Timestamp, records: Reading<'_>) -> bool {
+        let member = records.table.get(id).filter(|it| is_absent(it) && asked > it.since);
+        let Some((member, target)) = member.zip(self.targets.get_mut(&id)) else { return false };
+        // If the host dies, the answer has expired by the time of any verdict.
+        let patience = records.cx.me.config().detection.patience(member.interval);
+        target.hear_until(asked.saturating_add(patience))
     }
 
     /// Records that the host at `addr` answers. Returns whether a check of it was open.

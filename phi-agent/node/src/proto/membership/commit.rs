@@ -12,6 +12,7 @@ use super::inquiry::Inquiries;
 use super::lease::Leases;
 use super::quorum::Quorum;
 use super::roll_call::RollCall;
+use super::search::Sought;
 use super::sources::Sources;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
@@ -32,6 +33,7 @@ use crate::wire::{Presence, Rumor};
 pub(crate) struct Membership {
     table: Table,
     pub(super) expected: Expected,
+    pub(super) sought: Sought,
     pub(super) quorum: Quorum,
     /// The roll call, while this node has no majority, or cannot trust its table.
     pub(super) roll_call: Option<RollCall>,
@@ -82,6 +84,7 @@ impl Membership {
         Self {
             table: Table::new(config),
             expected: Expected::default(),
+            sought: Sought::new(),
             quorum: Quorum::default(),
             roll_call: None,
             leases: Leases::default(),
@@ -142,6 +145,7 @@ impl Membership {
             self.refuted_at = net.cx.now;
         }
         if change.has_returned() {
+            self.expected.on_living(net.cx.now);
             self.table.on_rejoin(id, net.cx.after(timing::RETURNED), net.cx.now);
         }
         if change.has_gone() && net.join.has_agreed() {
@@ -220,6 +224,10 @@ impl Membership {
         self.check_name(id, &mut net.cx);
         self.replace_namesakes(self.heir(id, net.cx.now).unwrap_or(id), &mut net.cx);
         Ok(())
+    }
+
+    pub(super) fn roll_call_mut(&mut self) -> Option<(&mut RollCall, &Table)> {
+        Some((self.roll_call.as_mut()?, &self.table))
     }
 
     fn update_roll_call(&mut self, id: NodeId) {
@@ -444,11 +452,6 @@ impl Membership {
     /// Records whether a seed has no usable address yet.
     pub(crate) const fn set_unresolved_seeds(&mut self, any: bool) {
         self.expected.has_unresolved_seeds = any;
-    }
-
-    /// Records that a member has known this node before its start.
-    pub(crate) const fn on_survivor(&mut self) {
-        self.expected.on_survivor();
     }
 }
 

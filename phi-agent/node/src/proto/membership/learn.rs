@@ -65,7 +65,6 @@ pub(crate) fn learn(
     if members.has_forgotten(id, incarnation) {
         return Err(DropReason::Unknown);
     }
-    members.expected.on_reported(id);
     let known = members.get(id).filter(|known| known.state.incarnation.start >= incarnation.start);
     let Some(&Member { state, session, .. }) = known else {
         return on_new_process(from, presence, members, net);
@@ -122,7 +121,7 @@ fn ask_if_stuck(source: NodeId, (id, claim): (NodeId, State), table: &Table, net
     }
     // It may have fallen silent after a refutation that only the source has heard. Its observers no
     // longer watch it, so the source would list it as up forever unless it asks.
-    if net.join.has_agreed_lately(&net.cx) && net.may_question() {
+    if has_no_second_source(table, net) && net.may_question() {
         messages::send_query(source, id, table, net);
     }
 }
@@ -265,8 +264,14 @@ fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transpor
     let place = members.sources.place(id, source, then);
     let is_silent =
         |addr| net.contacts().is_silent(addr) && net.cx.now >= storm::ends_at(addr, members, net);
-    // While a cluster forms, all tables differ, and a second source is only late.
-    place.is_some_and(is_silent) && net.join.has_agreed_lately(&net.cx)
+    place.is_some_and(is_silent) && has_no_second_source(members, net)
+}
+
+/// Returns whether waiting for a second source is in vain: a neighbour knows no more than this
+/// node, or it reaches them only through a hub. While a cluster forms, a second source is only
+/// late.
+fn has_no_second_source(table: &Table, net: &Transport) -> bool {
+    net.join.has_agreed_lately(&net.cx) || net.bridge(table).is_some()
 }
 
 /// Returns whether a member was reported that is not in the table yet, and may still answer.

@@ -112,7 +112,6 @@ pub(crate) fn on_lookups(
         match *lookup {
             Lookup::Member(id) => {
                 members.on_shared(id, net.cx.now);
-                members.expected.on_reported(id);
                 answers.extend(fate(id, members, &net.cx));
                 let is_known = members.last_incarnation(id).is_some()
                     || members.expected.misses(id)

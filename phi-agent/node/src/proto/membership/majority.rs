@@ -5,7 +5,6 @@
 
 use phi_core::Timestamp;
 
-use super::absence;
 use super::commit::Membership;
 use super::lease::Leases;
 use super::quorum::Basis;
@@ -16,19 +15,14 @@ use crate::proto::context::Context;
 #[cfg(feature = "sim")]
 use crate::proto::invariant::{Broken, ensure};
 use crate::proto::io::{Change, Majority, Standing};
-use crate::proto::send::{Transport, messages};
+use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
-use crate::proto::table::{Member, Table};
 use crate::proto::timing;
-
-/// The members that a roll call probes in one beat. It probes for ten beats, so it stays well
-/// below the 1,024 addresses of Linux's neighbour table.
-const CALLS: usize = 64;
 
 /// Records that `id` has answered what this node sent at `sent`. Any other datagram could be from
 /// before the cut, and so could a late answer.
 pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
-    if cx.since(sent) > timing::ROLL_CALL_ANSWER.of(cx.me.interval()) {
+    if is_late(sent, cx) {
         return;
     }
     members.leases.renew(id);
@@ -37,23 +31,42 @@ pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, c
         log!(debug, name = %members.name(id), "Member answers the roll call");
     }
     if let Some(call) = &mut members.roll_call {
-        call.on_answer(id, is_up);
+        call.on_answer(id, is_up, cx.now);
     }
+}
+
+/// Records that `id` has answered what `helper` sent at `sent`.
+pub(crate) fn on_vouch(
+    helper: NodeId,
+    (id, sent): (NodeId, Timestamp),
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    if !is_late(sent, &net.cx)
+        && net.cx.has(Safeguard::RelayedAnswers)
+        && let Some((call, table)) = members.roll_call_mut()
+    {
+        call.on_vouch(helper, (id, sent), table, net);
+    }
+}
+
+fn is_late(sent: Timestamp, cx: &Context) -> bool {
+    cx.since(sent) > timing::ROLL_CALL_ANSWER.of(cx.me.interval())
 }
 
 /// Records that this node runs again after a stall that was long enough to miss a partition.
 pub(crate) fn on_long_stall(members: &mut Membership, cx: &Context) {
     if cx.has(Safeguard::RollCall) {
-        begin(RollCall::new([], cx.now), "stalled", members);
+        begin("stalled", members, cx);
     }
 }
 
-fn begin(call: RollCall, reason: &str, members: &mut Membership) {
+fn begin(reason: &str, members: &mut Membership, cx: &Context) {
     // A node that is cut off begins again with each input, which is news only if answers are lost.
     if members.roll_call.as_ref().is_none_or(|before| before.count() > 0) {
         log!(debug, %reason, known = known(members), "Roll call begins");
     }
-    members.roll_call = Some(call);
+    members.roll_call = Some(RollCall::new(cx.now));
 }
 
 /// Goes on with the roll call, and counts the members.
@@ -62,17 +75,14 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     if net.cx.has(Safeguard::OneWayVerdicts) && net.cx.has(Safeguard::RollCall) {
         check_leases(members, &net.cx);
     }
-    if let Some(mut call) = members.roll_call.take() {
-        call_roll(&mut call, members, net);
-        members.roll_call = Some(call);
-    }
+    call_roll(members, net);
     review(members, &mut net.cx);
 }
 
 fn check_leases(members: &mut Membership, cx: &Context) {
     let leases = Leases::of_neighbours(members, cx);
     if leases.have_mostly_run_out() && members.roll_call.is_none() {
-        begin(RollCall::new([], cx.now), "leases-expired", members);
+        begin("leases-expired", members, cx);
     }
     if let Some(call) = &mut members.roll_call {
         leases.overdue().iter().for_each(|id| call.on_doubt(*id));
@@ -80,83 +90,23 @@ fn check_leases(members: &mut Membership, cx: &Context) {
     members.leases = leases;
 }
 
-fn call_roll(call: &mut RollCall, table: &Table, net: &mut Transport) {
-    if table.neighbours().any(|member| is_in_doubt(member, &net.cx)) {
-        call.doubted_at = net.cx.now;
+fn call_roll(members: &mut Membership, net: &mut Transport) {
+    if let Some((call, table)) = members.roll_call_mut() {
+        call.ask(table, net);
     }
-    call.probes_left = CALLS;
-    let is_complete = call.count() + call.presumed_count() == table.count(Liveness::Up);
-    if is_complete || net.cx.health.standing().0 != Standing::Connected {
-        return;
-    }
-    let new_from = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
-    let is_awaited = |member: &Member| {
-        member.state.liveness == Liveness::Up
-            && !call.counts(member.id)
-            && !call.presumes(member.id)
-    };
-    let is_new = |member: &Member| member.since.max(call.began) > new_from;
-    // The others get a hello anyway, and a handshake is an answer.
-    let is_due = |member: &Member| is_awaited(member) && is_new(member) && member.is_met();
-    // A draw that finds no member walks the whole table.
-    let due = table.iter().filter(|member| is_due(member)).take(CALLS).count();
-    let drawn = table.draw(due, &mut net.cx.rng, is_due);
-    // A large cluster has more members than get a probe, and some may be behind broken links. If
-    // the neighbours list the same members, their observers would have accused them by now, even
-    // with the longer timeout that follows a stall.
-    if call.doubted_at <= new_from && net.join.has_agreed_lately(&net.cx) {
-        let is_settled = |member: &Member| {
-            net.cx.since(member.since.max(call.began)) >= absence::settles_in(member, &net.cx)
-        };
-        let settled = table.iter().filter(|member| is_awaited(member) && is_settled(member));
-        for id in settled.map(|member| member.id).collect::<Vec<_>>() {
-            log!(debug, name = %table.name(id), "Member counts without answering the roll call");
-            call.on_answer(id, true);
-        }
-    }
-    probe(drawn, call, table, net);
-}
-
-/// Probes these members, as far as this beat has probes left.
-fn probe(ids: Vec<NodeId>, call: &mut RollCall, table: &Table, net: &mut Transport) {
-    if net.is_far_behind() {
-        return; // the answers would only add to the backlog
-    }
-    let met = ids.into_iter().filter(|id| table.get(*id).is_some_and(Member::is_met));
-    for id in met.take(call.probes_left) {
-        call.probes_left -= 1;
-        messages::send_probe(id, table, net);
-    }
-}
-
-/// Returns whether a neighbour is suspect, or would be if this node had no reason for patience.
-fn is_in_doubt(neighbour: &Member, cx: &Context) -> bool {
-    let is_deaf = neighbour.active_watch().is_some_and(|watch| {
-        let interval = watch.interval.get().max(cx.me.interval());
-        let usual = timing::HEARD_MAX.of(interval).saturating_add(timing::DEAF_EXTRA.of(interval));
-        cx.since(watch.signs.last_heard_us()) > usual
-    });
-    is_deaf || neighbour.state.liveness == Liveness::Suspect
 }
 
 /// Begins or ends the roll call. Counts the members at once if a member or this node itself has
 /// come or gone since the last time.
 pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
-    // When a partition heals, the majority should not wait for the next beat.
-    if let Some(mut call) = members.roll_call.take() {
-        if call.depends_on_presumed(known(members)) {
-            call.ask_presumed(net.cx.now);
-            // This happens once in a roll call, which may not have had its first beat.
-            call.probes_left = CALLS;
-        }
-        probe(call.take_unasked(), &mut call, members, net);
-        members.roll_call = Some(call);
+    if let Some((call, table)) = members.roll_call_mut() {
+        call.ask_new(table, net);
     }
     let cx = &mut net.cx;
     let (standing, _) = cx.health.standing();
     if standing != Standing::Connected {
         // This node accuses no member, so its table still shows them all as up.
-        begin(RollCall::new([], cx.now), "cut-off", members);
+        begin("cut-off", members, cx);
     } else if count(members, cx).is_held() {
         // Otherwise the next beat would begin another roll call, and the majority would flap.
         if !members.leases.have_mostly_run_out()
@@ -165,15 +115,17 @@ pub(crate) fn keep_up(members: &mut Membership, net: &mut Transport) {
             log!(debug, answered = call.count(), known = known(members), "Roll call is over");
         }
     } else if members.roll_call.is_none() && cx.has(Safeguard::RollCall) {
-        let up = members.iter().filter(|member| member.state.liveness == Liveness::Up);
-        let presumed =
-            up.map(|member| member.id).filter(|id| !members.leases.overdue().contains(id));
-        begin(RollCall::new(presumed, cx.now), "no-majority", members);
+        // The event of the loss must have the count that has caused it.
+        if members.quorum.held_since().is_some() {
+            review(members, cx);
+        }
+        begin("no-majority", members, cx);
+        call_roll(members, net);
     }
     let answered = members.roll_call.as_ref().map(RollCall::count);
     let basis = Basis { standing, present: members.present_count(), answered };
     if members.quorum.is_outdated_by(basis) {
-        review(members, cx);
+        review(members, &mut net.cx);
     }
 }
 
@@ -190,7 +142,7 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
     let known = known(members);
     let others = match &members.roll_call {
         _ if !cx.health.is_connected_since(cx.now) => 0,
-        Some(call) => call.present(known),
+        Some(call) => call.count(),
         None => {
             let overdue = members.leases.overdue().iter().filter(|id| members.is_up(**id));
             members.count(Liveness::Up) - overdue.count()

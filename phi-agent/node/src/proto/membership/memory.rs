@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::absence::{self, Restored, Setup, Surroundings, TOMBSTONES_KEPT};
 use super::commit::Membership;
+use super::{learn, search};
 use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
@@ -30,6 +31,7 @@ pub(crate) fn on_remembered(
     members: &mut Membership,
     net: &mut Transport,
 ) {
+    members.sought = earlier.iter().flat_map(|setup| setup.verified.clone()).collect();
     let restored = Restored::new(&memory.members, earlier, &setup(members, &net.cx));
     if let Some(possible_move) = restored.possible_move {
         members.possible_move = Some(possible_move);
@@ -54,7 +56,10 @@ fn setup(members: &Membership, cx: &Context) -> Setup {
 
 /// Returns the setup to save with the last [`Output::Remember`].
 pub(crate) fn saved_setup(members: &Membership, cx: &Context) -> Setup {
-    members.likely_move().map_or_else(|| setup(members, cx), |it| it.earlier.clone())
+    match members.likely_move() {
+        Some(likely) => likely.earlier.clone(),
+        None => Setup { verified: search::verified_addresses(members), ..setup(members, cx) },
+    }
 }
 
 /// Records the seeds as the operator wrote them.
@@ -73,23 +78,14 @@ pub(crate) fn on_new_setup(members: &mut Membership) {
     }
 }
 
-/// Stops counting the remembered members once the table knows better than the disk: after a lasting
-/// majority, or a move to another cluster. One that another member has counted still belongs to
-/// the cluster, and is missing instead.
+/// Stops counting the remembered members after a move to another cluster.
 pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     let remembers_any = members.expected.remembered().next().is_some();
-    let has_moved = remembers_any && has_moved(members, net);
-    if has_moved {
+    if remembers_any && has_moved(members, net) {
         log!(info, "This host has joined another cluster: forgetting the members of the old one");
-    }
-    if has_moved || absence::is_settled(members.footing(net), &net.cx) {
-        let reported = members.expected.take_reported();
-        enter_as_missing(reported, members, net);
         members.expected.trust_table();
-        if remembers_any {
-            net.forget_remembered();
-            members.request_saving();
-        }
+        net.forget_remembered();
+        members.request_saving();
     }
     let Some(possible) = &members.possible_move else { return };
     let is_disproved = possible.is_disproved(members);
@@ -164,12 +160,15 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
     if members.likely_move().is_some() {
         return; // they still count, but another cluster must not hear of them
     }
+    // In a large cluster, the table takes a while to fill.
+    if members.expected.remembered().next().is_none()
+        || !net.join.has_stopped_growing(members, &net.cx)
+        || learn::awaits_reported(members, net)
+    {
+        return;
+    }
     let wait = timing::MISSED.of(net.cx.me.interval());
     let missing = members.expected.take_missing(wait, net.cx.now);
-    enter_as_missing(missing, members, net);
-}
-
-fn enter_as_missing(missing: Vec<Presence>, members: &mut Membership, net: &mut Transport) {
     let up_for = net.cx.since(net.cx.started());
     for member in missing {
         let member = absence::as_missing(member, up_for);

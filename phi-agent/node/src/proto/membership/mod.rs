@@ -17,6 +17,7 @@ pub(crate) mod memory;
 mod quorum;
 pub(crate) mod refute;
 mod roll_call;
+pub(crate) mod search;
 mod sources;
 pub(crate) mod verify;
 
@@ -34,6 +35,18 @@ mod tests {
     use crate::proto::fixture::*;
     use crate::proto::send::sync;
     use crate::wire::{Finding, List, Message, Page, Presence};
+
+    #[test]
+    fn a_node_is_not_alone_once_an_absent_member_has_returned() {
+        let (mut members, mut net) = layers(0);
+        members.expected.expect([presence(1), presence(2)]);
+        let down = Presence { finding: Finding::Down, ..presence(1) };
+        members.admit(&down, down.addr, None, &mut net).expect("room");
+        assert!(members.expected.is_alone());
+        let back = crate::proto::State::up(crate::ident::Incarnation::of_start(2));
+        members.apply(id(1), back, None, &mut net);
+        assert!(!members.expected.is_alone());
+    }
 
     /// Goal: one source adds no member, and no detail that only one source gave is passed on.
     #[test]

@@ -164,10 +164,10 @@ impl Node {
         let RecordLayers { records, hosts, links, warnings } = layers;
         for id in net.cx.outbox.subjects() {
             records.on_event(id, members, &net.cx);
-            hosts.witness.on_change(id, members);
+            hosts.on_change(id, records, members);
         }
         for id in records.take_stored() {
-            hosts.witness.on_change(id, members);
+            hosts.on_change(id, records, members);
         }
         if !net.cx.me.is_running() {
             return;
@@ -192,6 +192,7 @@ impl Node {
     pub(super) fn beat_layers(&mut self, due: Timestamp) {
         let Self { layers: Some(layers), members, net, .. } = self else { return };
         layers.records.send_to_bridge(members, net);
+        layers.records.pull_around_broken_links(members, net);
         layers.warnings.on_beat(members, net.cx.now);
         if layers.links.on_beat(due, &layers.records, members, net) {
             self.edit_record(self.net.cx.now); // the link reports are filled in when it is written
@@ -202,6 +203,9 @@ impl Node {
     pub(super) fn on_opened(&mut self, opened: Opened<Body>) -> Result<(), DropReason> {
         let Opened { from, member, message } = opened;
         let Self { layers, members, net, .. } = self;
+        if let (Body::Message(message), Some(layers), Some(by)) = (&message, &mut *layers, member) {
+            layers.hosts.on_message((by, message), &layers.records, members, net);
+        }
         match (message, layers.as_mut().zip(member)) {
             (Body::Records(it), Some((layers, by))) => {
                 layers.records.on_packet(by.id, &it, members, net)?;

@@ -77,6 +77,12 @@ impl Net {
         (&mut layers.as_mut().unwrap().records, members, net)
     }
 
+    /// Makes a node refute a claim that no member has made.
+    pub(crate) fn refute(&mut self, number: u16) {
+        let (_, members, net) = self.parts(number);
+        assert!(refute::refute(net.cx.me.incarnation(), None, members, net));
+    }
+
     /// Makes a running node take a later start.
     pub(crate) fn step_over(&mut self, number: u16) {
         let (_, members, net) = self.parts(number);

@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use super::Node;
 use crate::proto::context::Timer;
 use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
-use crate::proto::membership::{forget, learn, leave, lookup, majority, memory, verify};
+use crate::proto::membership::{forget, learn, leave, lookup, majority, memory, search, verify};
 use crate::proto::send::{broadcast, hello, sync};
 use crate::proto::session::sealing;
 
@@ -79,6 +79,7 @@ impl Node {
         learn::on_beat(members, net);
         memory::review(members, net);
         memory::miss(members, net);
+        search::on_beat(members, net);
         majority::on_beat(members, net);
         lookup::on_beat(members, net);
         memory::on_beat(members, &mut net.cx);

@@ -58,7 +58,7 @@ pub(crate) struct Records {
     incomplete: Incomplete,
     /// The id under which the own record is stored.
     own: NodeId,
-    /// The last version of the own record that any member has acknowledged.
+    /// The last version of the own record that a helper around broken links has acknowledged.
     acknowledged: Option<Version>,
     /// Whether a neighbour had the same digest since this node could last have missed news.
     has_agreed: bool,
@@ -229,6 +229,7 @@ impl Records {
         }
         if let Some(own) = self.store.get(self.own)
             && packet.acks.contains(&(self.own, own.version))
+            && net.bridge(members) == Some(from)
         {
             self.acknowledged = Some(own.version);
         }
@@ -282,6 +283,7 @@ impl Records {
         members: &mut Membership,
         net: &mut Transport,
     ) -> Timestamp {
+        self.store.review_refused(members);
         let write_at = self.write(members, net);
         let is_missing = || absent.any(|id| self.store.get(id).is_none());
         let search_at = self.overlay.search(&net.cx, is_missing);
@@ -294,8 +296,8 @@ impl Records {
         pull((peer, None), &self.store, table, net);
     }
 
-    /// Sends the own record around broken links, if no neighbour has acknowledged it. Otherwise the
-    /// others would still call a service failed that has recovered.
+    /// Sends the own record around broken links, until the helper has acknowledged it. Otherwise
+    /// the others would still call a service failed that has recovered, and object to no trial.
     pub(crate) fn send_to_bridge(&self, table: &Table, net: &mut Transport) {
         let Some(own) = self.store.get(self.own) else { return };
         if self.acknowledged == Some(own.version) || own.body.content.is_bare() {
@@ -304,6 +306,20 @@ impl Records {
         // A member without a record may be too old to read one.
         if let Some(bridge) = net.bridge(table).filter(|id| self.store.get(*id).is_some()) {
             news::send((bridge, true), [self.own], &self.store, table, net);
+        }
+    }
+
+    /// Pulls from one member at the other end of a detour. Broken links can split the neighbours
+    /// into groups that never exchange records, although they list each other as up.
+    pub(crate) fn pull_around_broken_links(&self, table: &Table, net: &mut Transport) {
+        let peers = net.bridge(table).into_iter().chain(net.detours.dependants(net.cx.now));
+        // A member without a record may be too old to have any.
+        let mut peers: Vec<NodeId> = peers.filter(|id| self.store.get(*id).is_some()).collect();
+        if peers.is_empty() || !self.overlay.is_urgent() {
+            return;
+        }
+        for peer in net.cx.rng.draw(&mut peers, 1) {
+            pull((peer, None), &self.store, table, net);
         }
     }
 
@@ -332,6 +348,10 @@ impl Records {
             // The owner must be able to overwrite any record, so none may be ahead of the table.
             let own = (id == self.own).then(|| net.cx.me.incarnation());
             if members.get(id).map(|it| it.state.incarnation).or(own) < Some(version.incarnation) {
+                self.store.refuse((id, version), chunk, members);
+                // Usually the table is only a moment late, so the sender should repeat the record.
+                // Behind broken links that is in vain, and this node pulls in each beat anyway.
+                done.extend(net.bridge(members).map(|_| (id, version)));
                 continue;
             }
             let Some(bytes) = self.incomplete.add((id, version), chunk) else { continue };

@@ -44,6 +44,10 @@ impl Overlay {
         self.exchanges.is_empty() && !self.is_review_due
     }
 
+    pub(super) const fn is_urgent(&self) -> bool {
+        self.is_urgent
+    }
+
     pub(super) const fn is_searching(&self) -> bool {
         self.searches.0 > 0
     }

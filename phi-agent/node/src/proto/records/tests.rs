@@ -3,6 +3,7 @@
 use crate::ident::Incarnation;
 use crate::proto::DropReason;
 use crate::proto::membership::refute::refute;
+use crate::proto::table::digest::Parts;
 use crate::proto::test_network::{Net, id};
 use crate::wire::Values;
 use crate::wire::record::{Chunk, Content, Packet, Version};
@@ -166,4 +167,23 @@ fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
         let records = node.records().unwrap();
         assert!((1..=24).all(|number| records.current(id(number)).unwrap().values == text(155)));
     }
+}
+
+/// Method: member 3 reaches member 1 only through a hub, and takes no incarnation from one source.
+#[test]
+fn a_record_that_is_ahead_of_the_table_is_pulled_again_only_once_it_can_be_used() {
+    let mut net = Net::agents(3, |_| true);
+    net.partition(&[1], &[3], true);
+    net.run_ms(5_000);
+    net.refute(1);
+    net.report(1, Reason::Alive);
+    net.run_ms(5_000);
+    let (records, ..) = net.parts(3);
+    assert_eq!(records.store.services(id(1)), []);
+    let packet = Packet { pull: Some(records.store.filter(Parts::MAX, 1)), ..Packet::default() };
+    let (hub, _, transport) = net.parts(2);
+    assert_eq!(hub.store.pulled(&packet, &mut transport.cx.rng), []);
+    net.heal();
+    net.run_ms(10_000);
+    net.assert_all_see(1, Reason::Alive);
 }

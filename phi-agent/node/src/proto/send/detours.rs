@@ -53,7 +53,7 @@ impl Detours {
     }
 
     /// Returns the members that keep asking this node for help.
-    pub(super) fn dependants(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn dependants(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
         self.helped.keys(now).filter(move |id| !self.new.holds(id, now))
     }
 }

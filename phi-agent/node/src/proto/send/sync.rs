@@ -23,7 +23,20 @@ use crate::wire::{Digest, Message, Page, Pull};
 pub(crate) fn on_beat(table: &Table, net: &mut Transport) {
     net.join.review(table, &net.cx);
     read_another(table, net);
+    compare_without_neighbours(table, net);
     pages::resume(table, net);
+}
+
+/// Heartbeats show whether tables differ, but this node may get none: its neighbours are behind
+/// broken links, or it knows so few members that it expects them from the wrong ones.
+fn compare_without_neighbours(table: &Table, net: &mut Transport) {
+    if net.join.has_agreed_lately(&net.cx) || !net.cx.has(Safeguard::HelperPulls) {
+        return;
+    }
+    let helper = net.bridge(table).or_else(|| table.draw(1, &mut net.cx.rng, Member::is_met).pop());
+    if let Some(helper) = helper {
+        pull(helper, net);
+    }
 }
 
 /// Asks one more member for its whole table, until a few have answered since the start.

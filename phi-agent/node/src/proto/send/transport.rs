@@ -39,6 +39,8 @@ pub(crate) struct Transport {
     pub(crate) detours: Detours,
     /// The members at whose address another process has just shown up.
     pub(crate) successors: Deadlines<NodeId>,
+    /// The down member that was last asked whether it is back. Each node begins after its own id.
+    pub(crate) last_searched: NodeId,
     pub(super) gossip: Broadcasts,
     pub(super) contacts: Contacts,
     pub(super) pulls: Pulls,
@@ -58,6 +60,7 @@ impl Transport {
     pub(crate) fn new(cx: Context) -> Self {
         Self {
             join: Join::new(cx.now),
+            last_searched: cx.me.id(),
             cx,
             refusals: Refusals::default(),
             unknown_keys: UnknownKeys::default(),

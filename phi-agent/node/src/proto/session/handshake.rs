@@ -252,7 +252,6 @@ pub(crate) fn on_welcome(
         majority::on_answer(id, sent, members, &net.cx);
     }
     if let Some(claim) = welcome.accused {
-        members.on_survivor();
         refute::refute(claim, Some(id), members, net);
     }
     if members.get(id).and_then(Member::accused).is_some() {

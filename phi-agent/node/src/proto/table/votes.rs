@@ -12,7 +12,7 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::wait::{Wait, WaitReason};
 use crate::wire::{Accusation, Grounds};
 
-/// The most accusers that are remembered for one member. It has fewer voters.
+/// The most accusers that are remembered for one member. All its voters always fit.
 const ACCUSERS_MAX: usize = 32;
 
 /// What one accuser said last.
@@ -102,6 +102,14 @@ impl Votes {
     /// Forgets what `accuser` said, because this node does not know it any more.
     pub(crate) fn forget(&mut self, accuser: NodeId) {
         self.claims.remove(&accuser);
+    }
+
+    /// Forgets the accusations against `incarnation`, which have all lapsed. Returns whether there
+    /// were any that their accusers had not withdrawn.
+    pub(crate) fn take_lapsed(&mut self, incarnation: Incarnation) -> bool {
+        let before = self.claims.len();
+        self.claims.retain(|_, claim| claim.charge.is_none_or(|it| it.incarnation != incarnation));
+        self.claims.len() < before
     }
 
     /// Forgets all claims, because the member has refuted them.

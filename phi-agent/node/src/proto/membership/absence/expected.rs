@@ -1,7 +1,7 @@
 //! The members that this node expects, and that are not in its table: those that it remembers
 //! from before its start, and the one that its seeds stand for.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -18,12 +18,9 @@ const START_MAX: Duration = Duration::from_secs(300);
 
 /// What a node knows about the size of its cluster, next to its table.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Expected {
     /// Members from before this start that are not in the table yet.
     remembered: BTreeMap<NodeId, Presence>,
-    /// The remembered members that another member has listed or asked about since this start.
-    reported: BTreeSet<NodeId>,
     /// A seed counts as one member until any is known.
     has_seeds: bool,
     /// So does one without an address, until it turns out to be this node itself.
@@ -32,8 +29,6 @@ pub(crate) struct Expected {
     known: Option<Timestamp>,
     /// … and when the first living one did.
     met: Option<Timestamp>,
-    /// Whether a member was there all the time. Its table is better than old notes.
-    has_survivor: bool,
 }
 
 impl Expected {
@@ -89,33 +84,21 @@ impl Expected {
     pub(crate) fn on_admitted(&mut self, member: &Presence, cx: &Context) {
         let now = cx.now;
         self.known.get_or_insert(now);
-        let before = self.remembered.remove(&member.id);
+        self.remembered.remove(&member.id);
         if member.finding == Finding::Alive {
-            self.met.get_or_insert(now);
+            self.on_living(now);
             // A host that was installed again is a new member. An address alone does not show that:
             // two hosts can swap theirs, and the other one may be running behind a partition.
             let is_replaced = |old: &Presence| {
                 old.addr == member.addr && (old.name == member.name || !cx.has(Safeguard::SameName))
             };
             self.remembered.retain(|_, old| !is_replaced(old));
-            // A host with an old disk repeats a start, but in another session.
-            self.has_survivor |= before.is_some_and(|before| {
-                before.session == member.session
-                    && before.incarnation.start >= member.incarnation.start
-            });
         }
     }
 
-    /// Records that another member still counts `id`, as its table or its lookup shows.
-    pub(crate) fn on_reported(&mut self, id: NodeId) {
-        if self.misses(id) {
-            self.reported.insert(id);
-        }
-    }
-
-    /// Records that a member has known this node before its start.
-    pub(crate) const fn on_survivor(&mut self) {
-        self.has_survivor = true;
+    /// Records that the table has a living member. It may have come in as an absent one.
+    pub(crate) fn on_living(&mut self, now: Timestamp) {
+        self.met.get_or_insert(now);
     }
 
     /// Forgets the missing members called `name`. Without any of them, the seeds do not count
@@ -138,31 +121,18 @@ impl Expected {
     /// Counts only the members in the table from now on.
     pub(crate) fn trust_table(&mut self) {
         self.remembered.clear();
-        self.reported.clear();
         (self.has_seeds, self.has_unresolved_seeds) = (false, false);
     }
 
-    /// Returns the members that did not come back within `wait` although others did. If any other
-    /// member was there all the time, there are none: its table says what became of them.
+    /// Returns the members that did not come back within `wait` although others did.
     ///
     /// A node that has met none may be cut off, so it misses none.
     pub(crate) fn take_missing(&mut self, wait: Duration, now: Timestamp) -> Vec<Presence> {
         let is_due = self.met.is_some_and(|met| now >= met.saturating_add(wait));
-        if !is_due || self.has_survivor {
+        if !is_due {
             return Vec::new();
         }
         std::mem::take(&mut self.remembered).into_values().collect()
-    }
-
-    /// Returns the members that did not come into the table, although another member counts them.
-    ///
-    /// That happens if a partition has just begun: the only member that was running still lists the
-    /// other side as up, and a single source is not believed. It also happens if hosts restart
-    /// again just after a power cut. Each then takes the others for survivors, although they too
-    /// only remember the other side.
-    pub(crate) fn take_reported(&mut self) -> Vec<Presence> {
-        let reported = std::mem::take(&mut self.reported);
-        reported.iter().filter_map(|id| self.remembered.remove(id)).collect()
     }
 
     /// Returns whether this node expects others, and has met none.
@@ -211,7 +181,7 @@ mod tests {
         expected
     }
 
-    /// Goal: members from before count until they are met, or until a majority knows better.
+    /// Goal: members from before count until they are met, or the table knows better.
     #[test]
     fn members_from_before_are_not_forgotten_too_early() {
         let mut expected = expected();
@@ -237,18 +207,18 @@ mod tests {
         }
     }
 
-    /// Goal: who did not come back is missed, but only if no other member knows more.
+    /// Goal: who did not come back is missed, whether or not the others have restarted.
     #[test]
     fn those_that_did_not_return_are_missed() {
-        for (start, missed) in [(8, 3), (7, 0)] {
+        for start in [8, 7] {
             let mut expected = expected();
             let mut missing = |now| expected.take_missing(SETTLED, at(now));
             assert_eq!(missing(99), [], "none has come back yet");
             expected.on_admitted(&member(1, start), &context_at(100));
             let mut missing = |now| expected.take_missing(SETTLED, at(now));
             assert_eq!(missing(109), []);
-            assert_eq!(missing(110).len(), missed);
-            assert_eq!(expected.unseen(), 3 - missed);
+            assert_eq!(missing(110).len(), 3);
+            assert_eq!(expected.unseen(), 0);
         }
     }
 }

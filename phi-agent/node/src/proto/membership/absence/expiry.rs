@@ -25,7 +25,7 @@ pub(crate) struct Footing {
     pub(crate) majority_for: Option<Duration>,
 }
 
-/// Returns whether the table of this node knows better than its disk.
+/// Returns whether this node has caught up with its cluster.
 pub(crate) fn is_settled(footing: Footing, cx: &Context) -> bool {
     footing.is_synced && footing.majority_for >= Some(timing::SETTLED.of(cx.me.interval()))
 }
@@ -90,7 +90,7 @@ mod tests {
     use crate::proto::fixture::layers;
 
     #[test]
-    fn remembered_members_stay_until_a_sync_and_ten_intervals_of_majority() {
+    fn a_node_is_settled_after_a_sync_and_ten_intervals_of_majority() {
         let (_, net) = layers(0);
         let settled = |is_synced, millis: Option<u64>| {
             let majority_for = millis.map(Duration::from_millis);

@@ -1,10 +1,9 @@
 //! Decides what becomes of a member that is not present. `memory` and `forget` carry that out.
 //!
 //! ```text
-//!              all hosts have restarted, or
-//!  remembered ── another member counts it ──▶ missing ── five minutes ──▶ down       left
+//!  remembered ──── the others are back ─────▶ missing ── five minutes ──▶ down       left
 //!      │                                                                    │          │
-//!      │ a tombstone, a lasting majority,                     forget-after, │          │
+//!      │ a tombstone,                                         forget-after, │          │
 //!      │ or a move to another cluster                       with a majority ▼          │
 //!      └──────────────────────────▶ forgotten ◀───────────────────────── expired ◀─────┘
 //! ```

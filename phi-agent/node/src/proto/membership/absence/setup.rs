@@ -1,12 +1,13 @@
 //! A host may move to another cluster, and take its state directory along. So a node saves its
 //! setup together with the members, and the next process compares it with its own.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
-use crate::ident::{KeyId, Name};
+use crate::ident::{KeyId, Name, NodeId};
 use crate::proto::context::Context;
 
-/// The settings that decide which cluster a node joins.
+/// Which cluster a node joins, and where it finds that.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Setup {
@@ -14,12 +15,14 @@ pub struct Setup {
     pub(crate) keys: BTreeSet<KeyId>,
     /// The seeds as the operator wrote them. The addresses of a name change without a move.
     pub(crate) seeds: BTreeSet<String>,
+    /// Where a handshake has shown each member to be. Only a setup on the disk has these.
+    pub(crate) verified: BTreeMap<NodeId, SocketAddr>,
 }
 
 impl Setup {
     pub(crate) fn new(seeds: BTreeSet<String>, cx: &Context) -> Self {
         let keys = cx.outbox.sealer().ring().ids().collect();
-        Self { cluster: cx.me.config().cluster.clone(), keys, seeds }
+        Self { cluster: cx.me.config().cluster.clone(), keys, seeds, verified: BTreeMap::new() }
     }
 
     pub(crate) fn differs_beyond_keys(&self, other: &Self) -> bool {

@@ -181,9 +181,34 @@ fn without_tombstones_a_stale_host_costs_only_itself_the_majority() {
             [(4, 4), (4, 4), (4, 4), (4, 10)]
         );
         assert_no_retired_member_has_spread(&net);
-        (4..=9).for_each(|number| net.handle(10, Input::ForgetMissing(&format!("n{number}"))));
+        (4..=9).for_each(|number| net.handle(10, Input::Forget(id(number))));
         assert_all_count(&net, (4, 4));
     }
+}
+
+/// Method: the others lose their tombstones, as they do after 1,024 later departures. Unlike above,
+/// the stale host has a majority although it counts the retired members.
+#[test]
+fn a_stale_host_with_a_majority_lets_retired_members_expire_and_spreads_none() {
+    let mut net = cluster(10);
+    (11..=16).for_each(|number| start(&mut net, number, 1));
+    net.run_ms(5_000);
+    net.nodes.remove(&10);
+    (4..=9).for_each(|number| stop(&mut net, number, None));
+    net.run_ms(FORGET_AFTER_MS + 20_000);
+    let later =
+        (0..1_024).map(|number| (NodeId::from_bits(5_000 + number), Incarnation::default()));
+    net.nodes.clear();
+    for number in (1..=3).chain(11..=16) {
+        net.disks.get_mut(&number).unwrap().0.forgotten = later.clone().collect();
+        start(&mut net, number, 2);
+    }
+    net.run_ms(5_000);
+    bring_back_10(&mut net);
+    assert_eq!([1, 10].map(|number| net.counted(number)), [(10, 10), (10, 16)]);
+    net.run_ms(300_000 + FORGET_AFTER_MS);
+    assert_all_count(&net, (10, 10));
+    assert_no_retired_member_has_spread(&net);
 }
 
 /// Method: the old disks are from a time when the cluster had so many members. Those of four

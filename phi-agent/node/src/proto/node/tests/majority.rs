@@ -3,7 +3,6 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use crate::proto::membership::refute::refute;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Input, Liveness};
 use crate::seal::Ring;
@@ -162,9 +161,7 @@ fn a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
         let rest: Vec<u16> = (2..=16).filter(|number| *number != reader).collect();
         net.partition(&[1, reader], &rest, true);
         net.run_ms(40_000);
-        let (_, members, transport) = net.parts(1);
-        let claim = transport.cx.me.incarnation();
-        assert!(refute(claim, None, members, transport));
+        net.refute(1);
         net.run_ms(2_000);
         net.power_off(1);
         net.heal();

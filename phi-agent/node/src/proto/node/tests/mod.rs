@@ -10,6 +10,7 @@ mod identity;
 mod majority;
 mod moves;
 mod nat;
+mod partial;
 mod protocol;
 mod reroute;
 mod sealed;

@@ -1,0 +1,154 @@
+//! Goal: while only some links work, no healthy host is lost, and the majority comes back.
+
+use crate::proto::Liveness;
+use crate::proto::hosts::results::CheckResults;
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::seal::Ring;
+use crate::wire::service::{Service, ServiceReason};
+
+/// Cuts the links between two groups, for datagrams and for host checks.
+fn sever(net: &mut Net, one: &[u16], other: &[u16]) {
+    net.partition(one, other, true);
+    net.blocked.extend(one.iter().flat_map(|a| other.iter().flat_map(|b| [(*a, *b), (*b, *a)])));
+}
+
+fn is_lost(net: &Net, reader: u16, subject: u16) -> bool {
+    let node = net.node(reader);
+    CheckResults::of(node.member(id(subject)).unwrap(), node.records().unwrap()).is_lost(None)
+}
+
+/// Starts an agent whose seeds are the first hosts.
+fn start(net: &mut Net, number: u16, start: u64, hubs: u16) {
+    let seeds: Vec<_> = (1..=hubs).filter(|hub| *hub != number).map(addr).collect();
+    net.start_from_disk(config(number, start), &Ring::plaintext(), &seeds, true);
+}
+
+/// Each host of the first site has a service. The other site is cut off, and then reaches only the
+/// tie-breaker.
+fn assert_only_dead_hosts_are_lost(site: u16) {
+    let last = 2 * site + 1;
+    let mut net = Net::agents(last, |_| true);
+    let [near, far]: [Vec<u16>; 2] = [1..=site, site + 2..=last].map(Iterator::collect);
+    for host in &near {
+        let service = Service::new("pg".parse().unwrap(), ServiceReason::Alive);
+        net.nodes.get_mut(host).unwrap().edit_record(net.now).services = vec![service];
+    }
+    net.run_ms(5_000);
+    sever(&mut net, &near, &far);
+    net.partition(&[site + 1], &far, true);
+    net.run_ms(15_000);
+    net.partition(&[site + 1], &far, false);
+    for step in 0..600 {
+        net.run_ms(50);
+        if step == 400 {
+            net.start_agent(site + 1, 2, true); // its vouches must go on without a gap
+        }
+        let lost = near.iter().find(|host| is_lost(&net, last, **host));
+        assert_eq!(lost, None, "sites of {site}, after {} ms", 50 * step);
+    }
+    assert!(near.iter().all(|host| net.node(*host).incarnation().refutation <= 3));
+    assert!(net.node(last).majority().is_held());
+    assert_eq!(net.holds(last, 1), Some(Liveness::Down));
+    net.nodes.remove(&1);
+    sever(&mut net, &[1], &(2..=last).collect::<Vec<_>>());
+    net.run_ms(15_000);
+    assert!(is_lost(&net, last, 1), "sites of {site}");
+}
+
+#[test]
+fn a_host_that_answers_the_tie_breaker_is_not_lost_until_it_dies() {
+    (2..=5).for_each(assert_only_dead_hosts_are_lost);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_tie_breaker_objects_for_more_hosts_than_its_record_could_name() {
+    assert_only_dead_hosts_are_lost(20);
+}
+
+#[test]
+fn a_spoke_has_its_majority_back_within_3_s_unless_it_has_lost_the_hubs() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for (is_restart, has_hubs) in [(true, true), (false, true), (true, false), (false, false)] {
+        for hubs in 1..=3 {
+            let count = rng.u16(9..15);
+            let mut net = Net::agents(count, |_| true);
+            let spokes: Vec<u16> = (hubs + 1..=count).collect();
+            net.partition(&spokes, &spokes, true);
+            net.run_ms(rng.u64(10_000..12_000));
+            let frozen = net.nodes.remove(&count).unwrap();
+            net.run_ms(if is_restart { 100 } else { 4_500 });
+            net.cuts.extend((1..=hubs).filter(|_| !has_hubs).map(|hub| (count, hub)));
+            if is_restart {
+                start(&mut net, count, 2, hubs);
+            } else {
+                net.nodes.insert(count, frozen);
+            }
+            net.run_ms(3_000);
+            let is_held = net.node(count).majority().is_held();
+            assert_eq!(is_held, has_hubs, "{hubs} hubs of {count}, restart: {is_restart}");
+        }
+    }
+}
+
+#[test]
+fn a_recovery_reaches_all_members_across_a_bridge() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for _ in 0..4 {
+        let mut net = Net::agents(15, |_| true);
+        net.report(1, ServiceReason::Killed);
+        net.run_ms(1_000);
+        let mut hosts: Vec<u16> = (1..=15).collect();
+        rng.shuffle(&mut hosts);
+        sever(&mut net, &hosts[..7], &hosts[8..]);
+        net.run_ms(8_000);
+        net.report(1, ServiceReason::Alive);
+        net.run_ms(10_000);
+        net.assert_all_see(1, ServiceReason::Alive);
+    }
+}
+
+#[test]
+fn only_verified_addresses_are_tried_until_the_network_is_back() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for is_verified in [true, true, false] {
+        let count = rng.u16(3..12);
+        let mut net = Net::agents(count, |_| true);
+        let all: Vec<u16> = (1..=count).collect();
+        net.partition(&all, &all, true);
+        net.nodes.clear();
+        // The marks must outlast a process that has met no member.
+        for starts in [2, 3] {
+            for number in 2..=count {
+                net.disks.get_mut(&number).unwrap().1.verified.retain(|_, _| is_verified);
+                start(&mut net, number, starts, 1);
+            }
+            net.run_ms(rng.u64(45_000..400_000));
+        }
+        let before = net.count_sent(2, addr(3));
+        net.run_ms(60_000);
+        assert!(net.count_sent(2, addr(3)) - before <= 12);
+        net.heal();
+        net.run_ms(10_000);
+        assert!(net.nodes.values().all(|node| node.majority().is_held() == is_verified));
+    }
+}
+
+#[test]
+fn spokes_list_each_other_within_30_s_whenever_they_join() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for pause_ms in [1, 200, 3_000].repeat(2) {
+        let (hubs, count) = (rng.u16(2..4), rng.u16(8..12));
+        let mut net = Net::agents(hubs, |_| true);
+        let spokes: Vec<u16> = (hubs + 1..=count).collect();
+        net.partition(&spokes, &spokes, true);
+        for spoke in &spokes {
+            start(&mut net, *spoke, 1, hubs);
+            net.run_ms(rng.u64(..pause_ms));
+        }
+        net.run_ms(30_000);
+        for spoke in spokes {
+            assert_eq!(net.counted(spoke), (count.into(), count.into()), "n{spoke}");
+        }
+    }
+}
