@@ -59,7 +59,7 @@ enum Wanted {
 
 const AFTER_HELP: &str = "\
 Examples:
-  phi wait db1/pg failed --for 12s && ./fail-over
+  phi wait db1/pg failed --for 15s && ./fail-over
   phi wait /web up --timeout 1m
   phi wait --majority --timeout 0s
 
@@ -212,6 +212,9 @@ struct Streak {
 impl Streak {
     /// Records an answer, or the lack of one. Returns how long the wanted state has lasted.
     fn record(&mut self, answer: Option<&VerdictView>) -> Option<Duration> {
+        if answer.is_some_and(|answer| answer.paused) {
+            return None; // the next answer says whether the state has held meanwhile
+        }
         let before = self.since.take();
         let answer = answer.filter(|answer| self.wanted.is_met(answer))?;
         let now = answer.as_of_ns.0;
@@ -232,6 +235,7 @@ mod tests {
         let mut streak = Streak { wanted: Wanted::Down, since: None };
         for (state, since, now, lasted) in [
             (Down, 1, 50, Some(0)),
+            (Unknown, 55, 55, None), // only paused
             (Down, 1, 60, Some(10)),
             (Down, 65, 70, Some(0)),
             (Unknown, 75, 80, None),
@@ -245,6 +249,7 @@ mod tests {
                 since_ns,
                 failed: None,
                 never_seen: false,
+                paused: now == 55,
             };
             assert_eq!(streak.record(Some(&answer)), lasted.map(Duration::from_nanos));
         }

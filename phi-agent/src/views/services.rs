@@ -131,6 +131,9 @@ pub(crate) struct VerdictView {
     /// Whether the agent knows nothing of that name.
     #[serde(default)]
     pub(crate) never_seen: bool,
+    /// Whether the state is unknown only for a moment, which does not interrupt the last one.
+    #[serde(default)]
+    pub(crate) paused: bool,
 }
 
 impl ServicesView {
@@ -281,12 +284,23 @@ impl VerdictView {
                 "its agent is absent, and the host check has not shown that the host is lost"
                     .to_owned()
             }
+            Ground::Paused => {
+                "the clock has stepped ahead, so this agent looks for news".to_owned()
+            }
             Ground::HostFailed => ServiceReason::HostUnreachable.why(None),
             Ground::Member(liveness) => format!("the state of its agent is {}", liveness.as_str()),
             Ground::Service(reason, code) => reason.why(code),
         };
         let failed = verdict.failed().filter(|_| question == Question::Failure);
         let never_seen = ground == Ground::NeverSeen;
-        Self { state, why, as_of_ns: MonoNs(now), since_ns: MonoNs(since), failed, never_seen }
+        Self {
+            state,
+            why,
+            as_of_ns: MonoNs(now),
+            since_ns: MonoNs(since),
+            failed,
+            never_seen,
+            paused: ground == Ground::Paused,
+        }
     }
 }

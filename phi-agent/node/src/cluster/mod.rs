@@ -160,7 +160,8 @@ impl Cluster {
     ///
     /// Check this before you take over the work of another member. A member that hears no other
     /// one cannot tell who has failed, so it keeps its list, and only this method shows the fault.
-    /// It is no lock: for a few seconds after a partition, both sides can still see a majority.
+    /// It is no lock: both sides of a partition can see a majority for up to 15 s with the default
+    /// settings, and for as long as some member reaches both.
     #[must_use]
     pub fn has_majority(&self) -> bool {
         self.majority().is_held()

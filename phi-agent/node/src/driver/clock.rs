@@ -82,11 +82,12 @@ impl SuspendWatch {
         Self { now: now(), wall: wall() }
     }
 
-    /// Returns whether the host may have been suspended since the last call.
-    pub(super) fn has_resumed(&mut self) -> bool {
+    /// Returns for how long the host may have been suspended since the last call.
+    pub(super) fn take_suspend(&mut self) -> Option<Duration> {
         let last = std::mem::replace(self, Self::new());
         let awake = Duration::from(self.now.saturating_since(last.now));
-        self.wall.saturating_sub(last.wall) >= awake.saturating_add(Self::GAIN_MIN)
+        let gain = self.wall.saturating_sub(last.wall).saturating_sub(awake);
+        (gain >= Self::GAIN_MIN).then_some(gain)
     }
 }
 
@@ -140,7 +141,7 @@ mod tests {
         let mut watch = SuspendWatch::new();
         let seen = [0, 20, 20, 0].map(|ahead| {
             WRONG_BY.set((Duration::ZERO, Duration::from_secs(ahead)));
-            watch.has_resumed()
+            watch.take_suspend().is_some_and(|slept| slept.as_secs() >= 19)
         });
         assert_eq!(seen, [false, true, false, false]);
     }

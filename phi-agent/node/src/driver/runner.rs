@@ -107,8 +107,8 @@ impl Runner {
             // node judges its sender.
             let unread_since = self.read_network();
             // After the datagrams, which may be from before the suspend, and before any question.
-            if suspends.has_resumed() {
-                self.tell(Input::Resumed);
+            if let Some(slept) = suspends.take_suspend() {
+                self.tell(Input::Resumed { slept });
             }
             self.engine.wake(clock::now());
             match wake {

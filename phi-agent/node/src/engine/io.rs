@@ -78,7 +78,9 @@ pub(crate) enum Input<'a> {
     /// The disk has begun to refuse the changes of the services, or takes them again.
     Unsaved(bool),
     /// The host may have been suspended. The monotonic clock does not show that.
-    Resumed,
+    Resumed {
+        slept: Duration,
+    },
     /// A program is about to read the services, or to ask whether something `has_failed`.
     Look {
         has_failed: Option<&'a Who>,

@@ -43,6 +43,8 @@ impl FirstAlarm {
         match reason.state() {
             _ if self == Self::Past || !awaits_reminder => Self::Past,
             ServiceState::Down => Self::HeldBack,
+            // That is an alarm too, and may come from a disk that has missed the recovery.
+            ServiceState::Unknown if reason == ServiceReason::Unreported => Self::HeldBack,
             ServiceState::Unknown => Self::MayCome,
             ServiceState::Up | ServiceState::Ended => Self::Past,
         }

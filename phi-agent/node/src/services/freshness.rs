@@ -14,6 +14,9 @@ const STALL_SHORT: Duration = Duration::from_millis(50);
 const STALL_LONG: Duration = Duration::from_secs(1);
 /// How long an agent needs to learn what it has missed in a stall, or without a majority.
 const CATCH_UP: Duration = Duration::from_secs(1);
+/// A shorter suspend hides no recovery for good, because the records count the changes of each
+/// service. In a longer one, a host may have come back and been lost again.
+const SUSPEND_LONG: Duration = Duration::from_secs(5);
 /// How long a restarted agent that does not catch up keeps a service from going down.
 const REMINDER_WAIT: Duration = Duration::from_secs(5);
 
@@ -28,6 +31,8 @@ pub(crate) struct Freshness {
     view_since: Timestamp,
     /// Since when it has had the time to get the records that it missed without neighbours.
     records_since: Timestamp,
+    /// Until when it catches up after a short suspend.
+    paused_until: Timestamp,
 }
 
 /// The stalls of the agent up to some moment. Evidence keeps the stamp of its own moment.
@@ -89,7 +94,12 @@ impl Freshness {
 
     /// Returns whether the node has just come out of a stall or a suspend.
     pub(crate) fn is_catching_up(&self, now: Timestamp) -> bool {
-        now < self.view_since
+        now < self.view_since || self.is_paused(now)
+    }
+
+    /// Returns whether verdicts must wait for a moment, but keep their age if they still hold then.
+    pub(super) fn is_paused(&self, now: Timestamp) -> bool {
+        now < self.paused_until
     }
 
     /// Returns whether a reminder of a maintenance is still likely to come.
@@ -130,8 +140,18 @@ impl Freshness {
         }
     }
 
+    /// Records that the host has `slept` until `now`. A step of the wall clock looks the same, and
+    /// some hosts have one every half minute. That must not keep a failover from ever being due.
+    pub(super) fn on_resume(&mut self, slept: Duration, now: Timestamp) {
+        if slept < SUSPEND_LONG {
+            self.paused_until = now.saturating_add(CATCH_UP);
+        } else {
+            self.on_missed_news(now);
+        }
+    }
+
     /// Records that the node has not run for a while before `now`.
-    pub(super) fn on_missed_news(&mut self, now: Timestamp) {
+    fn on_missed_news(&mut self, now: Timestamp) {
         self.view_since = now.saturating_add(CATCH_UP);
     }
 

@@ -15,16 +15,18 @@ use crate::proto::{Node, Reading, Safeguard};
 
 /// How long after catching up an agent still believes a reminder of its maintenance.
 const REMINDERS_WITHIN: Duration = Duration::from_secs(10);
+/// How long after catching up an agent still holds its first alarms back. Any member can confirm
+/// the records, but only an observer sends a reminder. And a reporter needs an interval to correct
+/// what a bad disk says.
+const REMINDER_LAG: Duration = Duration::from_secs(1);
 
 /// All that an agent decides about services.
 #[derive(Debug)]
 pub(crate) struct Layer {
     pub(crate) registry: Registry,
     pub(crate) board: Board,
-    /// Whether the list of all services has been current at any time since the start.
-    pub(crate) has_been_current: bool,
-    /// Until when a neighbour can bring back a maintenance of an earlier process.
-    reminders_until: Timestamp,
+    /// When the list of all services was first current.
+    first_current_at: Option<Timestamp>,
     /// The start of the node in which the registry counts changes.
     start: u64,
 }
@@ -33,13 +35,7 @@ impl Layer {
     pub(crate) fn new(mut registry: Registry, node: &Node) -> Self {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
         let start = node.incarnation().start;
-        Self {
-            registry,
-            board: Board::default(),
-            has_been_current: false,
-            reminders_until: Timestamp::MAX,
-            start,
-        }
+        Self { registry, board: Board::default(), first_current_at: None, start }
     }
 
     /// Returns whether the list of all services is current. The records of the others arrive a
@@ -50,6 +46,11 @@ impl Layer {
         let has_records = node.records().is_some_and(Reading::is_synced)
             && self.registry.freshness.is_current(Basis::Records, now);
         node.majority().is_held() && (is_alone || has_records)
+    }
+
+    /// Returns whether the list of all services has been current at any time since the start.
+    pub(crate) const fn has_been_current(&self) -> bool {
+        self.first_current_at.is_some()
     }
 
     /// Returns when time alone can next change the state of a service, here or on another host.
@@ -66,15 +67,19 @@ impl Layer {
             self.start = node.incarnation().start;
             self.registry.reset_changes();
         }
+        let caught_up_for =
+            self.first_current_at.map(|at| Duration::from(now.saturating_since(at)));
         if let Some(reminder) = node.take_inherited() {
             // A neighbour that comes late has been cut off, and may have missed the end.
-            let age = reminder.age.filter(|_| now < self.reminders_until);
+            let age = reminder.age.filter(|_| caught_up_for < Some(REMINDERS_WITHIN));
             self.registry.inherit(&LastRecord::new(reminder.content, age), at);
         }
-        if self.has_been_current {
+        let has_members = node.members().next().is_some();
+        let lag = if has_members { REMINDER_LAG } else { Duration::ZERO };
+        if caught_up_for >= Some(lag) {
             self.registry.on_caught_up(now);
         }
-        if node.members().next().is_some() {
+        if has_members {
             self.registry.on_member(now);
         }
         self.registry.judge(now);
@@ -107,8 +112,8 @@ impl Layer {
     }
 
     /// Records that the host has slept. Its own services slept too, but all others went on.
-    pub(crate) fn on_resume(&mut self, node: &mut Node, now: Timestamp) {
-        self.registry.freshness.on_missed_news(now);
+    pub(crate) fn on_resume(&mut self, slept: Duration, node: &mut Node, now: Timestamp) {
+        self.registry.freshness.on_resume(slept, now);
         // The network may need any time to come back, so waiting is not enough.
         node.doubt_records(now);
     }
@@ -119,9 +124,8 @@ impl Layer {
         node: &mut Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
-        if !self.has_been_current && self.is_current(node, now) {
-            self.has_been_current = true;
-            self.reminders_until = now.saturating_add(REMINDERS_WITHIN);
+        if !self.has_been_current() && self.is_current(node, now) {
+            self.first_current_at = Some(now);
         }
         if node.records().is_some_and(Reading::is_cut_from_news) {
             self.registry.freshness.on_cut_from_news(now);
@@ -195,14 +199,73 @@ mod tests {
         };
         assert_eq!(has_failed_after(5_000, &mut layer, &mut net), Some(true));
         // A step of the wall clock looks the same, and must cost no more than a moment.
-        layer.on_resume(net.nodes.get_mut(&1).unwrap(), net.now);
+        layer.on_resume(Duration::from_secs(2), net.nodes.get_mut(&1).unwrap(), net.now);
         assert_eq!(has_failed_after(0, &mut layer, &mut net), None);
         assert_eq!(has_failed_after(1_000, &mut layer, &mut net), Some(true));
 
         net.cuts.extend([(1, 2), (1, 3), (2, 1), (3, 1)]);
-        layer.on_resume(net.nodes.get_mut(&1).unwrap(), net.now);
+        layer.on_resume(Duration::from_secs(2), net.nodes.get_mut(&1).unwrap(), net.now);
         for _ in 0..100 {
             assert_eq!(has_failed_after(100, &mut layer, &mut net), None);
+        }
+    }
+
+    #[test]
+    fn a_restarted_agent_awaits_reminders_for_a_second_after_catching_up_unless_it_is_alone() {
+        for (count, expected) in [(3, [true, true, false]), (1, [false; 3])] {
+            let mut net = Net::agents(count, |_| true);
+            let start = net.now;
+            let node = net.node_mut(1);
+            if count == 1 {
+                *node = Node::new(config(1, 2), &[0; 32], start);
+            }
+            let mut layer = Layer::new(Registry::rejoin(Vec::new(), calendar(start)), node);
+            layer.take_events(node, start);
+            let awaits = [5, 999, 1_000].map(|millis| {
+                let now = start.saturating_add(Duration::from_millis(millis));
+                layer.judge(node, calendar(now));
+                layer.registry.freshness.awaits_reminder(now)
+            });
+            assert_eq!(awaits, expected);
+        }
+    }
+
+    #[test]
+    fn a_short_suspend_restarts_the_time_of_a_failure_only_if_it_has_hidden_a_recovery() {
+        for (slept_s, changes, is_restarted) in [(2, 0, false), (2, 2, true), (5, 0, true)] {
+            let mut net = Net::agents(3, |_| true);
+            let mut layer = Layer::new(Registry::default(), net.node(1));
+            let failed_since = |changes, layer: &mut Layer, net: &mut Net| {
+                let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
+                net.nodes.get_mut(&2).unwrap().edit_record(net.now).services =
+                    vec![Service { failed: Some(true), changes, ..killed }];
+                net.run_ms(1_000);
+                let node = net.nodes.get_mut(&1).unwrap();
+                layer.take_events(node, net.now);
+                let who = "/pg".parse().unwrap();
+                let verdict = layer.verdict(Some(&who), Question::Failure, node, net.now);
+                assert_eq!(verdict.failed(), Some(true));
+                verdict.since
+            };
+            let before = failed_since(0, &mut layer, &mut net);
+            layer.on_resume(Duration::from_secs(slept_s), net.nodes.get_mut(&1).unwrap(), net.now);
+            assert_eq!(failed_since(changes, &mut layer, &mut net) > before, is_restarted);
+        }
+    }
+
+    #[test]
+    fn a_failure_ends_behind_a_single_hub_even_if_the_recovery_cannot_be_read() {
+        let mut net = Net::agents(4, |_| true);
+        let mut layer = Layer::new(Registry::default(), net.node(3));
+        net.partition(&[1], &[3, 4], true);
+        for (reason, has_failed) in [(ServiceReason::Killed, true), (ServiceReason::Alive, false)] {
+            let service = Service::new("pg".parse().unwrap(), reason);
+            net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
+                vec![Service { failed: Some(has_failed), ..service }];
+            net.run_ms(5_000);
+            layer.take_events(net.nodes.get_mut(&3).unwrap(), net.now);
+            assert_eq!(layer.board.listing().iter().next().unwrap().failed, has_failed);
+            net.refute(1);
         }
     }
 

@@ -33,15 +33,15 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
     let results = absent.map(|member| CheckResults::of(member, records));
     let is_current = node.majority().is_held() && (member.is_none() || now >= caught_up_at(node));
+    // A node that was cut off may hold the last record of a member that is long gone. And behind a
+    // single hub, it cannot follow a member into a later incarnation.
+    let may_be_old = member.is_some_and(Member::is_said_to_be_down) || records.is_superseded(id);
     let read = |last: &Service| {
         // If its agent is absent when a maintenance ends, what lay beneath that counts again.
         let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);
         let last = &Service { reason, ..last.clone() };
         let (reason, evidence) = match (doubt, &results) {
-            // A node that was cut off may hold the last record of a member that is long gone.
-            (None, _)
-                if last.failed == Some(true) && member.is_some_and(Member::is_said_to_be_down) =>
-            {
+            (None, _) if last.failed == Some(true) && may_be_old => {
                 (last.reason, Evidence::Nothing)
             }
             (None, _) => (last.reason, Evidence::Published(last.failed)),

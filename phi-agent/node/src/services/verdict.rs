@@ -60,6 +60,8 @@ pub enum Ground {
     Majority,
     Minority,
     CatchingUp,
+    /// The wall clock has stepped ahead a little. The next answer shows whether anything changed.
+    Paused,
     Unsettled,
     NeverSeen,
     /// It is down, but an agent or a reporter cannot say whether it has failed.
@@ -103,6 +105,7 @@ pub(super) fn of(
         None if !freshness.has_majority() => Verdict::new(Down, Ground::Minority, since),
         _ if !freshness.has_majority() => unknown(Ground::Minority),
         _ if !freshness.is_current(Basis::View, now) => unknown(Ground::CatchingUp),
+        _ if freshness.is_paused(now) => unknown(Ground::Paused),
         None => Verdict::new(Up, Ground::Majority, since),
         Some(who) if needs_records(who) && !has_records() => unknown(Ground::CatchingUp),
         Some(who) => match who.look_up(question, node, board) {

@@ -58,6 +58,9 @@ pub(super) struct Host {
     pub(super) drops_icmp: bool,
     pub(super) paused: u32,
     pub(super) suspended: u32,
+    pub(super) suspended_at: Timestamp,
+    /// How often it has got a new address, or that of another host.
+    pub(super) moves: u8,
     /// The faults that make the process late. Only the last one counts.
     pub(super) lateness: Vec<(usize, Lateness)>,
     /// The faults that make each datagram cost time. Only the last one counts.
@@ -123,6 +126,8 @@ impl Host {
             drops_icmp: false,
             paused: 0,
             suspended: 0,
+            moves: 0,
+            suspended_at: Timestamp::ORIGIN,
             lateness: Vec::new(),
             costs: Vec::new(),
             busy_until: Timestamp::ORIGIN,

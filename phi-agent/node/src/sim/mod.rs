@@ -65,8 +65,9 @@
 //! (30 s). Except for `split-brain`, they restart when a process starts, or receives datagrams that
 //! are more than 1 s old.
 //!
-//! - `completeness`: all members report a dead member as down (`down-within`). A violation names
-//!   the waits of the late member and of the slowest observers, in seconds after the death.
+//! - `completeness`: all members report a dead member as down (`down-within`, and 6 s more after a
+//!   recent pause). A violation names the waits of the late member and of the slowest observers,
+//!   in seconds after the death.
 //! - `accuracy`: the majority never declares an undisturbed member down (`calm-for`).
 //! - `tolerated-pause`: on a healthy network, a pause that is shorter than `tolerate-pause` never
 //!   leads to down, even while other hosts die.
@@ -75,6 +76,7 @@
 //! - `resurrection`: a member that was down or has left returns only with a higher incarnation.
 //! - `agreement`: undisturbed members that reach each other report each other as up, and no dead
 //!   member (`agree-within`).
+//! - `majority`: a host that has reached a majority for 10 s holds it, and lists those members.
 //! - `split-brain`: two sides of a partition never both hold a majority, under the assumptions in
 //!   `docs/design/protocol.md` (`down-within`).
 //! - `incarnations`: incarnations never decrease unless a disk was restored. No incarnation or

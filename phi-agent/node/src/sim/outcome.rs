@@ -13,6 +13,7 @@ use super::network::Counts;
 use super::scenario::Scenario;
 use super::truth::Truth;
 use super::warning_log::{Warned, WarningLog};
+use crate::ident::Incarnation;
 use crate::proto::{Majority, WaitReason};
 
 /// The outcome of one run.
@@ -38,6 +39,8 @@ pub struct Outcome {
     pub deaths: Vec<Death>,
     /// Reports that a member is down, although it ran undisturbed and could be reached.
     pub false_downs: u64,
+    /// The wrong verdicts behind those reports. Each counts once, however many members adopt it.
+    pub false_down_incidents: u64,
     /// Suspicions of members that ran undisturbed and could be reached.
     pub false_suspects: u64,
     /// The bytes that each member sent a second, with headers and seal.
@@ -97,6 +100,8 @@ pub(super) struct Tally {
     pub(super) refusals: u64,
     pub(super) warnings: WarningLog,
     false_downs: u64,
+    /// The subjects of those, with their incarnations.
+    incidents: BTreeSet<(usize, Incarnation)>,
     false_suspects: u64,
     deaths: Vec<Death>,
     open: BTreeMap<usize, OpenDeath>,
@@ -170,6 +175,7 @@ impl Tally {
         let is_current = fact.phase == Phase::Running && !fact.has_succeeded(change.incarnation);
         if is_current && calm && reached && !fact.unaccountable {
             self.false_downs += u64::from(is_down);
+            self.incidents.extend(is_down.then_some((change.subject, change.incarnation)));
             self.false_suspects += u64::from(!is_down);
         }
     }
@@ -203,6 +209,7 @@ impl Outcome {
             findings,
             deaths: tally.deaths,
             false_downs: tally.false_downs,
+            false_down_incidents: tally.incidents.len() as u64,
             false_suspects: tally.false_suspects,
             bytes_per_node_s,
             occurred: tally.occurred,

@@ -44,6 +44,8 @@ struct Way {
     open_since: Timestamp,
     /// Since when nothing has passed, while `cut_by` is above 0.
     cut_since: Timestamp,
+    /// Since when the receiver knows the sender's address. After a move, that lies in the future.
+    located_since: Timestamp,
 }
 
 impl Truth {
@@ -113,6 +115,28 @@ impl Truth {
         if age > FRESH_MAX {
             self.fact_mut(to, |fact| fact.misled = now);
         }
+    }
+
+    /// Records that `host` has a new address.
+    pub(super) fn moved(&mut self, host: usize) {
+        let count = self.facts.len();
+        for way in self.ways.iter_mut().skip(host * count).take(count) {
+            way.located_since = Timestamp::MAX;
+        }
+    }
+
+    /// Records that `observer` knows the address of `host`.
+    pub(super) fn located(&mut self, host: usize, observer: usize) {
+        if let Some(way) = self.ways.get_mut(host * self.facts.len() + observer) {
+            way.located_since = way.located_since.min(self.now);
+        }
+    }
+
+    /// Like [`is_connected`](Self::is_connected), if one of them also knew the other's address.
+    pub(super) fn can_meet(&self, a: usize, b: usize, length: Duration) -> bool {
+        let mut ways = [self.way(a, b), self.way(b, a)].into_iter().flatten();
+        self.is_connected(a, b, length)
+            && ways.any(|way| self.has_lasted(way.located_since, length))
     }
 
     /// Records how the process of `host` ended.

@@ -74,6 +74,8 @@ pub(super) fn summary(outcomes: &[Outcome], took: Duration) -> String {
             sum(|outcome| outcome.false_suspects),
         ),
     );
+    let incidents = sum(|outcome| outcome.false_down_incidents);
+    line(&mut text, format_args!("wrong verdicts     {incidents} (each incident counted once)"));
     let traffic = outcomes.iter().map(|o| o.bytes_per_node_s * o.simulated_s).sum::<f64>();
     line(
         &mut text,

@@ -64,7 +64,7 @@ impl ServiceSnapshot {
             history: services.board.log.events().iter().cloned().collect(),
             damaged,
             is_current: services.is_current(node, as_of),
-            has_been_current: services.has_been_current,
+            has_been_current: services.has_been_current(),
             stale: engine.stale(as_of),
             listing: services.board.listing().rated(node, as_of),
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),

@@ -2,10 +2,13 @@
 //!
 //! "All" means the undisturbed members of the majority. The limit starts again when an old datagram
 //! of the dead member arrives, because that looks like life. It also starts again for an observer
-//! that learns about the member only after it is gone.
+//! that learns about the member only after it is gone. A recent pause of any member extends the
+//! limit as much as it can extend the silence timeout.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
+
+use phi_core::Timestamp;
 
 use super::wait_log::WaitLog;
 use super::{Checker, Report};
@@ -13,22 +16,44 @@ use crate::sim::facts::{Fact, Phase, View};
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
 
+/// A stall extends the silence timeout by up to so many intervals, …
+const EXTENSION: u32 = 6;
+/// … for so many.
+const STALL_MEMORY: u32 = 60;
+
 #[derive(Debug)]
 pub(super) struct Completeness {
     within: Duration,
+    interval: Duration,
+    /// When any member last came out of a pause.
+    stalled_at: Option<Timestamp>,
     /// Cases that already have a finding: observer, subject, and session of the subject.
     reported: BTreeSet<(usize, usize, u32)>,
     waits: WaitLog,
 }
 
 impl Completeness {
-    pub(super) fn new(within: Duration) -> Self {
-        Self { within, reported: BTreeSet::new(), waits: WaitLog::default() }
+    pub(super) fn new(within: Duration, interval: Duration) -> Self {
+        Self {
+            within,
+            interval,
+            stalled_at: None,
+            reported: BTreeSet::new(),
+            waits: WaitLog::default(),
+        }
+    }
+
+    /// Returns the limit for a verdict that would be due now.
+    fn limit(&self, truth: &Truth) -> Duration {
+        let extended = self.within + self.interval * EXTENSION;
+        let memory = extended + self.interval * STALL_MEMORY;
+        let has_stalled = self.stalled_at.is_some_and(|at| !truth.has_lasted(at, memory));
+        if has_stalled { extended } else { self.within }
     }
 
     /// Returns the members whose end all others must know by now.
     fn overdue<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = (usize, &'a Fact)> + use<'a> {
-        let within = self.within;
+        let within = self.limit(truth);
         truth.facts().filter(move |(subject, fact)| {
             let gone_for = Duration::from(truth.now.saturating_since(truth.gone_since(*subject)));
             matches!(fact.phase, Phase::Crashed | Phase::Dead | Phase::Left)
@@ -38,7 +63,7 @@ impl Completeness {
     }
 
     fn observers<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = usize> + use<'a> {
-        let within = self.within;
+        let within = self.limit(truth);
         (0..truth.hosts()).filter(move |host| {
             truth.is_informed(*host, within) && truth.is_in_majority(*host, within)
         })
@@ -50,6 +75,9 @@ impl Checker for Completeness {
         if let Observation::Wait(news) = observation {
             self.waits.record(*news, truth);
         }
+        if let Observation::Pause { begins: false, .. } = observation {
+            self.stalled_at = Some(truth.now);
+        }
         let Observation::Tick = observation else { return };
         let since = |at| Duration::from(truth.now.saturating_since(at));
         let gone: Vec<_> = self.overdue(truth).collect();
@@ -59,8 +87,9 @@ impl Checker for Completeness {
         let observers = self.observers(truth);
         let pairs = observers.flat_map(|observer| gone.iter().map(move |gone| (observer, gone)));
         for (observer, (subject, fact)) in pairs {
-            let is_late =
-                |view: &View| view.state.is_present() && since(view.present_since) > self.within;
+            let is_late = |view: &View| {
+                view.state.is_present() && since(view.present_since) > self.limit(truth)
+            };
             let Some(view) = truth.view(observer, *subject).filter(is_late) else { continue };
             if self.reported.insert((observer, *subject, fact.sessions)) {
                 let mut sentences = vec![format!(
@@ -85,10 +114,24 @@ mod tests {
     use crate::sim::checkers::settled::{FIRST, Stage};
     use crate::sim::history::State;
 
+    fn stage() -> Stage<Completeness> {
+        Stage::new(3, Completeness::new(Duration::from_secs(10), Duration::from_secs(1)))
+    }
+
+    #[test]
+    fn only_a_recent_pause_extends_the_limit() {
+        for (calm_s, limit_s) in [(59, 16), (70, 10)] {
+            let mut stage = stage();
+            stage.all_meet().show(&Observation::Pause { host: 2, begins: false }).wait(calm_s);
+            stage.truth.ended(2, Phase::Dead);
+            assert_eq!([limit_s, 1].map(|seconds| stage.wait(seconds).found.len()), [0, 2]);
+        }
+    }
+
     /// Goal: an observer that does not notice a death is reported, and only once.
     #[test]
     fn the_dead_must_be_noticed() {
-        let mut stage = Stage::new(3, Completeness::new(Duration::from_secs(10)));
+        let mut stage = stage();
         stage.all_meet().wait(20);
         stage.truth.ended(2, Phase::Dead);
         stage.wait(5).says(0, 2, State::Down, FIRST);
@@ -100,7 +143,7 @@ mod tests {
     /// late datagram starts it again only for its receiver.
     #[test]
     fn late_datagrams_look_like_life() {
-        let mut stage = Stage::new(3, Completeness::new(Duration::from_secs(10)));
+        let mut stage = stage();
         stage.all_meet().wait(20);
         stage.truth.ended(2, Phase::Dead);
         stage.wait(9);
@@ -116,7 +159,7 @@ mod tests {
     /// Goal: the limit starts again for an observer that was disturbed.
     #[test]
     fn disturbed_observers_get_more_time() {
-        let mut stage = Stage::new(3, Completeness::new(Duration::from_secs(10)));
+        let mut stage = stage();
         stage.all_meet().wait(20).says(0, 2, State::Down, FIRST);
         stage.truth.ended(2, Phase::Crashed);
         stage.truth.disturb(1, true);

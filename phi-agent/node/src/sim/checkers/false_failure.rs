@@ -92,12 +92,26 @@ impl FalseFailure {
 
     fn is_wrong(&self, answer: Answer, truth: &Truth) -> bool {
         let since = self.works_since.get(&(answer.host, answer.number));
-        let reaches = |other: &usize| truth.is_connected(answer.host, *other, self.calm_for);
         (answer.failed || answer.host_failed)
             && since.is_some_and(|since| truth.has_lasted(*since, self.calm_for))
-            && 2 * (0..truth.hosts()).filter(|it| *it != answer.host).filter(reaches).count()
-                > truth.hosts()
+            && self.is_reached_by_majority(answer, truth)
             && !self.may_lack_witnesses(answer.host, truth)
+    }
+
+    /// The host itself is part of that majority only while its agent is in touch with all of
+    /// theirs.
+    /// The observer may then be behind a bridge, and needs as long to get the news of a recovery.
+    fn is_reached_by_majority(&self, answer: Answer, truth: &Truth) -> bool {
+        let Answer { host, observer, .. } = answer;
+        let others = (0..truth.hosts()).filter(|other| *other != host);
+        let reaching = others.filter(|other| truth.is_connected(host, *other, self.calm_for));
+        let is_in_touch = |other| {
+            truth.is_calm(other, self.calm_for) && truth.can_meet(host, other, self.calm_for)
+        };
+        let counts_itself = truth.is_calm(host, self.calm_for)
+            && truth.is_calm(observer, self.calm_for)
+            && reaching.clone().all(is_in_touch);
+        2 * (reaching.count() + usize::from(counts_itself)) > truth.hosts()
     }
 
     /// Returns whether the agent of `host` is silent, and all its witnesses may be cut off from it.

@@ -12,6 +12,7 @@ mod deploys;
 mod false_failure;
 mod incarnation;
 mod lists;
+mod majority;
 mod missed_failure;
 mod numbering;
 mod records;
@@ -70,14 +71,16 @@ impl Checkers {
         let pauses = tolerated_pause::ToleratedPause::new(tolerated, bounds.calm_for);
         let agreement = agreement::Agreement::new(bounds.agree_within, scenario.seed_hosts(hosts));
         let levels = suspicion::Levels::new(scenario.has_good_network(), bounds.calm_for);
+        let completeness = completeness::Completeness::new(bounds.down_within, scenario.interval);
         let all: Vec<(&'static str, Box<dyn Checker>)> = vec![
-            ("completeness", Box::new(completeness::Completeness::new(bounds.down_within))),
+            ("completeness", Box::new(completeness)),
             ("accuracy", Box::new(accuracy::Accuracy::new(bounds.calm_for))),
             ("tolerated-pause", Box::new(pauses)),
             ("suspicion", Box::new(levels)),
             ("resurrection", Box::new(resurrection::Resurrection)),
             ("agreement", Box::new(agreement)),
             ("split-brain", Box::new(split_brain::SplitBrain::new(bounds))),
+            ("majority", Box::new(majority::MajorityReturns::new(bounds))),
             ("incarnations", Box::new(incarnation::Incarnations::new(hosts))),
             ("records", Box::new(records::Records::new(hosts, normal_within))),
             ("false-failure", Box::new(false_failure::FalseFailure::new(bounds.calm_for))),

@@ -5,6 +5,7 @@ mod handover;
 mod mixed;
 mod named;
 mod outages;
+mod partial;
 mod partitions;
 mod scenario_error;
 mod scenario_file;
@@ -97,6 +98,9 @@ pub(super) enum Draw {
     Handover,
     /// Partitions last, while hosts boot, pause, lose power and swap addresses.
     Partitions,
+    /// What half of those runs become: most partitions are partial, and all hosts run programs.
+    #[serde(skip)]
+    PartialPartitions,
     /// All hosts run programs, which fail by themselves, with their host, or only seem to.
     Services,
     /// Operators follow the guides. The only fault comes when they are done.
@@ -246,13 +250,15 @@ impl Scenario {
         if self.has_deploys() { hosts } else { SEEDS.min(self.nodes) }
     }
 
-    /// Returns this scenario with the number of members that `seed` gives it.
+    /// Returns this scenario with the size and the kind of partitions that `seed` gives it.
     pub(super) fn sized_by(&self, seed: u64) -> Cow<'_, Self> {
         if !matches!(self.faults, Faults::Random(Draw::Partitions)) {
             return Cow::Borrowed(self);
         }
-        let nodes = partitions::draw_size(self.nodes, &mut SimRng::new(seed, 6));
-        Cow::Owned(Self { nodes, ..self.clone() })
+        let mut rng = SimRng::new(seed, 6);
+        let nodes = partitions::draw_size(self.nodes, &mut rng);
+        let draw = if rng.chance(0.5) { Draw::PartialPartitions } else { Draw::Partitions };
+        Cow::Owned(Self { nodes, faults: Faults::Random(draw), ..self.clone() })
     }
 
     /// Returns whether members rarely need a probe while there is no fault.
@@ -349,7 +355,7 @@ impl Scenario {
 
     /// Returns whether the hosts run programs and report them as services.
     pub(super) const fn has_programs(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::Services))
+        matches!(self.faults, Faults::Random(Draw::Services | Draw::PartialPartitions))
     }
 
     /// Returns whether operators work in the world, in place of faults.
@@ -385,8 +391,10 @@ impl Scenario {
             }
             Faults::Random(Draw::Deploys) => self.deploys(seed).partitions,
             Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut rng),
-            Faults::Random(Draw::Partitions) => {
-                partitions::draw(self.nodes, self.duration, self.tolerated_pause(), &mut rng)
+            Faults::Random(draw @ (Draw::Partitions | Draw::PartialPartitions)) => {
+                let partial = if matches!(draw, Draw::Partitions) { 0.0 } else { 0.8 };
+                let tolerated = self.tolerated_pause();
+                partitions::draw(self.nodes, self.duration, tolerated, partial, &mut rng)
             }
             Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut rng),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing) => Vec::new(),

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::mixed;
+use super::{mixed, partial};
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
 use crate::sim::place::Hosts;
 use crate::sim::rng::SimRng;
@@ -16,6 +16,8 @@ const OUTAGE_S: [u64; 2] = [20, 50];
 const CALM_S: [u64; 2] = [20, 40];
 /// A step of an outage lasts at most so long before the next one begins.
 const LEAD: Duration = Duration::from_secs(15);
+/// The chance that an outage is a partial partition, or comes with one.
+const PARTIAL: f64 = 0.25;
 
 const DEATH: (&str, HostFault) = ("host-death", HostFault::HostDeath);
 const CRASH: (&str, HostFault) = ("crash", HostFault::Crash);
@@ -46,6 +48,12 @@ pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fa
         end = at + outage;
         if end > duration {
             return faults;
+        }
+        if rng.chance(PARTIAL) {
+            faults.extend(partial::draw(nodes, at..end, rng));
+            if rng.chance(0.5) {
+                continue; // all hosts stay healthy
+            }
         }
         // A zone is just under half of all hosts, so that some die with all their neighbours.
         let (steps, count) = match OUTAGES.get(rng.below(OUTAGES.len() + 2)) {

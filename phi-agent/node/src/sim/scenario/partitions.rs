@@ -6,6 +6,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use super::partial;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::Ways;
@@ -28,6 +29,9 @@ const FIRST_PARTITION: Duration = Duration::from_secs(22);
 /// The time at the end without faults, so that tables can agree.
 const CALM_LAST: Duration = Duration::from_secs(35);
 
+/// The chance that a lasting death comes before the next fault of a host.
+const LASTING_DEATH: f64 = 0.1;
+
 /// Draws the number of members, up to `most`.
 pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
     let most = if rng.chance(0.5) { most.min(SMALL) } else { most };
@@ -35,11 +39,13 @@ pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
     least + rng.below(most - least + 1)
 }
 
-/// Draws the faults of a run. `tolerated` is the longest pause that is no failure.
+/// Draws the faults of a run. `tolerated` is the longest pause that is no failure, and
+/// `partial_share` the share of the partitions that are partial.
 pub(super) fn draw(
     nodes: usize,
     duration: Duration,
     tolerated: Duration,
+    partial_share: f64,
     rng: &mut SimRng,
 ) -> Vec<Fault> {
     let end = duration.saturating_sub(CALM_LAST);
@@ -48,12 +54,19 @@ pub(super) fn draw(
     let mut at = FIRST_PARTITION;
     while at < end {
         let lasts = plan.seconds(30..90);
-        plan.partition(at, lasts);
+        if plan.rng.chance(partial_share) {
+            plan.faults.extend(partial::draw(nodes, at..end.min(at + lasts), plan.rng));
+        } else {
+            plan.partition(at, lasts);
+        }
         // The next partition follows at once, or after a heal that may not be complete.
         at += lasts + if plan.rng.chance(0.5) { Duration::ZERO } else { plan.seconds(0..10) };
     }
     let mut at = FIRST_PARTITION;
     while at < end {
+        if plan.rng.chance(LASTING_DEATH) {
+            at += plan.lasting_death(at);
+        }
         plan.host_fault(at);
         at += plan.seconds(2..15);
     }
@@ -118,6 +131,15 @@ impl Plan<'_> {
             let group = numbered.filter(|(place, _)| chosen.contains(place) == is_chosen);
             Hosts::of(group.map(|(_, host)| host))
         })
+    }
+
+    /// Some hosts die, and the others are left alone until the verdicts are overdue. Returns how
+    /// long that takes.
+    fn lasting_death(&mut self, at: Duration) -> Duration {
+        let hosts = self.some_hosts(self.nodes / 4);
+        let lasts = self.seconds(40..70);
+        self.add("host-death", Action::Host(hosts, HostFault::HostDeath), at, lasts);
+        lasts
     }
 
     fn host_fault(&mut self, at: Duration) {
@@ -190,7 +212,7 @@ mod tests {
             let rng = &mut SimRng::new(seed, 1);
             let nodes = draw_size(16, rng);
             sizes.insert(nodes);
-            for fault in draw(nodes, Duration::from_secs(180), Duration::from_secs(2), rng) {
+            for fault in draw(nodes, Duration::from_secs(180), Duration::from_secs(2), 0.5, rng) {
                 assert!(fault.at + fault.lasts.unwrap() <= Duration::from_secs(145), "{fault:?}");
                 names.insert(fault.kind.name);
             }

@@ -78,6 +78,16 @@ impl World {
                 state: row.state.liveness.into(),
                 incarnation: row.state.incarnation,
             }));
+            let homes =
+                node.members().filter_map(|row| Some((self.truth.home(row.id)?, row.host())));
+            let located: Vec<_> = homes
+                .filter(|(home, addr)| {
+                    self.hosts.get(*home).is_some_and(|it| it.place.addr() == *addr)
+                })
+                .collect();
+            for (home, _) in located {
+                self.truth.located(home, observer);
+            }
             let last_event = node.last_event();
             if let Some(text) = host.process.as_ref().and_then(Process::replica_difference) {
                 self.check(Observation::WrongReplica { observer, text: &text });

@@ -209,13 +209,17 @@ impl World {
 
     fn set_suspended(&mut self, id: HostId, begins: bool) {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
+        if host.suspended == 0 {
+            host.suspended_at = self.now;
+        }
+        let slept = self.now.saturating_since(host.suspended_at).into();
         host.suspended = if begins { host.suspended + 1 } else { host.suspended.saturating_sub(1) };
         self.truth.disturb(id.index(), begins);
         if begins {
             self.set_clock_stopped(id, true);
         } else {
             self.go_on(id);
-            self.tell(id, Input::Resumed);
+            self.tell(id, Input::Resumed { slept });
         }
     }
 
@@ -285,8 +289,16 @@ impl World {
     fn change_address(&mut self, id: HostId) {
         if let Some(host) = self.hosts.get_mut(id.index()) {
             host.place.move_on();
+            self.note_move(id.index());
         }
         self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
+    }
+
+    fn note_move(&mut self, index: usize) {
+        self.truth.moved(index);
+        if let Some(host) = self.hosts.get_mut(index) {
+            host.moves = host.moves.wrapping_add(1);
+        }
     }
 
     /// Swaps the address of `id` with that of the first host of the fault. Once all its hosts have
@@ -302,6 +314,8 @@ impl World {
         let Ok([one, other]) = self.hosts.get_disjoint_mut([first, id.index()]) else { return };
         std::mem::swap(&mut one.place.address, &mut other.place.address);
         self.swapped.extend([one.place, other.place].map(|it| (it.address.number, it.host)));
+        self.note_move(first);
+        self.note_move(id.index());
         // If both ends of a link move at once, neither can tell the other where it is now.
         let moved = Ways::Both(Hosts::of([first, id.index()]), Hosts::all(self.hosts.len()));
         for (from, to) in self.pairs(&moved) {

@@ -66,6 +66,8 @@ pub(super) struct World {
     rings: BTreeMap<usize, Ways>,
     liars: BTreeMap<HostId, Liar>,
     embedded: Embedded,
+    /// Whether hosts with programs may start with a wrong clock or a bad disk.
+    has_bad_boots: bool,
     rng: SimRng,
     outputs: Outputs,
     truth: Truth,
@@ -115,6 +117,7 @@ impl World {
             rings: BTreeMap::new(),
             liars: BTreeMap::new(),
             embedded: Embedded::default(),
+            has_bad_boots: scenario.has_programs(),
             rng,
             outputs: Outputs::default(),
             truth: Truth::new(&ids, START),

@@ -77,7 +77,7 @@ impl World {
             is_reported: it.is_reported(),
             has_port: it.port.is_some(),
             is_firewalled: host.firewalls > 0,
-            moves: host.place.address.moves,
+            moves: host.moves,
             plan: plan(it),
             delay: it.delay(),
         };

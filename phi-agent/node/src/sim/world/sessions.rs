@@ -39,8 +39,7 @@ impl World {
             config.cluster = cluster;
         }
         let seeds = host.seeds.clone().unwrap_or(seeds);
-        // Ordinary days have programs too, but no faults.
-        let has_troubles = self.scenario.has_programs() && !host.programs.is_empty();
+        let has_troubles = self.has_bad_boots && !host.programs.is_empty();
         let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };
         host.process = config.map(|config| {
             let mut process = Process::start(config, &seed, host.disk.clone(), boot, now);

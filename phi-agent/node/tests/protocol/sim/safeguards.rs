@@ -41,7 +41,7 @@ cases! {
     flood: saves_time("two-thirds-die-32", 61, 1.02),
     own_stalls: spares_member_1(STALLS_IN_TURN),
     pause_credit: spares_member_1(ALL_FROZEN),
-    notices: keeps_accuracy(SLOW_HEAL),
+    notices: keeps_quiet("accuracy", SLOW_HEAL),
     outsiders: prevents_finding("false-failure", 40),
     still_heard: prevents_finding("false-failure", 40),
     lost_reporter: prevents_finding("false-failure", 40),
@@ -53,6 +53,10 @@ cases! {
     one_way_verdicts: prevents_two_majorities(),
     same_name: prevents_two_majorities(),
     roll_call: prevents_two_majorities(),
+    objections: prevents_two_primaries(),
+    relayed_answers: keeps_quiet("majority", SPOKE_PAUSES),
+    verified_addresses: keeps_quiet("majority", LATE_SWITCH),
+    helper_pulls: keeps_quiet("majority", SPOKES_JOIN),
 }
 
 /// The seeds of each scenario below.
@@ -106,6 +110,41 @@ const SLOW_HEAL: &str = "
     fault = [
         { at = '12s', for = '4s', fault = 'partition', nodes = '0..7' },
         { at = '16s', fault = 'delay', median = '300ms', sigma = 0.1 },
+    ]";
+
+const SPOKE_PAUSES: &str = "
+    title = 'six hosts reach only the three seeds, and one of them pauses'
+    nodes = 9
+    duration = '130s'
+    keys = [1]
+    fault = [
+        { at = '0s', fault = 'cut', from = '3..9', to = '3..9' },
+        { at = '60s', for = '4500ms', fault = 'pause', nodes = [8] },
+    ]";
+
+const LATE_SWITCH: &str = "
+    title = 'after a power cut, the seeds stay dead, and the network is a minute late'
+    nodes = 7
+    duration = '140s'
+    keys = [1]
+    fault = [
+        { at = '30s', fault = 'host-death', nodes = '0..3' },
+        { at = '30s', for = '5s', fault = 'host-death', nodes = '3..7' },
+        { at = '30s', for = '60s', fault = 'cut' },
+    ]";
+
+const SPOKES_JOIN: &str = "
+    title = 'five hosts that reach only two others join one by one'
+    nodes = 7
+    duration = '70s'
+    keys = [1]
+    fault = [
+        { at = '0s', fault = 'cut', from = '2..7', to = '2..7' },
+        { at = '6s', fault = 'join', nodes = [2] },
+        { at = '9s', fault = 'join', nodes = [3] },
+        { at = '12s', fault = 'join', nodes = [4] },
+        { at = '15s', fault = 'join', nodes = [5] },
+        { at = '18s', fault = 'join', nodes = [6] },
     ]";
 
 pub(crate) fn row(name: &str) -> Row {
@@ -163,13 +202,12 @@ fn spares_member_1(safeguard: &str, text: &str) {
     });
 }
 
-fn keeps_accuracy(safeguard: &str, text: &str) {
+fn keeps_quiet(safeguard: &str, checker: &str, text: &str) {
     prevents(safeguard, text, |scenario, seed| {
-        run(scenario, seed).findings.iter().any(|it| it.checker == "accuracy")
+        run(scenario, seed).findings.iter().any(|it| it.checker == checker)
     });
 }
 
-/// Only the random scenario `services` has programs.
 fn prevents_finding(safeguard: &str, checker: &str, seeds: u64) {
     prevents_finding_in("services", safeguard, checker, seeds);
 }
@@ -186,6 +224,10 @@ fn prevents_finding_in(scenario: &str, safeguard: &str, checker: &str, seeds: u6
 
 fn prevents_two_majorities(safeguard: &str) {
     prevents_finding_in("partitions", safeguard, "split-brain", 200);
+}
+
+fn prevents_two_primaries(safeguard: &str) {
+    prevents_finding_in("partitions", safeguard, "false-failure", 200);
 }
 
 fn keeps_long_lives_right(safeguard: &str, checker: &str) {

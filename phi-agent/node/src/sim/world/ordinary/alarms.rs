@@ -26,6 +26,8 @@ pub(super) struct Alarms {
     majority_from: BTreeMap<HostId, Timestamp>,
     /// Until then, no process needs the majority, because half of a pair is absent.
     excused_until: Timestamp,
+    /// Until when these services may be down, because their agents have lost a deadline.
+    pub(super) excused_services: BTreeMap<(NodeId, Name), Timestamp>,
     /// What has really failed. Alarms about that are right.
     pub(super) victim: Option<Victim>,
     violations: Vec<Finding>,
@@ -79,6 +81,7 @@ impl Alarms {
 
     /// Checks the process on `host`, which has just had a turn.
     pub(super) fn look_at(&mut self, host: HostId, world: &mut World) {
+        self.excused_services.retain(|_, until| world.now < *until);
         for named in std::mem::take(&mut world.named) {
             let (kind, subject) = (named.finding.kind.as_str(), named.finding.subject);
             let text = format!("n{} has the finding {kind}: {subject:?}", named.observer);
@@ -128,8 +131,14 @@ impl Alarms {
     fn false_alarm(&self, process: &Process) -> Option<String> {
         let mut members = process.node().members().filter(|it| !self.is_dead_agent(it.id));
         let listing = process.engine().services().board.listing();
-        let mut services = listing.iter().filter(|it| !self.is_dead_service(it));
+        let mut services =
+            listing.iter().filter(|it| !self.is_dead_service(it) && !self.is_excused(it));
         members.find_map(member_alarm).or_else(|| services.find_map(service_alarm))
+    }
+
+    fn is_excused(&self, service: &ServiceObservation) -> bool {
+        let mut excused = self.excused_services.keys();
+        !service.failed && excused.any(|(id, name)| *id == service.id && *name == service.name)
     }
 
     fn is_dead_agent(&self, id: NodeId) -> bool {

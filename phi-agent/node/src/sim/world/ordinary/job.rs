@@ -19,6 +19,10 @@ pub(super) struct Job {
     pub(super) due: Timestamp,
     /// When the last step was done.
     pub(super) progressed: Timestamp,
+    /// Whether it has made the agent leave permanently.
+    pub(super) has_left: bool,
+    /// Whether it has stopped or started an agent with a bad disk or a wrong clock.
+    pub(super) has_trouble: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -46,6 +46,8 @@ struct Days {
     rng: SimRng,
     /// When the programs report next.
     next_second: Timestamp,
+    /// From when no deadline from a bad disk or a wrong clock is left.
+    settles_from: Timestamp,
 }
 
 /// Runs ordinary days. The scenario gives the most members, and the time in which work begins.
@@ -71,6 +73,7 @@ impl Days {
         empty.nodes = members + SPARE_HOSTS;
         empty.faults = Faults::Planned(Vec::new());
         let mut world = World::new(&empty, seed, with_story).without_checkers();
+        world.has_bad_boots = true;
         // Here it is the operators who switch hosts on and start their agents.
         world.event_queue = EventQueue::default();
         for host in &mut world.hosts {
@@ -81,6 +84,7 @@ impl Days {
             jobs: Vec::new(),
             alarms: Alarms::default(),
             next_second: world.now,
+            settles_from: world.now,
             world,
             rng,
         };
@@ -106,7 +110,8 @@ impl Days {
 
     /// Waits until each member sees all hosts and services as they are.
     fn settle(&mut self) {
-        let deadline = self.world.now.saturating_add(self.world.scenario.bounds.agree_within);
+        let from = self.world.now.max(self.settles_from);
+        let deadline = from.saturating_add(self.world.scenario.bounds.agree_within);
         while self.alarms.is_quiet()
             && let Some(text) = self.fleet.wrong_view(&self.world)
         {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Days;
 use super::alarms::has_joined;
 use super::job::{Job, Step, Successor, Work};
+use super::work::{MARGIN, START_MAX};
 use crate::engine::Input;
 use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Memory};
@@ -78,6 +79,8 @@ impl Days {
             Step::Wait(time) => job.due = now.saturating_add(time),
             Step::AwaitExit | Step::AwaitAgent | Step::AwaitJoined | Step::AwaitOldKeyUnused => {}
             Step::StopAgent { back_within, is_maintenance } => {
+                job.has_left = back_within.is_none();
+                self.excuse_lost_deadlines(job);
                 self.world.truth.leaves(id.index());
                 let order = Input::Leave { back_within, is_maintenance };
                 self.edit(id, |host| host.told_to_leave = Some(order));
@@ -86,6 +89,7 @@ impl Days {
             Step::StartAgent => {
                 self.alarms.on_start(id);
                 self.world.start(id);
+                self.excuse_lost_deadlines(job);
             }
             Step::Rename => self.give_name(id, None),
             Step::Relabel => self.give_labels(id),
@@ -122,6 +126,26 @@ impl Days {
             Step::Kill => self.set_life(id, job.service.as_ref(), Life::Dead),
             Step::Launch => self.set_life(id, job.service.as_ref(), Life::Loads),
             Step::BecomeReady => self.set_life(id, job.service.as_ref(), Life::Works),
+        }
+    }
+
+    /// Applies a limit that the manual names, when `restart` stops or starts an agent with a bad
+    /// disk or a wrong clock. The neighbours remember a maintenance unless the member has left, but
+    /// only the disk knows when a service is due back from a deploy.
+    fn excuse_lost_deadlines(&mut self, restart: &mut Job) {
+        let Some(process) = self.world.process(restart.host) else { return };
+        restart.has_trouble |= process.has_trouble();
+        if !restart.has_trouble {
+            return;
+        }
+        let member = process.node().config().identity.id;
+        let jobs = self.jobs.iter().filter(|job| job.host == restart.host);
+        let lost = jobs.filter(|job| job.work == Work::Deploy || restart.has_left);
+        let until = self.world.now.saturating_add(START_MAX + MARGIN);
+        // A maintenance that is long over can also begin again, for its whole length.
+        self.settles_from = until;
+        for service in lost.filter_map(|job| job.service.clone()) {
+            self.alarms.excused_services.insert((member, service), until);
         }
     }
 

@@ -14,9 +14,9 @@ use crate::sim::workload::{Program, Watch};
 /// The default of `away-on-stop`.
 const AWAY_ON_STOP: Duration = Duration::from_secs(300);
 /// The longest start of a service that has no grace period.
-const START_MAX: Duration = Duration::from_secs(60);
+pub(super) const START_MAX: Duration = Duration::from_secs(60);
 /// Operators announce at least so much more time than they need, and so long a grace period.
-const MARGIN: Duration = Duration::from_secs(3);
+pub(super) const MARGIN: Duration = Duration::from_secs(3);
 
 /// What operators begin, with its name in the outcome.
 const BEGUN: [(&str, Work); 10] = [
@@ -295,7 +295,16 @@ impl Days {
 
     fn add_job(&mut self, work: Work, host: HostId, service: Option<Name>, steps: Vec<Step>) {
         let now = self.world.now;
-        self.jobs.push(Job { work, host, service, steps: steps.into(), due: now, progressed: now });
+        self.jobs.push(Job {
+            work,
+            host,
+            service,
+            steps: steps.into(),
+            due: now,
+            has_left: false,
+            has_trouble: false,
+            progressed: now,
+        });
     }
 
     /// Draws a pause. Scripts are quick and people are slow, so short pauses are more likely.

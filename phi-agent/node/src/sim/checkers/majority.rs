@@ -1,0 +1,148 @@
+//! The converse of split brain: a host that has reached a majority for a while holds it, and lists
+//! all of those members.
+//!
+//! A host also reaches the members behind a hub. They count for it once it lists them as up, and it
+//! must list them if there are two such hubs, because one source is not believed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::{Checker, Report};
+use crate::proto::Majority;
+use crate::sim::facts::Phase;
+use crate::sim::history::{Observation, State};
+use crate::sim::scenario::Bounds;
+use crate::sim::truth::Truth;
+
+#[derive(Debug)]
+pub(super) struct MajorityReturns {
+    bounds: Bounds,
+    /// How each member counted in its last turn.
+    counts: BTreeMap<usize, Majority>,
+    /// The hosts that have a finding already.
+    reported: BTreeSet<usize>,
+    is_in_force: bool,
+}
+
+/// For each host, the others with which it has had a working link for some time. Both ends have
+/// been undisturbed members meanwhile.
+struct Links(Vec<Vec<usize>>);
+
+impl Links {
+    fn new(length: Duration, truth: &Truth) -> Self {
+        let members = truth.facts().filter(|(_, fact)| fact.has_joined && !fact.unaccountable);
+        let calm: Vec<usize> =
+            members.map(|(host, _)| host).filter(|host| truth.is_calm(*host, length)).collect();
+        let peers = |host: usize| {
+            let others = if calm.binary_search(&host).is_ok() { calm.as_slice() } else { &[] };
+            let is_peer = |other: &usize| *other != host && truth.can_meet(host, *other, length);
+            others.iter().copied().filter(is_peer).collect()
+        };
+        Self((0..truth.hosts()).map(peers).collect())
+    }
+
+    fn peers(&self, host: usize) -> &[usize] {
+        self.0.get(host).map_or(&[], Vec::as_slice)
+    }
+
+    fn has(&self, host: usize, other: usize) -> bool {
+        self.peers(host).binary_search(&other).is_ok()
+    }
+
+    /// Returns the hosts that have a link to both.
+    fn hubs(&self, host: usize, other: usize) -> impl Iterator<Item = usize> {
+        self.peers(host).iter().copied().filter(move |hub| self.has(other, *hub))
+    }
+}
+
+impl MajorityReturns {
+    pub(super) const fn new(bounds: Bounds) -> Self {
+        Self { bounds, counts: BTreeMap::new(), reported: BTreeSet::new(), is_in_force: false }
+    }
+
+    fn check_all(&mut self, truth: &Truth, report: Report<'_>) {
+        let Bounds { calm_for, agree_within, .. } = self.bounds;
+        let links = Links::new(calm_for, truth);
+        let old_links = Links::new(agree_within, truth);
+        let members = truth.facts().filter(|(_, fact)| fact.phase != Phase::Absent).count();
+        self.is_in_force = false;
+        for (&host, count) in &self.counts {
+            let view = |other| truth.view(host, other);
+            let others = || (0..truth.hosts()).filter(|other| *other != host);
+            let is_relayed = |other: usize| {
+                let up = view(other).filter(|view| view.state == State::Alive);
+                up.is_some_and(|view| truth.has_lasted(view.since, calm_for))
+                    && links.hubs(host, other).next().is_some()
+            };
+            let reached = others().filter(|other| links.has(host, *other) || is_relayed(*other));
+            let reached = 1 + reached.count();
+            let is_due = reached > 1 && 2 * reached > members.max(count.known);
+            self.is_in_force |= is_due;
+            let is_lacking = |other: &usize| match view(*other) {
+                Some(view) if view.state.is_present() => false,
+                _ if links.has(host, *other) => is_due,
+                _ => old_links.hubs(host, *other).nth(1).is_some(),
+            };
+            let text = if is_due && !count.is_held() {
+                let Majority { present, known } = count;
+                format!("n{host} reaches {reached} members, but counts {present} of {known}")
+            } else if let Some(other) = others().find(is_lacking) {
+                format!("n{host} reaches n{other}, but does not list it as present")
+            } else {
+                continue;
+            };
+            if self.reported.insert(host) {
+                report(text);
+            }
+        }
+    }
+}
+
+impl Checker for MajorityReturns {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
+        match *observation {
+            Observation::Count { host, majority, .. } => _ = self.counts.insert(host, majority),
+            Observation::Tick => self.check_all(truth, report),
+            _ => {}
+        }
+    }
+
+    fn is_in_force(&self, _truth: &Truth) -> bool {
+        self.is_in_force
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::checkers::settled::{FIRST, Stage};
+
+    /// Returns five members. The first one counts so many as `present`, and lacks some links.
+    fn stage(present: usize, cut_from: &[usize]) -> Stage<MajorityReturns> {
+        let mut stage = Stage::new(5, MajorityReturns::new(Bounds::default()));
+        let majority = Majority { present, known: 5 };
+        stage.all_meet().show(&Observation::Count { host: 0, is_connected: true, majority });
+        for other in cut_from {
+            stage.truth.close(0, *other, true);
+        }
+        stage
+    }
+
+    #[test]
+    fn a_majority_is_due_after_ten_seconds_unless_the_host_is_cut_off() {
+        for (cut_from, findings) in [(&[][..], 1), (&[2, 3, 4], 1), (&[1, 2, 3, 4], 0)] {
+            let mut stage = stage(2, cut_from);
+            assert_eq!(stage.wait(9).found.len(), 0);
+            assert_eq!(stage.wait(1).wait(1).found.len(), findings, "{cut_from:?}");
+        }
+    }
+
+    #[test]
+    fn a_member_must_be_listed_unless_only_one_hub_reaches_it() {
+        for (cut_from, findings) in [(&[][..], [1, 1]), (&[3, 4], [0, 1]), (&[2, 3, 4], [0, 0])] {
+            let mut stage = stage(4, cut_from);
+            stage.says(0, 4, State::Down, FIRST);
+            assert_eq!([10, 20].map(|seconds| stage.wait(seconds).found.len()), findings);
+        }
+    }
+}
