@@ -57,6 +57,19 @@ def slow_disk(program: Path) -> Figures:
     return {"failovers": (failovers, 0)}
 
 
+def set_clock(host: Host, ahead_s: int) -> None:
+    """Sets the wall clock of all processes that the host has started since the first call."""
+    clock = host.folder / "clock"
+    clock.with_suffix(".new").write_text(f"{ahead_s:+}")
+    clock.with_suffix(".new").replace(clock)
+    host.env |= {
+        "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
+        "FAKETIME_TIMESTAMP_FILE": str(clock),
+        "FAKETIME_NO_CACHE": "1",
+        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+    }
+
+
 def boot_with_wrong_clock(program: Path, ahead_s: int) -> Figures:
     """The database never returns, and a job never runs again. Both are due after a minute."""
     with testbed(program, 3) as bed:
@@ -64,18 +77,10 @@ def boot_with_wrong_clock(program: Path, ahead_s: int) -> Figures:
         due_at = time.monotonic() + 60
         primary.output("phi beat job --every 50s --grace 10s")
         leave_and_power_off(bed, "60s")
-        clock = primary.folder / "clock"
-        clock.write_text(f"{ahead_s:+}")
-        primary.env |= {
-            "LD_PRELOAD": "/usr/$LIB/faketime/libfaketimeMT.so.1",
-            "FAKETIME_TIMESTAMP_FILE": str(clock),
-            "FAKETIME_NO_CACHE": "1",
-            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-        }
+        set_clock(primary, ahead_s)
         primary.start_agent()
         early = fails_over(standby, WATCH_S)
-        clock.with_suffix(".new").write_text("+0")
-        clock.with_suffix(".new").replace(clock)
+        set_clock(primary, 0)
         is_job_up = happens(lambda: standby.verdict("n1/job") == "up", 5)
         assert fails_over(standby, 120)
         late_s = time.monotonic() - due_at
@@ -93,6 +98,27 @@ def clock_ahead(program: Path) -> Figures:
 
 def clock_behind(program: Path) -> Figures:
     return boot_with_wrong_clock(program, -random.randrange(600, 86400))
+
+
+def clock_steps(program: Path) -> Figures:
+    """Two standbys wait for a dead primary. One clock steps by 2 s, the other as in a suspend."""
+    with testbed(program, 3) as bed:
+        primary, *standbys = bed.hosts
+        for host in standbys:
+            host.stop(signal.SIGTERM)
+            set_clock(host, 0)
+            host.start_agent()
+        primary.start_server("pg", 5432, "--port 5432")
+        bed.until_all("n1/pg", "up")
+        time.sleep(10)  # the witnesses learn that their checks work
+        bed.power_off(primary)
+        waiters = [host.start("wait.log", "phi wait n1/pg failed --for 30s") for host in standbys]
+        for step in range(1, 5):
+            for host, step_s in zip(standbys, (2, 20), strict=True):
+                set_clock(host, step * step_s)
+            time.sleep(12)
+        stepped, suspended = (waiter.poll() for waiter in waiters)
+    return {"never_ends": (stepped != 0, 0), "ends_after_suspend": (suspended is not None, 0)}
 
 
 def full_disk(program: Path) -> Figures:
@@ -125,4 +151,4 @@ def full_disk(program: Path) -> Figures:
     return {"down": (is_down, 0), "unreported": (2 - unmonitored, 0)}
 
 
-BOOTS = (slow_disk, clock_ahead, clock_behind, full_disk)
+BOOTS = (slow_disk, clock_ahead, clock_behind, clock_steps, full_disk)

@@ -14,7 +14,7 @@ from testbed import RECIPES, Figures, Host, Testbed, happens, testbed, until
 
 GUIDE = RECIPES.parent / "docs/guides/fail-over.md"
 # The time of `--for` in the guide.
-HOLD_S = 30
+HOLD_S = 40
 
 
 def command(pattern: str) -> str:
@@ -93,7 +93,7 @@ def primary_is_cut_off(program: Path) -> Figures:
     return {
         "early": (early, 0),
         "overlap": (overlap, 0),
-        "step_down_s": (step_down_s, HOLD_S - 10),
+        "step_down_s": (step_down_s, HOLD_S - 20),
         "failover_s": (failover_s, HOLD_S + 10),
     }
 

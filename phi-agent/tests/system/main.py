@@ -22,6 +22,7 @@ from history import HISTORY
 from majority import MAJORITY
 from nat import NAT
 from ordinary import ORDINARY
+from partial import PARTIAL
 from recipes import (
     dnsmasq,
     failsafe,
@@ -42,7 +43,7 @@ SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDR
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
 GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *ROUTING, *HALF_DEAD)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
-TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES)}
+TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES, *PARTIAL)}
 RUNS = 3
 LARGE = ("speed", "declared", "real_servers", "early_warning")
 

@@ -1,0 +1,91 @@
+"""Only some links work. No healthy service fails over, and the majority comes back."""
+
+import math
+import random
+import signal
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from failover import LEARN_S
+from majority import holds, link, partition
+from nat import hosts_with_key, masquerade, start
+from testbed import Figures, happens, testbed, until
+
+
+def seconds_until(condition: Callable[[], object], limit_s: float) -> float:
+    began = time.monotonic()
+    return time.monotonic() - began if happens(condition, limit_s) else math.inf
+
+
+def half_healed(program: Path) -> Figures:
+    """The standby's site is cut off, and then reaches only the tie-breaker. Later the primary dies."""
+    site = random.choice((2, 3, 5))
+    with testbed(program, 2 * site + 1) as bed:
+        near, tie_breaker, far = bed.hosts[:site], bed.hosts[site], bed.hosts[site + 1 :]
+        primary, standby = near[0], far[0]
+        primary.start_server("pg", 5432, "--port 5432")
+        bed.until_all("n1/pg", "up")
+        time.sleep(LEARN_S)
+        partition(bed, [*near, tie_breaker], far)
+        time.sleep(15)
+        waiter = standby.start("wait.log", "phi wait n1/pg failed")
+        partition(bed, near, far)
+        until(lambda: holds(standby), "the standby has a majority")
+        is_early = happens(lambda: waiter.poll() is not None, 45)
+        bed.drop(link(near, far), link(far, near), 'iifname "n1"', 'oifname "n1"')
+        failover_s = seconds_until(lambda: waiter.poll() == 0, 30)
+    return {"early": (is_early, 0), "failover_s": (failover_s, 15), "site": (site, math.inf)}
+
+
+def spoke_restarts(program: Path) -> Figures:
+    """Five of seven hosts reach only the two seeds. The agent of one restarts, and freezes."""
+    with testbed(program, 7) as bed:
+        spokes = bed.hosts[2:]
+        bed.drop(link(spokes, spokes))
+        host = random.choice(spokes)
+        figures: Figures = {}
+        for how in (signal.SIGSTOP, signal.SIGTERM, signal.SIGKILL):
+            time.sleep(10)
+            if how == signal.SIGSTOP:
+                host.process.send_signal(how)
+                time.sleep(4.5)
+                host.process.send_signal(signal.SIGCONT)
+            else:
+                host.stop(how)
+                host.start_agent()
+            figures[f"{how.name}_s"] = (seconds_until(lambda: holds(host), 20), 3)
+    return figures
+
+
+def late_switch(program: Path) -> Figures:
+    """After a power cut, the seeds stay dead, and the network comes 45 s after the other hosts."""
+    with testbed(program, 6) as bed:
+        time.sleep(3)  # time for saving the members
+        bed.power_off(*bed.hosts)
+        seeds, others = bed.hosts[:2], bed.hosts[2:]
+        for host in others:
+            host.process.wait()
+            host.start_agent()
+        time.sleep(45)
+        bed.cut_off(*seeds)
+        return {"majority_s": (seconds_until(lambda: all(map(holds, others)), 30), 10)}
+
+
+def spokes_join(program: Path) -> Figures:
+    """Six hosts join two servers. Each has a router that chooses a port for each destination."""
+    with hosts_with_key(program, 14) as bed:
+        servers, spokes, routers = bed.hosts[:2], bed.hosts[2:8], bed.hosts[8:]
+        for number, (router, spoke) in enumerate(zip(routers, spokes, strict=True)):
+            masquerade(router, f"192.168.{number}", [spoke], "fully-random")
+        for host in servers + spokes:
+            time.sleep(random.uniform(0, 3))
+            start(host, *servers)
+
+        def is_complete() -> bool:
+            return all(host.present() == 8 for host in servers + spokes)
+
+        return {"complete_s": (seconds_until(is_complete, 60), 30)}
+
+
+PARTIAL = (half_healed, spoke_restarts, late_switch, spokes_join)
