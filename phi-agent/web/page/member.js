@@ -44,7 +44,7 @@ function observers({ member }, host) {
         h("td", {}, patience ? length(patience.length_s) : "–"),
       ),
   );
-  const head = ["Observer", "φ", "Silent for", "Counts after"].map((it) => h("th", {}, it));
+  const head = ["Observer", "φ", "Silent for", "Accused after"].map((it) => h("th", {}, it));
   const table = h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, rows));
   return card(
     "What each observer sees",
@@ -100,7 +100,7 @@ const charts = (detail, threshold) => [
       "p",
       { class: "wide" },
       "φ was above its threshold, but that alone is no verdict. A member is down only if it is ",
-      "also silent for the time in “Counts after”, answers no probe, and most observers agree.",
+      "also silent for the time in “Accused after”, answers no probe, and most observers agree.",
     ),
   chart(detail, { title: "Round trip", value: (it) => it.rtt_s, format: length, top: 0.001 }),
   chart(detail, {
