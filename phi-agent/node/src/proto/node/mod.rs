@@ -360,8 +360,8 @@ impl Node {
     }
 
     /// Returns whether this node has read the tables that show the absent members, too.
-    pub(crate) const fn is_steady(&self) -> bool {
-        self.net.join.is_steady()
+    pub(crate) fn is_steady(&self) -> bool {
+        self.net.join.is_complete(self.members.present_count())
     }
 
     /// Returns how many other members are up or suspect.

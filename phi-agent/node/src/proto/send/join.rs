@@ -123,18 +123,24 @@ impl Join {
 
     /// Compares the tables that were read with those that so many `present` members can give.
     fn count_tables(&mut self, present: usize) {
-        let needed = present.min(TABLES);
+        let is_complete = self.is_complete(present);
         let next = match &mut self.phase {
-            Phase::Syncing { sources } if sources.len() >= needed && self.agreed_at.is_some() => {
+            Phase::Syncing { sources } if is_complete => {
                 Phase::Steady { sources: std::mem::take(sources) }
             }
             // The first members that this node met may have been as new as itself.
-            Phase::Steady { sources } if sources.len() < needed => {
+            Phase::Steady { sources } if !is_complete => {
                 Phase::Syncing { sources: std::mem::take(sources) }
             }
             Phase::Seeking | Phase::Syncing { .. } | Phase::Steady { .. } => return,
         };
         self.enter(next);
+    }
+
+    /// Returns whether the initial sync has all that so many `present` members can give. The phase
+    /// follows that only with the next beat.
+    pub(crate) fn is_complete(&self, present: usize) -> bool {
+        self.has_agreed() && self.sources().is_some_and(|read| read.len() >= present.min(TABLES))
     }
 
     /// Starts over, because members may have come and gone while this node was isolated.
