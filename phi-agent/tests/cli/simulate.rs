@@ -74,8 +74,8 @@ fn a_late_verdict_is_explained_in_the_finding_the_story_and_the_counts() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("late.toml");
     let path = path.to_str().expect("text");
-    let text = "title = 'x'\nnodes = 3\nduration = '60s'\n[bounds]\ndown-within = '5s'\n\
-                [[fault]]\nat = '20s'\nfor = '5s'\nnodes = [0]\nfault = 'pause'\n\
+    let text = "title = 'x'\nnodes = 3\nduration = '60s'\n[bounds]\ndown-within = '1s'\n\
+                [[fault]]\nat = '20s'\nfor = '6s'\nnodes = [0]\nfault = 'pause'\n\
                 [[fault]]\nat = '40s'\nnodes = [1]\nfault = 'host-death'";
     fs::write(path, text).expect("written");
     let (_, story, error) =

@@ -1,6 +1,6 @@
 //! The one place that changes the table, and turns its changes into timers, gossip and events.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::ops::Deref;
 use std::time::Duration;
@@ -12,7 +12,6 @@ use super::inquiry::Inquiries;
 use super::lease::Leases;
 use super::quorum::Quorum;
 use super::roll_call::RollCall;
-use super::search::Sought;
 use super::sources::Sources;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
@@ -33,7 +32,8 @@ use crate::wire::{Presence, Rumor};
 pub(crate) struct Membership {
     table: Table,
     pub(super) expected: Expected,
-    pub(super) sought: Sought,
+    /// The verified addresses from the disk, in the order in which `search` tries them.
+    pub(super) sought: VecDeque<(NodeId, SocketAddr)>,
     pub(super) quorum: Quorum,
     /// The roll call, while this node has no majority, or cannot trust its table.
     pub(super) roll_call: Option<RollCall>,
@@ -84,7 +84,7 @@ impl Membership {
         Self {
             table: Table::new(config),
             expected: Expected::default(),
-            sought: Sought::new(),
+            sought: VecDeque::new(),
             quorum: Quorum::default(),
             roll_call: None,
             leases: Leases::default(),

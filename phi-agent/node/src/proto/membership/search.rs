@@ -4,7 +4,7 @@
 //! has verified is tried for as long as its member counts. Otherwise hosts would never find each
 //! other if the network comes back after them, and the seeds stay dead.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use super::commit::Membership;
@@ -15,9 +15,6 @@ use crate::proto::state::Liveness;
 
 /// The addresses whose turn it is in one beat.
 const PER_BEAT: usize = 2;
-
-/// The verified addresses from the disk, in the order of their turns.
-pub(super) type Sought = VecDeque<(NodeId, SocketAddr)>;
 
 /// Says hello at the next addresses.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
