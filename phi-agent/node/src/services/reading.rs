@@ -35,7 +35,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     let is_current = node.majority().is_held() && (member.is_none() || now >= caught_up_at(node));
     // A node that was cut off may hold the last record of a member that is long gone. And behind a
     // single hub, it cannot follow a member into a later incarnation.
-    let may_be_old = member.is_some_and(Member::is_said_to_be_down) || records.is_superseded(id);
+    let may_be_old = member.is_some_and(Member::is_said_to_be_down) || record.is_superseded;
     let read = |last: &Service| {
         // If its agent is absent when a maintenance ends, what lay beneath that counts again.
         let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);

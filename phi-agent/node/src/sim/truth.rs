@@ -46,6 +46,9 @@ struct Way {
     cut_since: Timestamp,
     /// Since when the receiver knows the sender's address. After a move, that lies in the future.
     located_since: Timestamp,
+    /// The faults that cut it for moments, even if it counts as open, and when one last ended.
+    bursts: u32,
+    bursts_ended: Timestamp,
 }
 
 impl Truth {
@@ -132,11 +135,21 @@ impl Truth {
         }
     }
 
-    /// Like [`is_connected`](Self::is_connected), if one of them also knew the other's address.
+    /// Records that bursts of loss begin or end on a way.
+    pub(super) fn burst(&mut self, from: usize, to: usize, begins: bool) {
+        if let Some(way) = self.ways.get_mut(from * self.facts.len() + to) {
+            way.bursts = stepped(way.bursts, begins);
+            way.bursts_ended = self.now;
+        }
+    }
+
+    /// Like [`is_connected`](Self::is_connected), but without a moment's break, and one of them
+    /// must have known the other's address.
     pub(super) fn can_meet(&self, a: usize, b: usize, length: Duration) -> bool {
-        let mut ways = [self.way(a, b), self.way(b, a)].into_iter().flatten();
+        let ways = || [self.way(a, b), self.way(b, a)].into_iter().flatten();
         self.is_connected(a, b, length)
-            && ways.any(|way| self.has_lasted(way.located_since, length))
+            && ways().all(|way| way.bursts == 0 && self.has_lasted(way.bursts_ended, length))
+            && ways().any(|way| self.has_lasted(way.located_since, length))
     }
 
     /// Records how the process of `host` ended.

@@ -41,6 +41,10 @@ impl World {
         self.note_fault(|| if begins { fault.to_string() } else { format!("end of {fault}") });
         match fault.action {
             Action::Network(ways, effect) => {
+                let bursty = matches!(effect, Effect::Bursts(_)).then(|| self.pairs(&ways));
+                for (from, to) in bursty.unwrap_or_default() {
+                    self.truth.burst(from, to, begins);
+                }
                 self.switch_rule(number, Rule::new(number, ways, effect), begins);
             }
             Action::Host(hosts, what) => {
