@@ -76,17 +76,18 @@ pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
     let interval = echo_interval(members, &net.cx);
     let patience = net.cx.me.config().detection.patience(interval);
     let patience = patience.saturating_add(timing::DEAF_EXTRA.of(interval.get()));
+    // If all neighbours are behind broken links, only the helper can show that it hears this node.
+    // That also ends the standing `not-heard`.
+    if let Some(bridge) = net.bridge(members)
+        && net.cx.health.seems_unheard(interval.get(), net.cx.now)
+    {
+        messages::send_probe(bridge, members, net);
+    }
     if net.cx.health.is_connected_since(net.cx.now)
         && members.met().next().is_some()
         && net.cx.has(Safeguard::Isolation)
     {
         let one_sided = timing::ONE_SIDED.of(interval.get());
-        // If all neighbours are behind broken links, only the helper can show that it hears.
-        if let Some(bridge) = net.bridge(members)
-            && net.cx.health.seems_unheard(interval.get(), net.cx.now)
-        {
-            messages::send_probe(bridge, members, net);
-        }
         if net.cx.health.seems_unheard(patience, net.cx.now)
             && net.cx.health.hears_others(one_sided)
         {
