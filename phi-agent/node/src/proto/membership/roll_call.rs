@@ -25,8 +25,10 @@ const CALLS: usize = 64;
 /// The members that are asked in one beat while no answers come.
 const RETRIES: usize = 4;
 
-/// The helpers that are drawn for each of those.
-const HELPERS: usize = 2;
+/// The helpers that are drawn for each of those. Their number doubles in each beat, because only
+/// one of many may have a link.
+const HELPERS_MIN: usize = 2;
+const HELPERS_MAX: usize = CALLS / RETRIES;
 
 #[derive(Debug)]
 pub(super) struct RollCall {
@@ -40,6 +42,8 @@ pub(super) struct RollCall {
     /// What is left of [`CALLS`] in this beat.
     probes_left: usize,
     relays_left: usize,
+    /// The helpers for each member, if the next beat has to retry.
+    helper_count: usize,
     began: Timestamp,
     /// When a direct answer last made another member count.
     grew_at: Timestamp,
@@ -63,6 +67,7 @@ impl RollCall {
             unasked: Vec::new(),
             probes_left: 0,
             relays_left: 0,
+            helper_count: HELPERS_MIN,
             began: now,
             grew_at: now,
             doubted_at: now,
@@ -140,6 +145,7 @@ impl RollCall {
         }
         self.probes_left = CALLS;
         self.relays_left = 0;
+        let helper_count = std::mem::replace(&mut self.helper_count, HELPERS_MIN);
         let is_complete = self.count() == table.count(Liveness::Up);
         if is_complete || net.cx.health.standing().0 != Standing::Connected {
             return;
@@ -154,22 +160,34 @@ impl RollCall {
         self.probe(due, table, net);
         let wait = timing::PROBE_SPACING.of(net.cx.me.interval()).max(net.slack());
         if net.cx.since(self.grew_at) >= wait && !net.is_far_behind() {
-            self.retry(table, net);
+            self.retry(helper_count, table, net);
+            self.helper_count = HELPERS_MAX.min(2 * helper_count);
         }
     }
 
     /// Asks a few members both directly and through helpers, because direct answers have dried up.
-    fn retry(&mut self, table: &Table, net: &mut Transport) {
+    fn retry(&mut self, helper_count: usize, table: &Table, net: &mut Transport) {
         self.relays_left = CALLS;
         let subjects = self.draw(RETRIES, table, net, |_| true);
         for subject in &subjects {
-            let drawn = table.draw(HELPERS, &mut net.cx.rng, |member| self.can_help(member.id));
+            let drawn = self.draw_counted(helper_count, Answer::Direct, &mut net.cx);
             let bridge = net.bridge(table).filter(|id| id != subject && !drawn.contains(id));
             for helper in drawn.into_iter().chain(bridge) {
                 messages::send_relay(helper, *subject, table, net);
             }
         }
         self.probe(subjects, table, net);
+        // A member that counts through a helper may be the only way to the rest. It can help only
+        // after a direct answer.
+        let candidates = self.draw_counted(RETRIES, Answer::Indirect, &mut net.cx);
+        self.probe(candidates, table, net);
+    }
+
+    /// Draws up to `most` of the members that have given this kind of answer.
+    fn draw_counted(&self, most: usize, kind: Answer, cx: &mut Context) -> Vec<NodeId> {
+        let matching = self.counted.iter().filter(|(_, answer)| **answer == kind);
+        let mut ids: Vec<NodeId> = matching.map(|(id, _)| *id).collect();
+        cx.rng.draw(&mut ids, most)
     }
 
     /// Counts members without an answer, because a cluster of thousands would take minutes to ask.
@@ -267,6 +285,39 @@ mod tests {
 
     fn probed_member(message: &Message) -> Option<NodeId> {
         if let Message::Probe(probe) = message { Some(probe.subject) } else { None }
+    }
+
+    #[test]
+    fn a_member_that_counts_through_a_helper_is_probed_only_while_others_are_awaited() {
+        for (count, is_probed) in [(3, true), (2, false)] {
+            let (members, mut net) = layers(count);
+            let mut call = RollCall::new(NOW);
+            call.on_answer(id(1), true, NOW);
+            call.on_vouch(id(1), (id(2), NOW), &members, &mut net);
+            net.cx.now = NOW.saturating_add(Duration::from_secs(1));
+            call.ask(&members, &mut net);
+            let probed: Vec<_> = drain(&mut net).0.iter().filter_map(probed_member).collect();
+            assert_eq!(probed.contains(&id(2)), is_probed, "{count} members");
+            assert!(!probed.contains(&id(1)));
+        }
+    }
+
+    #[test]
+    fn more_helpers_are_asked_in_each_beat_until_a_direct_answer_comes() {
+        let (members, mut net) = layers(40);
+        let mut call = RollCall::new(NOW);
+        (1..=20).for_each(|helper| call.on_answer(id(helper), true, NOW));
+        let mut relays = Vec::new();
+        for beat in 0..7 {
+            net.cx.now = net.cx.now.saturating_add(Duration::from_secs(1));
+            if beat == 5 {
+                call.on_answer(id(21), true, net.cx.now);
+            }
+            call.ask(&members, &mut net);
+            let sent = drain(&mut net).0;
+            relays.push(sent.iter().filter(|it| matches!(it, Message::Relay(_))).count());
+        }
+        assert_eq!(relays, [8, 16, 32, 64, 64, 0, 8]);
     }
 
     #[test]
