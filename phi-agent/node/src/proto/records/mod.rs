@@ -312,12 +312,12 @@ impl Records {
     /// Pulls from one member at the other end of a detour. Broken links can split the neighbours
     /// into groups that never exchange records, although they list each other as up.
     pub(crate) fn pull_around_broken_links(&self, table: &Table, net: &mut Transport) {
+        if !self.overlay.is_urgent() {
+            return;
+        }
         let peers = net.bridge(table).into_iter().chain(net.detours.dependants(net.cx.now));
         // A member without a record may be too old to have any.
         let mut peers: Vec<NodeId> = peers.filter(|id| self.store.get(*id).is_some()).collect();
-        if peers.is_empty() || !self.overlay.is_urgent() {
-            return;
-        }
         for peer in net.cx.rng.draw(&mut peers, 1) {
             pull((peer, None), &self.store, table, net);
         }

@@ -1,5 +1,7 @@
 //! Replication between whole nodes.
 
+use std::time::Duration;
+
 use crate::ident::Incarnation;
 use crate::proto::DropReason;
 use crate::proto::membership::refute::refute;
@@ -170,6 +172,26 @@ fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
 }
 
 /// Method: member 3 reaches member 1 only through a hub, and takes no incarnation from one source.
+#[test]
+fn only_broken_links_cause_extra_pulls_and_acknowledgements_of_refused_records() {
+    for is_broken in [true, false] {
+        let mut net = Net::agents(3, |_| true);
+        net.report(1, Reason::Alive);
+        net.run_ms(1_000);
+        net.partition(&[1], &[3], is_broken);
+        net.run_ms(5_000);
+        let (records, members, transport) = net.parts(3);
+        records.pull_around_broken_links(members, transport);
+        assert_eq!(transport.cx.outbox.poll().is_some(), is_broken);
+        let ahead = Version { incarnation: Incarnation::of_start(9), counter: 1 };
+        let bytes = Content::default().encode();
+        let chunk = Chunk { owners: vec![(id(1), ahead)], index: 0, count: 1, bytes };
+        let acks =
+            records.on_chunk(&chunk, (&Packet::default(), Duration::ZERO), members, transport);
+        assert_eq!(acks.unwrap().len(), usize::from(is_broken));
+    }
+}
+
 #[test]
 fn a_record_that_is_ahead_of_the_table_is_pulled_again_only_once_it_can_be_used() {
     let mut net = Net::agents(3, |_| true);

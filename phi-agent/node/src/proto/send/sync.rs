@@ -161,6 +161,16 @@ mod tests {
     }
 
     #[test]
+    fn a_helper_is_asked_for_its_table_only_while_no_neighbour_agrees() {
+        let (members, mut net) = layers(3);
+        compare_without_neighbours(&members, &mut net);
+        assert!(net.pulls.pop().is_some());
+        on_agreement(&mut net);
+        compare_without_neighbours(&members, &mut net);
+        assert!(net.pulls.pop().is_none());
+    }
+
+    #[test]
     fn the_complement_of_an_equal_table_asks_only_for_members_that_are_gone() {
         assert_eq!(answer(|hash| hash), [0, 0]);
         assert_eq!(answer(|hash| !hash), [0, 1]);
