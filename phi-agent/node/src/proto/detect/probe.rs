@@ -9,7 +9,7 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
-use crate::proto::membership::{Membership, verify};
+use crate::proto::membership::{Membership, majority, verify};
 use crate::proto::send::{Limit, Transport, hello, messages};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
@@ -24,6 +24,12 @@ const HELPERS_AT_RANDOM: usize = 2;
 
 /// All members together ask one member that is down each 1/8 interval.
 const DEAD_ASKED_BY: u32 = 8;
+
+/// A node without a majority tries to ask all that are down within so many intervals, …
+const DEAD_ROUND: u32 = 8;
+
+/// … but asks at most so many times as often as usual.
+const DEAD_SPEEDUP_MAX: u32 = 8;
 
 /// Asks `id` whether it is there, if a probe is due. Returns when the next one is.
 pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> Timestamp {
@@ -149,9 +155,22 @@ pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
         cause::note_asked(&mut member, &mut net.cx);
     }
     messages::send_search(id, members, net);
-    // The more members ask, the less often each of them needs to.
-    let count = u32::try_from(members.present_count() + 1).unwrap_or(u32::MAX);
-    let interval = net.cx.me.interval();
-    let wait = net.cx.rng.jittered((interval * count / DEAD_ASKED_BY).max(interval));
+    let spacing = search_spacing(members, &net.cx);
+    let wait = net.cx.rng.jittered(spacing);
     net.cx.timers.set(Timer::Dead, net.cx.now.saturating_add(wait));
+}
+
+/// Returns the time between two questions to members that are down.
+fn search_spacing(members: &Membership, cx: &Context) -> Duration {
+    let interval = cx.me.interval();
+    // The more members ask, the less often each of them needs to.
+    let askers = u32::try_from(members.present_count() + 1).unwrap_or(u32::MAX);
+    let usual = (interval * askers / DEAD_ASKED_BY).max(interval);
+    if majority::count(members, cx).is_held() {
+        return usual;
+    }
+    // One healed link can bring the majority back, and no other member would find it.
+    let down = u32::try_from(members.count(Liveness::Down)).unwrap_or(u32::MAX);
+    let wanted = interval * DEAD_ROUND / down.max(1);
+    wanted.clamp(usual / DEAD_SPEEDUP_MAX, usual)
 }

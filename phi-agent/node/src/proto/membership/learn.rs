@@ -12,7 +12,7 @@ use super::sources::{Agreement, Support};
 use super::{absence, claims, evidence, lookup, refute};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::context::Timer;
+use crate::proto::context::{Context, Timer};
 use crate::proto::send::{Limit, Purpose, Transport, hello, join, messages, storm, sync};
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
@@ -276,15 +276,24 @@ fn has_no_second_source(table: &Table, net: &Transport) -> bool {
 
 /// Returns whether a member was reported that is not in the table yet, and may still answer.
 pub(crate) fn awaits_reported(members: &Membership, net: &Transport) -> bool {
-    // A member that still exists is reported again, because the tables differ.
-    let lately = net.cx.now.saturating_sub(timing::SETTLED.of(net.cx.me.interval()));
     // An address that another member has taken over answers, but never for the reported one.
     let may_answer = |reported: &Presence| {
         members.get(reported.id).is_none()
             && !net.contacts().is_silent(reported.addr)
             && !members.is_met_at(reported.addr)
     };
-    members.sources.living(lately).any(may_answer) || members.inquiries.subjects().next().is_some()
+    reported_alive(members, &net.cx).any(may_answer)
+        || members.inquiries.subjects().next().is_some()
+}
+
+/// Returns the live processes that still have only one source.
+pub(super) fn reported_alive<'a>(
+    members: &'a Membership,
+    cx: &Context,
+) -> impl Iterator<Item = &'a Presence> {
+    // A member that still exists is reported again, because the tables differ.
+    let lately = cx.now.saturating_sub(timing::SETTLED.of(cx.me.interval()));
+    members.sources.living(lately)
 }
 
 /// Drops old reports that have found no second source.

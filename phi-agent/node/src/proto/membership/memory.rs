@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::absence::{self, Restored, Setup, Surroundings, TOMBSTONES_KEPT};
 use super::commit::Membership;
 use super::{learn, search};
+use crate::ident::NodeId;
 use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
@@ -168,7 +169,11 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
         return;
     }
     let wait = timing::MISSED.of(net.cx.me.interval());
-    let missing = members.expected.take_missing(wait, net.cx.now);
+    let mut missing = members.expected.take_missing(wait, net.cx.now);
+    // A member that is reported alive waits for its second source. Once missing, it would need a
+    // higher incarnation, and behind a hub it never learns of that.
+    let alive: BTreeSet<NodeId> = learn::reported_alive(members, &net.cx).map(|it| it.id).collect();
+    members.expected.expect(missing.extract_if(.., |member| alive.contains(&member.id)));
     let up_for = net.cx.since(net.cx.started());
     for member in missing {
         let member = absence::as_missing(member, up_for);

@@ -152,3 +152,47 @@ fn spokes_list_each_other_within_30_s_whenever_they_join() {
         }
     }
 }
+
+#[test]
+fn a_minority_finds_a_single_healed_link_within_10_s_and_the_majority_does_not_hurry() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for _ in 0..3 {
+        let (few, count) = (rng.u16(6..11), rng.u16(26..32));
+        let mut net = Net::agents(count, |_| false);
+        let [minority, majority]: [Vec<u16>; 2] = [1..=few, few + 1..=count].map(Iterator::collect);
+        net.partition(&minority, &majority, true);
+        net.run_ms(rng.u64(25_000..30_000));
+        let (one, other) = (rng.u16(1..=few), rng.u16(few + 1..=count));
+        net.transmissions.clear();
+        net.run_ms(8_000);
+        let asked = |from, all: &[u16]| {
+            all.iter().filter(|to| net.count_sent(from, addr(**to)) > 0).count()
+        };
+        assert!(asked(one, &majority) >= majority.len() - 2);
+        assert!(asked(other, &minority) <= 5);
+        net.partition(&[one], &[other], false);
+        net.run_ms(10_000);
+        assert_eq!([net.holds(one, other), net.holds(other, one)], [Some(Liveness::Up); 2]);
+    }
+}
+
+#[test]
+fn a_remembered_member_goes_missing_only_if_no_hub_reports_it_alive() {
+    for is_alive in [true, false] {
+        let mut net = Net::agents(5, |_| true);
+        // Host 5 reaches only the hubs 1 and 2. Host 4 reaches only the first of them.
+        net.partition(&[5], &[3, 4], true);
+        net.partition(&[4], &[2, 3], true);
+        net.nodes.retain(|number, _| *number == 4 && is_alive);
+        for number in [1, 2, 3] {
+            net.disks.remove(&number);
+            start(&mut net, number, 2, 2);
+        }
+        start(&mut net, 5, 2, 2);
+        net.run_ms(20_000);
+        assert_eq!(net.holds(5, 4), (!is_alive).then_some(Liveness::Away));
+        net.partition(&[4], &[2], false);
+        net.run_ms(30_000);
+        assert_eq!(net.holds(5, 4), Some(if is_alive { Liveness::Up } else { Liveness::Away }));
+    }
+}
