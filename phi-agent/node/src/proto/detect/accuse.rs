@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use phi_core::Timestamp;
 
-use super::verdict;
+use super::{isolation, verdict};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
@@ -265,10 +265,12 @@ pub(crate) fn on_vouch(
         verify::on_answer(&mut member, then(heard), &mut net.cx);
         majority::on_vouch(from.id, (subject, then(heard)), members, net);
     }
-    if members.watch(subject).is_some_and(|watch| then(age) > watch.signs.last()) {
+    if let Some(watch) = members.watch_mut(subject).filter(|watch| then(age) > watch.signs.last()) {
+        watch.helper = Some(from.id);
         let (name, by) = (members.name(subject), members.name(from.id));
         log!(debug, %name, %by, age_ms = age.get().as_millis(), "Member is vouched for");
         net.detours.on_vouch(from.id, net.cx.now);
+        isolation::on_vouch(from.id, members, net);
     }
     if let Some(watch) = members.watch_mut(subject) {
         watch.record_vouch(then(age), heard.map(then));

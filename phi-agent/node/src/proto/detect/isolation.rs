@@ -1,5 +1,6 @@
 //! Is it this node itself that hears no other member, or that none hears?
 
+use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Neighbours};
 use crate::proto::io::Standing;
@@ -95,6 +96,14 @@ pub(crate) fn check_unheard(members: &Membership, net: &mut Transport) {
         }
     } else if members.met().next().is_none() {
         net.cx.health.record_confirmed(net.cx.now); // there is no member that could
+    }
+}
+
+/// Probes a `helper` that has just vouched, if this node is about to believe that no member hears
+/// it. On a lossy link, the few probes of [`check_unheard`] can all be lost.
+pub(super) fn on_vouch(helper: NodeId, table: &Table, net: &mut Transport) {
+    if net.cx.health.seems_unheard(timing::HEARD_MAX.of(net.cx.me.interval()), net.cx.now) {
+        messages::send_probe(helper, table, net);
     }
 }
 

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use phi_core::{Detector, Heartbeat as Arrival, Timestamp};
 
+use crate::ident::NodeId;
 use crate::proto::config::{Arrivals, Detection};
 use crate::proto::io::Fault;
 use crate::proto::stats::DropReason;
@@ -50,6 +51,8 @@ pub struct Watch {
     /// The fault of the link, while the member is known to be alive.
     pub fault: Option<Fault>,
     pub(crate) signs: Signs,
+    /// The member that has last vouched for this one.
+    pub(crate) helper: Option<NodeId>,
     pub(crate) gauge: Gauge,
     /// This node's own accusation.
     pub(crate) accusing: Option<Accusing>,
@@ -88,6 +91,7 @@ impl Watch {
             rtt: None,
             fault: None,
             signs: Signs::none_since(Timestamp::ORIGIN),
+            helper: None,
             gauge: Gauge::new(detection.normal_loss_ppm()),
             accusing: None,
             stall: Duration::ZERO,

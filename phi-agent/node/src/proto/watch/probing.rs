@@ -99,6 +99,12 @@ impl Probing {
         self.since_answer.is_multiple_of(2)
     }
 
+    /// Returns whether others have already been asked in vain, before the probe that was counted
+    /// last.
+    pub(crate) const fn has_asked_helpers(&self) -> bool {
+        self.since_sign > 2
+    }
+
     /// Records that the probe that was counted last goes out `now`. Puts the next one off by
     /// `length`.
     pub(crate) fn wait(&mut self, kind: ProbeWait, length: Duration, now: Timestamp) {

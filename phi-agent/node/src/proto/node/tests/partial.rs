@@ -1,8 +1,8 @@
 //! Goal: while only some links work, no healthy host is lost, and the majority comes back.
 
-use crate::proto::Liveness;
 use crate::proto::hosts::results::CheckResults;
 use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{Change, Event, Liveness, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
 
@@ -195,4 +195,20 @@ fn a_remembered_member_goes_missing_only_if_no_hub_reports_it_alive() {
         net.run_ms(30_000);
         assert_eq!(net.holds(5, 4), Some(if is_alive { Liveness::Up } else { Liveness::Away }));
     }
+}
+
+#[test]
+fn a_spoke_on_a_lossy_link_knows_that_its_hubs_hear_it_unless_they_do_not() {
+    let mut net = Net::agents(12, |_| false);
+    let spokes: Vec<u16> = (3..=12).collect();
+    net.partition(&spokes, &spokes, true);
+    net.run_ms(10_000);
+    net.loss_percent = 25;
+    net.events.clear();
+    net.run_ms(120_000);
+    let is_unheard = |event: &Event| matches!(event.change, Change::Standing(Standing::NotHeard));
+    assert_eq!(net.events.iter().filter(|(_, event)| is_unheard(event)).count(), 0);
+    net.cuts.extend([(12, 1), (12, 2)]);
+    net.run_ms(12_000);
+    assert!(!net.node(12).majority().is_held());
 }
