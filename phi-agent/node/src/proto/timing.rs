@@ -175,6 +175,9 @@ pub(crate) const BRIDGE: Permille = Permille(3_000);
 /// A member that needs a vouch so often, and for so long, gets news from its helper.
 pub(crate) const DETOUR: Permille = Permille(2_000);
 
+/// Between two unanswered probes of one subject on behalf of others.
+pub(crate) const RELAY_SPACING: Permille = Permille(10);
+
 /// Between two rounds of probes to members at random.
 pub(crate) const PING_SPACING: Permille = Permille(300);
 

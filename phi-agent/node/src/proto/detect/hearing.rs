@@ -13,7 +13,7 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
 use crate::proto::membership::{Membership, claims, majority, refute, verify};
-use crate::proto::send::{Transport, join, messages, sync};
+use crate::proto::send::{Limit, Transport, join, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
@@ -242,7 +242,11 @@ pub(crate) fn on_relay(
     }
     let until = net.cx.now.saturating_add(net.cx.me.interval());
     let is_first = relays.add(subject, asker, until, net.cx.now)?;
-    messages::send_probe(subject, members, net);
+    // One answer serves all askers, so a burst of requests needs only one probe.
+    let is_due = net.may(Limit::Relay, subject, timing::RELAY_SPACING);
+    if is_first || is_due {
+        messages::send_probe(subject, members, net);
+    }
     // This node may be on the same side of a cut. So the way around it becomes known to all.
     if let Some(bridge) =
         net.bridge(members).filter(|it| is_first && ![asker, subject].contains(it))
@@ -250,4 +254,28 @@ pub(crate) fn on_relay(
         messages::send_relay(bridge, subject, members, net);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::fixture::{FIRST, drain, from, id, layers};
+
+    #[test]
+    fn requests_share_a_probe_only_while_it_is_new_and_unanswered() {
+        for (spacing_ms, is_answered, probes) in [(0, false, 1), (0, true, 5), (20, false, 5)] {
+            let (mut members, mut net) = layers(6);
+            let mut relays = Relays::default();
+            for asker in 1..=5 {
+                let relay = Relay { incarnation: FIRST, subject: id(6) };
+                on_relay(from(asker), relay, &mut relays, &mut members, &mut net).unwrap();
+                if is_answered {
+                    relays.take(id(6));
+                }
+                net.cx.now = net.cx.now.saturating_add(Duration::from_millis(spacing_ms));
+            }
+            let sent = drain(&mut net).0;
+            assert_eq!(sent.iter().filter(|it| matches!(it, Message::Probe(_))).count(), probes);
+        }
+    }
 }

@@ -33,4 +33,6 @@ pub(crate) enum Limit {
     NewestKey,
     /// Say hello at the address that it advertises.
     AddressTest,
+    /// Probe it for other members.
+    Relay,
 }
