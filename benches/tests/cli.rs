@@ -5,7 +5,11 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::{fs, io};
 
+use needs::Need;
 use phi_bench::results::Results;
+
+#[path = "../../phi-agent/tests/needs/mod.rs"]
+mod needs;
 
 fn phi_bench(folder: &Path, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_phi-bench"));
@@ -57,6 +61,9 @@ fn the_committed_results_are_drawn() {
 
 #[test]
 fn on_a_terminal_the_report_ends_with_its_headline_and_its_page() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder for the test");
     let mut command = Command::new("python3");
     command.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])"]);
@@ -95,6 +102,9 @@ fn a_recording_gives_a_page_and_a_threshold() {
 /// that prints something else is rejected with the reason.
 #[test]
 fn a_program_takes_part_in_the_comparison() {
+    if Need::Python3.is_missing() {
+        return;
+    }
     let folder = tempfile::tempdir().expect("a folder for the test");
     fs::write(folder.path().join("small.txt"), recording()).expect("writable");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/own-data.md");
