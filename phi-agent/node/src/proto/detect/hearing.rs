@@ -261,21 +261,24 @@ mod tests {
     use super::*;
     use crate::proto::fixture::{FIRST, drain, from, id, layers};
 
+    fn probes_for_five_requests(spacing_ms: u64, is_answered: bool) -> usize {
+        let (mut members, mut net) = layers(6);
+        let mut relays = Relays::default();
+        for asker in 1..=5 {
+            let relay = Relay { incarnation: FIRST, subject: id(6) };
+            on_relay(from(asker), relay, &mut relays, &mut members, &mut net).unwrap();
+            if is_answered {
+                relays.take(id(6));
+            }
+            net.cx.now = net.cx.now.saturating_add(Duration::from_millis(spacing_ms));
+        }
+        drain(&mut net).0.iter().filter(|it| matches!(it, Message::Probe(_))).count()
+    }
+
     #[test]
     fn requests_share_a_probe_only_while_it_is_new_and_unanswered() {
-        for (spacing_ms, is_answered, probes) in [(0, false, 1), (0, true, 5), (20, false, 5)] {
-            let (mut members, mut net) = layers(6);
-            let mut relays = Relays::default();
-            for asker in 1..=5 {
-                let relay = Relay { incarnation: FIRST, subject: id(6) };
-                on_relay(from(asker), relay, &mut relays, &mut members, &mut net).unwrap();
-                if is_answered {
-                    relays.take(id(6));
-                }
-                net.cx.now = net.cx.now.saturating_add(Duration::from_millis(spacing_ms));
-            }
-            let sent = drain(&mut net).0;
-            assert_eq!(sent.iter().filter(|it| matches!(it, Message::Probe(_))).count(), probes);
-        }
+        assert_eq!(probes_for_five_requests(0, false), 1);
+        assert_eq!(probes_for_five_requests(0, true), 5);
+        assert_eq!(probes_for_five_requests(20, false), 5);
     }
 }
