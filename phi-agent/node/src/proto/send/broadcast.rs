@@ -57,7 +57,10 @@ fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> V
     }
     let room = most.saturating_sub(chosen.len());
     let drawn = net.cx.rng.draw(&mut back, room);
-    chosen.extend(drawn.into_iter().filter(|id| table.is_present(*id)));
+    let present = drawn.into_iter().filter(|id| table.is_present(*id));
+    // In a storm of refutations, as a liar can cause, all members keep seeming to be just back.
+    // They still get the news from their own neighbours.
+    chosen.extend(present.filter(|_| net.budget.take_for_returned(now)));
     chosen
 }
 
@@ -165,6 +168,21 @@ mod tests {
         let before = half.observers(id(0));
         assert!(before.iter().any(|id| !near.contains(id)));
         assert!(before.iter().all(|id| near.contains(id) || more.contains(id)));
+    }
+
+    #[test]
+    fn only_a_storm_of_news_runs_out_of_copies_for_members_that_are_back() {
+        let (mut members, mut net) = layers(30);
+        (1..=30).for_each(|number| members.on_return(id(number), &net.cx));
+        let copies = |news: usize, net: &mut Transport| -> usize {
+            (0..news).map(|_| listeners_of_return(&[], &members, net).len()).sum()
+        };
+        assert_eq!(copies(200, &mut net), 200 * 8);
+        copies(1_000, &mut net);
+        let neighbours = members.observers(id(0)).len();
+        assert_eq!(copies(100, &mut net), 100 * neighbours);
+        net.cx.now = net.cx.now.saturating_add(std::time::Duration::from_secs(1));
+        assert_eq!(copies(100, &mut net), 100 * neighbours + 64);
     }
 
     #[test]

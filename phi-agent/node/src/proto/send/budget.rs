@@ -55,6 +55,12 @@ const FOR_SUSPECTS: u32 = 512;
 /// … and then 128 a second.
 const FOR_SUSPECTS_REFILL: Duration = Duration::from_nanos(7_812_500);
 
+/// The extra copies of news for members that are back: so many at once, …
+const FOR_RETURNED: u32 = 2_048;
+
+/// … and then 64 a second.
+const FOR_RETURNED_REFILL: Duration = Duration::from_micros(15_625);
+
 /// A request that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
@@ -75,6 +81,8 @@ pub(crate) struct Budget {
     questions_full_at: Timestamp,
     /// When the budget for gossip to suspects is full again.
     for_suspects_full_at: Timestamp,
+    /// When the budget for copies to members that are back is full again.
+    for_returned_full_at: Timestamp,
     /// Until when the requests count that this node has served late.
     behind_until: Timestamp,
     /// How long the last datagram had waited in the socket, pauses aside, …
@@ -166,6 +174,11 @@ impl Budget {
     /// Returns whether one more datagram with gossip may go to a suspect, and counts it.
     pub(crate) fn take_for_suspect(&mut self, now: Timestamp) -> bool {
         take(&mut self.for_suspects_full_at, FOR_SUSPECTS, FOR_SUSPECTS_REFILL, now)
+    }
+
+    /// Returns whether one more member that is back gets a copy of the news, and counts it.
+    pub(crate) fn take_for_returned(&mut self, now: Timestamp) -> bool {
+        take(&mut self.for_returned_full_at, FOR_RETURNED, FOR_RETURNED_REFILL, now)
     }
 
     /// Returns whether one more member that may be back gets a probe at once, and counts it.
