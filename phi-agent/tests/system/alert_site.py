@@ -93,14 +93,20 @@ class Machine:
     def start_server(self, name: str) -> None:
         self.servers[name] = self.host.listen(self.host.ip, SERVICES[name])
 
-    def boot(self, servers_after_s: float = 0) -> None:
+    def start_servers(self) -> None:
+        for name in SERVICES:
+            self.start_server(name)
+
+    def start_monitoring(self) -> None:
         self.start_agent()
         if self.host in self.peers:
             self.start_sender()
             self.start_alertmanager()
+
+    def boot(self, servers_after_s: float = 0) -> None:
+        self.start_monitoring()
         time.sleep(servers_after_s)
-        for name in SERVICES:
-            self.start_server(name)
+        self.start_servers()
 
     def restart_agent(self, how: signal.Signals = signal.SIGTERM) -> None:
         self.host.stop(how)
@@ -190,7 +196,9 @@ def alert_site(program: Path, count: int = 3, senders: int = 3) -> Iterator[Site
         site.start_receivers()
         for number, machine in enumerate(site.machines):
             machine.host.labels = [f"rack=r{min(number, 3)}"]
-            machine.boot()
+            # A server that starts slowly would fail its checks, which counts towards flapping.
+            machine.start_servers()
+            machine.start_monitoring()
         until(lambda: all(host.present() == count for host in bed.hosts[:-1]), "the agents meet")
         site.expect(quiet_s=20)
         yield site
