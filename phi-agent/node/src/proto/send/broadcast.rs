@@ -181,7 +181,7 @@ mod tests {
         copies(1_000, &mut net);
         let neighbours = members.observers(id(0)).len();
         assert_eq!(copies(100, &mut net), 100 * neighbours);
-        net.cx.now = net.cx.now.saturating_add(std::time::Duration::from_secs(1));
+        net.cx.now = net.cx.now.saturating_add(Duration::from_secs(1));
         assert_eq!(copies(100, &mut net), 100 * neighbours + 64);
     }
 
