@@ -26,7 +26,7 @@ pub(super) fn run(
         |full, quick| args.seeds.clone().unwrap_or(0..if args.quick { quick } else { full });
     let (mut lines, mut details) = (Vec::new(), Vec::new());
     for (is_asked, trouble, seeds) in [
-        (one, Trouble::One, seeds(1_000, 40)),
+        (one, Trouble::One, seeds(1_000, 120)),
         (two, Trouble::Two, seeds(200, 10)),
         (steady, Trouble::Steady, seeds(50, 2)),
     ] {
