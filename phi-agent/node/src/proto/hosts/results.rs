@@ -121,6 +121,13 @@ pub(super) fn has_open_trial(records: Reading<'_>, id: NodeId) -> bool {
     trials(records, id).any(is_open)
 }
 
+/// Returns whether half of all witnesses fail to reach `id`, but too few non-neighbours do.
+pub(super) fn lacks_only_outsiders(records: Reading<'_>, id: NodeId) -> bool {
+    let open = || trials(records, id).filter(|trial| is_open(trial));
+    let are_half = records.store.witnesses(id).nth(2 * open().count()).is_none();
+    are_half && open().filter(|trial| trial.is_outsider).count() < WITNESSES_MIN
+}
+
 /// Returns the witnesses whose trial of `id` is open.
 pub(super) fn accusers(store: &Store, id: NodeId) -> impl Iterator<Item = NodeId> {
     let accuses = move |trial: &Trial| trial.subject == id && is_open(trial);

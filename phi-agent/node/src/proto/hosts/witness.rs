@@ -120,7 +120,10 @@ impl Witness {
         let near: Vec<_> =
             self.absent().filter(|id| results::is_wanted(records, *id)).filter(is_near).collect();
         for member in near.into_iter().filter_map(|id| records.table.get(id)) {
-            let outsiders = results::outsiders(records, member.id, OUTSIDERS);
+            // Behind a bridge, the accusers choose from a smaller table, and may await this node.
+            let is_stuck = results::lacks_only_outsiders(records, member.id);
+            let count = if is_stuck { CANDIDATES } else { OUTSIDERS };
+            let outsiders = results::outsiders(records, member.id, count);
             if outsiders.contains(&own) {
                 self.take_on(member, Role::Outsider).role = Role::Outsider;
             } else if outsiders.len() < OUTSIDERS && records.cx.has(Safeguard::Outsiders) {
