@@ -218,6 +218,12 @@ impl Myself {
         }
     }
 
+    /// Takes the next incarnation, which outranks any verdict that this node has not heard of.
+    pub(crate) fn renew(&mut self) {
+        let own = self.incarnation();
+        self.config.identity.incarnation = own.next_refutation().unwrap_or(own);
+    }
+
     pub(crate) fn start_leaving(&mut self, leaving: Leaving) {
         self.phase = Phase::Leaving(leaving);
     }

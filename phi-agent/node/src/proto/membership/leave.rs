@@ -66,6 +66,9 @@ pub(crate) fn start(graceful_leave: GracefulLeave, members: &mut Membership, net
     if back_within.is_none() {
         memory::part(members, &mut net.cx);
     } else {
+        // The other side of a partition may have declared this node down. Within one incarnation,
+        // that verdict would replace `away` when the partition heals, and nobody could refute it.
+        net.cx.me.renew();
         memory::note_ages(members);
         memory::save(members, &mut net.cx);
     }

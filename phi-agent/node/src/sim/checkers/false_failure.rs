@@ -74,12 +74,8 @@ impl FalseFailure {
                 was_calm && host.phase == Phase::Left
             }
         });
-        // A link that heals after the agent has left carries no announcement.
-        let left = truth.fact(it.host).filter(|host| host.phase == Phase::Left);
-        let left_for = left.map(|host| Duration::from(truth.now.saturating_since(host.since)));
-        let open_for = calm_for.max(left_for.unwrap_or_default());
         let has_heard =
-            |other| truth.is_calm(other, calm_for) && truth.is_connected(it.host, other, open_for);
+            |other| truth.is_calm(other, calm_for) && truth.is_connected(it.host, other, calm_for);
         plan.2 |= has_spoken && (0..truth.hosts()).filter(|other| *other != it.host).all(has_heard);
     }
 
@@ -204,22 +200,6 @@ mod tests {
             stage.wait(7).show(&until(40)).show(&Observation::Failure(answer)).found.len(),
             2
         );
-    }
-
-    #[test]
-    fn a_planned_stop_binds_the_others_unless_it_was_announced_during_a_partition() {
-        for (is_cut, violations) in [(false, 1), (true, 0)] {
-            let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-            let cut = |truth: &mut Truth, begins| {
-                (3..5).filter(|_| is_cut).for_each(|other| truth.close(0, other, begins));
-            };
-            cut(&mut stage.truth, true);
-            stage.wait(20).truth.ended(0, Phase::Left);
-            cut(&mut stage.wait(2).truth, false);
-            let planned = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
-            stage.wait(20).show(&Observation::Program(planned));
-            assert_eq!(stage.show(&Observation::Failure(FAILED)).found.len(), violations);
-        }
     }
 
     #[test]
