@@ -41,6 +41,7 @@ use overlay::Overlay;
 pub(crate) use reading::Reading;
 pub(crate) use reminders::Reminder;
 use reminders::{Earlier, Reminders};
+use store::Record;
 pub(crate) use store::Store;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
@@ -335,6 +336,30 @@ impl Records {
         }
     }
 
+    /// Refuses a record that is ahead of the table.
+    ///
+    /// Behind a bridge, the table may never catch up. Neighbours that do not ask the bridge would
+    /// then keep a failure that is over, so they get the chunk once, and doubt their copy too.
+    fn refuse(
+        &mut self,
+        (id, version): (NodeId, Version),
+        chunk: &Chunk,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        let had_failure = self.store.get(id).is_some_and(Record::proves_failure);
+        self.store.refuse((id, version), chunk, table);
+        // The own record is never superseded, so each forged chunk would be passed on.
+        if !had_failure || table.get(id).is_none() {
+            return;
+        }
+        let chunk = Chunk { owners: vec![(id, version)], ..chunk.clone() };
+        let packet = Packet { chunks: vec![chunk], is_news: true, ..summary(&self.store) };
+        for neighbour in self.overlay.capable() {
+            records::send_within_budget(neighbour, &packet, table, net);
+        }
+    }
+
     /// Stores the records that `chunk` completes. Returns those that need not be sent again.
     fn on_chunk(
         &mut self,
@@ -348,7 +373,7 @@ impl Records {
             // The owner must be able to overwrite any record, so none may be ahead of the table.
             let own = (id == self.own).then(|| net.cx.me.incarnation());
             if members.get(id).map(|it| it.state.incarnation).or(own) < Some(version.incarnation) {
-                self.store.refuse((id, version), chunk, members);
+                self.refuse((id, version), chunk, members, net);
                 // Usually the table is only a moment late, so the sender should repeat the record.
                 // Behind broken links that is in vain, and this node pulls in each beat anyway.
                 done.extend(net.bridge(members).map(|_| (id, version)));
