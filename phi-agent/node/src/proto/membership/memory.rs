@@ -169,11 +169,10 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
         return;
     }
     let wait = timing::MISSED.of(net.cx.me.interval());
-    let mut missing = members.expected.take_missing(wait, net.cx.now);
     // A member that is reported alive waits for its second source. Once missing, it would need a
     // higher incarnation, and behind a hub it never learns of that.
     let alive: BTreeSet<NodeId> = learn::reported_alive(members, &net.cx).map(|it| it.id).collect();
-    members.expected.expect(missing.extract_if(.., |member| alive.contains(&member.id)));
+    let missing = members.expected.take_missing(wait, &alive, net.cx.now);
     let up_for = net.cx.since(net.cx.started());
     for member in missing {
         let member = absence::as_missing(member, up_for);

@@ -1,7 +1,7 @@
 //! The members that this node expects, and that are not in its table: those that it remembers
 //! from before its start, and the one that its seeds stand for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -124,15 +124,24 @@ impl Expected {
         (self.has_seeds, self.has_unresolved_seeds) = (false, false);
     }
 
-    /// Returns the members that did not come back within `wait` although others did.
+    /// Returns the members that did not come back within `wait` although others did, except for
+    /// those that are reported `alive`.
     ///
     /// A node that has met none may be cut off, so it misses none.
-    pub(crate) fn take_missing(&mut self, wait: Duration, now: Timestamp) -> Vec<Presence> {
+    pub(crate) fn take_missing(
+        &mut self,
+        wait: Duration,
+        alive: &BTreeSet<NodeId>,
+        now: Timestamp,
+    ) -> Vec<Presence> {
         let is_due = self.met.is_some_and(|met| now >= met.saturating_add(wait));
         if !is_due {
             return Vec::new();
         }
-        std::mem::take(&mut self.remembered).into_values().collect()
+        let missing = self.remembered.values().filter(|it| !alive.contains(&it.id));
+        let missing = missing.cloned().collect();
+        self.remembered.retain(|_, member| alive.contains(&member.id));
+        missing
     }
 
     /// Returns whether this node expects others, and has met none.
@@ -212,10 +221,10 @@ mod tests {
     fn those_that_did_not_return_are_missed() {
         for start in [8, 7] {
             let mut expected = expected();
-            let mut missing = |now| expected.take_missing(SETTLED, at(now));
+            let mut missing = |now| expected.take_missing(SETTLED, &BTreeSet::new(), at(now));
             assert_eq!(missing(99), [], "none has come back yet");
             expected.on_admitted(&member(1, start), &context_at(100));
-            let mut missing = |now| expected.take_missing(SETTLED, at(now));
+            let mut missing = |now| expected.take_missing(SETTLED, &BTreeSet::new(), at(now));
             assert_eq!(missing(109), []);
             assert_eq!(missing(110).len(), 3);
             assert_eq!(expected.unseen(), 0);
