@@ -115,3 +115,24 @@ pub(crate) fn echo_interval(table: &Table, cx: &Context) -> Interval {
     intervals.sort_unstable();
     intervals.get(intervals.len().saturating_sub(1) / 2).map_or(own, |median| own.max(*median))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::proto::fixture::*;
+    use crate::wire::Message;
+
+    #[test]
+    fn a_vouch_draws_a_probe_only_from_a_node_that_seems_unheard() {
+        for (unheard_s, probes) in [(0, 0), (1, 0), (4, 1)] {
+            let (members, mut net) = layers(4);
+            net.cx.health.record_confirmed(NOW.saturating_sub(Duration::from_secs(unheard_s)));
+            on_vouch(id(1), &members, &mut net);
+            let (sent, _events) = drain(&mut net);
+            assert!(sent.iter().all(|message| matches!(message, Message::Probe(_))));
+            assert_eq!(sent.len(), probes, "unheard for {unheard_s} s");
+        }
+    }
+}

@@ -1,8 +1,10 @@
 //! Goal: while only some links work, no healthy host is lost, and the majority comes back.
 
+use std::time::Duration;
+
 use crate::proto::hosts::results::CheckResults;
 use crate::proto::test_network::{Net, addr, config, id};
-use crate::proto::{Change, Event, Liveness, Standing};
+use crate::proto::{Change, Event, Input, Liveness, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
 
@@ -23,6 +25,11 @@ fn start(net: &mut Net, number: u16, start: u64, hubs: u16) {
     net.start_from_disk(config(number, start), &Ring::plaintext(), &seeds, true);
 }
 
+fn add_service(net: &mut Net, host: u16) {
+    let service = Service::new("pg".parse().unwrap(), ServiceReason::Alive);
+    net.nodes.get_mut(&host).unwrap().edit_record(net.now).services = vec![service];
+}
+
 /// Each host of the first site has a service. The other site is cut off, and then reaches only the
 /// tie-breaker.
 fn assert_only_dead_hosts_are_lost(site: u16) {
@@ -30,8 +37,7 @@ fn assert_only_dead_hosts_are_lost(site: u16) {
     let mut net = Net::agents(last, |_| true);
     let [near, far]: [Vec<u16>; 2] = [1..=site, site + 2..=last].map(Iterator::collect);
     for host in &near {
-        let service = Service::new("pg".parse().unwrap(), ServiceReason::Alive);
-        net.nodes.get_mut(host).unwrap().edit_record(net.now).services = vec![service];
+        add_service(&mut net, *host);
     }
     net.run_ms(5_000);
     sever(&mut net, &near, &far);
@@ -64,6 +70,71 @@ fn a_host_that_answers_the_tie_breaker_is_not_lost_until_it_dies() {
 #[ignore = "long: .ci/run"]
 fn long_a_tie_breaker_objects_for_more_hosts_than_its_record_could_name() {
     assert_only_dead_hosts_are_lost(20);
+}
+
+/// The dead host's own site has no majority, and abstains. The ids decide who is a witness.
+#[test]
+fn the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
+    let mut rng = fastrand::Rng::with_seed(7);
+    for round in 0..16 {
+        let mut hosts: Vec<u16> = (1..=11).collect();
+        rng.shuffle(&mut hosts);
+        let (primary, near, tie_breaker, far) = (hosts[0], &hosts[..5], hosts[5], &hosts[6..]);
+        let mut net = Net::agents(11, |_| true);
+        add_service(&mut net, primary);
+        net.run_ms(5_000);
+        sever(&mut net, near, far);
+        net.partition(&[tie_breaker], far, true);
+        net.run_ms(15_000);
+        net.partition(&[tie_breaker], far, false);
+        // In half of the rounds, the host dies before the tie-breaker has objected.
+        net.run_ms(12_000 * (round % 2));
+        assert!(far.iter().all(|reader| !is_lost(&net, *reader, primary)), "{hosts:?}");
+        net.nodes.remove(&primary);
+        sever(&mut net, &[primary], &hosts[1..]);
+        net.run_ms(15_000);
+        assert!(far.iter().all(|reader| is_lost(&net, *reader, primary)), "{hosts:?}");
+    }
+}
+
+#[test]
+fn only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
+    for count in [14, 17] {
+        let mut net = Net::agents(count, |_| true);
+        add_service(&mut net, 1);
+        net.run_ms(5_000);
+        net.nodes.remove(&1);
+        sever(&mut net, &[1], &(2..=count).collect::<Vec<_>>());
+        net.run_ms(15_000);
+        let about = net.node(2).records().unwrap().about(id(1));
+        let trials = about.flat_map(|content| &content.trials);
+        assert_eq!(trials.filter(|trial| trial.is_outsider).count(), 3);
+        assert!(is_lost(&net, 2, 1));
+    }
+}
+
+#[test]
+fn a_planned_stop_outranks_the_verdict_of_the_other_side_until_it_is_overdue() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for _ in 0..8 {
+        let count = rng.u16(5..12);
+        let side = rng.u16(2..count - 1);
+        let [near, far]: [Vec<u16>; 2] = [1..=side, side + 1..=count].map(Iterator::collect);
+        let mut net = Net::agents(count, |_| true);
+        net.partition(&near, &far, true);
+        net.run_ms(rng.u64(15_000..20_000));
+        assert_eq!(net.holds(count, 1), Some(Liveness::Down));
+        net.handle(1, Input::Leave { back_within: Some(Duration::from_secs(30)) });
+        net.run_ms(rng.u64(1_000..5_000));
+        net.nodes.remove(&1);
+        net.heal();
+        for expected in [Liveness::Away, Liveness::Down] {
+            net.run_ms(20_000);
+            for reader in 2..=count {
+                assert_eq!(net.holds(reader, 1), Some(expected), "n{reader}, {side} of {count}");
+            }
+        }
+    }
 }
 
 #[test]
@@ -105,6 +176,33 @@ fn a_recovery_reaches_all_members_across_a_bridge() {
         net.report(1, ServiceReason::Alive);
         net.run_ms(10_000);
         net.assert_all_see(1, ServiceReason::Alive);
+    }
+}
+
+/// Behind a bridge, the other site has only one source for the new incarnation, and refuses it.
+#[test]
+fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bridge() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for recovers in [true, true, true, false].repeat(2) {
+        let mut net = Net::agents(15, |_| true);
+        let mut hosts: Vec<u16> = (1..=15).collect();
+        rng.shuffle(&mut hosts);
+        let owner = hosts[0];
+        let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
+        let failed = Service { failed: Some(true), ..killed };
+        net.nodes.get_mut(&owner).unwrap().edit_record(net.now).services = vec![failed];
+        net.run_ms(1_000);
+        if recovers {
+            sever(&mut net, &hosts[..4], &hosts[5..]);
+            net.run_ms(8_000);
+            add_service(&mut net, owner);
+        }
+        net.refute(owner);
+        net.run_ms(10_000);
+        for reader in &hosts {
+            let record = net.node(*reader).records().unwrap().get(id(owner)).unwrap();
+            assert_eq!(record.proves_failure(), !recovers, "n{reader} of {hosts:?}");
+        }
     }
 }
 
