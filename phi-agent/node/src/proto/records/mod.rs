@@ -41,7 +41,6 @@ use overlay::Overlay;
 pub(crate) use reading::Reading;
 pub(crate) use reminders::Reminder;
 use reminders::{Earlier, Reminders};
-use store::Record;
 pub(crate) use store::Store;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
@@ -347,10 +346,8 @@ impl Records {
         table: &Table,
         net: &mut Transport,
     ) {
-        let had_failure = self.store.get(id).is_some_and(Record::proves_failure);
-        self.store.refuse((id, version), chunk, table);
-        // The own record is never superseded, so each forged chunk would be passed on.
-        if !had_failure || table.get(id).is_none() {
+        let may_end_failure = self.store.refuse((id, version), chunk, table);
+        if !may_end_failure {
             return;
         }
         let chunk = Chunk { owners: vec![(id, version)], ..chunk.clone() };
