@@ -35,7 +35,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     let is_current = node.majority().is_held() && (member.is_none() || now >= caught_up_at(node));
     // A node that was cut off may hold the last record of a member that is long gone. And behind a
     // single hub, it cannot follow a member into a later incarnation.
-    let may_be_old = member.is_some_and(Member::is_said_to_be_down) || record.is_superseded;
+    let may_be_old = member.is_some_and(|it| may_be_gone(it, node)) || record.is_superseded;
     let read = |last: &Service| {
         // If its agent is absent when a maintenance ends, what lay beneath that counts again.
         let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);
@@ -77,13 +77,22 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
     let record = node.records()?.get(id)?;
     let member = node.member(id)?;
     let is_absent = member.state.liveness.is_absent();
-    // The answer that ends such a claim is no event.
-    let next_look = member.is_said_to_be_down().then(|| now.saturating_add(member.interval.get()));
+    // The answer that ends such a doubt is no event.
+    let next_look = may_be_gone(member, node).then(|| now.saturating_add(member.interval.get()));
     let times = record.body.content.services.iter().flat_map(|service| {
         let maintenance_ends = record.maintenance_ends(service).filter(|_| is_absent);
         [maintenance_ends, Some(caught_up_at(node)), next_look]
     });
     times.flatten().filter(|at| *at > now).min()
+}
+
+/// Returns whether a member that is listed as up may have gone while `node` was cut off.
+fn may_be_gone(member: &Member, node: &Node) -> bool {
+    // If all members were cut off, none has a verdict to tell. Only the long silence shows it.
+    let last_sign = member.active_watch().and_then(|watch| watch.signs.true_last());
+    let overdue_at = last_sign.map(|last| last.saturating_add(2 * member.interval.get()));
+    let is_unheard = overdue_at.is_some() && overdue_at < node.majority_since();
+    is_unheard || member.is_said_to_be_down()
 }
 
 fn caught_up_at(node: &Node) -> Timestamp {

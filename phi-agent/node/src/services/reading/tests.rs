@@ -242,6 +242,36 @@ fn a_member_that_regains_the_majority_catches_up_before_it_says_failed() {
 }
 
 #[test]
+fn after_all_were_cut_off_an_old_failure_counts_only_if_its_agent_is_heard() {
+    for (count, has_crashed) in [(3, true), (3, false), (5, true), (5, false)] {
+        let mut net = Net::with_service(count, |it| (it.reason, it.failed) = (Killed, Some(true)));
+        let all: Vec<u16> = (1..=count).collect();
+        net.partition(&all, &all, true);
+        net.nodes.retain(|host, _| *host != 1 || !has_crashed);
+        net.run_ms(20_000);
+        net.heal();
+        let says_failed = (0..100).any(|_| {
+            net.run_ms(100);
+            services_of(id(1), net.node(2), net.now)[0].failed == Some(true)
+        });
+        assert!(net.node(2).majority().is_held());
+        assert_eq!(says_failed, !has_crashed, "{count} members");
+    }
+}
+
+#[test]
+fn a_service_stays_failed_while_its_host_gets_new_neighbours() {
+    let mut net = Net::with_service(12, |it| (it.reason, it.failed) = (Killed, Some(true)));
+    for neighbour in net.neighbours().into_iter().take(3) {
+        net.lose_host(neighbour);
+        for _ in 0..500 {
+            net.run_ms(10);
+            net.assert_verdict(Killed, true);
+        }
+    }
+}
+
+#[test]
 fn a_service_stays_failed_while_its_host_moves() {
     let mut net = Net::with_service(5, |it| (it.reason, it.failed) = (Killed, Some(true)));
     net.assert_verdict(Killed, true);
