@@ -203,6 +203,15 @@ mod tests {
     }
 
     #[test]
+    fn a_planned_stop_binds_the_others_after_the_agent_has_left() {
+        let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
+        stage.wait(20).truth.ended(0, Phase::Left);
+        let planned = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
+        stage.wait(20).show(&Observation::Program(planned));
+        assert_eq!(stage.show(&Observation::Failure(FAILED)).found.len(), 1);
+    }
+
+    #[test]
     fn a_silent_host_is_excused_only_if_the_witnesses_that_reach_it_are_lost() {
         for (crashes, violations) in [(0, 1), (1, 0)] {
             let mut stage = Stage::new(7, FalseFailure::new(Duration::from_secs(10)));

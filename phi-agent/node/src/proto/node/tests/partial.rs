@@ -8,12 +8,6 @@ use crate::proto::{Change, Event, Input, Liveness, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
 
-/// Cuts the links between two groups, for datagrams and for host checks.
-fn sever(net: &mut Net, one: &[u16], other: &[u16]) {
-    net.partition(one, other, true);
-    net.blocked.extend(one.iter().flat_map(|a| other.iter().flat_map(|b| [(*a, *b), (*b, *a)])));
-}
-
 fn is_lost(net: &Net, reader: u16, subject: u16) -> bool {
     let node = net.node(reader);
     CheckResults::of(node.member(id(subject)).unwrap(), node.records().unwrap()).is_lost(None)
@@ -40,7 +34,7 @@ fn assert_only_dead_hosts_are_lost(site: u16) {
         add_service(&mut net, *host);
     }
     net.run_ms(5_000);
-    sever(&mut net, &near, &far);
+    net.partition(&near, &far, true);
     net.partition(&[site + 1], &far, true);
     net.run_ms(15_000);
     net.partition(&[site + 1], &far, false);
@@ -56,7 +50,7 @@ fn assert_only_dead_hosts_are_lost(site: u16) {
     assert!(net.node(last).majority().is_held());
     assert_eq!(net.holds(last, 1), Some(Liveness::Down));
     net.nodes.remove(&1);
-    sever(&mut net, &[1], &(2..=last).collect::<Vec<_>>());
+    net.partition(&[1], &(2..=last).collect::<Vec<_>>(), true);
     net.run_ms(15_000);
     assert!(is_lost(&net, last, 1), "sites of {site}");
 }
@@ -83,7 +77,7 @@ fn the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
         let mut net = Net::agents(11, |_| true);
         add_service(&mut net, primary);
         net.run_ms(5_000);
-        sever(&mut net, near, far);
+        net.partition(near, far, true);
         net.partition(&[tie_breaker], far, true);
         net.run_ms(15_000);
         net.partition(&[tie_breaker], far, false);
@@ -91,7 +85,7 @@ fn the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
         net.run_ms(12_000 * (round % 2));
         assert!(far.iter().all(|reader| !is_lost(&net, *reader, primary)), "{hosts:?}");
         net.nodes.remove(&primary);
-        sever(&mut net, &[primary], &hosts[1..]);
+        net.partition(&[primary], &hosts[1..], true);
         net.run_ms(15_000);
         assert!(far.iter().all(|reader| is_lost(&net, *reader, primary)), "{hosts:?}");
     }
@@ -104,12 +98,31 @@ fn only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
         add_service(&mut net, 1);
         net.run_ms(5_000);
         net.nodes.remove(&1);
-        sever(&mut net, &[1], &(2..=count).collect::<Vec<_>>());
+        net.partition(&[1], &(2..=count).collect::<Vec<_>>(), true);
         net.run_ms(15_000);
         let about = net.node(2).records().unwrap().about(id(1));
         let trials = about.flat_map(|content| &content.trials);
         assert_eq!(trials.filter(|trial| trial.is_outsider).count(), 3);
         assert!(is_lost(&net, 2, 1));
+    }
+}
+
+/// In a small cluster, the neighbours alone are half of the witnesses.
+#[test]
+fn a_host_in_a_small_cluster_is_lost_only_if_it_dies_with_its_agent() {
+    for count in 9..=12 {
+        for host_dies in [false, true] {
+            let mut net = Net::agents(count, |_| true);
+            add_service(&mut net, 1);
+            net.run_ms(5_000);
+            net.nodes.remove(&1);
+            net.partition(&[1], &(2..=count).collect::<Vec<_>>(), host_dies);
+            let was_lost = (0..150).any(|_| {
+                net.run_ms(100);
+                is_lost(&net, 2, 1)
+            });
+            assert_eq!(was_lost, host_dies, "{count} members");
+        }
     }
 }
 
@@ -171,7 +184,7 @@ fn a_recovery_reaches_all_members_across_a_bridge() {
         net.run_ms(1_000);
         let mut hosts: Vec<u16> = (1..=15).collect();
         rng.shuffle(&mut hosts);
-        sever(&mut net, &hosts[..7], &hosts[8..]);
+        net.partition(&hosts[..7], &hosts[8..], true);
         net.run_ms(8_000);
         net.report(1, ServiceReason::Alive);
         net.run_ms(10_000);
@@ -193,7 +206,7 @@ fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bri
         net.nodes.get_mut(&owner).unwrap().edit_record(net.now).services = vec![failed];
         net.run_ms(1_000);
         if recovers {
-            sever(&mut net, &hosts[..4], &hosts[5..]);
+            net.partition(&hosts[..4], &hosts[5..], true);
             net.run_ms(8_000);
             add_service(&mut net, owner);
         }
