@@ -35,6 +35,8 @@ pub(crate) enum Timer {
     Dead,
     /// Say hello at this address again.
     Contact(SocketAddr),
+    /// The handshake at this address should have finished.
+    Handshake(SocketAddr),
     /// The budget allows the next pull or handshake.
     Repair,
     /// Records or host checks are due.

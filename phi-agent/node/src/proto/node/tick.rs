@@ -58,6 +58,7 @@ impl Node {
             Timer::Takeover => duties::take_over(members, net),
             Timer::Dead => probe::ask_a_dead(members, net),
             Timer::Contact(addr) => hello::on_due(addr, members, net),
+            Timer::Handshake(addr) => hello::on_handshake_timeout(addr, members, net),
             Timer::Leave => leave::repeat(members, net),
             // These run at the end of this input.
             Timer::Tell | Timer::Repair | Timer::Records | Timer::Warnings => {}

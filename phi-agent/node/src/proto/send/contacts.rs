@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! first hello at once, then after 0.2 s · 2ⁿ ± 15 %, at most 5 s apart
+//! once a hello is answered, at most 1 s apart, until the handshake is finished
 //! ```
 //!
 //! An address that has never answered gets at most ten hellos, and nothing else. So no lie makes
@@ -30,9 +31,13 @@ pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// Hellos in a row that may stay without an answer, except at a seed. They take half a minute.
 const HELLOS_MAX: u32 = 10;
 
-/// The longest wait for a seed that has begun a handshake, and for how many hellos. With 40 % loss,
-/// only one handshake in eight is completed.
-const BACKOFF_LOSSY: (Duration, u32) = (Duration::from_secs(1), 60);
+/// The longest wait for an address that has begun a handshake. It has an agent, so the link is
+/// probably lossy.
+pub(super) const BACKOFF_LOSSY: Duration = Duration::from_secs(1);
+
+/// How often an unfinished handshake is retried at that pace. With 40 % loss, only one handshake in
+/// eight is completed.
+const RETRIES_MAX: u8 = 60;
 
 /// Hellos without an answer after which an address seems to have no process.
 const HELLOS_SEVERAL: u32 = 3;
@@ -67,7 +72,6 @@ pub(crate) struct Contacts {
 }
 
 #[derive(Clone, Copy, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Contact {
     reason: Purpose,
     /// Hellos without an answer.
@@ -80,24 +84,27 @@ struct Contact {
     answers: Answers,
     /// Whether any hello was answered.
     has_answered: bool,
-    /// Whether it has answered a hello, and has neither accepted nor refused this node since.
-    is_half_met: bool,
+    /// Set from its first answer until it accepts or refuses this node.
+    retries_left: Option<u8>,
     is_waiting: bool,
 }
 
 impl Contact {
-    const fn is_silent(&self) -> bool {
-        self.hellos >= HELLOS_MAX && !matches!(self.reason, Purpose::Seed)
+    fn is_silent(&self) -> bool {
+        self.hellos >= HELLOS_MAX && self.reason != Purpose::Seed && !self.is_retrying()
+    }
+
+    fn is_retrying(&self) -> bool {
+        // A stranger can forge both the Hello and the Challenge of an unproven address.
+        self.reason != Purpose::Unproven && self.retries_left.is_some_and(|left| left > 0)
     }
 
     /// Returns how long to wait for an answer to the last hello.
     fn wait(&self) -> Duration {
         // The maximum is reached after five, so more doublings would only overflow.
         let doublings = self.hellos.saturating_sub(1).min(8);
-        let (lossy, hellos_max) = BACKOFF_LOSSY;
-        let is_lossy =
-            self.is_half_met && self.reason == Purpose::Seed && self.hellos <= hellos_max;
-        (BACKOFF_FIRST * (1 << doublings)).min(if is_lossy { lossy } else { BACKOFF_MAX })
+        let longest = if self.is_retrying() { BACKOFF_LOSSY } else { BACKOFF_MAX };
+        (BACKOFF_FIRST * (1 << doublings)).min(longest)
     }
 }
 
@@ -139,7 +146,7 @@ impl Contacts {
             is_open,
             has_answered,
             answers,
-            is_half_met: false,
+            retries_left: None,
             is_waiting: false,
         };
         self.by_addr.insert(addr, contact);
@@ -235,6 +242,11 @@ impl Contacts {
         self.by_addr.get(&addr).is_some_and(Contact::is_silent)
     }
 
+    /// Returns whether the handshake at this address is unfinished, and has retries left.
+    pub(super) fn is_retrying(&self, addr: SocketAddr) -> bool {
+        self.by_addr.get(&addr).is_some_and(Contact::is_retrying)
+    }
+
     /// Counts a hello that begins no handshake, at an address that only one member has named.
     /// Returns whether it may be sent.
     pub(crate) fn take_unverified(&mut self, addr: SocketAddr, now: Timestamp) -> bool {
@@ -262,7 +274,7 @@ impl Contacts {
     pub(crate) fn on_settled(&mut self, addr: SocketAddr) -> Option<Duration> {
         let contact = self.by_addr.get_mut(&addr)?;
         if contact.reason == Purpose::Seed {
-            (contact.hellos, contact.is_open, contact.is_half_met) = (0, false, false);
+            (contact.hellos, contact.is_open, contact.retries_left) = (0, false, None);
             contact.answers.on_answer(SeedState::Answers);
             return Some(BACKOFF_MAX);
         }
@@ -283,6 +295,7 @@ impl Contacts {
         let Some(contact) = self.by_addr.get_mut(&addr) else { return BACKOFF_MAX };
         contact.hellos = contact.hellos.saturating_add(1);
         (contact.last, contact.is_open) = (now, true);
+        contact.retries_left = contact.retries_left.map(|left| left.saturating_sub(1));
         contact.answers.on_hello();
         contact.wait()
     }
@@ -307,7 +320,8 @@ impl Contacts {
         let Some(contact) = self.by_addr.get_mut(&addr) else { return false };
         let is_answer = std::mem::take(&mut contact.is_open);
         if is_answer {
-            (contact.has_answered, contact.is_half_met) = (true, true);
+            contact.has_answered = true;
+            contact.retries_left.get_or_insert(RETRIES_MAX);
             contact.answers.on_answer(SeedState::Answers);
         }
         is_answer
@@ -316,7 +330,7 @@ impl Contacts {
     /// Records that the agent at `addr` refuses this node.
     pub(crate) fn on_refused(&mut self, addr: SocketAddr) {
         if let Some(contact) = self.by_addr.get_mut(&addr) {
-            contact.is_half_met = false;
+            contact.retries_left = None;
         }
     }
 
@@ -379,8 +393,22 @@ mod tests {
         }
         assert!(contacts.is_silent(addr(1)));
         assert!(contacts.take_answer(addr(1)) && !contacts.take_answer(addr(1)));
+        assert_eq!(start_handshake(&mut contacts, addr(1)).len(), 60, "an answer earns retries");
+        assert!(contacts.take_answer(addr(1)));
+        assert_eq!(start_handshake(&mut contacts, addr(1)).len(), 0, "but only the first one");
         assert!(contacts.add(addr(1), Purpose::Introduced, NOW), "it was only slow");
         assert_eq!(start_handshake(&mut contacts, addr(1)).len(), 1);
+    }
+
+    #[test]
+    fn an_answer_earns_no_retries_at_an_address_that_only_a_stranger_has_named() {
+        for (reason, is_retrying) in [(Purpose::Unproven, false), (Purpose::Introduced, true)] {
+            let mut contacts = Contacts::default();
+            contacts.add(addr(1), reason, NOW);
+            contacts.on_hello(addr(1), NOW);
+            assert!(contacts.take_answer(addr(1)));
+            assert_eq!(contacts.is_retrying(addr(1)), is_retrying);
+        }
     }
 
     /// Goal: a flood of addresses is bounded, leaves room for seeds, and is forgotten after an

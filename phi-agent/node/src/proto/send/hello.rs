@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use super::budget::Request;
-use super::contacts::{BACKOFF_FIRST, BACKOFF_MAX, Purpose};
+use super::contacts::{BACKOFF_FIRST, BACKOFF_LOSSY, BACKOFF_MAX, Purpose};
 use super::storm;
 use super::transport::Transport;
 use crate::proto::context::Timer;
@@ -93,7 +93,19 @@ pub(crate) fn on_challenge(addr: SocketAddr, net: &mut Transport) -> bool {
         net.budget.begin(request, timeout);
     }
     net.cx.timers.extend(Timer::Contact(addr), timeout);
+    // After a long silence, the next hello is seconds away, or none is planned.
+    if net.contacts.is_silent(addr) {
+        let retry_at = net.cx.now.saturating_add(BACKOFF_LOSSY).max(timeout);
+        net.cx.timers.set(Timer::Handshake(addr), retry_at);
+    }
     true
+}
+
+/// Tries `addr` again without waiting for its backoff, unless it has refused this node.
+pub(crate) fn on_handshake_timeout(addr: SocketAddr, table: &Table, net: &mut Transport) {
+    if net.contacts.is_retrying(addr) {
+        on_due(addr, table, net);
+    }
 }
 
 /// Records that no process listens at `addr`.
@@ -105,6 +117,7 @@ pub(crate) fn on_refusal(addr: SocketAddr, table: &Table, net: &mut Transport) {
 /// Records that a member has proved that it is at `addr`.
 pub(crate) fn on_established(addr: SocketAddr, table: &Table, net: &mut Transport) {
     net.budget.end(Request::Handshake(addr));
+    net.cx.timers.cancel(Timer::Handshake(addr));
     net.addresses.on_proven(addr.ip(), table.present_count());
     if net.contacts.on_settled(addr).is_none() {
         net.cx.timers.cancel(Timer::Contact(addr));
@@ -123,6 +136,7 @@ pub(crate) fn on_alias(addr: SocketAddr, table: &Table, net: &mut Transport) {
 /// Says hello at `addr` if this node has met no member there, and sets when to look again.
 fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
     let Some(reason) = net.contacts.reason(addr) else { return };
+    net.cx.timers.cancel(Timer::Handshake(addr));
     // Where others report a new process, the old one may still seem to be there.
     let wait = if reason != Purpose::Introduced && table.is_met_at(addr) {
         net.contacts.on_settled(addr)

@@ -13,6 +13,7 @@ mod nat;
 mod partial;
 mod protocol;
 mod reroute;
+mod retries;
 mod sealed;
 mod standing;
 mod told;
