@@ -278,9 +278,15 @@ def scheduler(program: Path) -> Figures:
         time.sleep(LEARN_S)
         needless = log.read_text().count("is gone")
 
+        # A busy agent reads the end of the worker and the leave of its agent at once.
+        own.process.send_signal(signal.SIGSTOP)
         workers[rebooting].terminate()
         workers[rebooting].wait()
-        rebooting.stop(signal.SIGTERM)
+        rebooting.process.terminate()
+        time.sleep(0.1)
+        own.process.send_signal(signal.SIGCONT)
+        rebooting.process.wait()
+        until_said("n4 is gone")
         rebooting.start_agent()
         rebooting.start("worker.log", command)
         until_said("n4 gets job", after="n4 is gone")

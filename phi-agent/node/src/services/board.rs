@@ -62,6 +62,8 @@ pub struct ServiceObservation {
     pub refuses_check: bool,
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
+    /// The reason in its record. A doubt about its agent can replace that in `reason`.
+    written_reason: ServiceReason,
     usability: Usability,
     /// Its port, if other hosts can check that.
     witnessed_port: Option<NonZeroU16>,
@@ -196,7 +198,11 @@ impl Board {
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
         for new in &mut after {
             let old = find(&before, &new.name);
-            let is_event = new.follow(old, now);
+            let skipped_end = old.and_then(|old| new.skipped_end(old, now));
+            if let Some(ended) = &skipped_end {
+                events.push(self.emit(ended.clone(), false, now));
+            }
+            let is_event = new.follow(skipped_end.as_ref().or(old), now);
             let is_newly_failed = new.failed && !new.has_outage_failed;
             new.has_outage_failed |= new.failed;
             new.weigh(old.and_then(|old| old.agentless), node, self.is_starting, now);
@@ -320,6 +326,21 @@ impl ServiceObservation {
         matches!(self.reason, ServiceReason::HostUnreachable | ServiceReason::PortClosed)
     }
 
+    /// Returns its planned end, if that is news and already hidden by a doubt about its agent. In a
+    /// shutdown, the agent leaves milliseconds later, so a busy reader gets both at once.
+    ///
+    /// An outage is not reported late like this, because an outdated one could start a failover.
+    fn skipped_end(&self, old: &Self, now: Timestamp) -> Option<Self> {
+        let reason = ServiceReason::Ended;
+        let is_news = self.written_reason == reason && old.written_reason != reason;
+        if !is_news || self.reason == reason {
+            return None;
+        }
+        let mut ended = Self { state: reason.state(), reason, failed: false, ..self.clone() };
+        ended.follow(Some(old), now);
+        Some(ended)
+    }
+
     /// Takes over the times from what was known before. Returns whether the change is an event.
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
@@ -368,6 +389,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
     let (host_check, is_away) = (!is_uncheckable(records, id), records.is_in_maintenance(id));
     let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
     let observe = |(it, written): (Service, &Service)| ServiceObservation {
+        written_reason: written.reason,
         usability: Usability::of(id, written, it.reason, node),
         witnessed_port: written.witnessed_port(),
         agentless: None,
@@ -420,6 +442,40 @@ mod tests {
         assert!(board.due(net.now).eq([id(1)]) && board.due_at() <= net.now);
         board.update(id(1), &net.nodes[&2], net.now);
         assert_eq!(board.due_at(), Timestamp::MAX);
+    }
+
+    /// Returns the events of a reader while a service says its `last` word and its agent stops.
+    fn shutdown(last: ServiceReason, is_busy: bool) -> Vec<(ServiceReason, Suspicion)> {
+        let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+        let mut events = Vec::new();
+        net.report(1, Alive);
+        net.run_ms(1_000);
+        board.update(id(1), net.node(2), net.now);
+        net.report(1, last);
+        net.run_ms(10);
+        if !is_busy {
+            events.extend(board.update(id(1), net.node(2), net.now));
+        }
+        net.restart(1, std::time::Duration::from_secs(60));
+        for _ in 0..10 {
+            net.run_ms(100);
+            events.extend(board.update(id(1), net.node(2), net.now));
+        }
+        events.iter().map(|event| (event.service.reason, event.service.suspicion)).collect()
+    }
+
+    #[test]
+    fn an_end_is_reported_once_even_if_it_arrives_with_the_leave_of_its_agent() {
+        let events = shutdown(Ended, true);
+        assert!(matches!(events[..], [(Ended, _), (AgentAbsent, _)]), "{events:?}");
+        assert_eq!(events, shutdown(Ended, false));
+    }
+
+    #[test]
+    fn the_leave_of_an_agent_ends_no_service_that_runs_or_is_down() {
+        for last in [Alive, Killed] {
+            assert!(matches!(shutdown(last, true)[..], [(AgentAbsent, _)]), "{last:?}");
+        }
     }
 
     #[test]
