@@ -1,0 +1,114 @@
+//! Which changes of a service become events.
+
+use super::ServiceReason::*;
+use super::*;
+use crate::proto::test_network::{Net, id};
+
+#[test]
+fn the_maintenance_of_an_absent_member_has_a_deadline() {
+    let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+    let service = Service { maintenance_s: 30, ..Service::new("a".parse().unwrap(), Maintenance) };
+    net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
+    net.run_ms(5_000);
+    net.nodes.remove(&1);
+    net.run_ms(20_000);
+    board.update(id(1), &net.nodes[&2], net.now);
+    assert_eq!(board.due(net.now).next(), None);
+    net.run_ms(6_000);
+    assert!(board.due(net.now).eq([id(1)]) && board.due_at() <= net.now);
+    board.update(id(1), &net.nodes[&2], net.now);
+    assert_eq!(board.due_at(), Timestamp::MAX);
+}
+
+/// Returns the events of a reader while a service says its `last` word and its agent stops.
+fn shutdown(last: ServiceReason, is_busy: bool) -> Vec<(ServiceReason, Suspicion)> {
+    let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+    let mut events = Vec::new();
+    net.report(1, Alive);
+    net.run_ms(1_000);
+    board.update(id(1), net.node(2), net.now);
+    net.report(1, last);
+    net.run_ms(10);
+    if !is_busy {
+        events.extend(board.update(id(1), net.node(2), net.now));
+    }
+    net.restart(1, std::time::Duration::from_secs(60));
+    for _ in 0..10 {
+        net.run_ms(100);
+        events.extend(board.update(id(1), net.node(2), net.now));
+    }
+    events.iter().map(|event| (event.service.reason, event.service.suspicion)).collect()
+}
+
+#[test]
+fn an_end_is_reported_once_even_if_it_arrives_with_the_leave_of_its_agent() {
+    let events = shutdown(Ended, true);
+    assert!(matches!(events[..], [(Ended, _), (AgentAbsent, _)]), "{events:?}");
+    assert_eq!(events, shutdown(Ended, false));
+}
+
+#[test]
+fn the_leave_of_an_agent_ends_no_service_that_runs_or_is_down() {
+    for last in [Alive, Killed] {
+        assert!(matches!(shutdown(last, true)[..], [(AgentAbsent, _)]), "{last:?}");
+    }
+}
+
+#[test]
+fn only_the_first_failure_of_an_outage_is_new() {
+    let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+    let mut is_new = |(reason, failed)| {
+        let service =
+            Service { failed: Some(failed), ..Service::new("a".parse().unwrap(), reason) };
+        net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
+        net.run_ms(2_000);
+        let events = board.update(id(1), &net.nodes[&2], net.now);
+        assert_eq!(events.len(), 1);
+        events[0].is_newly_failed
+    };
+    let outage = [
+        (CheckFailed, false),
+        (CheckFailed, true),
+        (Killed, true),
+        (Maintenance, false),
+        (Killed, true),
+    ];
+    for end in [Alive, Ended, Alive] {
+        assert!(!is_new((end, false)));
+        assert_eq!(outage.map(&mut is_new), [false, true, false, false, false]);
+    }
+}
+
+#[test]
+fn an_outage_outlasts_a_restart_of_the_agent_unless_the_service_was_up_in_between() {
+    for (changes_after_restart, expected) in [(0, 1), (1, 1), (2, 2)] {
+        let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+        let mut events = Vec::new();
+        for (start, changes) in [(2, 6), (3, changes_after_restart)] {
+            net.start_agent(1, start, true);
+            let down = Service::new("a".parse().unwrap(), CheckFailed);
+            net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
+                vec![Service { changes, failed: Some(true), ..down }];
+            // The handshake is done, and the new record is not written yet.
+            events.extend(board.update(id(1), &net.nodes[&2], net.now));
+            net.run_ms(5_000);
+            events.extend(board.update(id(1), &net.nodes[&2], net.now));
+        }
+        assert_eq!(events.iter().filter(|event| event.is_newly_failed).count(), expected);
+    }
+}
+
+#[test]
+fn a_late_record_of_a_dead_host_begins_no_second_outage() {
+    let mut net = Net::agents(3, |_| true);
+    net.report(1, Alive);
+    net.run_ms(1_000);
+    let up = observe(id(1), &net.nodes[&2], net.now).remove(0);
+    for (before, is_same_outage) in [(HostUnreachable, true), (Killed, false)] {
+        let down = ServiceObservation { state: ServiceState::Down, failed: true, ..up.clone() };
+        let old = ServiceObservation { reason: before, has_outage_failed: true, ..down.clone() };
+        let mut new = ServiceObservation { reason: HostUnreachable, changes: (1, 2), ..down };
+        new.follow(Some(&old), net.now);
+        assert_eq!(new.has_outage_failed, is_same_outage);
+    }
+}
