@@ -72,6 +72,7 @@ pub(crate) struct Contacts {
 }
 
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Contact {
     reason: Purpose,
     /// Hellos without an answer.
