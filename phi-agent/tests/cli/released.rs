@@ -254,3 +254,11 @@ fn members_and_services_of_7c8afa5_open_whole() {
     let reasons = [("web", "alive"), ("nightly", "deadline-lost")];
     assert_members_and_services_open("7c8afa5", services, &reasons);
 }
+
+/// Method: the same cluster. The service `sick` fails its check while its port accepts, so the file
+/// marks it as a fallback.
+#[test]
+fn members_and_services_of_3d4c99b_open_whole() {
+    let services = include_str!("../released/3d4c99b/services.json");
+    assert_members_and_services_open("3d4c99b", services, &[("web", "alive")]);
+}

@@ -655,6 +655,24 @@ mod tests {
         assert!(pulse.was_up && !web.was_up);
     }
 
+    /// Method: the agent of a third member was killed, and one of its two ports has closed. The
+    /// first witness has only checked the host so far.
+    #[test]
+    fn the_evidence_for_routing_of_3d4c99b_is_understood() {
+        use crate::wire::reach::Reach::{Answers, Gone};
+
+        let contents = captured(include_str!("../../../tests/released/3d4c99b/records.txt"));
+        let [first, second] = &contents[..] else { panic!("{contents:?}") };
+        assert_eq!(second.agent.as_ref().unwrap().as_str(), "0.8.0");
+        let subject = "3331ad57a6d1be37c7e07407bbd752e5".parse().unwrap();
+        let report = |results| [ReachReport { subject, start: 1, results }];
+        let [closed, open] = [5432, 8080].map(NonZeroU16::new);
+        assert_eq!(first.reaches, report(vec![(None, Answers)]));
+        assert_eq!(second.reaches, report(vec![(closed, Gone), (open, Answers), (None, Answers)]));
+        let fallbacks = second.services.iter().filter(|service| service.is_fallback);
+        assert!(fallbacks.map(|service| service.name.as_str()).eq(["sick"]));
+    }
+
     #[test]
     fn records_of_349287f_are_understood() {
         let contents = captured(include_str!("../../../tests/released/349287f/records.txt"));

@@ -181,6 +181,23 @@ pub(crate) mod tests {
         assert_eq!(read.setup, Some(Setup { cluster, keys, seeds, verified: [].into() }));
     }
 
+    /// Method: the file has four members that vote, and one that has left.
+    #[test]
+    fn the_verified_addresses_of_3d4c99b_are_read() {
+        let text = include_str!("../../../../tests/released/3d4c99b/members");
+        let read = parse(text, SystemTime::UNIX_EPOCH).expect("valid");
+        assert_eq!(read.memory.members.len(), 5);
+        let verified = read.setup.expect("a setup").verified;
+        let lines: Vec<_> = verified.iter().map(|(id, addr)| format!("{id} {addr}")).collect();
+        let expected = [
+            "3a2094ec9e50a230d16abf26be569ef3 192.0.2.3:16180",
+            "8be6af780abc5ec9ad6b7581df300429 192.0.2.4:16180",
+            "e39c72663d3b311a5912c7a294ae726a 192.0.2.5:16180",
+            "f47d45e8036e5f72956984f13288304d 192.0.2.2:16180",
+        ];
+        assert_eq!(lines, expected);
+    }
+
     /// Goal: no damage makes up a member, not even that of a single letter.
     #[test]
     fn a_damaged_file_says_nothing() {
