@@ -173,6 +173,39 @@ fn a_member_behind_a_service_address_is_listed_under_its_own() {
     }
 }
 
+/// Method: the other two agents stop, and this host gives up their addresses. Its firewall then
+/// rejects datagrams to them as a router does: from an address that is not their destination.
+#[test]
+fn an_agent_behind_a_router_that_rejects_packets_is_cut_off() {
+    if !is_in_namespace_with(&[Need::Nftables, Need::Ipv6]) {
+        return;
+    }
+    ip("link add eth0 up type veth peer eth1");
+    ip("link set eth1 up");
+    let rules = "table inet router { chain output { type filter hook output priority 0; \
+                 oifname eth0 udp dport 16180 reject; }; }";
+    assert!(Command::new("nft").arg(rules).status().expect("it runs").success());
+    for (network, prefix, flags) in [("10.1.0.", 24, ""), ("fd00::", 64, " nodad")] {
+        let seed = format!("{network}1");
+        let [(one, _), others @ ..] = [1, 2, 3].map(|number| {
+            let host = format!("{network}{number}");
+            ip(&format!("addr add {host}/{prefix} dev eth0{flags}"));
+            let args = ["--bind", &host, "--seed", &seed, "--insecure-plaintext"];
+            (Running::start(&format!("n{number}"), &args), host)
+        });
+        one.until("up", "name");
+        one.until("up", "name");
+        for (other, host) in &others {
+            send(&other.child, Signal::SIGSTOP);
+            ip(&format!("addr del {host}/{prefix} dev eth0"));
+        }
+        let mut events = std::iter::repeat_with(|| one.next_event());
+        let verdict = events.find(|event| event["event"] == "cut-off" || event["event"] == "down");
+        let verdict = verdict.expect("an event");
+        assert_eq!(verdict["event"], "cut-off", "{verdict}");
+    }
+}
+
 #[test]
 fn a_seed_that_does_not_resolve_leaves_no_majority() {
     if is_in_namespace() {

@@ -35,13 +35,15 @@ from recipes import (
     keepalived,
     patroni,
 )
+from refusals import REFUSALS
 from routing import ROUTING
 from servers import real_servers, slow_restart
 from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
-GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *ROUTING, *HALF_DEAD)
+LISTS = (*ROUTING, *HALF_DEAD, *REFUSALS)
+GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES, *PARTIAL)}
 RUNS = 3

@@ -1,14 +1,16 @@
 //! Reads the error queue of a socket, to learn when a host answers "port unreachable".
 //!
 //! A host sends this answer when no process listens on the port any more. The protocol decides what
-//! that means. All other errors are skipped.
+//! that means. A router that rejects packets sends the same answer, which says nothing about the
+//! host behind it. Such answers are skipped, as are all other errors.
 
 use std::io::{self, IoSliceMut};
-use std::net::{SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::os::fd::AsRawFd;
 
 use nix::sys::socket::{
-    ControlMessageOwned, MsgFlags, RecvMsg, SockaddrStorage, recvmsg, setsockopt, sockopt,
+    ControlMessageOwned, MsgFlags, RecvMsg, SockaddrIn, SockaddrIn6, SockaddrStorage, recvmsg,
+    setsockopt, sockopt,
 };
 use tokio::io::Interest;
 
@@ -37,7 +39,8 @@ pub(in crate::driver) fn ask_for_refusals(socket: &UdpSocket, is_ipv6: bool) -> 
     Ok(())
 }
 
-/// Calls `refused` with the destination and the first bytes of each refused datagram.
+/// Calls `refused` with the destination and the first bytes of each datagram that its destination
+/// has refused.
 pub(in crate::driver) fn read_refusals(
     io: &tokio::net::UdpSocket,
     mut refused: impl FnMut(SocketAddr, &[u8]),
@@ -79,18 +82,32 @@ fn take(socket: &impl AsRawFd) -> io::Result<Taken> {
         let message: RecvMsg<'_, '_, SockaddrStorage> =
             recvmsg(fd, &mut slices, Some(&mut control), flags)?;
         let Ok(mut controls) = message.cmsgs() else { return Ok(Taken::Other) }; // truncated
-        let refused = controls.any(|control| {
-            if let ControlMessageOwned::Ipv4RecvErr(error, _)
-            | ControlMessageOwned::Ipv6RecvErr(error, _) = control
-            {
-                return PORT_UNREACHABLE.contains(&(error.ee_origin, error.ee_type, error.ee_code));
-            }
-            false
-        });
-        (message.address.filter(|_| refused).and_then(|to| address(&to)), message.bytes)
+        let to = message.address.as_ref().and_then(address);
+        let refused = to.filter(|to| controls.any(|control| is_refusal_by(to.ip(), &control)));
+        (refused, message.bytes)
     };
     let quoted = quoted.get(..len).unwrap_or_default();
     Ok(to.map_or(Taken::Other, |to| Taken::Refused(to, quoted.to_vec())))
+}
+
+/// Returns whether `control` reports a "port unreachable" that `destination` itself has sent.
+///
+/// A host answers from the address that was asked, even if it has several. NAT translates the
+/// sender of the answer back to that address. For IPv4, a dual-stack socket reports both the sender
+/// and the destination as mapped IPv6 addresses.
+fn is_refusal_by(destination: IpAddr, control: &ControlMessageOwned) -> bool {
+    let (error, sender) = if let ControlMessageOwned::Ipv4RecvErr(error, sender) = *control {
+        (error, sender.map(|sender| IpAddr::V4(SockaddrIn::from(sender).ip())))
+    } else if let ControlMessageOwned::Ipv6RecvErr(error, sender) = *control {
+        (error, sender.map(|sender| IpAddr::V6(SockaddrIn6::from(sender).ip())))
+    } else {
+        return false;
+    };
+    // The system leaves the address empty if it does not know the sender: see `SO_EE_OFFENDER` in
+    // ip(7). The refusal then counts, because most refusals come from the destination.
+    let known_sender = sender.filter(|sender| !sender.is_unspecified());
+    PORT_UNREACHABLE.contains(&(error.ee_origin, error.ee_type, error.ee_code))
+        && known_sender.is_none_or(|sender| sender == destination)
 }
 
 fn address(storage: &SockaddrStorage) -> Option<SocketAddr> {
@@ -119,6 +136,42 @@ mod tests {
                 panic!("no refusal: {taken:?} at {host}")
             };
             assert_eq!((to, &quoted[..]), (unused, &b"hello?"[..]));
+        }
+    }
+
+    /// Returns the kernel's report of a "port unreachable" from `sender`.
+    fn port_unreachable(sender: IpAddr) -> ControlMessageOwned {
+        let error = |(ee_origin, ee_type, ee_code)| nix::libc::sock_extended_err {
+            ee_errno: 0,
+            ee_origin,
+            ee_type,
+            ee_code,
+            ee_pad: 0,
+            ee_info: 0,
+            ee_data: 0,
+        };
+        let [icmp, icmp_v6] = PORT_UNREACHABLE.map(error);
+        match SocketAddr::new(sender, 0) {
+            SocketAddr::V4(addr) => {
+                ControlMessageOwned::Ipv4RecvErr(icmp, Some(*SockaddrIn::from(addr).as_ref()))
+            }
+            SocketAddr::V6(addr) => {
+                ControlMessageOwned::Ipv6RecvErr(icmp_v6, Some(*SockaddrIn6::from(addr).as_ref()))
+            }
+        }
+    }
+
+    #[test]
+    fn a_refusal_counts_unless_another_host_is_known_to_have_sent_it() {
+        for addresses in [
+            ["192.0.2.2", "192.0.2.1", "0.0.0.0"],
+            ["2001:db8::2", "2001:db8::1", "::"],
+            ["::ffff:192.0.2.2", "::ffff:192.0.2.1", "::"],
+        ] {
+            let [destination, router, unknown] = addresses.map(|ip| ip.parse().expect("legal"));
+            assert!(is_refusal_by(destination, &port_unreachable(destination)), "{destination}");
+            assert!(is_refusal_by(destination, &port_unreachable(unknown)), "{destination}");
+            assert!(!is_refusal_by(destination, &port_unreachable(router)), "{destination}");
         }
     }
 }
