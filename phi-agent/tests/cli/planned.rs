@@ -144,3 +144,34 @@ fn maintenance_warns_if_it_takes_out_the_last_of_several_instances() {
     assert!(warning.contains("of web is up now: one/web is in maintenance"), "{warning}");
     assert_eq!(beat(&two, "/web --back-within 0s"), "");
 }
+
+/// Method: stop the processes of all other agents, and let them continue.
+#[test]
+fn maintenance_warns_while_the_host_is_cut_off() {
+    let one = Running::start("one", &[]);
+    let seed = one.addr();
+    let others = ["two", "three"].map(|name| Running::start(name, &["--seed", &seed]));
+    one.until("up", "name");
+    one.until("up", "name");
+    let warning_for = |time: &str| {
+        let (code, output, warning) = ask(&one, &format!("beat pg --back-within {time}"));
+        assert_eq!((code, output.as_str()), (0, ""), "{warning}");
+        warning
+    };
+    assert_eq!(ask(&one, "beat pg --every 1h").0, 0);
+    assert_eq!(warning_for("1h"), "");
+
+    for other in &others {
+        send(&other.child, Signal::SIGSTOP);
+    }
+    one.until("cut-off", "name");
+    assert_eq!(warning_for("0s"), "", "the end of maintenance causes no failover");
+    let warning = warning_for("1h");
+    assert!(warning.contains("cut off") && warning.contains("pg as failed"), "{warning}");
+
+    for other in &others {
+        send(&other.child, Signal::SIGCONT);
+    }
+    one.until("connected", "name");
+    assert_eq!(warning_for("1h"), "");
+}

@@ -1,15 +1,34 @@
-//! `phi beat --back-within`: warns if maintenance takes out the last instance of a service.
+//! `phi beat --back-within`: warns if it is not safe to stop the service now.
 
 use crate::api::client::ApiClient;
+use crate::api::own::SelfView;
 use crate::diagnosis::words::few;
 use crate::ident::Name;
 use crate::services::{ServiceReason, ServiceState};
 
-/// Returns a warning if `service` has instances on other hosts, and none of them is up.
+/// Returns a warning if the others cannot hear of the maintenance, or if it takes out the last
+/// instance of `service`.
 ///
 /// The maintenance has begun by now, so a failed request must not fail the command.
-pub(super) async fn last_instance_warning(client: &ApiClient, service: &Name) -> Option<String> {
+pub(super) async fn warning(client: &ApiClient, service: &Name) -> Option<String> {
     let own = client.own().await.ok()?;
+    // Such a host may not know the present state of the other instances either.
+    if !own.is_connected() {
+        return Some(format!(
+            "this host is cut off, so the others have not heard of the maintenance. \
+             They can report {service} as failed, and start a failover. \
+             Before you stop {service}, run: phi status"
+        ));
+    }
+    last_instance_warning(client, &own, service).await
+}
+
+/// Returns a warning if `service` has instances on other hosts, and none of them is up.
+async fn last_instance_warning(
+    client: &ApiClient,
+    own: &SelfView,
+    service: &Name,
+) -> Option<String> {
     let mut others = client.services(false).await.ok()?.services;
     others.retain(|other| {
         other.service == *service && other.id != own.id && other.reason != ServiceReason::AgentLeft

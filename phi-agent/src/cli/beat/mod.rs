@@ -175,8 +175,7 @@ async fn report(args: &BeatArgs) -> Result<(), Exit> {
     } else {
         link.send_patiently(&args.request()).await.map_err(|failure| failure.exit)?;
         let begins_maintenance = args.back_within.is_some_and(|time| !time.is_zero());
-        if begins_maintenance
-            && let Some(warning) = maintenance::last_instance_warning(&client, &args.name).await
+        if begins_maintenance && let Some(warning) = maintenance::warning(&client, &args.name).await
         {
             stderr::warn(&warning);
         }
