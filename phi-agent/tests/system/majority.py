@@ -1,13 +1,21 @@
 """Only one side of a partition holds a majority, whatever its hosts do meanwhile."""
 
+import contextlib
 import signal
+import threading
 import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from testbed import Figures, Host, Testbed, happens, run, testbed, until
 
 # By then, a side has noticed that it is a minority.
 NOTICED_S = 10
+# The manual promises this limit, even for a side that stalls.
+PROMISED_S = 15
+STALL_S = 2.5
+AWAKE_S = 1
 
 
 def holds(host: Host) -> bool:
@@ -124,4 +132,72 @@ def resume_in_partition(program: Path) -> Figures:
     return return_to_a_minority(program, signal.SIGSTOP)
 
 
-MAJORITY = (one_way_partition, swapped_addresses, new_name, boot_in_partition, resume_in_partition)
+@contextlib.contextmanager
+def repeated_stalls(hosts: list[Host]) -> Iterator[None]:
+    """Stalls the agents of these hosts again and again, each at a different moment."""
+    is_over = threading.Event()
+
+    def stall(host: Host, delay_s: float) -> None:
+        time.sleep(delay_s)
+        while not is_over.is_set():
+            host.process.send_signal(signal.SIGSTOP)
+            time.sleep(STALL_S)
+            host.process.send_signal(signal.SIGCONT)
+            time.sleep(AWAKE_S)
+
+    stagger_s = (STALL_S + AWAKE_S) / len(hosts)
+    with ThreadPoolExecutor(len(hosts)) as pool:
+        stalls = [pool.submit(stall, host, place * stagger_s) for place, host in enumerate(hosts)]
+        try:
+            yield
+        finally:
+            is_over.set()
+    for it in stalls:
+        it.result()
+
+
+def last_claim_s(host: Host, since: float, seconds: float) -> float:
+    """Asks for so many `seconds`. Returns when the last question was asked that got a yes.
+
+    A stalled agent answers late, so only the time of the question shows that an answer is wrong.
+    """
+    claim_s = 0.0
+    while (asked_s := time.monotonic() - since) < seconds:
+        # Unlike `holds`, this does not take a missing answer for a no.
+        if host.ask("GET /v1/self")["majority"]["held"]:
+            claim_s = asked_s
+        time.sleep(0.1)
+    return claim_s
+
+
+def logged_losses(hosts: list[Host]) -> int:
+    return sum((host.folder / "phi.log").read_text().count("sees no majority") for host in hosts)
+
+
+def stalls_in_partition(program: Path) -> Figures:
+    """Four of nine hosts are cut off. Their agents stall most of the time, as on hosts that swap."""
+    with testbed(program, 9) as bed, ThreadPoolExecutor(4) as pool:
+        smaller, larger = bed.hosts[:4], bed.hosts[4:]
+        time.sleep(3)
+        with repeated_stalls(smaller):
+            time.sleep(6)
+            earlier_losses = logged_losses(larger)
+            partition(bed, smaller, larger)
+            cut_at = time.monotonic()
+            claims_s = [pool.submit(last_claim_s, host, cut_at, 40) for host in smaller]
+            last_s = max(it.result() for it in claims_s)
+        return {
+            "last_claim_s": (last_s, PROMISED_S),
+            "losses_of_larger_side": (logged_losses(larger) - earlier_losses, 0),
+            "majority_lost": (not all(map(holds, larger)), 0),
+        }
+
+
+MAJORITY = (
+    one_way_partition,
+    swapped_addresses,
+    new_name,
+    boot_in_partition,
+    resume_in_partition,
+    stalls_in_partition,
+)

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from failover import LEARN_S
 from majority import holds, link, partition
-from nat import hosts_with_key, masquerade, start
-from testbed import Figures, happens, testbed, until
+from nat import hosts_with_key, masquerade, start, state
+from testbed import Figures, Host, happens, testbed, until
 
 
 def seconds_until(condition: Callable[[], object], limit_s: float) -> float:
@@ -88,4 +88,63 @@ def spokes_join(program: Path) -> Figures:
         return {"complete_s": (seconds_until(is_complete, 60), 30)}
 
 
-PARTIAL = (half_healed, spoke_restarts, late_switch, spokes_join)
+def routes_to(asker: Host, host: Host) -> bool:
+    servers = asker.ask("GET /v1/available?service=web").get("available", [])
+    return any(server["name"] == host.name for server in servers)
+
+
+def return_behind_hub(program: Path, site: int, how: signal.Signals) -> Figures:
+    """Two sites of this size reach only a hub. An agent is stopped like that, and comes back.
+
+    Then its server dies. A host of the other site must learn of both.
+    """
+    with testbed(program, 2 * site + 1) as bed:
+        near, far = bed.hosts[:site], bed.hosts[site + 1 :]
+        asker, host = near[0], far[-1]
+        server = host.listen(host.ip, 80)
+        host.declare("[services.web]\nport = 80\n")
+        bed.until_all("/web", "up")
+        time.sleep(LEARN_S)
+        partition(bed, near, far)
+        time.sleep(6)  # longer than a verdict takes
+
+        def is_in_use() -> bool:
+            return state(asker, host) == "up" and routes_to(asker, host)
+
+        until(is_in_use, "the broken links alone take no server out", 10)
+        host.process.send_signal(how)
+        until(lambda: state(asker, host) in ("away", "down"), "the other site misses the agent")
+        if how == signal.SIGSTOP:
+            host.process.send_signal(signal.SIGCONT)
+        else:
+            host.process.wait()
+            host.start_agent()
+        back_s = seconds_until(is_in_use, 10)
+        server.kill()
+        failed_s = seconds_until(lambda: asker.service("web").get("failed"), 15)
+    return {f"{how.name}_back_s": (back_s, 5), f"{how.name}_failed_s": (failed_s, 15)}
+
+
+def returns_behind_hub(program: Path, site: int) -> Figures:
+    figures: Figures = {}
+    for how in (signal.SIGSTOP, signal.SIGTERM, signal.SIGKILL):
+        figures |= return_behind_hub(program, site, how)
+    return figures
+
+
+def one_broken_link(program: Path) -> Figures:
+    return returns_behind_hub(program, site=1)
+
+
+def two_sites_one_hub(program: Path) -> Figures:
+    return returns_behind_hub(program, site=2)
+
+
+PARTIAL = (
+    half_healed,
+    spoke_restarts,
+    late_switch,
+    spokes_join,
+    one_broken_link,
+    two_sites_one_hub,
+)
