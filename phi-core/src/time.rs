@@ -3,12 +3,26 @@
 //! This module reads no clock. The caller passes the current time, from any monotonic clock.
 
 use core::fmt;
+use core::ops::{Add, Sub};
 use core::time::Duration;
 
 /// A point in time, in nanoseconds since an origin that the caller chooses (ns, 0 to 2⁶⁴ − 1, which
 /// is 584 years).
 ///
 /// Compare only timestamps of the same clock. This type cannot check that.
+///
+/// The operators never panic. They stop at both ends of time, and a negative difference is zero:
+///
+/// ```
+/// # use core::time::Duration;
+/// # use phi_core::Timestamp;
+/// let second = Duration::from_secs(1);
+/// let later = Timestamp::ORIGIN + second;
+/// assert_eq!(later - Timestamp::ORIGIN, second);
+/// assert_eq!(Timestamp::ORIGIN - later, Duration::ZERO);
+/// assert_eq!(later - 5 * second, Timestamp::ORIGIN);
+/// assert_eq!(later + Duration::MAX, Timestamp::MAX);
+/// ```
 ///
 /// # Ticks that wrap
 ///
@@ -67,6 +81,36 @@ impl Timestamp {
     #[must_use]
     pub const fn saturating_since(self, earlier: Self) -> Nanos {
         Nanos(self.0.saturating_sub(earlier.0))
+    }
+}
+
+impl Add<Duration> for Timestamp {
+    type Output = Self;
+
+    /// Returns the point `length` later, at most [`Timestamp::MAX`].
+    #[inline]
+    fn add(self, length: Duration) -> Self {
+        self.saturating_add(length)
+    }
+}
+
+impl Sub<Duration> for Timestamp {
+    type Output = Self;
+
+    /// Returns the point `length` earlier, at least [`Timestamp::ORIGIN`].
+    #[inline]
+    fn sub(self, length: Duration) -> Self {
+        self.saturating_sub(length)
+    }
+}
+
+impl Sub for Timestamp {
+    type Output = Duration;
+
+    /// Returns the time from `earlier` to this point, or zero if `earlier` is later.
+    #[inline]
+    fn sub(self, earlier: Self) -> Duration {
+        self.saturating_since(earlier).into()
     }
 }
 
