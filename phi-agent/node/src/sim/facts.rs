@@ -18,15 +18,19 @@ pub(super) struct Fact {
     pub(super) firewalls: u32,
     /// The pauses among them.
     pub(super) pauses: u32,
+    /// The overloads among them.
+    pub(super) overloads: u32,
     /// When the last disturbance began or ended.
     pub(super) calm_since: Timestamp,
-    /// The same, if pauses do not count.
+    /// The same, if pauses and overloads do not count.
     pub(super) steady_since: Timestamp,
     /// The highest incarnation that the member ever had.
     pub(super) highest: Incarnation,
     /// The incarnation of the last process.
     pub(super) own: Incarnation,
     pub(super) own_since: Timestamp,
+    /// When its services or labels were last changed.
+    pub(super) record_since: Timestamp,
     /// When the last datagram of a member that is gone arrived somewhere. To others, the member
     /// lived until then.
     pub(super) last_word: Timestamp,

@@ -26,7 +26,7 @@
 //!   `late-copies`, `firewall` and ring faults are left out.
 //! - `handover`: an outage ends just as another fault begins. Use it with 40 to 150 members.
 //! - `partitions`: partitions last for up to 90 s, in one direction or both, among 3 to 16 members.
-//!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses.
+//!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses, and whole sides stall.
 //! - `services`: programs, their `phi beat`, hosts and whole zones die, only seem to, or go into
 //!   maintenance. `phi beat` is modelled.
 //! - `embedded`: the default faults, with most members embedded in programs that read events and

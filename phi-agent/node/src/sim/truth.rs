@@ -46,6 +46,8 @@ struct Way {
     cut_since: Timestamp,
     /// Since when the receiver knows the sender's address. After a move, that lies in the future.
     located_since: Timestamp,
+    /// Since when the receiver has the sender at its present address, in its table or on its disk.
+    known_since: Option<Timestamp>,
     /// The faults that cut it for moments, even if it counts as open, and when one last ended.
     bursts: u32,
     bursts_ended: Timestamp,
@@ -60,11 +62,13 @@ impl Truth {
             disturbances: 0,
             firewalls: 0,
             pauses: 0,
+            overloads: 0,
             calm_since: now,
             steady_since: now,
             highest: Incarnation::default(),
             own: Incarnation::default(),
             own_since: now,
+            record_since: now,
             last_word: now,
             misled: now,
             sessions: 0,
@@ -135,6 +139,27 @@ impl Truth {
         }
     }
 
+    /// Records the `hosts` that `observer` knows at their present addresses, in rising order.
+    pub(super) fn set_known(&mut self, observer: usize, hosts: &[usize]) {
+        let ways = self.ways.iter_mut().skip(observer).step_by(self.facts.len());
+        for (host, way) in ways.enumerate() {
+            let is_known = hosts.binary_search(&host).is_ok();
+            way.known_since = way.known_since.or(Some(self.now)).filter(|_| is_known);
+        }
+    }
+
+    /// Returns true if `observer` has known `host` at its present address for this long.
+    pub(super) fn knows(&self, observer: usize, host: usize, length: Duration) -> bool {
+        let since = self.way(host, observer).and_then(|way| way.known_since);
+        since.is_some_and(|since| self.has_lasted(since, length))
+    }
+
+    /// Records that `host` has changed its services or labels.
+    pub(super) fn changed_record(&mut self, host: usize) {
+        let now = self.now;
+        self.fact_mut(host, |fact| fact.record_since = now);
+    }
+
     /// Records that bursts of loss begin or end on a way.
     pub(super) fn burst(&mut self, from: usize, to: usize, begins: bool) {
         if let Some(way) = self.ways.get_mut(from * self.facts.len() + to) {
@@ -183,6 +208,16 @@ impl Truth {
         if let Some(fact) = self.facts.get_mut(host) {
             fact.disturbances = stepped(fact.disturbances, begins);
             fact.pauses = stepped(fact.pauses, begins);
+            fact.calm_since = now;
+        }
+    }
+
+    /// Like [`disturb`](Self::disturb), for wake-ups that are late.
+    pub(super) fn overload(&mut self, host: usize, begins: bool) {
+        let now = self.now;
+        if let Some(fact) = self.facts.get_mut(host) {
+            fact.disturbances = stepped(fact.disturbances, begins);
+            fact.overloads = stepped(fact.overloads, begins);
             fact.calm_since = now;
         }
     }
@@ -334,11 +369,11 @@ impl Truth {
     }
 
     /// Returns true if a process runs now, and its host has had no fault for this long, apart from
-    /// pauses. The process may have started just now.
+    /// pauses and overload. The process may have started just now.
     pub(super) fn is_awake(&self, host: usize, length: Duration) -> bool {
         self.fact(host).is_some_and(|fact| {
             fact.phase == Phase::Running
-                && fact.disturbances == 0
+                && fact.disturbances == fact.overloads
                 && self.has_lasted(fact.steady_since, length)
         })
     }

@@ -1,8 +1,9 @@
 //! The converse of split brain: a host that has reached a majority for a while holds it, and lists
 //! all of those members.
 //!
-//! A host also reaches the members behind a hub. They count for it once it lists them as up, and it
-//! must list them if there are two such hubs, because one source is not believed.
+//! A host also reaches the members behind a hub. They count for it once it lists them as up. It
+//! must list a member that it knows at its address, and have its record. Any other member needs two
+//! hubs, because one source could have invented it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,6 +22,8 @@ pub(super) struct MajorityReturns {
     counts: BTreeMap<usize, Majority>,
     /// The hosts that have a finding already.
     reported: BTreeSet<usize>,
+    /// The pairs (host, owner) whose records differ in this tick.
+    wrong_records: BTreeSet<(usize, usize)>,
     is_in_force: bool,
 }
 
@@ -57,7 +60,13 @@ impl Links {
 
 impl MajorityReturns {
     pub(super) const fn new(bounds: Bounds) -> Self {
-        Self { bounds, counts: BTreeMap::new(), reported: BTreeSet::new(), is_in_force: false }
+        Self {
+            bounds,
+            counts: BTreeMap::new(),
+            reported: BTreeSet::new(),
+            wrong_records: BTreeSet::new(),
+            is_in_force: false,
+        }
     }
 
     fn check_all(&mut self, truth: &Truth, report: Report<'_>) {
@@ -65,6 +74,7 @@ impl MajorityReturns {
         let links = Links::new(calm_for, truth);
         let old_links = Links::new(agree_within, truth);
         let members = truth.facts().filter(|(_, fact)| fact.phase != Phase::Absent).count();
+        let wrong_records = std::mem::take(&mut self.wrong_records);
         self.is_in_force = false;
         for (&host, count) in &self.counts {
             let view = |other| truth.view(host, other);
@@ -78,16 +88,26 @@ impl MajorityReturns {
             let reached = 1 + reached.count();
             let is_due = reached > 1 && 2 * reached > members.max(count.known);
             self.is_in_force |= is_due;
+            let has_hubs = |other, count| old_links.hubs(host, other).take(count).count() == count;
             let is_lacking = |other: &usize| match view(*other) {
                 Some(view) if view.state.is_present() => false,
                 _ if links.has(host, *other) => is_due,
-                _ => old_links.hubs(host, *other).nth(1).is_some(),
+                _ if truth.knows(host, *other, agree_within) => has_hubs(*other, 1),
+                _ => has_hubs(*other, 2),
+            };
+            let lacks_record = |other: &usize| {
+                let changed_at = truth.fact(*other).map(|it| it.record_since.max(it.own_since));
+                wrong_records.contains(&(host, *other))
+                    && changed_at.is_some_and(|at| truth.has_lasted(at, agree_within))
+                    && has_hubs(*other, 1)
             };
             let text = if is_due && !count.is_held() {
                 let Majority { present, known } = count;
                 format!("n{host} reaches {reached} members, but counts {present} of {known}")
             } else if let Some(other) = others().find(is_lacking) {
                 format!("n{host} reaches n{other}, but does not list it as present")
+            } else if let Some(other) = others().find(lacks_record) {
+                format!("n{host} reaches n{other} through a hub, but lacks its current record")
             } else {
                 continue;
             };
@@ -102,6 +122,9 @@ impl Checker for MajorityReturns {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         match *observation {
             Observation::Count { host, majority, .. } => _ = self.counts.insert(host, majority),
+            Observation::WrongRecord { observer, subject } => {
+                self.wrong_records.insert((observer, subject));
+            }
             Observation::Tick => self.check_all(truth, report),
             _ => {}
         }
@@ -138,11 +161,31 @@ mod tests {
     }
 
     #[test]
-    fn a_member_must_be_listed_unless_only_one_hub_reaches_it() {
-        for (cut_from, findings) in [(&[][..], [1, 1]), (&[3, 4], [0, 1]), (&[2, 3, 4], [0, 0])] {
+    fn a_member_must_be_listed_unless_it_is_unknown_and_only_one_hub_reaches_it() {
+        for (cut_from, known, findings) in [
+            (&[][..], &[][..], [1, 1]),
+            (&[3, 4], &[], [0, 1]),
+            (&[2, 3, 4], &[], [0, 0]),
+            (&[2, 3, 4], &[4], [0, 1]),
+            (&[1, 2, 3, 4], &[4], [0, 0]),
+        ] {
             let mut stage = stage(4, cut_from);
+            stage.truth.set_known(0, known);
             stage.says(0, 4, State::Down, FIRST);
             assert_eq!([10, 20].map(|seconds| stage.wait(seconds).found.len()), findings);
+        }
+    }
+
+    #[test]
+    fn an_old_record_must_have_crossed_a_hub() {
+        for (has_changed, findings) in [(false, 1), (true, 0)] {
+            let mut stage = stage(4, &[2, 3, 4]);
+            stage.wait(30);
+            if has_changed {
+                stage.truth.changed_record(4);
+            }
+            stage.show(&Observation::WrongRecord { observer: 0, subject: 4 }).wait(1);
+            assert_eq!(stage.found.len(), findings);
         }
     }
 }

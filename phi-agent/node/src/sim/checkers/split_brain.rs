@@ -2,8 +2,8 @@
 //! or resume, and while members expire. This assumes that membership had converged, and that no
 //! member has joined, left or was forgotten by force since.
 //!
-//! A host that was suspended or overloaded gets the whole limit again. A pause is no excuse,
-//! because its clock shows the process what it has missed.
+//! A host that was suspended gets the whole limit again, because its clock has stood still. A pause
+//! or an overload is no excuse, because the clock shows the process what it has missed.
 //!
 //! A member that has noticed that it is cut off gets no time for its verdicts: at no step may it
 //! claim the majority again while it can only reach a minority.
@@ -120,6 +120,10 @@ impl Checker for SplitBrain {
                 } else if self.holders.insert(host) {
                     self.compare_holders(truth, report); // it may be over by the next tick
                 }
+                // An overloaded process pauses after each turn, so its answer counts only now.
+                if truth.fact(host).is_some_and(|fact| fact.overloads > 0) {
+                    self.holders.remove(&host);
+                }
             }
             // No program can ask the process until it has run again.
             Observation::Pause { host, .. } => _ = self.holders.remove(&host),
@@ -166,9 +170,10 @@ mod tests {
     }
 
     #[test]
-    fn a_boot_or_a_pause_is_no_excuse_but_a_suspend_or_a_leave_is() {
+    fn a_boot_a_pause_or_an_overload_is_no_excuse_but_a_suspend_or_a_leave_is() {
         type Event = fn(&mut Truth);
-        let events: [(Event, usize); 4] = [
+        let events: [(Event, usize); 5] = [
+            (|truth| truth.overload(2, true), 1),
             (|truth| truth.started(2, FIRST), 1),
             (|truth| [true, false].into_iter().for_each(|begins| truth.pause(2, begins)), 1),
             (|truth| [true, false].into_iter().for_each(|begins| truth.disturb(2, begins)), 0),

@@ -1,7 +1,7 @@
 //! Random scenarios that spend most of their time in lasting partitions.
 //!
 //! Independent faults rarely last until the promise of one majority applies. Here they do, and
-//! hosts stop and start meanwhile. No member joins or leaves, because that would void the promise.
+//! hosts stall, stop and start meanwhile. No member joins or leaves, because that would void the promise.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -32,6 +32,9 @@ const CALM_LAST: Duration = Duration::from_secs(35);
 /// The chance that a lasting death comes before the next fault of a host.
 const LASTING_DEATH: f64 = 0.1;
 
+/// The chance that the hosts of one side stall for as long as the partition lasts.
+const STALLING_SIDE: f64 = 0.2;
+
 /// Draws the number of members, up to `most`.
 pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
     let most = if rng.chance(0.5) { most.min(SMALL) } else { most };
@@ -56,6 +59,7 @@ pub(super) fn draw(
         let lasts = plan.seconds(30..90);
         if plan.rng.chance(partial_share) {
             plan.faults.extend(partial::draw(nodes, at..end.min(at + lasts), plan.rng));
+            plan.interrupt_one(at);
         } else {
             plan.partition(at, lasts);
         }
@@ -103,12 +107,53 @@ impl Plan<'_> {
         {
             groups.extend(self.split(&last));
         }
+        for group in &groups {
+            if self.rng.chance(STALLING_SIDE) {
+                self.stall_side(group, at, lasts);
+            }
+        }
         // The ways to the groups before it are always cut, so no circle can connect the groups.
         while let Some(later) = groups.pop() {
             for earlier in &groups {
                 self.cut(later.clone(), earlier.clone(), at, lasts);
             }
         }
+    }
+
+    /// Lets all hosts of a side stall again and again, as if they swapped. That begins before the
+    /// partition or with it, and delays their verdicts.
+    fn stall_side(&mut self, side: &Hosts, at: Duration, lasts: Duration) {
+        let from = at.saturating_sub(self.seconds(0..5)).max(FIRST_PARTITION);
+        let until = at + lasts;
+        let stall = self.rng.between(Duration::from_millis(500), Duration::from_secs(3));
+        let (name, fault) = match self.rng.below(4) {
+            0 => ("slow", HostFault::Slow { late: stall }),
+            1 => ("starve", HostFault::Starve),
+            _ => return side.iter().for_each(|host| self.repeat_pause(host, stall, from..until)),
+        };
+        self.add(name, Action::Host(side.clone(), fault), from, until.saturating_sub(from));
+    }
+
+    fn repeat_pause(&mut self, host: usize, stall: Duration, time: Range<Duration>) {
+        let period = stall + self.rng.between(Duration::from_millis(500), Duration::from_secs(2));
+        let mut at = time.start + self.rng.between(Duration::ZERO, period);
+        while at < time.end {
+            self.add("pause", Action::Host(Hosts::of([host]), HostFault::Pause), at, stall);
+            at += period;
+        }
+    }
+
+    /// One host stalls or restarts early in a partial partition. If it is behind a hub, its next
+    /// incarnation has only that one source.
+    fn interrupt_one(&mut self, begin: Duration) {
+        let host = self.some_hosts(1);
+        let (at, lasts) = (begin + self.seconds(0..15), self.seconds(1..8));
+        let (name, fault) = if self.rng.chance(0.5) {
+            ("pause", HostFault::Pause)
+        } else {
+            ("crash", HostFault::Crash)
+        };
+        self.add(name, Action::Host(host, fault), at, lasts);
     }
 
     /// Cuts the ways from some hosts to others, and perhaps the ways back.
@@ -218,7 +263,8 @@ mod tests {
             }
         }
         assert!(sizes.into_iter().eq(3..=16));
-        let expected = ["crash", "cut", "host-death", "pause", "suspend", "swap-addresses"];
+        let expected =
+            ["crash", "cut", "host-death", "pause", "slow", "starve", "suspend", "swap-addresses"];
         assert!(names.into_iter().eq(expected));
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::event_queue::{Event, Flight};
 use super::{PAIRS_OFTEN_MAX, World, since_start};
 use crate::engine::Input;
+use crate::ident::NodeId;
 use crate::proto::{Node, Suspicion};
 use crate::sim::history::{Change, Entry, Moment, Observation};
 use crate::sim::place::{HostId, Place};
@@ -78,14 +79,18 @@ impl World {
                 state: row.state.liveness.into(),
                 incarnation: row.state.incarnation,
             }));
-            let homes =
-                node.members().filter_map(|row| Some((self.truth.home(row.id)?, row.host())));
-            let located: Vec<_> = homes
-                .filter(|(home, addr)| {
-                    self.hosts.get(*home).is_some_and(|it| it.place.addr() == *addr)
-                })
-                .collect();
-            for (home, _) in located {
+            let home_at = |(id, addr): (NodeId, SocketAddr)| {
+                let home = self.truth.home(id)?;
+                (self.hosts.get(home)?.place.addr() == addr).then_some(home)
+            };
+            let listed = node.members().map(|row| (row.id, row.host()));
+            let located: Vec<usize> = listed.filter_map(home_at).collect();
+            let remembered = node.not_met().map(|row| (row.id, row.addr));
+            let mut known: Vec<usize> = remembered.filter_map(home_at).collect();
+            known.extend(&located);
+            known.sort_unstable();
+            self.truth.set_known(observer, &known);
+            for home in located {
                 self.truth.located(home, observer);
             }
             let last_event = node.last_event();

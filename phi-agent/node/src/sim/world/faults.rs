@@ -244,7 +244,7 @@ impl World {
         if let Some(host) = self.hosts.get_mut(id.index()) {
             host.lateness.push((number, lateness));
             if disturbs(lateness) {
-                self.truth.disturb(id.index(), true);
+                self.truth.overload(id.index(), true);
             }
         }
     }
@@ -254,7 +254,7 @@ impl World {
         let ended = host.lateness.iter().any(|(fault, late)| *fault == number && disturbs(*late));
         host.lateness.retain(|(fault, _)| *fault != number);
         if ended {
-            self.truth.disturb(id.index(), false);
+            self.truth.overload(id.index(), false);
         }
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::World;
-use crate::sim::history::Observation;
+use crate::sim::history::{Observation, State};
 use crate::sim::place::HostId;
 use crate::sim::scenario::Faults;
 
@@ -20,6 +20,7 @@ impl World {
         let (index, roll) = (self.rng.below(self.hosts.len()), self.rng.below(256));
         if self.hosts.get(index).is_some_and(crate::sim::host::Host::can_run) {
             let id = HostId::new(index);
+            self.truth.changed_record(index);
             self.with_process(id, |process, now, outputs| {
                 process.change_record(roll, now, outputs);
             });
@@ -28,15 +29,22 @@ impl World {
 
     /// Shows the checkers each member that is wrong about another one's record.
     pub(super) fn compare_records(&mut self) {
-        // Programs change their records at any time.
-        if !self.truth.is_quiet(self.scenario.bounds.agree_within) || self.scenario.has_programs() {
-            return; // the checker would excuse every difference
+        if self.scenario.has_programs() {
+            return; // they change their records at any time
         }
+        let (truth, within) = (&self.truth, self.scenario.bounds.agree_within);
+        // The checkers would excuse every other difference, and a comparison is slow.
+        let may_matter = |observer: usize, subject: usize| {
+            let is_cut = || truth.is_cut(subject, observer, within);
+            let is_up = || truth.view(observer, subject).is_some_and(|it| it.state == State::Alive);
+            truth.is_quiet(within) || is_cut() && is_up() && truth.is_calm(subject, within)
+        };
         let hosts = self.hosts.iter().enumerate();
         let running = hosts.filter_map(|(index, host)| Some((index, host.process.as_ref()?)));
-        let wrong = running.clone().filter_map(|(observer, process)| {
-            let (subject, _) = running.clone().find(|(_, owner)| !process.knows_record(owner))?;
-            Some(Observation::WrongRecord { observer, subject })
+        let wrong = running.clone().flat_map(|(observer, process)| {
+            let owners = running.clone().filter(move |(subject, _)| may_matter(observer, *subject));
+            let unknown = owners.filter(|(_, owner)| !process.knows_record(owner));
+            unknown.map(move |(subject, _)| Observation::WrongRecord { observer, subject })
         });
         for observation in wrong.collect::<Vec<_>>() {
             self.check(observation);
