@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use super::Cluster;
 use super::address::{Address, HostName};
-use super::owner::real_clock;
-use crate::driver::{Options, Seed, start_thread};
+use crate::driver::{Options, Seed, clock, start_thread};
 use crate::error::Error;
 use crate::ident::Name;
 use crate::mailbox::{Mailbox, changed};
@@ -260,7 +259,7 @@ impl Builder {
         }
         let (options, mailbox) = draft.finish()?;
         let local_addr = start_thread(options, Arc::clone(&mailbox))?;
-        Cluster::new(mailbox, local_addr, real_clock)
+        Cluster::new(mailbox, local_addr, Box::new(clock::now))
     }
 
     /// Returns what the in-memory network needs. A name to bind stands for loopback there.

@@ -174,7 +174,7 @@ impl Cluster {
     /// `present` for a fixed quorum, and not the length of [`members`](Self::members).
     #[must_use]
     pub fn majority(&self) -> Majority {
-        self.mailbox().majority()
+        self.mailbox().majority(&self.0.clock)
     }
 
     /// Waits until one of the counts differs from `seen`, and returns the new ones.
@@ -198,7 +198,7 @@ impl Cluster {
     /// [`Error::Ended`] when the member has ended, and `seen` shows that already. So the last
     /// change that a loop gets is a loss of the majority.
     pub async fn majority_changed(&self, seen: Majority) -> Result<Majority, Error> {
-        self.mailbox().majority_changed(seen).await
+        self.mailbox().majority_changed(seen, &self.0.clock).await
     }
 
     /// Returns the members that are gone without a graceful leave, or that this member cannot

@@ -1,8 +1,11 @@
 //! What all clones of a `Cluster` share, and how the member ends when the last one is dropped.
 
 use std::net::SocketAddr;
+use std::panic::RefUnwindSafe;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use phi_core::Timestamp;
 
 use crate::engine::Member;
 use crate::mailbox::{End, Mailbox};
@@ -11,13 +14,8 @@ use crate::mailbox::{End, Mailbox};
 /// A runtime that ends because `main` has panicked drops its tasks on other threads.
 const PANIC_LASTS: Duration = Duration::from_secs(10);
 
-/// The real clock, or the paused one of a test.
-pub(crate) type Clock = fn() -> Instant;
-
-#[expect(clippy::disallowed_methods, reason = "the protocol never sees this time")]
-pub(super) fn real_clock() -> Instant {
-    Instant::now()
-}
+/// The clock of the node: the real one, or the paused one of a test.
+pub(crate) type Clock = Box<dyn Fn() -> Timestamp + Send + Sync + RefUnwindSafe>;
 
 pub(super) struct Owner {
     pub(super) mailbox: Arc<Mailbox>,
@@ -26,7 +24,7 @@ pub(super) struct Owner {
     pub(super) first: Member,
     pub(super) clock: Clock,
     /// When a panic last dropped a handle.
-    pub(super) panicked_at: Mutex<Option<Instant>>,
+    pub(super) panicked_at: Mutex<Option<Timestamp>>,
 }
 
 impl Owner {
@@ -46,8 +44,7 @@ impl Owner {
 impl Drop for Owner {
     fn drop(&mut self) {
         let panicked_at = *self.panicked_at.get_mut().unwrap_or_else(PoisonError::into_inner);
-        let has_panicked = panicked_at
-            .is_some_and(|at| (self.clock)().saturating_duration_since(at) <= PANIC_LASTS);
+        let has_panicked = panicked_at.is_some_and(|at| (self.clock)() - at <= PANIC_LASTS);
         // A graceful leave would hide the failure from the others. But one that was ordered goes
         // on.
         if has_panicked && !self.mailbox.is_leaving() {

@@ -183,8 +183,8 @@ impl Standing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Majority {
-    /// The members that are up, and the node itself. A node that is not connected counts only
-    /// itself.
+    /// The members that are up, and the node itself. Without a majority, only those count that have
+    /// answered the node since it lost that. A node that is not connected counts only itself.
     pub present: usize,
     /// All members that have not left, and the node itself. It is at least the number from before
     /// the last start.

@@ -18,6 +18,10 @@ use phi_core::Timestamp;
 pub(crate) struct Permille(u32);
 
 impl Permille {
+    pub(crate) const fn new(thousandths: u32) -> Self {
+        Self(thousandths)
+    }
+
     /// Returns this part of `interval`.
     pub(crate) fn of(self, interval: Duration) -> Duration {
         interval * self.0 / 1_000
@@ -172,6 +176,9 @@ pub(crate) const UNOPPOSED: Permille = Permille(8_000);
 /// How long a helper is asked again after its last vouch.
 pub(crate) const BRIDGE: Permille = Permille(3_000);
 
+/// How long it is asked again if that first choice has failed.
+pub(crate) const HELPER_MEMORY: Permille = Permille(10_000);
+
 /// A member that needs a vouch so often, and for so long, gets news from its helper.
 pub(crate) const DETOUR: Permille = Permille(2_000);
 
@@ -243,12 +250,12 @@ pub(crate) const LEAVE_RELAY: Permille = Permille(500);
 /// Between two announcements of a leave.
 pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 
-/// The longest round trip that counts in a roll call.
-pub(crate) const ROLL_CALL_ANSWER: Permille = Permille(3_000);
+/// How long beyond the silence timeout a proof of the majority counts.
+pub(crate) const MAJORITY_LEASE: Permille = Permille(9_000);
 
-/// How long beyond the silence timeout a neighbour counts towards the majority without hearing
-/// this node. It covers the longest extension of that timeout for a stall.
-pub(crate) const MAJORITY_LEASE: Permille = Permille(7_000);
+/// How long the clock of a member may have stood still, if its proof is to count. With the default
+/// lease of 12.25 s, this makes the promised 15 s.
+pub(crate) const CLOCK_STOP_MAX: Permille = Permille(2_750);
 
 /// How long a node must see a majority until its table has all members.
 pub(crate) const SETTLED: Permille = Permille(10_000);

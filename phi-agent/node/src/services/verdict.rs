@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use super::board::{Board, ServiceObservation};
 use super::freshness::{Basis, Freshness};
 use crate::ident::{Name, ParseNameError};
-use crate::proto::{Liveness, Member, Node, Reading};
+use crate::proto::{Liveness, Majority, Member, Node, Reading};
 use crate::wire::service::ServiceReason;
 use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
 
@@ -111,6 +111,7 @@ pub(super) fn of(
         Some(who) => match who.look_up(question, node, board) {
             Some(found) if may_be_stale(found) => unknown(Ground::CatchingUp),
             Some(found) if may_be_partition(found, node, now) => unknown(Ground::Unsettled),
+            Some(found) if may_be_minority(found, node, now) => unknown(Ground::Unsettled),
             found => found.unwrap_or_else(|| unknown(Ground::NeverSeen)),
         },
     };
@@ -151,6 +152,18 @@ fn may_be_partition(found: Verdict, node: &Node, now: Timestamp) -> bool {
         && now < found.since.saturating_add(time_to_settle(node))
         && (node.members().any(|it| it.state.liveness == Liveness::Suspect)
             || node.records().is_some_and(|records| records.misses_neighbour(now)))
+}
+
+/// Returns whether a host has failed within the last lease, and the majority rests on members under
+/// a warning. A new minority counts silent members until their verdicts, which a stall can delay.
+/// After a lease, it has lost its majority anyway, so later warnings change no answer.
+fn may_be_minority(found: Verdict, node: &Node, now: Timestamp) -> bool {
+    if !found.is_failed || !found.is_lost_host() || now >= found.since + node.lease() {
+        return false;
+    }
+    let listed = node.majority();
+    let present = listed.present.saturating_sub(node.warned(now).count());
+    !Majority { present, ..listed }.is_held()
 }
 
 impl Who {

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use super::listing::{Listed, Listing, Turn};
 use crate::engine::{AbsentMember, Event, Member};
 use crate::ident::NodeId;
@@ -39,7 +41,7 @@ impl Embedder {
     }
 
     /// Reads all events, and then the list.
-    pub(super) fn look(&self, observer: usize) -> Listing {
+    pub(super) fn look(&self, observer: usize, now: Timestamp) -> Listing {
         let events = std::iter::from_fn(|| self.mailbox.take_event(self.reader));
         let events = events.map(|event| match event {
             Event::Joined(member) => (Turn::Joined, listed(&member)),
@@ -51,7 +53,7 @@ impl Embedder {
             events: events.collect(),
             members: self.mailbox.members().iter().map(listed).collect(),
             absent: self.look_for_absent(),
-            majority: self.mailbox.majority(),
+            majority: self.mailbox.majority(|| now),
             has_joined: self.mailbox.problem().is_none(),
         }
     }

@@ -78,7 +78,13 @@ impl Links {
     }
 
     pub(super) fn now(&self) -> Timestamp {
-        Timestamp::ORIGIN.saturating_add(Instant::now().saturating_duration_since(self.origin))
+        self.clock()()
+    }
+
+    /// Returns the clock of all members, which is that of the test's runtime.
+    pub(super) fn clock(&self) -> impl Fn() -> Timestamp + use<> {
+        let origin = self.origin;
+        move || Timestamp::ORIGIN + Instant::now().saturating_duration_since(origin)
     }
 
     /// Returns when the member at `addr` must run next, at the latest at `deadline`.

@@ -38,7 +38,6 @@ mod process;
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
 
 use crate::cluster::{Builder, Cluster};
 use crate::error::Error;
@@ -75,7 +74,7 @@ impl Network {
         })?;
         let (options, mailbox) = builder.finish_without_dns()?;
         let process = Process::start(options, Arc::clone(&mailbox), self.clone())?;
-        let cluster = Cluster::new(mailbox, process.addr(), paused_clock)?;
+        let cluster = Cluster::new(mailbox, process.addr(), Box::new(self.links().clock()))?;
         runtime.spawn(process.run());
         Ok(cluster)
     }
@@ -113,12 +112,6 @@ impl Network {
     fn links(&self) -> MutexGuard<'_, Links> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Returns the clock of the test's runtime.
-#[expect(clippy::disallowed_methods, reason = "it can be paused")]
-fn paused_clock() -> Instant {
-    tokio::time::Instant::now().into_std()
 }
 
 impl fmt::Debug for Network {

@@ -10,25 +10,29 @@
 //! | [`Extension::Address`] | Query about id 0, with the tag `address` | sends a Report |
 //! | [`Extension::Offer`] | Query about the receiver, with the tag `records` | sends a Report |
 //! | [`Lookup`] | order to forget start 0, which no member has | drops it as stale |
+//! | [`SharedProof`] | notice about id 0, which no member has | never gets one |
+//! | [the offer to pass proofs on](offering_proofs) | the last four bytes of a cookie | returns the cookie |
 //!
 //! A tag starts the padding. If the extension has a value, one byte with its length and the value
 //! follow.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use bincode::{Decode, Encode};
 
 use super::address::AddressNote;
 use super::body;
-use super::message::{Hello, Message};
+use super::message::{Hello, Message, Proof};
 use super::report::Query;
-use super::rumor::Rumor;
+use super::rumor::{Rumor, Rumors};
 use crate::ident::{Incarnation, Name, NodeId};
 
 const JOINER_PADDING: [u8; 16] = *b"newcomer\0\0\0\0\0\0\0\0";
 const INTRODUCTION_TAG: &[u8] = b"greet";
 const ADDRESS_TAG: &[u8] = b"address";
 const OFFER_TAG: &[u8] = b"records";
+const PROOFS_TAG: [u8; 4] = *b"prf1";
 
 /// No member has these ids. They differ, so that an older agent's Report shows what it answers.
 const INTRODUCTION_SUBJECT: NodeId = NodeId::from_bits(1 << 64);
@@ -112,6 +116,64 @@ impl Lookup {
         };
         Some(if refutation == 0 { Self::Member(id) } else { Self::Tombstones(refutation) })
     }
+}
+
+/// The sender's proof of a majority. It travels first among the rumors of an answer.
+///
+/// The start of the notice has `members` in its lower 16 bits, and `arrived` above them (ms). Its
+/// refutation is the `age` (ms).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SharedProof {
+    /// How many members the proof has, or 0 if the sender has none.
+    pub(crate) members: usize,
+    /// How old the proof was when the question arrived.
+    pub(crate) age: Duration,
+    /// How long the sender had been running then. A heartbeat leaves that out.
+    pub(crate) arrived: Option<Duration>,
+}
+
+impl SharedProof {
+    const SUBJECT: NodeId = NodeId::from_bits(0);
+
+    /// Returns `None` if a number is too large for the format.
+    pub(crate) fn to_rumor(self) -> Option<Rumor> {
+        let members = u16::try_from(self.members).ok()?;
+        let arrived_ms = self.arrived.map_or(0, |arrived| arrived.as_millis().max(1));
+        let start = u64::try_from(arrived_ms << 16).ok()? | u64::from(members);
+        // Rounded up, so that a proof never gets younger on its way.
+        let refutation = u32::try_from(self.age.as_nanos().div_ceil(1_000_000)).ok()?;
+        Some(Rumor::Notice { id: Self::SUBJECT, incarnation: Incarnation { start, refutation } })
+    }
+
+    pub(crate) fn in_rumor(rumor: &Rumor) -> Option<Self> {
+        let Rumor::Notice { id: Self::SUBJECT, incarnation } = *rumor else { return None };
+        let arrived_ms = incarnation.start >> 16;
+        Some(Self {
+            members: usize::try_from(incarnation.start & 0xffff).ok()?,
+            age: Duration::from_millis(incarnation.refutation.into()),
+            arrived: (arrived_ms > 0).then_some(Duration::from_millis(arrived_ms)),
+        })
+    }
+
+    pub(crate) fn among(rumors: &Rumors) -> Option<Self> {
+        Self::in_rumor(rumors.as_slice().first()?)
+    }
+}
+
+/// Returns a `cookie` that also offers to pass proofs on.
+///
+/// A Challenge makes the offer, and the cookie of the Join accepts it. The Welcome returns that
+/// cookie, so both sides know the result without any state. Records would be too slow for this:
+/// while members come and go, those that only name a version wait.
+pub(crate) fn offering_proofs(mut cookie: Proof) -> Proof {
+    if let Some(last) = cookie.0.last_chunk_mut() {
+        *last = PROOFS_TAG;
+    }
+    cookie
+}
+
+pub(crate) fn offers_proofs(cookie: Proof) -> bool {
+    cookie.0.ends_with(&PROOFS_TAG)
 }
 
 /// Returns a Hello, which is an [`Extension::Joiner`] if the sender `is_joiner`.

@@ -62,20 +62,21 @@ pub enum Safeguard {
     /// An answer to a pull that was cut short goes on where it stopped.
     ResumedPages,
     /// A node accuses deaf members as long as any member hears it, even if they are the majority.
-    /// It stops counting them after some time, even without a verdict.
     OneWayVerdicts,
     /// A new member replaces a remembered one only if it has both its address and its name.
     SameName,
-    /// After a start, a stall or a loss of the majority, a node counts only members that answer it.
+    /// A majority needs recent answers of more than half of the known members.
     RollCall,
     /// A member that gets answers from the subject of a trial tells the witnesses.
     Objections,
-    /// An answer to the roll call can come through a member that has itself answered.
+    /// Such an answer can come through a member that has itself answered.
     RelayedAnswers,
     /// An address at which an earlier process has met a member is tried while that member counts.
     VerifiedAddresses,
     /// A node whose neighbours are behind broken links compares its table with that of its helper.
     HelperPulls,
+    /// Answers pass the newest proof of the majority on, so that only one member has to ask.
+    SharedProofs,
 }
 
 impl Safeguard {
@@ -122,10 +123,11 @@ impl Safeguard {
 
     /// The safeguards against two majorities, with their names.
     #[cfg(feature = "sim")]
-    pub(crate) const OF_MAJORITY: [(&'static str, Self); 3] = [
+    pub(crate) const OF_MAJORITY: [(&'static str, Self); 4] = [
         ("one-way-verdicts", Self::OneWayVerdicts),
         ("same-name", Self::SameName),
         ("roll-call", Self::RollCall),
+        ("shared-proofs", Self::SharedProofs),
     ];
 
     /// The safeguards for partitions that are partial or heal late, with their names.

@@ -45,6 +45,8 @@ pub(crate) enum Timer {
     Warnings,
     /// Repeat the leave message, or stop waiting for its confirmation.
     Leave,
+    /// The proof of the majority must be renewed, or has expired.
+    Majority,
 }
 
 impl Timer {

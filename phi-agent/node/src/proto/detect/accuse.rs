@@ -265,8 +265,7 @@ pub(crate) fn on_vouch(
         verify::on_answer(&mut member, then(heard), &mut net.cx);
         majority::on_vouch(from.id, (subject, then(heard)), members, net);
     }
-    if let Some(watch) = members.watch_mut(subject).filter(|watch| then(age) > watch.signs.last()) {
-        watch.helper = Some(from.id);
+    if members.watch(subject).is_some_and(|watch| then(age) > watch.signs.last()) {
         let (name, by) = (members.name(subject), members.name(from.id));
         log!(debug, %name, %by, age_ms = age.get().as_millis(), "Member is vouched for");
         net.detours.on_vouch(from.id, net.cx.now);

@@ -18,6 +18,7 @@ use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
+use crate::wire::extension::SharedProof;
 use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, Span};
 
 /// The times in messages are whole numbers of this, rounded down.
@@ -120,6 +121,10 @@ pub(crate) fn on_heartbeat(
                 is_heard(members, net);
                 majority::on_answer(id, sent, members, &net.cx);
             }
+            if let Some(proof) = SharedProof::among(&heartbeat.rumors) {
+                let arrived = heartbeat.sent.0.get().checked_sub(echo.held.get());
+                majority::on_shared((id, sent), SharedProof { arrived, ..proof }, members, &net.cx);
+            }
         }
         // Recordings keep late heartbeats as well, but each only once.
         if recorded != Err(DropReason::Duplicate) {
@@ -150,12 +155,13 @@ pub(crate) fn on_probe(
         return heard;
     }
     // The answer goes out first, also to a stale incarnation: this node is there.
+    let proof = majority::share(from.id, from.arrived, members, &net.cx);
     let ack = Ack {
         incarnation: net.cx.me.incarnation(),
         echo: probe.sent,
         stall: Span::of(net.cx.longest_stall()),
         accused: members.get(from.id).and_then(Member::accused),
-        rumors: net.piggybacked_rumors(),
+        rumors: majority::with_proof(proof, net.piggybacked_rumors()),
     };
     messages::send(from.id, Message::Ack(ack), members, net);
     heard?;
@@ -186,6 +192,9 @@ pub(crate) fn on_ack(
     }
     is_heard(members, net);
     majority::on_answer(id, sent, members, &net.cx);
+    if let Some(proof) = SharedProof::among(&ack.rumors) {
+        majority::on_shared((id, sent), proof, members, &net.cx);
+    }
     // Its answer shows both: it is alive, and it heard the probe.
     let ages = [arrived, sent].map(|mark| Span::of(net.cx.since(mark)));
     let askers = relays.take(id);

@@ -7,9 +7,11 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::{Membership, lookup};
+use crate::proto::membership::{Membership, lookup, majority};
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Table, digest};
+use crate::proto::watch::Watch;
+use crate::wire::extension::SharedProof;
 use crate::wire::{Heartbeat, Message, Rumors, Span};
 
 /// Begins the beat that was due at `due`. Each neighbour gets its heartbeat when its turn comes.
@@ -30,6 +32,10 @@ pub(crate) fn begin_beat(due: Timestamp, table: &Table, cx: &mut Context) {
 pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
     // One number is enough to notice a difference. A pull then carries all parts.
     let table = digest::whole(&members.digest(net.cx.me.incarnation()));
+    let asked = members.watch(id).and_then(Watch::echoed_arrival);
+    let proof = asked.and_then(|arrived| majority::share(id, arrived, members, &net.cx));
+    // The times in the heartbeat already say when the question arrived.
+    let proof = proof.map(|proof| SharedProof { arrived: None, ..proof });
     let Some(mut member) = members.get_mut(id) else { return };
     let accused = member.accused();
     let is_met = member.is_met();
@@ -44,7 +50,11 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
         stall: Span::of(net.cx.longest_stall()),
         hello: is_met && watch.take_hello(),
         table,
-        rumors: if is_met { net.piggybacked_rumors() } else { Rumors::default() },
+        rumors: if is_met {
+            majority::with_proof(proof, net.piggybacked_rumors())
+        } else {
+            Rumors::default()
+        },
     };
     let is_first = heartbeat.hello;
     messages::send(id, Message::Heartbeat(heartbeat), members, net);

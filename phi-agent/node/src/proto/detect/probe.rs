@@ -10,17 +10,14 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, majority, verify};
+use crate::proto::send::helpers::{self, Help};
 use crate::proto::send::{Limit, Transport, hello, messages};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Member, Table};
+use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::proto::watch::ProbeWait;
 use crate::wire::Header;
-
-/// Members drawn at random that ask in this node's place, next to one other observer. Helpers that
-/// are always the same would fail together.
-const HELPERS_AT_RANDOM: usize = 2;
 
 /// All members together ask one member that is down each 1/8 interval.
 const DEAD_ASKED_BY: u32 = 8;
@@ -56,43 +53,15 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     let wait = net.cx.rng.jittered(spacing);
     probing.wait(kind, wait, net.cx.now);
     let next = probing.due_at(silent_from);
-    let needs_help = probing.needs_help();
+    let (needs_help, is_retry) = (probing.needs_help(), probing.has_asked_helpers());
     messages::send_probe(id, members, net);
-    if needs_help && !net.is_far_behind() && net.cx.has(Safeguard::IndirectProbes) {
-        ask_others(id, members, net);
+    if needs_help && net.cx.has(Safeguard::IndirectProbes) {
+        let help = Help { observers: 1, random: 2, is_retry };
+        for helper in helpers::choose(id, help, |_| true, members, net) {
+            messages::send_relay(helper, id, members, net);
+        }
     }
     next
-}
-
-/// Asks others to probe `subject`: one observer, two members at random, and the last helpers that
-/// worked.
-fn ask_others(subject: NodeId, table: &Table, net: &mut Transport) {
-    let own = net.cx.me.id();
-    let is_usable = |id: &NodeId| *id != own && *id != subject;
-    let observers = table.unsuspected_observers(subject, net.cx.now);
-    let mut observers: Vec<NodeId> = observers.into_iter().filter(is_usable).collect();
-    let helpers = if net.cx.has(Safeguard::RandomHelpers) {
-        let mut helpers = net.cx.rng.draw(&mut observers, 1);
-        let can_help = |it: &Member| it.is_met() && it.id != subject && !helpers.contains(&it.id);
-        helpers.extend(table.draw(HELPERS_AT_RANDOM, &mut net.cx.rng, can_help));
-        helpers.extend(net.bridge(table).filter(|id| *id != subject && !helpers.contains(id)));
-        helpers.extend(last_helper_for(subject, table, net).filter(|id| !helpers.contains(id)));
-        helpers
-    } else {
-        observers.truncate(1 + HELPERS_AT_RANDOM); // the same ones each time
-        observers
-    };
-    for helper in helpers {
-        messages::send_relay(helper, subject, table, net);
-    }
-}
-
-/// Returns the member that has last vouched for `subject`, once the bridge has failed to. If links
-/// heal one by one, each subject may need a different helper.
-fn last_helper_for(subject: NodeId, table: &Table, net: &Transport) -> Option<NodeId> {
-    let watch = table.watch(subject)?;
-    let has_bridge_failed = watch.probing()?.has_asked_helpers() && net.bridge(table).is_some();
-    watch.helper.filter(|id| has_bridge_failed && table.is_present(*id))
 }
 
 /// Returns whether a refusal quotes what this node sent since it last heard `id`. Others are old or
@@ -182,28 +151,4 @@ fn search_spacing(members: &Membership, cx: &Context) -> Duration {
     let down = u32::try_from(members.count(Liveness::Down)).unwrap_or(u32::MAX);
     let wanted = interval * DEAD_ROUND / down.max(1);
     wanted.clamp(usual / DEAD_SPEEDUP_MAX, usual)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::proto::test_network::{Net, id};
-
-    #[test]
-    fn the_last_helper_of_a_subject_is_asked_only_after_the_bridge_has_failed() {
-        let mut net = Net::agents(4, |_| true);
-        net.partition(&[4], &[1, 2], true);
-        net.run_ms(5_000);
-        let mut helpers_in_two_seconds = |cut_from: &[u16]| {
-            net.partition(&[4], cut_from, true);
-            let helpers = (0..20).filter_map(|_| {
-                net.run_ms(100);
-                let (_, members, transport) = net.parts(1);
-                last_helper_for(id(4), members, transport)
-            });
-            helpers.collect::<Vec<_>>()
-        };
-        assert_eq!(helpers_in_two_seconds(&[]), []);
-        assert_eq!(helpers_in_two_seconds(&[3]).last(), Some(&id(3)));
-    }
 }

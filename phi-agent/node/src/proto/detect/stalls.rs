@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::Change;
-use crate::proto::membership::{Membership, majority};
+use crate::proto::membership::Membership;
 use crate::proto::timing;
 
 /// Records how late this node handles something that was due at `due`.
@@ -43,14 +43,6 @@ pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
             watch.credit(late, cx.now);
             cx.timers.set(Timer::Judge(id), cx.now);
         }
-    }
-}
-
-/// Withdraws the majority if this node has just come out of a long stall. That cannot wait for the
-/// timers, because a program may ask first.
-pub(crate) fn check_long_stall(members: &mut Membership, cx: &Context) {
-    if is_long(lateness(cx), cx) {
-        majority::on_long_stall(members, cx);
     }
 }
 

@@ -9,9 +9,8 @@ use phi_core::Timestamp;
 
 use super::absence::{self, Expected, Footing, PossibleMove};
 use super::inquiry::Inquiries;
-use super::lease::Leases;
+use super::majority::Tally;
 use super::quorum::Quorum;
-use super::roll_call::RollCall;
 use super::sources::Sources;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
@@ -35,9 +34,7 @@ pub(crate) struct Membership {
     /// The verified addresses from the disk, in the order in which `search` tries them.
     pub(super) sought: VecDeque<(NodeId, SocketAddr)>,
     pub(super) quorum: Quorum,
-    /// The roll call, while this node has no majority, or cannot trust its table.
-    pub(super) roll_call: Option<RollCall>,
-    pub(super) leases: Leases,
+    pub(super) tally: Tally,
     pub(super) sources: Sources,
     pub(super) inquiries: Inquiries,
     pub(super) lookups: LookupTurn,
@@ -86,8 +83,7 @@ impl Membership {
             expected: Expected::default(),
             sought: VecDeque::new(),
             quorum: Quorum::default(),
-            roll_call: None,
-            leases: Leases::default(),
+            tally: Tally::default(),
             sources: Sources::default(),
             inquiries: Inquiries::default(),
             lookups: LookupTurn::default(),
@@ -140,7 +136,7 @@ impl Membership {
         let origin = Origin { now: net.cx.now, waited: net.cx.waited, is_reported };
         let was_open = self.get(id).is_some_and(|member| member.unconfirmed_claim().is_some());
         let change = self.table.apply(id, claim, origin)?;
-        self.update_roll_call(id);
+        self.tally.on_state(id, change.new.liveness);
         if was_open && change.is_renewed() {
             self.refuted_at = net.cx.now;
         }
@@ -208,11 +204,11 @@ impl Membership {
             // One that is gone cannot prove its address. The own disk is the second source.
             member.claims.is_confirmed = !member.is_present() && self.expected.remembers(presence);
             if let Some(evicted) = self.table.insert(member)? {
+                self.tally.forget(evicted);
                 cancel_timers(evicted, &mut net.cx);
             }
             self.expected.on_admitted(presence, &net.cx);
             self.inquiries.end(id, now);
-            self.update_roll_call(id);
             self.is_review_due = true;
             if let Some(member) = self.get(id) {
                 net.join.on_admitted(member, &net.cx);
@@ -226,14 +222,8 @@ impl Membership {
         Ok(())
     }
 
-    pub(super) fn roll_call_mut(&mut self) -> Option<(&mut RollCall, &Table)> {
-        Some((self.roll_call.as_mut()?, &self.table))
-    }
-
-    fn update_roll_call(&mut self, id: NodeId) {
-        if let Some(call) = &mut self.roll_call {
-            call.on_state(id, self.table.is_up(id));
-        }
+    pub(super) const fn tally_mut(&mut self) -> (&mut Tally, &Table) {
+        (&mut self.tally, &self.table)
     }
 
     /// Takes over what a known member says about itself.
@@ -261,7 +251,7 @@ impl Membership {
     pub(super) fn release(&mut self, id: NodeId, change: Change, cx: &mut Context) {
         self.emit(id, change, cx);
         self.table.remove(id);
-        self.update_roll_call(id);
+        self.tally.forget(id);
         cancel_timers(id, cx);
         (self.has_news, self.is_review_due) = (true, true);
     }
@@ -409,6 +399,7 @@ impl Membership {
         Footing {
             is_synced: net.join.is_steady(),
             majority_for: self.quorum.held_since().map(|since| net.cx.since(since)),
+            proved_since: self.tally.proved_since(),
         }
     }
 

@@ -59,7 +59,7 @@ pub(crate) fn check(
 
 /// Returns a dead member whose place this node may take.
 pub(crate) fn predecessor(members: &Membership, cx: &Context) -> Option<NodeId> {
-    absence::predecessor(members, majority::count(members, cx), cx)
+    absence::predecessor(members, (majority::count(members, cx), members.tally.proved_since()), cx)
 }
 
 /// Forgets `id` here and on all other members.

@@ -2,12 +2,9 @@
 
 use phi_core::Timestamp;
 
-use crate::proto::io::Standing;
-
 #[derive(Debug, Default)]
 pub(crate) struct Quorum {
     state: State,
-    basis: Option<Basis>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,20 +18,9 @@ enum State {
     },
 }
 
-/// What a count depends on. If any of it changes, the next count does not wait for a beat.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Basis {
-    pub(super) standing: Standing,
-    pub(super) present: usize,
-    /// How many members count in the roll call, if there is one.
-    pub(super) answered: Option<usize>,
-}
-
 impl Quorum {
-    /// Records `basis`, and returns whether it calls for a new count.
-    pub(super) fn is_outdated_by(&mut self, basis: Basis) -> bool {
-        let before = self.basis.replace(basis);
-        self.state != State::Uncounted && before.is_some_and(|before| before != basis)
+    pub(super) fn is_counted(&self) -> bool {
+        self.state != State::Uncounted
     }
 
     /// Returns since when each count has shown a majority.

@@ -47,12 +47,17 @@ impl Mocks {
         let mock = self.all.get_mut(index)?;
         let (identity, pass, runs_for) = (mock.identity.clone(), Pass::default(), age(now));
         let answer = match message {
-            Message::Hello(_) => Message::Challenge(Challenge { proof: COOKIE }),
+            Message::Hello(_) => {
+                Message::Challenge(Challenge { proof: extension::offering_proofs(COOKIE) })
+            }
             Message::Challenge(Challenge { proof }) => {
-                let (challenge, cluster) = (COOKIE, self.cluster.clone());
+                let is_offer = extension::offers_proofs(proof);
+                let challenge = if is_offer { extension::offering_proofs(COOKIE) } else { COOKIE };
+                let cluster = self.cluster.clone();
                 Message::Join(Join { proof, challenge, pass, cluster, identity, runs_for })
             }
             Message::Join(join) => {
+                self.passes_proofs = extension::offers_proofs(join.challenge);
                 self.on_met(index, &join.identity, now);
                 let (proof, seen_at, table) = (join.challenge, self.agent?.0, self.digest);
                 let accused = None;
@@ -67,6 +72,7 @@ impl Mocks {
                 })
             }
             Message::Welcome(welcome) => {
+                self.passes_proofs = extension::offers_proofs(welcome.proof);
                 self.on_met(index, &welcome.identity, now);
                 return Some(());
             }

@@ -15,10 +15,13 @@ use crate::proto::send::{BACKOFF_MAX, messages};
 use crate::proto::table::digest;
 use crate::proto::table::rings::Rings;
 use crate::seal::{Key, Receiver, Ring};
+use crate::wire::extension::SharedProof;
 use crate::wire::record::{Content, Packet, Version};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::warning::{Note, NoteKind};
-use crate::wire::{Digest, Finding, Gossip, Hello, Identity, Message, Pass, Rumor, fit_rumors};
+use crate::wire::{
+    Digest, Finding, Gossip, Hello, Identity, List, Message, Pass, Rumor, fit_rumors,
+};
 
 /// The least time from a death to its verdict. The verdicts on many take one more interval.
 const FOUND_AFTER: Duration = Duration::from_millis(2_250);
@@ -35,6 +38,8 @@ pub struct Mocks {
     /// The agent's address and session, from its first datagram.
     pub(super) agent: Option<(SocketAddr, SessionId)>,
     agent_id: Option<NodeId>,
+    /// Whether the agent understands proofs of the majority.
+    pub(super) passes_proofs: bool,
     rings: Rings,
     neighbours: BTreeSet<usize>,
     timers: BTreeSet<(Timestamp, usize)>,
@@ -58,6 +63,7 @@ impl Mocks {
             rng: Rng::new(count.into()),
             agent: None,
             agent_id: None,
+            passes_proofs: false,
             rings: Rings::new(Observers::default()),
             neighbours: BTreeSet::new(),
             timers: BTreeSet::new(),
@@ -189,7 +195,12 @@ impl Mocks {
             let hello = Hello { cluster: self.cluster.clone(), padding: [0; 16] };
             self.send(index, Message::Hello(hello));
         } else if self.neighbours.contains(&index) {
-            let heartbeat = mock.heartbeat(digest::whole(&self.digest), now);
+            let mut heartbeat = mock.heartbeat(digest::whole(&self.digest), now);
+            if self.passes_proofs {
+                // As in a real cluster, another member collects the proof of the majority.
+                let proof = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
+                heartbeat.rumors = List::first_of(proof.to_rumor());
+            }
             self.wake(index, due.saturating_add(INTERVAL));
             self.send(index, Message::Heartbeat(heartbeat));
         }

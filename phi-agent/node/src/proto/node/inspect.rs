@@ -12,7 +12,6 @@ impl Node {
     /// Returns the first invariant that does not hold. It walks the whole table.
     pub(crate) fn check_invariants(&self) -> Result<(), Broken> {
         self.members.check_invariants()?;
-        majority::check_invariants(&self.members)?;
         // A node that leaves judges no member, and has dropped those timers.
         if self.net.cx.me.is_running() { self.check_timers() } else { Ok(()) }
     }
@@ -37,6 +36,11 @@ impl Node {
             ensure_for(id, will_fire(Timer::of_step(id, step)), "every wait has a timer")?;
         }
         Ok(())
+    }
+
+    /// Returns whether it is this node's turn to collect proofs of the majority for all.
+    pub(crate) const fn has_turn(&self) -> bool {
+        majority::has_turn(&self.members)
     }
 
     /// Returns how the waits have changed since the last call. The first call begins the record.

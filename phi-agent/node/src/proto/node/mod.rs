@@ -23,7 +23,7 @@ use phi_core::Timestamp;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::context::{Context, Patience, Timer};
-use crate::proto::detect::{Relays, duties, probe, stalls};
+use crate::proto::detect::{Relays, duties, probe};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
@@ -94,7 +94,7 @@ impl Node {
             leave::start(graceful_leave, members, net);
         }
         repair::proceed(members, net);
-        majority::keep_up(members, net);
+        majority::keep_up(members, &mut net.cx);
         self.update_records(matches!(input, Input::Timer { .. }));
         let Self { members, net, .. } = self;
         let is_behind = matches!(input, Input::Timer { .. }) && net.cx.timers.contains(Timer::Tell);
@@ -110,7 +110,7 @@ impl Node {
     pub(crate) fn wake(&mut self, now: Timestamp) {
         // Parts subtract times without checks, so time must not go back.
         self.net.cx.now = self.net.cx.now.max(now);
-        stalls::check_long_stall(&mut self.members, &self.net.cx);
+        majority::on_wake(&mut self.members, &self.net.cx);
     }
 
     /// Like [`handle`](Self::handle), for a datagram that was sent to another address than the one
@@ -298,10 +298,20 @@ impl Node {
         self.net.cx.started()
     }
 
-    /// Returns how many members this node sees, and how many there are.
+    /// Returns how many members this node sees, and how many there are, as of its last input.
     #[must_use]
     pub fn majority(&self) -> Majority {
         majority::count(&self.members, &self.net.cx)
+    }
+
+    /// Returns when this node will count only itself, unless it gets further answers.
+    pub(crate) fn count_expires_at(&self) -> Timestamp {
+        majority::count_expires_at(&self.members, &self.net.cx)
+    }
+
+    /// Returns for how long a majority can outlast a partition.
+    pub(crate) fn lease(&self) -> Duration {
+        majority::lease(&self.members, &self.net.cx)
     }
 
     /// Returns since when this node holds the majority.

@@ -7,7 +7,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
-use crate::wire::extension::Lookup;
+use crate::wire::extension::{Lookup, SharedProof};
 use crate::wire::{Rumor, Rumors};
 
 /// Handles all rumors of a message. One that is dropped does not stop the others.
@@ -26,6 +26,7 @@ pub(crate) fn on_rumors(
     for rumor in rumors.as_slice() {
         match Lookup::in_rumor(rumor) {
             Some(lookup) => lookups.push(lookup),
+            None if SharedProof::in_rumor(rumor).is_some() => {} // it was read with its answer
             None => result = on_rumor(from, rumor, members, net).and(result),
         }
     }

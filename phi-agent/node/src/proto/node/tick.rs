@@ -60,6 +60,7 @@ impl Node {
             Timer::Contact(addr) => hello::on_due(addr, members, net),
             Timer::Handshake(addr) => hello::on_handshake_timeout(addr, members, net),
             Timer::Leave => leave::repeat(members, net),
+            Timer::Majority => majority::on_due(members, net),
             // These run at the end of this input.
             Timer::Tell | Timer::Repair | Timer::Records | Timer::Warnings => {}
         }
@@ -81,7 +82,7 @@ impl Node {
         memory::review(members, net);
         memory::miss(members, net);
         search::on_beat(members, net);
-        majority::on_beat(members, net);
+        majority::on_beat(isolation::echo_interval(members, &net.cx), members, &mut net.cx);
         lookup::on_beat(members, net);
         memory::on_beat(members, &mut net.cx);
     }

@@ -1,7 +1,7 @@
 //! Ways around broken links: which member probes for this node, and for which ones this node does.
 //!
 //! If two sites lose each other and one host reaches both, helpers at random rarely include that
-//! host. So a node keeps the helper that worked, and news travels the same way.
+//! host. So a node keeps the helpers that worked, and news travels the same way.
 
 use std::time::Duration;
 
@@ -12,11 +12,14 @@ use crate::proto::deadlines::Deadlines;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 
+/// The most helpers that a node remembers.
+const HELPERS_MAX: usize = 3;
+
 /// The members that lead around broken links.
 #[derive(Debug, Default)]
 pub(crate) struct Detours {
-    /// The member that last vouched for a silent one, and when.
-    helper: Option<(NodeId, Timestamp)>,
+    /// The members that last vouched for a silent one, and when. The newest comes first.
+    helpers: Vec<(NodeId, Timestamp)>,
     /// Members that got a vouch just now, …
     helped: Deadlines<NodeId>,
     /// … and those among them that got the first one only a moment ago. Loss explains that.
@@ -25,8 +28,16 @@ pub(crate) struct Detours {
 
 impl Detours {
     /// Records that `helper` has heard a member that this node does not hear.
-    pub(crate) const fn on_vouch(&mut self, helper: NodeId, now: Timestamp) {
-        self.helper = Some((helper, now));
+    pub(crate) fn on_vouch(&mut self, helper: NodeId, now: Timestamp) {
+        self.helpers.retain(|(id, _)| *id != helper);
+        self.helpers.insert(0, (helper, now));
+        self.helpers.truncate(HELPERS_MAX);
+    }
+
+    /// Returns the helpers that have worked lately, the newest first.
+    pub(super) fn helpers(&self, own: Duration, now: Timestamp) -> impl Iterator<Item = NodeId> {
+        let from = now - timing::HELPER_MEMORY.of(own);
+        self.helpers.iter().filter(move |(_, at)| *at > from).map(|(id, _)| *id)
     }
 
     /// Records that this node has vouched to `asker`.
@@ -40,7 +51,7 @@ impl Detours {
 
     /// Returns the helper that worked last, while the link to a neighbour fails in any direction.
     pub(crate) fn bridge(&self, table: &Table, own: Duration, now: Timestamp) -> Option<NodeId> {
-        let (helper, at) = self.helper?;
+        let (helper, at) = *self.helpers.first()?;
         let mut watches = table.neighbours().filter_map(Member::active_watch);
         let is_needed = watches.any(|watch| {
             let last = watch.signs.life().unwrap_or_else(|| watch.signs.since());

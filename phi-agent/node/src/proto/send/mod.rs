@@ -8,6 +8,7 @@ mod contacts;
 mod detours;
 mod gossip;
 pub(crate) mod hello;
+pub(crate) mod helpers;
 pub(crate) mod join;
 mod keys;
 mod limit;

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! A sender that returns the cookie receives datagrams at that address, and did so within the last
-//! two slots. The idea comes from TCP's SYN cookies.
+//! two slots. The idea comes from TCP's SYN cookies. The last 32 bits can give way to
+//! [an offer](crate::wire::extension::offering_proofs).
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -14,7 +15,7 @@ use phi_core::Timestamp;
 
 use crate::ident::{NodeId, SessionId};
 use crate::proto::leave_token::{first_half, keyed};
-use crate::wire::{Farewell, Pass, Proof};
+use crate::wire::{Farewell, Pass, Proof, extension};
 
 /// The length of a time slot. A cookie is valid for one to two of them.
 const SLOT: Duration = Duration::from_secs(60);
@@ -48,8 +49,10 @@ impl CookieSecret {
         now: Timestamp,
     ) -> bool {
         let slot = slot(now);
-        cookie == self.of_slot(addr, session, slot)
-            || cookie == self.of_slot(addr, session, slot.wrapping_sub(1))
+        [slot, slot.wrapping_sub(1)].into_iter().any(|slot| {
+            let given = self.of_slot(addr, session, slot);
+            cookie == given || cookie == extension::offering_proofs(given)
+        })
     }
 
     /// Returns the leave token of a session that follows the one of this process at `now`.

@@ -26,6 +26,8 @@ use super::peer::UnauthenticatedPeer;
 use super::sessions::Sessions;
 use super::{identity, paths};
 use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::Context;
 use crate::proto::detect::{duties, heartbeat};
 use crate::proto::membership::{Membership, claims, lookup, majority, refute};
 use crate::proto::send::{Limit, Transport, hello, messages, sync};
@@ -34,8 +36,8 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, SessionTokens, Table};
 use crate::proto::timing;
 use crate::wire::{
-    Challenge, Digest, Identity, Join, Message, Pass, Presence, Refusal, Refused, SEAL_BYTES, Span,
-    Welcome,
+    Challenge, Digest, Identity, Join, Message, Pass, Presence, Proof, Refusal, Refused,
+    SEAL_BYTES, Span, Welcome, extension,
 };
 
 /// The length of a challenge in plaintext (bytes): header and cookie.
@@ -61,9 +63,21 @@ pub(crate) fn challenge(
     if !sessions.take_challenge(net.cx.now) || !net.may_challenge(from.addr) {
         return Err(DropReason::Busy);
     }
-    let proof = sessions.secret.challenge(from.addr, from.header.session, net.cx.now);
+    let proof = cookie(from, true, sessions, &net.cx);
     from.answer(Message::Challenge(Challenge { proof }), &mut net.cx);
     Ok(())
+}
+
+/// Returns the cookie for `to`. It offers proofs of the majority, if `to` `may_want_proofs`.
+fn cookie(
+    to: UnauthenticatedPeer,
+    may_want_proofs: bool,
+    sessions: &Sessions,
+    cx: &Context,
+) -> Proof {
+    let cookie = sessions.secret.challenge(to.addr, to.header.session, cx.now);
+    let is_offer = may_want_proofs && cx.has(Safeguard::SharedProofs);
+    if is_offer { extension::offering_proofs(cookie) } else { cookie }
 }
 
 pub(crate) fn on_challenge(
@@ -97,7 +111,7 @@ pub(crate) fn on_challenge(
     let config = net.cx.me.config();
     let join = Join {
         proof: challenge.proof,
-        challenge: sessions.secret.challenge(from.addr, from.header.session, net.cx.now),
+        challenge: cookie(from, extension::offers_proofs(challenge.proof), sessions, &net.cx),
         pass: sessions.secret.session_token(from.addr, from.header.session),
         cluster: config.cluster.clone(),
         identity: config.identity.clone(),
@@ -201,7 +215,7 @@ fn accept(
         return Err(DropReason::SameIdentity);
     }
     establish(from, &join.identity, join.runs_for, members, net)?;
-    let is_new = meet(from, (join.identity.id, join.pass), sessions, members, net);
+    let is_new = meet(from, (join.identity.id, join.pass, join.challenge), sessions, members, net);
     // The cookie shows that it has heard this node, but may have waited through a long pause there.
     // All that is certain is that it is older than neither of the two processes.
     let their_age = join.runs_for.get().saturating_add(net.cx.waited);
@@ -241,16 +255,16 @@ pub(crate) fn on_welcome(
         && members.get(id).is_none_or(|member| !member.claims.is_confirmed);
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
     net.refusals.remove(from.addr);
-    let is_new = meet(from, (id, welcome.pass), sessions, members, net);
+    let is_new = meet(from, (id, welcome.pass, welcome.proof), sessions, members, net);
     if is_new {
         lookup::tell_newest(id, members, net);
     }
-    if let Some(sent) = sessions.paths.join_sent(from) {
-        if is_new {
-            duties::on_handshake(id, net.cx.since(sent), members, net);
-        }
-        majority::on_answer(id, sent, members, &net.cx);
+    let sent = sessions.paths.join_sent(from);
+    if let Some(sent) = sent.filter(|_| is_new) {
+        duties::on_handshake(id, net.cx.since(sent), members, net);
     }
+    // Only a few Joins are remembered, but none is older than this process.
+    majority::on_answer(id, sent.unwrap_or_else(|| net.cx.started()), members, &net.cx);
     if let Some(claim) = welcome.accused {
         refute::refute(claim, Some(id), members, net);
     }
@@ -357,7 +371,7 @@ fn establish(
 /// they talk. Returns whether they had not met before.
 fn meet(
     from: UnauthenticatedPeer,
-    (id, shown): (NodeId, Pass),
+    (id, shown, cookie_of_join): (NodeId, Pass, Proof),
     sessions: &mut Sessions,
     members: &mut Membership,
     net: &mut Transport,
@@ -369,6 +383,7 @@ fn meet(
     let was_announced = members.get(id).is_some_and(|member| member.claims.is_confirmed);
     let is_new = members.meet(id, SessionTokens { shown, expected }, net.cx.now);
     if let Some(mut member) = members.get_mut(id) {
+        *member.offers_proofs_mut() = extension::offers_proofs(cookie_of_join);
         member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }
     if is_new {

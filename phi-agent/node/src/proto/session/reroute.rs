@@ -25,6 +25,7 @@ use crate::ident::NodeId;
 use crate::proto::io::Standing;
 use crate::proto::records::Records;
 use crate::proto::send::Transport;
+use crate::proto::send::helpers::{self, Help};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::proto::watch::Watch;
@@ -250,10 +251,10 @@ fn helpers(lost: NodeId, records: &Records, table: &Table, net: &mut Transport) 
     if net.cx.health.standing().0 == Standing::CutOff || net.is_far_behind() {
         return Vec::new();
     }
-    let mut helpers = table.draw(HELPERS, &mut net.cx.rng, |it| it.id != lost && is_reached(it));
-    helpers.extend(net.bridge(table).filter(|id| *id != lost && !helpers.contains(id)));
-    helpers.retain(|id| records.read(table, &net.cx).measures(*id));
-    helpers
+    let help = Help { observers: 0, random: HELPERS, is_retry: false };
+    let mut chosen = helpers::choose(lost, help, is_reached, table, net);
+    chosen.retain(|id| records.read(table, &net.cx).measures(*id));
+    chosen
 }
 
 /// Returns whether `addr` names one host, in the same way as `known`.

@@ -153,6 +153,11 @@ impl Member {
         self.path.tokens.is_some()
     }
 
+    /// Returns whether its process understands proofs of the majority, and passes them on.
+    pub(crate) const fn passes_proofs(&self) -> bool {
+        self.is_met() && self.path.offers_proofs
+    }
+
     /// Returns whether this node may connect to its host. Behind a mapped port, another host would
     /// answer. And one member's word shows no address.
     pub(crate) const fn may_check_host(&self) -> bool {

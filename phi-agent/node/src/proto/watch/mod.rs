@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use phi_core::{Detector, Heartbeat as Arrival, Timestamp};
 
-use crate::ident::NodeId;
 use crate::proto::config::{Arrivals, Detection};
 use crate::proto::io::Fault;
 use crate::proto::stats::DropReason;
@@ -51,8 +50,6 @@ pub struct Watch {
     /// The fault of the link, while the member is known to be alive.
     pub fault: Option<Fault>,
     pub(crate) signs: Signs,
-    /// The member that has last vouched for this one.
-    pub(crate) helper: Option<NodeId>,
     pub(crate) gauge: Gauge,
     /// This node's own accusation.
     pub(crate) accusing: Option<Accusing>,
@@ -91,7 +88,6 @@ impl Watch {
             rtt: None,
             fault: None,
             signs: Signs::none_since(Timestamp::ORIGIN),
-            helper: None,
             gauge: Gauge::new(detection.normal_loss_ppm()),
             accusing: None,
             stall: Duration::ZERO,
@@ -279,6 +275,11 @@ impl Watch {
         // Stalls of this node move `since`, so an overloaded node needs a more recent heartbeat.
         let is_unheard = self.last_heartbeat().is_none_or(|arrived| arrived < self.signs.since());
         is_unheard || self.is_table_different && !self.backlog().is_zero()
+    }
+
+    /// Returns when the heartbeat arrived that [`echo`](Self::echo) returns.
+    pub(crate) fn echoed_arrival(&self) -> Option<Timestamp> {
+        self.newest.map(|newest| newest.arrived)
     }
 
     /// Returns the newest heartbeat for the member, so that it knows that it is heard.

@@ -82,11 +82,6 @@ impl Signs {
         self.heard.max(self.heard_by_vouch).unwrap_or(self.since)
     }
 
-    /// The same, without credit for this node's stalls. Returns `None` if it never has.
-    pub(crate) fn true_last_heard_us(&self) -> Option<Timestamp> {
-        self.true_heard.max(self.heard_by_vouch)
-    }
-
     pub(super) fn record_life(&mut self, arrived: Timestamp) {
         self.life = self.life.max(Some(arrived));
         self.true_life = self.true_life.max(Some(arrived));

@@ -1,6 +1,7 @@
 //! Traffic: what each member sends is bounded, and returns to normal after the faults end.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -14,6 +15,12 @@ const WINDOW: u32 = 10;
 
 /// The most bytes in one interval without faults. Heartbeats to eight neighbours take 1,000.
 const QUIET_MAX: u64 = 2_000;
+
+/// So many members may also collect proofs of the majority, …
+const COLLECTORS_MAX: usize = 3;
+/// … with so many bytes in one interval for each member. A probe takes 110 bytes, and goes to 55 %
+/// of the members every three intervals. Ten intervals can have four such rounds.
+const COLLECTING_MAX: u64 = 30;
 
 /// Returns the most bytes in one interval during faults. A member may have to probe all of its
 /// neighbours, and to pass on news about every other member.
@@ -31,6 +38,8 @@ pub(super) struct Traffic {
     since: Option<Timestamp>,
     /// What each member has sent in it.
     sent: Vec<u64>,
+    /// The members whose turn it has been in it to collect proofs.
+    collectors: BTreeSet<usize>,
     programs: BTreeMap<(usize, usize), ProgramFact>,
     /// When a program last failed or returned. That is a fault, too.
     changed: Option<Timestamp>,
@@ -39,7 +48,15 @@ pub(super) struct Traffic {
 impl Traffic {
     pub(super) fn new(hosts: usize, interval: Duration, normal_within: Option<Duration>) -> Self {
         let (sent, programs) = (vec![0; hosts], BTreeMap::new());
-        Self { interval, normal_within, since: None, sent, programs, changed: None }
+        Self {
+            interval,
+            normal_within,
+            since: None,
+            sent,
+            collectors: BTreeSet::new(),
+            programs,
+            changed: None,
+        }
     }
 
     fn end_window(&mut self, truth: &Truth, report: Report<'_>) {
@@ -54,11 +71,19 @@ impl Traffic {
         let is_quiet = self.normal_within.map(|within| within + length).is_some_and(|calm| {
             truth.is_quiet(calm) && self.changed.is_none_or(|at| truth.has_lasted(at, calm))
         });
-        let most = if is_quiet { QUIET_MAX } else { bytes_max(self.sent.len()) };
-        let most = most.saturating_mul(units);
-        let busiest = self.sent.iter().enumerate().max_by_key(|(_, sent)| **sent);
-        if let Some((host, sent)) = busiest.filter(|(_, sent)| **sent > most) {
-            let when = if is_quiet { " without faults" } else { "" };
+        let hosts = self.sent.len();
+        let usual = if is_quiet { QUIET_MAX } else { bytes_max(hosts) };
+        let mut collectors = Vec::from_iter(std::mem::take(&mut self.collectors));
+        collectors.sort_by_key(|host| Reverse(self.sent.get(*host)));
+        collectors.truncate(COLLECTORS_MAX);
+        let limit = |host: usize| {
+            let is_extra = is_quiet && collectors.contains(&host);
+            let extra = if is_extra { COLLECTING_MAX * hosts as u64 } else { 0 };
+            (usual + extra).saturating_mul(units)
+        };
+        let over = self.sent.iter().enumerate().filter(|(host, sent)| **sent > limit(*host));
+        if let Some((host, sent)) = over.max_by_key(|(_, sent)| **sent) {
+            let (when, most) = (if is_quiet { " without faults" } else { "" }, limit(host));
             report(format!("n{host} sent {sent} bytes in {length:?}{when}; the limit is {most}"));
         }
         self.sent.fill(0);
@@ -72,6 +97,9 @@ impl Checker for Traffic {
             && let Some(sent) = self.sent.get_mut(host)
         {
             *sent += sent_bytes;
+        }
+        if let Observation::Collects { host } = *observation {
+            self.collectors.insert(host);
         }
         if let Observation::Program(fact) = *observation {
             // That field follows `works` a second later, which is not another change.
@@ -102,6 +130,20 @@ mod tests {
             stage.show(&turn).wait(10).found.len()
         });
         assert_eq!(found, [0, 1, 1, 2], "{:?}", stage.found);
+    }
+
+    #[test]
+    fn only_three_members_may_send_more_to_collect_proofs() {
+        let second = Duration::from_secs(1);
+        for (collectors, sent_bytes, findings) in [(3, 23_000, 0), (3, 23_001, 1), (4, 20_001, 1)] {
+            let mut stage = Stage::new(10, Traffic::new(10, second, Some(20 * second)));
+            stage.wait(30);
+            for host in 0..collectors {
+                stage.show(&Observation::Collects { host });
+                stage.show(&Observation::Turn { host, outputs: 1, datagram_bytes: 1, sent_bytes });
+            }
+            assert_eq!(stage.wait(10).found.len(), findings, "{collectors} send {sent_bytes}");
+        }
     }
 
     #[test]

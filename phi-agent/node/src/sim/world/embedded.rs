@@ -72,7 +72,10 @@ impl World {
         let runs = |id: &HostId| self.truth.runs(id.index());
         let running: Vec<HostId> = self.embedded.programs.keys().copied().filter(runs).collect();
         for id in &running {
-            if let Some(listing) = self.embedded.program(*id).map(|it| it.look(id.index())) {
+            let Some(now) = self.hosts.get(id.index()).map(|it| it.clock.shown(self.now)) else {
+                continue;
+            };
+            if let Some(listing) = self.embedded.program(*id).map(|it| it.look(id.index(), now)) {
                 self.check(Observation::List(&listing));
             }
         }

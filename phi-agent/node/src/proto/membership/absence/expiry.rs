@@ -23,6 +23,8 @@ pub(crate) struct Footing {
     pub(crate) is_synced: bool,
     /// How long it has held a majority without a break, with the remembered members counted.
     pub(crate) majority_for: Option<Duration>,
+    /// The date of its proof of that majority.
+    pub(crate) proved_since: Option<Timestamp>,
 }
 
 /// Returns whether this node has caught up with its cluster.
@@ -69,7 +71,7 @@ fn kept_for(member: &Member, cx: &Context) -> Duration {
 
 /// Returns how long after the verdict about `member` the other verdicts of a partition are in. They
 /// come one by one, and until then a minority still sees a majority.
-pub(crate) fn settles_in(member: &Member, cx: &Context) -> Duration {
+pub(super) fn settles_in(member: &Member, cx: &Context) -> Duration {
     let patience = cx.me.config().detection.patience(member.interval);
     patience.saturating_add(timing::SETTLED.of(cx.me.interval()))
 }
@@ -80,8 +82,10 @@ pub(crate) fn may_expire(member: &Member, table: &Table, footing: Footing, cx: &
     let is_ordered = table.tombstone(member.id) >= Some(member.state.incarnation);
     // Without a lasting majority, it may be this node that was cut off all the time.
     let is_sure = footing.is_synced && footing.majority_for >= Some(settles_in(member, cx));
+    // A proof from before the verdict may also be from before a partition.
+    let is_proved = footing.proved_since > Some(member.since);
     let is_down = member.absent().is_some_and(Absent::is_down);
-    !is_down || is_ordered || is_sure
+    !is_down || is_ordered || is_sure && is_proved
 }
 
 #[cfg(test)]
@@ -94,7 +98,7 @@ mod tests {
         let (_, net) = layers(0);
         let settled = |is_synced, millis: Option<u64>| {
             let majority_for = millis.map(Duration::from_millis);
-            is_settled(Footing { is_synced, majority_for }, &net.cx)
+            is_settled(Footing { is_synced, majority_for, proved_since: None }, &net.cx)
         };
         assert!(settled(true, Some(10_000)));
         assert!(!settled(true, Some(9_999)));

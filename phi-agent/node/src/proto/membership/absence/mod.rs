@@ -23,7 +23,7 @@ mod setup;
 
 pub(super) use expected::{Expected, as_missing};
 pub(crate) use expiry::{FORGET_EPHEMERAL, TOMBSTONES_KEPT};
-pub(super) use expiry::{Footing, is_settled, may_expire, schedule, settles_in};
+pub(super) use expiry::{Footing, is_settled, may_expire, schedule};
 pub(super) use moves::{PossibleMove, Surroundings};
 pub(super) use replace::predecessor;
 pub(super) use restore::Restored;

@@ -1,5 +1,7 @@
 //! When this node may take the place of a dead member with its name.
 
+use phi_core::Timestamp;
+
 use super::expiry::settles_in;
 use crate::ident::NodeId;
 use crate::proto::absent::Absent;
@@ -10,12 +12,18 @@ use crate::wire::Reason;
 
 /// Returns a down, ephemeral member with the name of this node, if this node is ephemeral too and
 /// may take its place. Otherwise each crash would leave a dead member that weakens the majority.
-pub(crate) fn predecessor(table: &Table, majority: Majority, cx: &Context) -> Option<NodeId> {
+/// `proved_since` is the date of the proof of the `majority`.
+pub(crate) fn predecessor(
+    table: &Table,
+    (majority, proved_since): (Majority, Option<Timestamp>),
+    cx: &Context,
+) -> Option<NodeId> {
     let own = Some(&cx.me.config().identity).filter(|own| own.labels.is_ephemeral())?;
     let may_replace = |member: &&Member| {
         let has_ended = member.known_cause().is_some_and(|cause| cause.reason == Reason::Refused);
         let is_settled = cx.since(member.since) >= settles_in(member, cx);
-        has_ended || is_settled && holds_without_heirs(table, majority)
+        let is_proved = proved_since > Some(member.since);
+        has_ended || is_settled && is_proved && holds_without_heirs(table, majority)
     };
     let is_candidate = |member: &&Member| is_down(member) && member.labels.is_ephemeral();
     table.named(&own.name).filter(is_candidate).find(may_replace).map(|member| member.id)

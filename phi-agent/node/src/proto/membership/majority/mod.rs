@@ -1,0 +1,259 @@
+//! Does this node hold a majority of the members? People ask before they promote a replica.
+//!
+//! It does if its table lists more than half of the known members as up, and it has a recent
+//! [proof] that so many have answered. The table ends a majority early, and the proof ends it for
+//! certain. [`poll`] decides who asks for the answers.
+
+mod poll;
+mod proof;
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::commit::Membership;
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::{Context, Timer};
+use crate::proto::io::{Change, Majority};
+use crate::proto::send::Transport;
+use crate::proto::state::Liveness;
+use crate::proto::timing;
+use crate::wire::extension::SharedProof;
+use crate::wire::{Interval, Rumor, Rumors};
+use poll::{Goal, Poll};
+use proof::{Proofs, Relayed, Terms};
+
+/// The answers that this node has, and its questions.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    proofs: Proofs,
+    poll: Poll,
+    /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
+    echo_interval: Option<Interval>,
+}
+
+impl Tally {
+    /// Records the new state of `id`. A member that is no longer up must answer again.
+    pub(super) fn on_state(&mut self, id: NodeId, liveness: Liveness) {
+        if liveness != Liveness::Up {
+            self.proofs.drop_answer(id);
+            self.poll.forget(id);
+        }
+    }
+
+    /// Drops all about a member that has left the table.
+    pub(super) fn forget(&mut self, id: NodeId) {
+        self.proofs.forget(id);
+        self.poll.forget(id);
+    }
+
+    /// Returns the date of the newest proof.
+    pub(super) fn proved_since(&self) -> Option<Timestamp> {
+        self.proofs.newest().map(|proof| proof.since)
+    }
+
+    /// Starts again without any answer.
+    fn void(&mut self, now: Timestamp) {
+        self.proofs.void_before(now);
+        self.poll.restart();
+    }
+}
+
+/// Returns how many members this node sees, and how many there are.
+pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
+    let listed = listed(members, cx);
+    let (proofs, terms) = (&members.tally.proofs, terms(members, cx));
+    if proofs.is_proved(terms) || !needs_proof(terms, cx) {
+        return listed;
+    }
+    // The table may be old. So only members count that have answered, and without a proof they are
+    // no majority.
+    let answered = (1 + proofs.answer_count()).min(terms.needed());
+    Majority { present: listed.present.min(answered), ..listed }
+}
+
+/// Returns until when the [`count`] holds without a further answer. From then on, this node counts
+/// only itself.
+pub(crate) fn count_expires_at(members: &Membership, cx: &Context) -> Timestamp {
+    let (tally, terms) = (&members.tally, terms(members, cx));
+    let proved_since = tally.proved_since().filter(|_| tally.proofs.is_proved(terms));
+    let date = proved_since.or_else(|| tally.proofs.last_answer());
+    date.filter(|_| needs_proof(terms, cx)).map_or(Timestamp::MAX, |date| date + terms.lease)
+}
+
+/// Returns how long a proof counts.
+pub(crate) fn lease(members: &Membership, cx: &Context) -> Duration {
+    terms(members, cx).lease
+}
+
+/// Returns whether it is this node's turn to collect proofs for all.
+#[cfg(feature = "sim")]
+pub(crate) const fn has_turn(members: &Membership) -> bool {
+    members.tally.poll.has_turn()
+}
+
+/// Returns what the table says.
+fn listed(members: &Membership, cx: &Context) -> Majority {
+    // A node that is cut off accuses no member, so its table still shows them all as up.
+    let others = if cx.health.is_connected_since(cx.now) { members.count(Liveness::Up) } else { 0 };
+    Majority { present: 1 + others, known: known(members) }
+}
+
+fn known(members: &Membership) -> usize {
+    // A node that starts while it is cut off has met few members, but it knows that there were
+    // more.
+    1 + members.len() - members.count(Liveness::Left) + members.unlisted()
+}
+
+fn is_known(id: NodeId, members: &Membership) -> bool {
+    members.get(id).is_some_and(|member| member.state.liveness != Liveness::Left)
+}
+
+const fn needs_proof(terms: Terms, cx: &Context) -> bool {
+    terms.needed() > 0 && cx.has(Safeguard::RollCall)
+}
+
+fn terms(members: &Membership, cx: &Context) -> Terms {
+    let config = cx.me.config();
+    let interval = members.tally.echo_interval.unwrap_or(config.identity.interval);
+    let lease = config.detection.patience(interval);
+    let lease = lease.saturating_add(timing::MAJORITY_LEASE.of(interval.get()));
+    Terms { now: cx.now, known: known(members), lease, interval: interval.get() }
+}
+
+/// Records that `id` has answered what this node sent at `sent`.
+pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, cx: &Context) {
+    if is_known(id, members) {
+        let terms = terms(members, cx);
+        members.tally.proofs.on_answer(id, sent, terms);
+        members.tally.poll.on_answer(id);
+    }
+}
+
+/// Records that `id` has answered what `helper` sent at `sent`.
+pub(crate) fn on_vouch(
+    helper: NodeId,
+    (id, sent): (NodeId, Timestamp),
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    if !is_known(id, members) || !net.cx.has(Safeguard::RelayedAnswers) {
+        return;
+    }
+    let terms = terms(members, &net.cx);
+    members.tally.proofs.on_vouch(helper, id, sent, terms);
+    if members.tally.poll.on_vouch(id) {
+        net.detours.on_vouch(helper, net.cx.now);
+    }
+}
+
+/// Returns the newest proof, for the answer to a question of `id` that has `arrived` then. Returns
+/// `None` if `id` would not understand it.
+pub(crate) fn share(
+    id: NodeId,
+    arrived: Timestamp,
+    members: &Membership,
+    cx: &Context,
+) -> Option<SharedProof> {
+    members.get(id).filter(|member| member.passes_proofs())?;
+    let proofs = &members.tally.proofs;
+    let proof = proofs.newest().filter(|_| proofs.is_proved(terms(members, cx)));
+    Some(SharedProof {
+        // Even without a proof, the receiver needs the clock to judge the next one.
+        members: proof.map_or(0, |proof| proof.members),
+        age: proof.map_or(Duration::ZERO, |proof| arrived - proof.since),
+        arrived: Some(arrived - cx.started()),
+    })
+}
+
+/// Adds `proof` to the `rumors` of an answer. It comes first, because the list has a limit.
+pub(crate) fn with_proof(proof: Option<SharedProof>, rumors: Rumors) -> Rumors {
+    let Some(rumor) = proof.and_then(SharedProof::to_rumor) else { return rumors };
+    let others = rumors.as_slice().iter().map(Rumor::clone);
+    Rumors::first_of(std::iter::once(rumor).chain(others))
+}
+
+/// Takes over the `proof` in the answer of `id` to what this node sent at `sent`.
+pub(crate) fn on_shared(
+    (id, sent): (NodeId, Timestamp),
+    proof: SharedProof,
+    members: &mut Membership,
+    cx: &Context,
+) {
+    if let Some(arrived) = proof.arrived.filter(|_| is_known(id, members)) {
+        let relayed = Relayed { asked: sent, arrived, age: proof.age, members: proof.members };
+        let terms = terms(members, cx);
+        members.tally.proofs.on_relayed(id, relayed, terms);
+    }
+}
+
+/// Drops all answers if none has come for a whole lease. This is due whenever time has passed,
+/// because a program may ask before the timers fire.
+pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
+    let expired = cx.now - lease(members, cx);
+    if members.tally.proofs.last_answer().is_some_and(|date| date < expired) {
+        members.tally.proofs.void_before(expired);
+    }
+}
+
+/// Does what is due once in each beat. The neighbours answer once in each `echo_interval`.
+pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mut Context) {
+    members.tally.echo_interval = Some(echo_interval);
+    let terms = terms(members, cx);
+    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
+    proofs.conclude(terms); // fewer members may be known now
+    poll.on_beat(terms, table, cx);
+    // The first count waits for the first beat, because members are still joining.
+    review(members, cx);
+}
+
+/// Asks for answers or for a proof.
+pub(crate) fn on_due(members: &mut Membership, net: &mut Transport) {
+    let (goal, terms) = (goal(members, &net.cx), terms(members, &net.cx));
+    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
+    poll.proceed(goal, (proofs, terms), table, net);
+}
+
+/// Reports when the majority is held or lost, and sets the timer. This is due after each input.
+pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
+    if members.quorum.is_counted() {
+        review(members, cx);
+    }
+    if !cx.health.is_connected_since(cx.now) {
+        members.tally.void(cx.now);
+    }
+    let (goal, terms) = (goal(members, cx), terms(members, cx));
+    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
+    let ask_at = poll.plan(goal, (proofs, terms), table);
+    let is_held = members.quorum.held_since().is_some() && cx.me.is_running();
+    let lost_at = if is_held { count_expires_at(members, cx) } else { Timestamp::MAX };
+    match ask_at.min(lost_at) {
+        Timestamp::MAX => cx.timers.cancel(Timer::Majority),
+        due => cx.timers.set(Timer::Majority, due.max(cx.now)),
+    }
+}
+
+fn goal(members: &Membership, cx: &Context) -> Goal {
+    let listed = listed(members, cx);
+    if listed.present == 1 || !cx.me.is_running() || !cx.has(Safeguard::RollCall) {
+        Goal::Nothing
+    } else if listed.is_held() {
+        Goal::Proof
+    } else {
+        Goal::Headcount
+    }
+}
+
+/// Counts the members, and reports when the majority is held or lost.
+fn review(members: &mut Membership, cx: &mut Context) {
+    let majority = count(members, cx);
+    if !members.quorum.record(majority.is_held(), cx.now) {
+        return;
+    }
+    cx.emit_own(Change::Majority(majority));
+    if !majority.is_held() {
+        // Otherwise a proof from before the partition could bring the majority back for a moment.
+        members.tally.void(cx.now);
+    }
+}

@@ -1,0 +1,402 @@
+//! Who asks for answers, and when. A mistake here can cost a majority, but cannot give one.
+//!
+//! Up to nine members need only their heartbeats. In a larger cluster, the members stand in line by
+//! their ids. The first one renews the proof, which travels with the heartbeats. If its proof gets
+//! old, a node first probes the members ahead of it, whose answers may bring a newer one. Only then
+//! does it ask around:
+//!
+//! | place in line | probes those ahead | asks around | probes in an interval |
+//! |---|---|---|---|
+//! | first | | at 3 intervals | as many as it needs |
+//! | second | at 4 | at 5 | the same |
+//! | third | at 5.5 | at 6.5 | the same |
+//! | any other | at 7 | at 8.5 | 64 |
+//!
+//! Each node works out its own place. It passes over members that are not up, pass no proofs on, or
+//! do not answer it. And it takes no turn if it cannot reach a majority without helpers.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::proof::{Proofs, Terms};
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::context::Context;
+use crate::proto::send::helpers::{self, Help};
+use crate::proto::send::{Transport, messages};
+use crate::proto::state::Liveness;
+use crate::proto::table::{Member, Table};
+use crate::proto::timing::{self, Permille};
+
+/// The ages of its proof at which a node acts.
+#[derive(Clone, Copy, Debug)]
+struct Ages {
+    probe_ahead: Permille,
+    ask_around: Permille,
+}
+
+impl Ages {
+    const fn new(probe_ahead: u32, ask_around: u32) -> Self {
+        Self { probe_ahead: Permille::new(probe_ahead), ask_around: Permille::new(ask_around) }
+    }
+}
+
+/// Those of the first members in line, …
+const TURNS: [Ages; 3] =
+    [Ages::new(3_000, 3_000), Ages::new(4_000, 5_000), Ages::new(5_500, 6_500)];
+/// … and of all others. A proof needs up to four intervals to reach 1,000 members.
+const OTHERS: Ages = Ages::new(7_000, 8_500);
+
+/// The most questions in one beat, unless it is this node's turn.
+const QUESTIONS_MAX: usize = 64;
+
+/// A node whose turn it is sends so many probes at once, …
+const BATCH: usize = 64;
+/// … and then reads its socket for this time, so that the answers do not fill it.
+const BATCH_SPACING: Duration = Duration::from_millis(10);
+
+/// A member is silent after so many unanswered questions.
+const UNANSWERED_MAX: u32 = 3;
+
+/// The silent members that are asked in one pass, unless a bridge is known to reach them.
+const SILENT_ASKED: usize = 4;
+
+/// The random helpers that are asked about each of them.
+const HELPERS: usize = 2;
+
+/// After so many passes without success, they come only once in an interval.
+const FAST_PASSES: u32 = 20;
+
+/// What a node asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Goal {
+    Nothing,
+    /// Its table lists a majority.
+    Proof,
+    /// Its table lists none. Each member that is up must answer once, to count as present.
+    Headcount,
+}
+
+/// The questions of this node.
+#[derive(Debug, Default)]
+pub(super) struct Poll {
+    /// This node's place in line, if it is one of the first.
+    turn: Option<usize>,
+    asked: BTreeMap<NodeId, Asked>,
+    round: Option<Round>,
+    /// The members that get a probe with the next batches.
+    queue: VecDeque<NodeId>,
+    /// When the next pass or batch may go out.
+    next_at: Timestamp,
+    /// The questions of this beat that count against [`QUESTIONS_MAX`].
+    spent: usize,
+    /// How many members were up after the last input.
+    up_count: usize,
+}
+
+/// The questions to one member.
+#[derive(Clone, Copy, Debug, Default)]
+struct Asked {
+    last: Timestamp,
+    /// How many there were since its last direct answer.
+    unanswered: u32,
+}
+
+/// One attempt to collect answers. Each pass asks for those that are still missing.
+#[derive(Clone, Copy, Debug)]
+struct Round {
+    began: Timestamp,
+    passes: u32,
+}
+
+impl Poll {
+    #[cfg(feature = "sim")]
+    pub(super) const fn has_turn(&self) -> bool {
+        self.turn.is_some()
+    }
+
+    pub(super) fn on_answer(&mut self, id: NodeId) {
+        if let Some(asked) = self.asked.get_mut(&id) {
+            asked.unanswered = 0;
+        }
+    }
+
+    /// Records that a helper has reached `id`. Returns whether this node has asked for that.
+    pub(super) fn on_vouch(&mut self, id: NodeId) -> bool {
+        let Some(asked) = self.asked.get_mut(&id) else { return false };
+        let was_awaited = self.round.is_some_and(|round| asked.last >= round.began);
+        // It stays silent, but comes before those that no helper reaches.
+        asked.unanswered = asked.unanswered.min(UNANSWERED_MAX);
+        was_awaited && asked.unanswered > 0
+    }
+
+    pub(super) fn forget(&mut self, id: NodeId) {
+        self.asked.remove(&id);
+    }
+
+    /// Forgets who was silent, because the fault may have been this node's own.
+    pub(super) fn restart(&mut self) {
+        *self = Self { spent: self.spent, ..Self::default() };
+    }
+
+    pub(super) fn on_beat(&mut self, terms: Terms, table: &Table, cx: &Context) {
+        self.spent = 0;
+        self.find_place(terms, table, cx);
+    }
+
+    /// Returns when to [`proceed`](Self::proceed).
+    pub(super) fn plan(
+        &mut self,
+        goal: Goal,
+        (proofs, terms): (&Proofs, Terms),
+        table: &Table,
+    ) -> Timestamp {
+        let up_count = table.count(Liveness::Up);
+        // When a partition heals, the members that are back should not wait for the next pass.
+        if up_count > std::mem::replace(&mut self.up_count, up_count) && self.spent < QUESTIONS_MAX
+        {
+            self.next_at = self.next_at.min(terms.now + BATCH_SPACING);
+        }
+        let wanted_at = match goal {
+            Goal::Proof => reaches_age(self.ages().probe_ahead, proofs, terms),
+            Goal::Headcount if proofs.answer_count() < up_count => terms.now,
+            Goal::Headcount | Goal::Nothing => Timestamp::MAX,
+        };
+        if wanted_at > terms.now {
+            self.round = None;
+        }
+        // The rest of the queue brings the spare answers.
+        if self.queue.is_empty() { wanted_at.max(self.next_at) } else { self.next_at }
+    }
+
+    /// Sends the questions that are due.
+    pub(super) fn proceed(
+        &mut self,
+        goal: Goal,
+        (proofs, terms): (&Proofs, Terms),
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        if self.plan(goal, (proofs, terms), table) > terms.now {
+            return;
+        }
+        if net.is_far_behind() || goal == Goal::Nothing {
+            self.queue.clear(); // the answers would only add to the backlog
+        } else if self.queue.is_empty() {
+            self.pass(goal, (proofs, terms), table, net);
+        }
+        for id in self.queue.drain(..BATCH.min(self.queue.len())).collect::<Vec<_>>() {
+            self.probe(id, table, net);
+        }
+        let is_in_vain = self.round.is_some_and(|round| round.passes > FAST_PASSES);
+        let wait = match self.queue.front() {
+            Some(_) => BATCH_SPACING,
+            None if is_in_vain => terms.interval,
+            None => answer_wait(terms, net),
+        };
+        self.next_at = terms.now + wait;
+    }
+
+    fn pass(
+        &mut self,
+        goal: Goal,
+        (proofs, terms): (&Proofs, Terms),
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        if goal == Goal::Headcount {
+            self.turn = None;
+            let wanted = Wanted { answers: table.count(Liveness::Up), since: Timestamp::ORIGIN };
+            return self.ask_around(wanted, (proofs, terms), table, net);
+        }
+        let ahead = self.find_place(terms, table, &net.cx);
+        self.probe_ahead(ahead, terms, table, net);
+        let mut ask_at = reaches_age(self.ages().ask_around, proofs, terms);
+        // A hub asks at the same age, and its one proof serves all its spokes.
+        let bridge = net.bridge(table).and_then(|id| table.get(id));
+        if self.turn.is_none()
+            && proofs.is_proved(terms)
+            && bridge.is_some_and(Member::passes_proofs)
+        {
+            ask_at = ask_at + terms.interval;
+        }
+        if terms.now < ask_at {
+            self.round = None;
+            return;
+        }
+        let too_old = terms.now - OTHERS.ask_around.of(terms.interval);
+        // Without a proof, each answer helps. A renewal needs new ones, or it would gain little.
+        let began = self.round.map_or(terms.now, |round| round.began);
+        let since = if proofs.is_proved(terms) { began.max(too_old) } else { too_old };
+        self.ask_around(Wanted { answers: terms.wanted(), since }, (proofs, terms), table, net);
+    }
+
+    fn ages(&self) -> Ages {
+        self.turn.and_then(|place| TURNS.get(place).copied()).unwrap_or(OTHERS)
+    }
+
+    /// Works out this node's place in line. Returns the first members that are ahead of it.
+    fn find_place(&mut self, terms: Terms, table: &Table, cx: &Context) -> Vec<NodeId> {
+        let answering = in_line_before(cx.me.id(), table).filter(|it| !self.is_silent(it));
+        let ahead: Vec<NodeId> = answering.take(TURNS.len()).map(|member| member.id).collect();
+        let reaches_enough = || {
+            let reached = up(table).filter(|member| !self.is_silent(member));
+            reached.take(terms.needed()).count() == terms.needed()
+        };
+        let has_turn = ahead.len() < TURNS.len() && reaches_enough();
+        self.turn = has_turn.then_some(ahead.len());
+        ahead
+    }
+
+    /// Probes the members that should have a newer proof.
+    fn probe_ahead(
+        &mut self,
+        ahead: Vec<NodeId>,
+        terms: Terms,
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        // One that was passed over may answer again.
+        let silent = in_line_before(net.cx.me.id(), table).filter(|it| self.is_silent(it));
+        let is_due = |id: &NodeId| terms.now >= self.asked(*id).last + terms.lease;
+        let passed_over = silent.map(|member| member.id).find(is_due);
+        let bridge = net.bridge(table).filter(|id| !ahead.contains(id));
+        for id in ahead.into_iter().chain(bridge).chain(passed_over) {
+            // All members may be probing the same three, so only a lost probe is repeated soon.
+            let Asked { last, unanswered } = self.asked(id);
+            let wait = if unanswered > 0 { answer_wait(terms, net) } else { terms.interval };
+            if terms.now >= last + wait && self.spend() {
+                self.probe(id, table, net);
+            }
+        }
+    }
+
+    /// Asks as many members as there are answers missing.
+    fn ask_around(
+        &mut self,
+        wanted: Wanted,
+        (proofs, terms): (&Proofs, Terms),
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        let round = self.round.get_or_insert(Round { began: terms.now, passes: 0 });
+        round.passes = round.passes.saturating_add(1);
+        let is_retry = round.passes > 1;
+        if self.turn.is_none() && self.spent >= QUESTIONS_MAX {
+            return;
+        }
+        let has_answered = |member: &Member| proofs.linked_since(member.id) >= Some(wanted.since);
+        let lost_before = terms.now - answer_wait(terms, net);
+        let may_still_answer = |member: &Member| {
+            let Asked { last, unanswered } = self.asked(member.id);
+            unanswered > 0 && last > lost_before
+        };
+        let mut due: Vec<&Member> =
+            up(table).filter(|it| !has_answered(it) && !may_still_answer(it)).collect();
+        let expected = table.count(Liveness::Up) - due.len();
+        let missing = wanted.answers.saturating_sub(expected);
+        // Where questions get lost, asking only for the missing answers would take many passes.
+        let count = if is_retry { 2 * missing } else { missing };
+        // The same members each time need fewer entries in the host's neighbour table. Otherwise
+        // each node begins after its own id, so that not all ask the same ones.
+        due.sort_by_cached_key(|member| {
+            let linked_since = proofs.linked_since(member.id).unwrap_or(Timestamp::MAX);
+            (self.asked(member.id).unanswered, linked_since, member.id < net.cx.me.id())
+        });
+        let (silent, answering): (Vec<_>, Vec<_>) =
+            due.into_iter().partition(|it| self.is_silent(it));
+        for member in answering.iter().take(count) {
+            if self.turn.is_some() || self.spend() {
+                self.queue.push_back(member.id);
+            }
+        }
+        let rest = missing.saturating_sub(answering.len());
+        let (rest, help) = match net.bridge(table) {
+            Some(_) if !is_retry => (rest, Help { random: 0, observers: 0, is_retry }),
+            Some(_) => (rest, Help { random: 1, observers: 0, is_retry }),
+            // A member that this node has not met yet may only be slow with its handshake.
+            None if !is_retry => return,
+            None => (rest.min(SILENT_ASKED), Help { random: HELPERS, observers: 0, is_retry }),
+        };
+        for member in silent.into_iter().take(rest) {
+            // Only a helper that has answered itself can link others.
+            self.ask_silent(member, (help, &has_answered), table, net);
+        }
+    }
+
+    /// Asks a silent member directly and through helpers.
+    fn ask_silent(
+        &mut self,
+        member: &Member,
+        (help, can_help): (Help, &dyn Fn(&Member) -> bool),
+        table: &Table,
+        net: &mut Transport,
+    ) {
+        if !self.spend() {
+            return;
+        }
+        self.probe(member.id, table, net);
+        if net.cx.has(Safeguard::RelayedAnswers) {
+            for helper in helpers::choose(member.id, help, can_help, table, net) {
+                self.spent += 1;
+                messages::send_relay(helper, member.id, table, net);
+            }
+        }
+    }
+
+    fn probe(&mut self, id: NodeId, table: &Table, net: &mut Transport) {
+        let Some(member) = table.get(id) else { return }; // it was forgotten while in the queue
+        let asked = self.asked.entry(id).or_default();
+        *asked = Asked { last: net.cx.now, unanswered: asked.unanswered.saturating_add(1) };
+        // Any other member gets its hellos anyway, and a handshake is an answer.
+        if member.is_met() {
+            messages::send_probe(id, table, net);
+        }
+    }
+
+    /// Returns whether this beat has another question left, and counts it.
+    const fn spend(&mut self) -> bool {
+        let may = self.spent < QUESTIONS_MAX;
+        if may {
+            self.spent += 1;
+        }
+        may
+    }
+
+    fn asked(&self, id: NodeId) -> Asked {
+        self.asked.get(&id).copied().unwrap_or_default()
+    }
+
+    /// Returns whether no direct answer can be expected of `member`.
+    fn is_silent(&self, member: &Member) -> bool {
+        !member.is_met() || self.asked(member.id).unanswered >= UNANSWERED_MAX
+    }
+}
+
+/// So many `answers` to questions that were sent `since` then.
+#[derive(Clone, Copy, Debug)]
+struct Wanted {
+    answers: usize,
+    since: Timestamp,
+}
+
+/// Returns when the newest proof has this `age`. Without a proof, that has passed.
+fn reaches_age(age: Permille, proofs: &Proofs, terms: Terms) -> Timestamp {
+    proofs.newest().map_or(Timestamp::ORIGIN, |proof| proof.since + age.of(terms.interval))
+}
+
+/// Returns after which time a question counts as lost.
+fn answer_wait(terms: Terms, net: &Transport) -> Duration {
+    timing::PROBE_SPACING.of(terms.interval).max(net.slack())
+}
+
+fn up(table: &Table) -> impl Iterator<Item = &Member> {
+    table.iter().filter(|member| member.state.liveness == Liveness::Up)
+}
+
+/// Returns the members that stand in line before `own`, the first one first.
+fn in_line_before(own: NodeId, table: &Table) -> impl Iterator<Item = &Member> {
+    up(table).take_while(move |member| member.id < own).filter(|member| member.passes_proofs())
+}

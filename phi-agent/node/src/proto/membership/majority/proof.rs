@@ -1,0 +1,233 @@
+//! The proof that more than half of the members are on this node's side. The promise that only one
+//! side of a partition holds a majority rests on this file alone.
+//!
+//! Two members are *linked since t* if datagrams that were sent after t have gone from each to the
+//! other, directly or through others. That is transitive. There are three ways to learn of links:
+//!
+//! 1. An answer links its sender, since this node sent the question.
+//! 2. A vouch links its subject to the helper, and so to this node if the helper is linked.
+//! 3. An answer can pass on the proof of its sender, which then holds for this node too.
+//!
+//! A [`Proof`] says that more than half of the known members are linked since some time. It counts
+//! for one lease from then. No two members are linked across a cut that is older than their link.
+//! So one lease after a cut, each proof that counts has members of one side only, and two sides
+//! cannot both have more than half. That holds if both sides have known the same members for a
+//! lease, and no member lies.
+//!
+//! Each date is a time on this node's clock, and never later than the truth. There are two
+//! exceptions. A vouch has no echo, so its time on the way extends the lease. And so does a sender's
+//! clock that has stood still, by at most [`CLOCK_STOP_MAX`].
+//!
+//! Nothing here depends on a verdict, a stall or a watch. Dropping an answer is always safe.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::timing::CLOCK_STOP_MAX;
+
+/// So many `members`, this node included, are linked `since` then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Proof {
+    pub(super) since: Timestamp,
+    pub(super) members: usize,
+}
+
+/// What a proof must meet now.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Terms {
+    pub(super) now: Timestamp,
+    /// The known members, this node included.
+    pub(super) known: usize,
+    pub(super) lease: Duration,
+    pub(super) interval: Duration,
+}
+
+impl Terms {
+    /// Returns how many other members make a majority together with this node.
+    pub(super) const fn needed(self) -> usize {
+        self.known / 2
+    }
+
+    /// Returns a tenth more than that, because the receivers of a proof may know more members.
+    pub(super) const fn wanted(self) -> usize {
+        self.needed() + self.needed().div_ceil(10)
+    }
+}
+
+/// A proof as the answer to a question passes it on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Relayed {
+    /// When this node sent the question.
+    pub(super) asked: Timestamp,
+    /// When the question arrived, on the sender's clock.
+    pub(super) arrived: Duration,
+    /// How old the proof was then.
+    pub(super) age: Duration,
+    pub(super) members: usize,
+}
+
+/// The newest proof, and the answers that can become part of a newer one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Proofs {
+    newest: Option<Proof>,
+    /// Since when each member is linked, …
+    answers: BTreeMap<NodeId, Timestamp>,
+    /// … and the same with the oldest first.
+    by_date: BTreeSet<(Timestamp, NodeId)>,
+    /// The clocks of the members that pass proofs on.
+    clocks: BTreeMap<NodeId, Clock>,
+    /// Nothing from before this time counts.
+    void_before: Timestamp,
+}
+
+impl Proofs {
+    pub(super) const fn newest(&self) -> Option<Proof> {
+        self.newest
+    }
+
+    /// Returns whether the newest proof still counts.
+    pub(super) fn is_proved(&self, terms: Terms) -> bool {
+        self.newest.is_some_and(|proof| terms.now < proof.since + terms.lease)
+    }
+
+    pub(super) fn linked_since(&self, id: NodeId) -> Option<Timestamp> {
+        self.answers.get(&id).copied()
+    }
+
+    pub(super) fn answer_count(&self) -> usize {
+        self.answers.len()
+    }
+
+    /// Returns the date of the newest answer.
+    pub(super) fn last_answer(&self) -> Option<Timestamp> {
+        self.by_date.last().map(|(since, _)| *since)
+    }
+
+    /// Records that the known member `id` has answered a question that this node `asked` then.
+    pub(super) fn on_answer(&mut self, id: NodeId, asked: Timestamp, terms: Terms) {
+        let is_news = self.linked_since(id) < Some(asked);
+        // A date in the future is made up.
+        if !is_news || !(self.void_before..=terms.now).contains(&asked) {
+            return;
+        }
+        if let Some(before) = self.answers.insert(id, asked) {
+            self.by_date.remove(&(before, id));
+        }
+        self.by_date.insert((asked, id));
+        self.conclude(terms);
+    }
+
+    /// Records that the known member `id` has answered a question that `helper` `asked` then.
+    pub(super) fn on_vouch(&mut self, helper: NodeId, id: NodeId, asked: Timestamp, terms: Terms) {
+        // A vouch can also arrive across a cut in one direction, from the other side.
+        if let Some(helper_since) = self.linked_since(helper) {
+            self.on_answer(id, asked.min(helper_since), terms);
+        }
+    }
+
+    /// Takes over the proof that the known member `id` has passed on.
+    pub(super) fn on_relayed(&mut self, id: NodeId, relayed: Relayed, terms: Terms) {
+        let Relayed { asked, arrived, age, members } = relayed;
+        if asked > terms.now {
+            return; // a date in the future is made up
+        }
+        let reading = Clock::read(asked, arrived);
+        let clock = self.clocks.entry(id).or_insert(reading);
+        clock.update(reading, CLOCK_STOP_MAX.of(terms.interval));
+        // A host that resumes from a suspend takes its old proof for a new one.
+        let is_age_true = arrived.checked_sub(age) >= Some(clock.running_since);
+        if is_age_true {
+            self.accept(Proof { since: asked - age, members }, terms);
+        }
+    }
+
+    /// Makes a proof of the newest answers, if there are enough.
+    pub(super) fn conclude(&mut self, terms: Terms) {
+        while self.answers.len() > terms.wanted() {
+            self.drop_oldest();
+        }
+        let Some(spare) = self.answers.len().checked_sub(terms.needed()) else { return };
+        let Some(&(oldest_needed, _)) = self.by_date.iter().nth(spare) else { return };
+        // Spare answers must not make the proof much older.
+        self.drop_before(oldest_needed - terms.interval);
+        if let Some(&(since, _)) = self.by_date.first() {
+            self.accept(Proof { since, members: 1 + self.answers.len() }, terms);
+        }
+    }
+
+    /// Keeps `proof` if it counts, and is the newest one.
+    fn accept(&mut self, proof: Proof, terms: Terms) {
+        let counts = 2 * proof.members > terms.known
+            && proof.since >= self.void_before
+            && terms.now < proof.since + terms.lease;
+        if counts && Some(proof) > self.newest {
+            self.newest = Some(proof);
+        }
+    }
+
+    /// Voids all proofs and answers from before `time`, also those that are still on their way.
+    pub(super) fn void_before(&mut self, time: Timestamp) {
+        self.void_before = self.void_before.max(time);
+        self.newest.take_if(|proof| proof.since < time);
+        self.drop_before(time);
+    }
+
+    /// Drops the answer of `id`.
+    pub(super) fn drop_answer(&mut self, id: NodeId) {
+        if let Some(since) = self.answers.remove(&id) {
+            self.by_date.remove(&(since, id));
+        }
+    }
+
+    /// Drops all about a member that is no longer known.
+    pub(super) fn forget(&mut self, id: NodeId) {
+        self.drop_answer(id);
+        self.clocks.remove(&id);
+    }
+
+    fn drop_before(&mut self, time: Timestamp) {
+        while self.by_date.first().is_some_and(|(since, _)| *since < time) {
+            self.drop_oldest();
+        }
+    }
+
+    fn drop_oldest(&mut self) {
+        if let Some((_, id)) = self.by_date.pop_first() {
+            self.answers.remove(&id);
+        }
+        debug_assert_eq!(self.answers.len(), self.by_date.len());
+    }
+}
+
+/// The clock of another member. If it stands still, it falls behind that of this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Clock {
+    /// It has not stood still for long since it showed this.
+    running_since: Duration,
+    /// The least by which it has been behind since then (ns).
+    behind_ns: i128,
+}
+
+impl Clock {
+    /// Returns a clock that showed `theirs` when a question arrived that was `asked` then.
+    fn read(asked: Timestamp, theirs: Duration) -> Self {
+        let behind_ns = i128::from(asked.as_nanos()) - theirs.as_nanos().cast_signed();
+        Self { running_since: theirs, behind_ns }
+    }
+
+    fn update(&mut self, reading: Self, stop_max: Duration) {
+        if reading.behind_ns - self.behind_ns > stop_max.as_nanos().cast_signed() {
+            *self = reading;
+        } else {
+            self.behind_ns = self.behind_ns.min(reading.behind_ns);
+        }
+    }
+}
+
+#[cfg(test)]
+mod model;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,92 @@
+//! Chooses the members that try to reach another one in this node's place.
+
+use super::transport::Transport;
+use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
+use crate::proto::table::{Member, Table};
+
+/// The helpers that a caller wants in addition to the bridge.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Help {
+    /// So many observers of the subject, …
+    pub(crate) observers: usize,
+    /// … and so many members at random. Helpers that are always the same would fail together.
+    pub(crate) random: usize,
+    /// Whether the bridge has failed, or there is no time to find that out. Then all helpers are
+    /// asked that have worked lately: if links heal one by one, each subject may need another.
+    pub(crate) is_retry: bool,
+}
+
+/// Returns the members to ask about `subject`, each one once. Those that are drawn at random must
+/// pass `can_help`.
+pub(crate) fn choose(
+    subject: NodeId,
+    help: Help,
+    can_help: impl Fn(&Member) -> bool,
+    table: &Table,
+    net: &mut Transport,
+) -> Vec<NodeId> {
+    let own = net.cx.me.id();
+    let mut chosen: Vec<NodeId> =
+        net.bridge(table).into_iter().filter(|id| *id != subject).collect();
+    if net.is_far_behind() {
+        return chosen; // further answers would only add to the backlog
+    }
+    let is_new =
+        |id: NodeId, chosen: &[NodeId]| id != own && id != subject && !chosen.contains(&id);
+    if help.observers > 0 {
+        let observers = table.unsuspected_observers(subject, net.cx.now).into_iter();
+        let mut observers: Vec<NodeId> = observers.filter(|id| is_new(*id, &chosen)).collect();
+        if !net.cx.has(Safeguard::RandomHelpers) {
+            observers.truncate(help.observers + help.random); // the same ones each time
+            return observers;
+        }
+        chosen.extend(net.cx.rng.draw(&mut observers, help.observers));
+    }
+    if help.is_retry {
+        for id in net.detours.helpers(net.cx.me.interval(), net.cx.now) {
+            if is_new(id, &chosen) && table.is_present(id) {
+                chosen.push(id);
+            }
+        }
+    }
+    let is_wanted =
+        |member: &Member| member.is_met() && is_new(member.id, &chosen) && can_help(member);
+    chosen.extend(table.draw(help.random, &mut net.cx.rng, is_wanted));
+    chosen
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::proto::fixture::{NOW, id, layers};
+
+    #[test]
+    fn only_a_retry_goes_to_the_last_few_helpers_and_only_for_a_while() {
+        let (members, mut net) = layers(9);
+        for helper in [1, 2, 3, 4, 2, 5] {
+            net.detours.on_vouch(id(helper), NOW);
+        }
+        let mut chosen = |subject, is_retry, seconds| {
+            net.cx.now = NOW + Duration::from_secs(seconds);
+            let help = Help { observers: 0, random: 0, is_retry };
+            choose(id(subject), help, |_| true, &members, &mut net)
+        };
+        assert_eq!(chosen(9, true, 1), [5, 2, 4].map(id));
+        assert_eq!(chosen(2, true, 1), [5, 4].map(id));
+        assert_eq!(chosen(9, false, 1), []);
+        assert_eq!(chosen(9, true, 60), []);
+    }
+
+    #[test]
+    fn no_helper_is_chosen_twice_or_against_the_wish_of_the_caller() {
+        let (members, mut net) = layers(5);
+        net.detours.on_vouch(id(1), NOW);
+        let help = Help { observers: 0, random: 9, is_retry: true };
+        let mut chosen = choose(id(5), help, |it| it.id != id(4), &members, &mut net);
+        chosen.sort_unstable();
+        assert_eq!(chosen, [1, 2, 3].map(id));
+    }
+}
