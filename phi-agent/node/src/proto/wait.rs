@@ -136,8 +136,7 @@ reasons! {
         SlowAnswers = "slow-answers",
         /// A new process at the member's address has begun a handshake: 0.5 η.
         Restart = "restart",
-        /// One other member says that the member has refuted. A verdict waits for that check: 20 ms
-        /// at an observer, and 0.5 η elsewhere.
+        /// No verdict waits for this any more, because one member is believed about a refutation.
         Refutation = "refutation",
         /// The verdict may come from across a partition: 0.5 η, and as long for one question.
         RecentVerdict = "recent-verdict",

@@ -33,9 +33,8 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
     let results = absent.map(|member| CheckResults::of(member, records));
     let is_current = node.majority().is_held() && (member.is_none() || now >= caught_up_at(node));
-    // A node that was cut off may hold the last record of a member that is long gone. And behind a
-    // single hub, it cannot follow a member into a later incarnation.
-    let may_be_old = member.is_some_and(|it| may_be_gone(it, node)) || record.is_superseded;
+    // A node that was cut off may hold the last record of a member that is long gone.
+    let may_be_old = member.is_some_and(|it| may_be_gone(it, node));
     let read = |last: &Service| {
         // If its agent is absent when a maintenance ends, what lay beneath that counts again.
         let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);

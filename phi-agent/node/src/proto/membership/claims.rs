@@ -12,7 +12,7 @@ use crate::proto::leave_token::is_own_word;
 use crate::proto::send::{Limit, Transport, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Sender, Table, Urgency};
+use crate::proto::table::{Member, Sender, Table, Urgency};
 use crate::proto::timing::{self, Permille};
 use crate::wire::Rumor;
 
@@ -69,14 +69,16 @@ pub(crate) fn on_found(
     if claim.incarnation == known.incarnation {
         return Err(DropReason::Stale);
     }
-    // One member alone could lie.
+    // Behind a single hub, there is no second source. If the claim is stale or a lie, the observers
+    // of the member declare it down again.
+    if members.get(id).is_some_and(Member::is_known_to_exist) {
+        members.apply(id, claim, Some(source), net);
+        return Ok(());
+    }
+    // Otherwise a liar could invent a member that is down, and then revive it.
     let agreed = members.get_mut(id).and_then(|mut member| member.record_claim(claim, source));
     if let Some(agreed) = agreed.filter(|agreed| agreed.incarnation > known.incarnation) {
         members.apply(id, agreed, Some(source), net);
-    } else if known.liveness == Liveness::Suspect {
-        verify::check(id, claim, Urgency::Verdict, members, net);
-    } else if !known.liveness.is_present() {
-        verify::check_return(id, claim, members, net);
     }
     Ok(())
 }

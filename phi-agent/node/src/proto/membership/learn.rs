@@ -1,8 +1,8 @@
 //! What others tell about who exists.
 //!
 //! What others say about a member that this node watches and hears neither revives nor removes it,
-//! and does not change its incarnation. A process that this node has not met must show itself, or
-//! two members must report it.
+//! and does not change its incarnation. A new member must show itself, or two members must report it.
+//! One is enough for a known member at its known address, if this node does not hear that member.
 
 use std::net::SocketAddr;
 
@@ -96,33 +96,15 @@ pub(crate) fn learn(
         }
         Finding::Alive | Finding::Down | Finding::Left { .. } | Finding::Away { .. } => {
             on_move(from, presence, members, net);
-            ask_if_stuck(from.id, (id, claim), members, net);
-            claims::on_found(from, id, claim, members, net)
+            let result = claims::on_found(from, id, claim, members, net);
+            // If one source was not enough for its return, a handshake is.
+            let is_still_gone =
+                |member: &Member| !member.is_present() && member.state.yields_to(claim);
+            if finding == Finding::Alive && members.get(id).is_some_and(is_still_gone) {
+                visit(presence.addr, members, net);
+            }
+            result
         }
-    }
-}
-
-/// Ends a difference that `source` keeps alive by repeating a later incarnation. That needs a
-/// second source, and there may be none.
-fn ask_if_stuck(source: NodeId, (id, claim): (NodeId, State), table: &Table, net: &mut Transport) {
-    let is_stuck =
-        |it: &&Member| claim.incarnation > it.state.incarnation && it.was_said(claim, source);
-    let Some(member) = table.get(id).filter(is_stuck) else { return };
-    if member.state.liveness == Liveness::Up {
-        return ask_for_incarnation(id, table, net);
-    }
-    if !member.is_said_to_be_back() {
-        return;
-    }
-    // Its answer to a probe would do. But that needs a handshake, and a member that is down gets no
-    // hello otherwise.
-    if !member.is_met() {
-        visit(member.path.source, table, net);
-    }
-    // It may have fallen silent after a refutation that only the source has heard. Its observers no
-    // longer watch it, so the source would list it as up forever unless it asks.
-    if has_no_second_source(table, net) && net.may_question() {
-        messages::send_query(source, id, table, net);
     }
 }
 
@@ -134,7 +116,7 @@ fn ask_for_incarnation(id: NodeId, table: &Table, net: &mut Transport) {
 }
 
 /// Handles the news that there is a member, or a later process of one. One member alone is not
-/// believed: it could invent hundreds, and all would seem to watch the real ones.
+/// believed about a new one: it could invent hundreds, and all would seem to watch the real ones.
 ///
 /// The test `invented_members_hide_no_death` needs the rule, and
 /// `many_dead_members_take_few_addresses_and_a_forgotten_one_stays_away` its exception at a start.
@@ -156,9 +138,10 @@ fn on_new_process(
     }
     // Without a third member, no second one can report a process that does not answer.
     let is_only_source = members.met().all(|member| [from.id, id].contains(&member.id));
+    let is_known_there = is_known_at(presence, members);
     let is_believed = if is_alive {
         let is_silent = net.contacts().is_silent(addr) || evidence::misses(id, members, &net.cx);
-        is_only_source && is_silent
+        is_silent && (is_only_source || is_known_there)
     } else {
         // A node that has just started must count these at once, and may get no second table that
         // has them. For a member that it remembers, its own disk is the second source.
@@ -175,7 +158,16 @@ fn on_new_process(
         members.get(id).is_some_and(|known| is_far_ahead(incarnation, known.state.incarnation));
     let is_accepted = (is_confirmed || is_believed) && !is_taken && !is_far;
     if is_accepted && !inquire(presence, from.id, members, net) {
+        let was_reported = members.get(id).is_none_or(Member::is_reported);
         members.admit(presence, addr, Some(from.id), net)?;
+        // Other members behind the same hub may hear of it only from this node.
+        if is_alive
+            && is_known_there
+            && was_reported
+            && let Some(mut member) = members.get_mut(id)
+        {
+            *member.is_confirmed_mut() = true;
+        }
         if let Support::Second { first, agreement } = support
             && is_alive
         {
@@ -200,6 +192,15 @@ fn on_new_process(
         messages::send_query(from.id, id, members, net);
     }
     Err(DropReason::Stale)
+}
+
+/// Returns whether `told` adds no member and no address to those that this node knows, or knew
+/// before its start.
+fn is_known_at(told: &Presence, members: &Membership) -> bool {
+    match members.get(told.id) {
+        Some(known) => known.is_known_to_exist() && known.addr == told.addr,
+        None => members.expected.may_be_process_of_remembered(told),
+    }
 }
 
 /// Records what two sources agree on about the live member `id`, which has just been admitted.

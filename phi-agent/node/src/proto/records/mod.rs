@@ -283,7 +283,6 @@ impl Records {
         members: &mut Membership,
         net: &mut Transport,
     ) -> Timestamp {
-        self.store.review_refused(members);
         let write_at = self.write(members, net);
         let is_missing = || absent.any(|id| self.store.get(id).is_none());
         let search_at = self.overlay.search(&net.cx, is_missing);
@@ -335,28 +334,6 @@ impl Records {
         }
     }
 
-    /// Refuses a record that is ahead of the table.
-    ///
-    /// Behind a bridge, the table may never catch up. Neighbours that do not ask the bridge would
-    /// then keep a failure that is over, so they get the chunk once, and doubt their copy too.
-    fn refuse(
-        &mut self,
-        (id, version): (NodeId, Version),
-        chunk: &Chunk,
-        table: &Table,
-        net: &mut Transport,
-    ) {
-        let may_end_failure = self.store.refuse((id, version), chunk, table);
-        if !may_end_failure {
-            return;
-        }
-        let chunk = Chunk { owners: vec![(id, version)], ..chunk.clone() };
-        let packet = Packet { chunks: vec![chunk], is_news: true, ..summary(&self.store) };
-        for neighbour in self.overlay.capable() {
-            records::send_within_budget(neighbour, &packet, table, net);
-        }
-    }
-
     /// Stores the records that `chunk` completes. Returns those that need not be sent again.
     fn on_chunk(
         &mut self,
@@ -370,11 +347,7 @@ impl Records {
             // The owner must be able to overwrite any record, so none may be ahead of the table.
             let own = (id == self.own).then(|| net.cx.me.incarnation());
             if members.get(id).map(|it| it.state.incarnation).or(own) < Some(version.incarnation) {
-                self.refuse((id, version), chunk, members, net);
-                // Usually the table is only a moment late, so the sender should repeat the record.
-                // Behind broken links that is in vain, and this node pulls in each beat anyway.
-                done.extend(net.bridge(members).map(|_| (id, version)));
-                continue;
+                continue; // the table is a moment late, and the sender repeats the record
             }
             let Some(bytes) = self.incomplete.add((id, version), chunk) else { continue };
             done.push((id, version));

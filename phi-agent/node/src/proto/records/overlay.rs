@@ -40,11 +40,6 @@ impl Overlay {
         self.exchanges.keys().copied()
     }
 
-    /// Returns the neighbours that are known to understand records.
-    pub(super) fn capable(&self) -> impl Iterator<Item = NodeId> {
-        self.exchanges.iter().filter(|(_, exchange)| exchange.is_capable()).map(|(id, _)| *id)
-    }
-
     pub(super) fn is_empty(&self) -> bool {
         self.exchanges.is_empty() && !self.is_review_due
     }

@@ -33,11 +33,9 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
         member.absent(),
         None | Some(Absent::Missing | Absent::Down { was_missing: true })
     );
-    // A hub may reach a member that this node knew only from two other sources.
-    let may_be_back = member.claims.is_confirmed && member.is_said_to_be_back();
     let is_given_up =
         member.path.is_addr_unverified && net.contacts.is_given_up(member.path.source);
-    if (is_expected || may_be_back)
+    if is_expected
         && !is_given_up
         && net.contacts.may_send_hello(member.path.source, spacing, net.cx.now)
     {

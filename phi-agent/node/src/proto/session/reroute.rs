@@ -223,12 +223,7 @@ pub(crate) fn other_address(id: NodeId, failed: SocketAddr, table: &Table) -> Op
 fn lost_members(unanswered: impl Iterator<Item = NodeId>, table: &Table) -> BTreeSet<NodeId> {
     let unanswered = unanswered.filter(|id| table.get(*id).is_some());
     let neighbours = table.neighbours().filter(|it| it.active_watch().is_some_and(is_broken));
-    let mut lost: BTreeSet<NodeId> = neighbours.map(|it| it.id).chain(unanswered).collect();
-    // Without a third member, the two have declared each other down. One may have come since.
-    if table.count(Liveness::Down) > 0 {
-        lost.extend(table.iter().filter(|it| it.is_said_to_be_back()).map(|it| it.id));
-    }
-    lost
+    neighbours.map(|it| it.id).chain(unanswered).collect()
 }
 
 /// Returns whether a neighbour gives signs of life, but does not answer this node. A dead member

@@ -13,6 +13,8 @@ use crate::proto::state::{Liveness, State};
 pub(crate) struct Claims {
     /// Whether two members have said the same about its process.
     pub(crate) is_confirmed: bool,
+    /// Whether this node has ever listed it as up or suspect.
+    pub(super) was_present: bool,
     /// When another member last showed that it lists this one too.
     pub(crate) shared_at: Option<Timestamp>,
     /// The accusations against it.
@@ -21,7 +23,7 @@ pub(crate) struct Claims {
     pub(super) unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
     /// Since when it is in this other state, according to others.
     pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
-    /// What the last other member said about it.
+    /// What the last other member said about it, while it is not known to exist.
     pub(super) word: Option<Box<(State, NodeId)>>,
     /// Another process wants to take its place.
     pub(super) contest: Option<Contest>,

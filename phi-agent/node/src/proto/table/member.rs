@@ -74,7 +74,7 @@ impl Member {
             session: presence.session,
             seals: Seals::default(),
             path: Path::new(source, presence.placed, now),
-            claims: Claims::default(),
+            claims: Claims { was_present: presence.finding == Finding::Alive, ..Claims::default() },
             history: History {
                 entered_in: presence.incarnation,
                 account: Account::Unknown,
@@ -153,6 +153,12 @@ impl Member {
         self.path.tokens.is_some()
     }
 
+    /// Returns whether more than one member's word shows that it exists. A node that starts believes
+    /// a single source about members that are gone.
+    pub(crate) const fn is_known_to_exist(&self) -> bool {
+        self.claims.was_present || self.claims.is_confirmed
+    }
+
     /// Returns whether its process understands proofs of the majority, and passes them on.
     pub(crate) const fn passes_proofs(&self) -> bool {
         self.is_met() && self.path.offers_proofs
@@ -197,6 +203,7 @@ impl Member {
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
         self.state = new;
+        self.claims.was_present |= new.liveness.is_present();
         self.since_verdict.heard_again = None;
         if new.liveness != Liveness::Down || change.is_renewed() {
             self.history.has_announced_leave = is_graceful_leave(new.finding(now), self.session);
@@ -254,22 +261,9 @@ impl Member {
             .then_some(State { incarnation, ..claim })
     }
 
-    /// Returns whether it is down here, and the last word of another member says that it is back.
-    pub(crate) fn is_said_to_be_back(&self) -> bool {
-        let says_back = |(claim, _source): &(State, NodeId)| {
-            claim.liveness == Liveness::Up && self.state.yields_to(*claim)
-        };
-        self.state.liveness == Liveness::Down && self.claims.word.as_deref().is_some_and(says_back)
-    }
-
     /// Returns whether others say that it is down, and this node still waits for its answer.
     pub(crate) fn is_said_to_be_down(&self) -> bool {
-        self.unconfirmed_claim().is_some_and(|claim| claim.state.liveness == Liveness::Down)
-    }
-
-    /// Returns whether the last word about the member was this one.
-    pub(crate) fn was_said(&self, claim: State, source: NodeId) -> bool {
-        self.claims.word.as_deref() == Some(&(claim, source))
+        self.unconfirmed_claim().is_some()
     }
 
     /// Returns what others say about the member, while it can still answer.

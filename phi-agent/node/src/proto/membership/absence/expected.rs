@@ -11,6 +11,7 @@ use crate::proto::absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::leave_token::is_own_word;
+use crate::proto::state::is_far_ahead;
 use crate::wire::{Finding, Presence, Span};
 
 /// How much later than this one another host may start after a power cut.
@@ -51,6 +52,16 @@ impl Expected {
     /// Returns whether an earlier process of this node knew `member` at the same address.
     pub(crate) fn remembers(&self, member: &Presence) -> bool {
         self.remembered.get(&member.id).is_some_and(|it| it.addr == member.addr)
+    }
+
+    /// Returns whether `told` is the remembered process of a member at its address, or a later one.
+    pub(crate) fn may_be_process_of_remembered(&self, told: &Presence) -> bool {
+        self.remembered.get(&told.id).is_some_and(|known| {
+            let is_later = told.incarnation.start >= known.incarnation.start;
+            known.addr == told.addr
+                && is_later
+                && !is_far_ahead(told.incarnation, known.incarnation)
+        })
     }
 
     pub(crate) fn remembers_later_start(&self, told: &Presence) -> bool {

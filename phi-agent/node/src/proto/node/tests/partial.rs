@@ -192,7 +192,7 @@ fn a_recovery_reaches_all_members_across_a_bridge() {
     }
 }
 
-/// Behind a bridge, the other site has only one source for the new incarnation, and refuses it.
+/// Behind a bridge, the other site has only one source for the new incarnation.
 #[test]
 fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bridge() {
     let mut rng = fastrand::Rng::with_seed(1);
@@ -214,7 +214,8 @@ fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bri
         net.run_ms(10_000);
         for reader in &hosts {
             let record = net.node(*reader).records().unwrap().get(id(owner)).unwrap();
-            assert_eq!(record.proves_failure(), !recovers, "n{reader} of {hosts:?}");
+            let has_failed = record.body.content.services.iter().any(|it| it.failed == Some(true));
+            assert_eq!(has_failed, !recovers, "n{reader} of {hosts:?}");
         }
     }
 }
