@@ -75,7 +75,7 @@ fn a_late_verdict_is_explained_in_the_finding_the_story_and_the_counts() {
     let path = dir.path().join("late.toml");
     let path = path.to_str().expect("text");
     let text = "title = 'x'\nnodes = 3\nduration = '60s'\n[bounds]\ndown-within = '1s'\n\
-                [[fault]]\nat = '20s'\nfor = '6s'\nnodes = [0]\nfault = 'pause'\n\
+                [[fault]]\nat = '20s'\nfor = '13s'\nnodes = [0]\nfault = 'pause'\n\
                 [[fault]]\nat = '40s'\nnodes = [1]\nfault = 'host-death'";
     fs::write(path, text).expect("written");
     let (_, story, error) =
@@ -87,7 +87,7 @@ fn a_late_verdict_is_explained_in_the_finding_the_story_and_the_counts() {
         "n0: Member is accused name=n1 by=n2",
         "n0: Warning: a member is silent name=n1",
         "n0: Warning is over name=n1",
-        "n0: Roll call begins reason=stalled",
+        "n0: Asking members for their answers",
         "n0 loses the majority (1 of 3)",
         "n0 holds the majority",
     ] {

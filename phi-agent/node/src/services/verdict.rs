@@ -358,6 +358,33 @@ mod tests {
         }
     }
 
+    /// Method: one of five hosts has failed, and others fall silent.
+    #[test]
+    fn a_new_failure_waits_while_the_majority_rests_on_members_under_a_warning() {
+        use crate::proto::test_network::Net;
+
+        for (silent, age_s, is_in_doubt) in [(2, 6, true), (1, 6, false), (2, 13, false)] {
+            let mut net = Net::agents(5, |_| true);
+            net.power_off(5);
+            net.run_ms(6_000);
+            (3..3 + silent).for_each(|number| net.power_off(number));
+            for _ in 0..300 {
+                if net.node(1).warned(net.now).count() < silent.into() {
+                    net.run_ms(10);
+                }
+            }
+            let since = net.now - Duration::from_secs(age_s);
+            let failed =
+                Verdict { is_failed: true, ..Verdict::new(Down, Ground::HostFailed, since) };
+            assert_eq!(net.counted(1), (4, 5));
+            assert_eq!(
+                may_be_minority(failed, net.node(1), net.now),
+                is_in_doubt,
+                "{silent} {age_s}"
+            );
+        }
+    }
+
     #[test]
     fn a_minority_and_a_stall_are_doubts() {
         let (node, who) = (node(), "a".parse::<Who>().unwrap());

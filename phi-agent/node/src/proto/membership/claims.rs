@@ -191,6 +191,22 @@ pub(crate) fn notify(id: NodeId, spacing: Permille, members: &mut Membership, ne
 mod tests {
     use super::*;
     use crate::proto::fixture::*;
+    use crate::wire::{Finding, Presence};
+
+    #[test]
+    fn one_source_revives_only_a_member_that_is_known_to_exist() {
+        let (mut members, mut net) = layers(4);
+        members.apply(id(1), State::down(FIRST), None, &mut net);
+        let invented = Presence { finding: Finding::Down, ..presence(7) };
+        members.admit(&invented, invented.addr, Some(id(2)), &mut net).unwrap();
+        let back = State::up(Incarnation { refutation: 1, ..FIRST });
+        let mut is_up_after = |source, subject| {
+            on_found(from(source), id(subject), back, &mut members, &mut net).unwrap();
+            members.is_up(id(subject))
+        };
+        assert!(is_up_after(2, 1));
+        assert_eq!([2, 2, 3].map(|source| is_up_after(source, 7)), [false, false, true]);
+    }
 
     #[test]
     fn gossip_ends_a_suspicion_only_with_a_higher_incarnation() {

@@ -158,12 +158,12 @@ fn on_new_process(
         members.get(id).is_some_and(|known| is_far_ahead(incarnation, known.state.incarnation));
     let is_accepted = (is_confirmed || is_believed) && !is_taken && !is_far;
     if is_accepted && !inquire(presence, from.id, members, net) {
-        let was_reported = members.get(id).is_none_or(Member::is_reported);
+        let is_addr_sure = members.get(id).is_none_or(|it| it.is_met() || it.claims.is_confirmed);
         members.admit(presence, addr, Some(from.id), net)?;
         // Other members behind the same hub may hear of it only from this node.
         if is_alive
             && is_known_there
-            && was_reported
+            && is_addr_sure
             && let Some(mut member) = members.get_mut(id)
         {
             *member.is_confirmed_mut() = true;

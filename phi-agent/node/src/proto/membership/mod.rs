@@ -61,6 +61,28 @@ mod tests {
         assert_eq!(report(2, Presence { name: presence(9).name, ..presence(8) }), Some(false));
     }
 
+    #[test]
+    fn one_source_is_enough_only_for_a_silent_process_of_a_known_member_at_its_address() {
+        let far = crate::proto::state::STARTS_MAX + 2;
+        for (addr, start, is_silent, is_believed) in
+            [(1, 2, true, true), (1, 2, false, false), (9, 2, true, false), (1, far, true, false)]
+        {
+            let (mut members, mut net) = layers(4);
+            let next = Presence {
+                incarnation: crate::ident::Incarnation::of_start(start),
+                session: presence(8).session,
+                addr: presence(addr).addr,
+                ..presence(1)
+            };
+            let _counted = learn::learn(from(2), &next, &mut members, &mut net);
+            for _ in 0..if is_silent { 3 } else { 0 } {
+                net.start_handshake(next.addr);
+            }
+            let _counted = learn::learn(from(2), &next, &mut members, &mut net);
+            assert_eq!(members.get(id(1)).unwrap().session == next.session, is_believed);
+        }
+    }
+
     fn down(number: u16) -> Presence {
         Presence { finding: Finding::Down, ..presence(number) }
     }

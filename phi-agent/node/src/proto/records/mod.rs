@@ -32,7 +32,7 @@ use crate::proto::context::{Context, Timer};
 use crate::proto::membership::{Membership, refute};
 use crate::proto::send::{Transport, records};
 use crate::proto::stats::DropReason;
-use crate::proto::table::Table;
+use crate::proto::table::{Member, Table};
 use crate::wire::record::{Chunk, Content, Packet, Version};
 use author::Author;
 use chunks::Incomplete;
@@ -45,6 +45,8 @@ pub(crate) use store::Store;
 
 /// The intervals between two comparisons of digests without a cause. They cost 1 B/s.
 const AUDIT: u32 = 256;
+/// The intervals between two pulls around broken links, while all records are bare.
+const BARE_PULLS: u64 = 4;
 /// The most acknowledgements that fit into a datagram.
 const ACKS_MAX: usize = 30;
 
@@ -299,11 +301,10 @@ impl Records {
     /// the others would still call a service failed that has recovered, and object to no trial.
     pub(crate) fn send_to_bridge(&self, table: &Table, net: &mut Transport) {
         let Some(own) = self.store.get(self.own) else { return };
-        if self.acknowledged == Some(own.version) || own.body.content.is_bare() {
+        if self.acknowledged == Some(own.version) {
             return;
         }
-        // A member without a record may be too old to read one.
-        if let Some(bridge) = net.bridge(table).filter(|id| self.store.get(*id).is_some()) {
+        if let Some(bridge) = net.bridge(table).filter(|id| self.may_have_records(*id, table)) {
             news::send((bridge, true), [self.own], &self.store, table, net);
         }
     }
@@ -311,15 +312,19 @@ impl Records {
     /// Pulls from one member at the other end of a detour. Broken links can split the neighbours
     /// into groups that never exchange records, although they list each other as up.
     pub(crate) fn pull_around_broken_links(&self, table: &Table, net: &mut Transport) {
-        if !self.overlay.is_urgent() {
+        if !self.overlay.is_urgent() && !net.cx.me.beat().is_multiple_of(BARE_PULLS) {
             return;
         }
         let peers = net.bridge(table).into_iter().chain(net.detours.dependants(net.cx.now));
-        // A member without a record may be too old to have any.
-        let mut peers: Vec<NodeId> = peers.filter(|id| self.store.get(*id).is_some()).collect();
+        let mut peers: Vec<NodeId> = peers.filter(|id| self.may_have_records(*id, table)).collect();
         for peer in net.cx.rng.draw(&mut peers, 1) {
             pull((peer, None), &self.store, table, net);
         }
+    }
+
+    /// Returns whether `id` is new enough for records. Proofs of the majority came later than those.
+    fn may_have_records(&self, id: NodeId, table: &Table) -> bool {
+        self.store.get(id).is_some() || table.get(id).is_some_and(Member::passes_proofs)
     }
 
     /// Records that `id` understands records.

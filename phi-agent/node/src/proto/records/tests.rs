@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::ident::Incarnation;
 use crate::proto::DropReason;
 use crate::proto::membership::refute::refute;
-use crate::proto::table::digest::Parts;
 use crate::proto::test_network::{Net, id};
 use crate::wire::Values;
 use crate::wire::record::{Chunk, Content, Packet, Version};
@@ -171,9 +170,9 @@ fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
     }
 }
 
-/// Method: member 3 reaches member 1 only through a hub, and takes no incarnation from one source.
+/// Method: member 3 reaches member 1 only through a hub.
 #[test]
-fn only_broken_links_cause_extra_pulls_and_acknowledgements_of_refused_records() {
+fn only_broken_links_cause_extra_pulls_and_no_record_may_be_ahead_of_the_table() {
     for is_broken in [true, false] {
         let mut net = Net::agents(3, |_| true);
         net.report(1, Reason::Alive);
@@ -188,24 +187,30 @@ fn only_broken_links_cause_extra_pulls_and_acknowledgements_of_refused_records()
         let chunk = Chunk { owners: vec![(id(1), ahead)], index: 0, count: 1, bytes };
         let acks =
             records.on_chunk(&chunk, (&Packet::default(), Duration::ZERO), members, transport);
-        assert_eq!(acks.unwrap().len(), usize::from(is_broken));
+        assert_eq!(acks, Ok(Vec::new()));
+        net.assert_all_see(1, Reason::Alive);
     }
 }
 
 #[test]
-fn a_record_that_is_ahead_of_the_table_is_pulled_again_only_once_it_can_be_used() {
+fn the_record_of_a_later_incarnation_crosses_a_single_hub() {
     let mut net = Net::agents(3, |_| true);
     net.partition(&[1], &[3], true);
     net.run_ms(5_000);
     net.refute(1);
     net.report(1, Reason::Alive);
-    net.run_ms(5_000);
-    let (records, ..) = net.parts(3);
-    assert_eq!(records.store.services(id(1)), []);
-    let packet = Packet { pull: Some(records.store.filter(Parts::MAX, 1)), ..Packet::default() };
-    let (hub, _, transport) = net.parts(2);
-    assert_eq!(hub.store.pulled(&packet, &mut transport.cx.rng), []);
-    net.heal();
-    net.run_ms(10_000);
+    net.run_ms(3_000);
     net.assert_all_see(1, Reason::Alive);
+}
+
+#[test]
+fn spokes_learn_the_versions_of_each_other() {
+    let mut net = Net::agents(3, |_| true);
+    let spokes = Vec::from_iter(4..=20);
+    net.partition(&spokes, &spokes, true);
+    for spoke in &spokes {
+        net.start_agent(*spoke, 1, true);
+    }
+    (0..30).for_each(|_| _ = net.run_ms(1_000));
+    assert!(spokes.iter().all(|spoke| net.knowing_version_of(*spoke) == 20));
 }

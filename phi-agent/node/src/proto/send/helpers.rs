@@ -26,33 +26,33 @@ pub(crate) fn choose(
     table: &Table,
     net: &mut Transport,
 ) -> Vec<NodeId> {
-    let own = net.cx.me.id();
-    let mut chosen: Vec<NodeId> =
-        net.bridge(table).into_iter().filter(|id| *id != subject).collect();
+    let bridge = net.bridge(table).filter(|id| *id != subject);
     if net.is_far_behind() {
-        return chosen; // further answers would only add to the backlog
+        return Vec::from_iter(bridge); // further answers would only add to the backlog
     }
-    let is_new =
-        |id: NodeId, chosen: &[NodeId]| id != own && id != subject && !chosen.contains(&id);
+    let own = net.cx.me.id();
+    let is_other = |id: NodeId| id != own && id != subject;
+    let mut chosen = Vec::new();
     if help.observers > 0 {
         let observers = table.unsuspected_observers(subject, net.cx.now).into_iter();
-        let mut observers: Vec<NodeId> = observers.filter(|id| is_new(*id, &chosen)).collect();
+        let mut observers: Vec<NodeId> = observers.filter(|id| is_other(*id)).collect();
         if !net.cx.has(Safeguard::RandomHelpers) {
             observers.truncate(help.observers + help.random); // the same ones each time
             return observers;
         }
-        chosen.extend(net.cx.rng.draw(&mut observers, help.observers));
-    }
-    if help.is_retry {
-        for id in net.detours.helpers(net.cx.me.interval(), net.cx.now) {
-            if is_new(id, &chosen) && table.is_present(id) {
-                chosen.push(id);
-            }
-        }
+        chosen = net.cx.rng.draw(&mut observers, help.observers);
     }
     let is_wanted =
-        |member: &Member| member.is_met() && is_new(member.id, &chosen) && can_help(member);
+        |it: &Member| it.is_met() && is_other(it.id) && !chosen.contains(&it.id) && can_help(it);
     chosen.extend(table.draw(help.random, &mut net.cx.rng, is_wanted));
+    // The first vouch makes its sender the bridge. So these come last: the bridge must change now and
+    // then, because a new member needs the word of two hubs.
+    let remembered = net.detours.helpers(net.cx.me.interval(), net.cx.now);
+    for id in bridge.into_iter().chain(remembered.filter(|_| help.is_retry)) {
+        if is_other(id) && !chosen.contains(&id) && table.is_present(id) {
+            chosen.push(id);
+        }
+    }
     chosen
 }
 

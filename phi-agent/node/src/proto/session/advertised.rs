@@ -11,7 +11,7 @@
 //!     │◀─────────────────────── Reached ─┤
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -30,6 +30,9 @@ const ASKED_PER_BEAT: usize = 4;
 /// The Hellos that must have been in vain. A small cluster has few members, and any Hello may be
 /// lost.
 const TRIES_MIN: usize = 10;
+
+/// The same for each member. It may be the only one that reaches the address.
+const TRIES_OF_EACH: usize = 2;
 
 /// The beats for which a late answer is awaited after that.
 const BEATS_AWAITED: u64 = 3;
@@ -57,7 +60,7 @@ pub(crate) struct Poll {
     last: Option<NodeId>,
     questions: usize,
     tries: usize,
-    tried_by: BTreeSet<NodeId>,
+    tried_by: BTreeMap<NodeId, usize>,
     /// The beat in which all members had tried.
     failed_in: Option<u64>,
     is_wrong: bool,
@@ -93,7 +96,7 @@ impl OwnAddress {
             && poll.tries < poll.questions
         {
             poll.tries += 1;
-            poll.tried_by.insert(by);
+            *poll.tried_by.entry(by).or_default() += 1;
         }
     }
 
@@ -108,9 +111,10 @@ impl OwnAddress {
 impl Poll {
     /// Returns whether each member has tried in vain, and the last answer is overdue.
     fn has_failed(&mut self, table: &Table, beat: u64) -> bool {
-        self.tried_by.retain(|id| table.is_present(*id));
+        self.tried_by.retain(|id, _| table.is_present(*id));
         // A member that has not tried, such as an older agent, may be the one beyond the NAT.
-        let have_all_tried = table.met().all(|member| self.tried_by.contains(&member.id));
+        let has_tried = |member: &Member| self.tried_by.get(&member.id) >= Some(&TRIES_OF_EACH);
+        let have_all_tried = table.met().all(has_tried);
         if self.tries < TRIES_MIN || self.tried_by.is_empty() || !have_all_tried {
             self.failed_in = None;
             return false;

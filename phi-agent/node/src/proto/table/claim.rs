@@ -13,8 +13,8 @@ use crate::proto::state::{Liveness, State};
 pub(crate) struct Claims {
     /// Whether two members have said the same about its process.
     pub(crate) is_confirmed: bool,
-    /// Whether this node has ever listed it as up or suspect.
-    pub(super) was_present: bool,
+    /// Whether this node has ever listed it as up or suspect, or remembers it from its disk.
+    pub(crate) exists: bool,
     /// When another member last showed that it lists this one too.
     pub(crate) shared_at: Option<Timestamp>,
     /// The accusations against it.

@@ -74,7 +74,7 @@ impl Member {
             session: presence.session,
             seals: Seals::default(),
             path: Path::new(source, presence.placed, now),
-            claims: Claims { was_present: presence.finding == Finding::Alive, ..Claims::default() },
+            claims: Claims { exists: presence.finding == Finding::Alive, ..Claims::default() },
             history: History {
                 entered_in: presence.incarnation,
                 account: Account::Unknown,
@@ -156,7 +156,7 @@ impl Member {
     /// Returns whether more than one member's word shows that it exists. A node that starts believes
     /// a single source about members that are gone.
     pub(crate) const fn is_known_to_exist(&self) -> bool {
-        self.claims.was_present || self.claims.is_confirmed
+        self.claims.exists || self.claims.is_confirmed
     }
 
     /// Returns whether its process understands proofs of the majority, and passes them on.
@@ -203,7 +203,7 @@ impl Member {
     pub(super) fn enter(&mut self, change: Transition, is_alone: bool, origin: Origin) {
         let (Transition { old, new }, now) = (change, origin.now);
         self.state = new;
-        self.claims.was_present |= new.liveness.is_present();
+        self.claims.exists |= new.liveness.is_present();
         self.since_verdict.heard_again = None;
         if new.liveness != Liveness::Down || change.is_renewed() {
             self.history.has_announced_leave = is_graceful_leave(new.finding(now), self.session);

@@ -9,6 +9,8 @@ mod inspect;
 mod checks;
 pub(super) mod levels;
 pub(super) mod long_life;
+#[cfg(test)]
+mod majority_tests;
 pub(super) mod ordinary;
 mod records;
 pub(super) mod routing;
@@ -80,6 +82,9 @@ pub(super) struct World {
     /// The first invariant that a node has broken. Worlds without checkers report it too.
     broken: Option<Finding>,
     named: Vec<Named>,
+    /// Changes the settings of each new process, given its host.
+    #[cfg(test)]
+    configure: fn(usize, &mut crate::proto::Config),
 }
 
 impl World {
@@ -128,6 +133,8 @@ impl World {
             log: scenario.narrated.iter().flatten().next().map(|_| Capture::start()),
             broken: None,
             named: Vec::new(),
+            #[cfg(test)]
+            configure: |_, _| {},
             scenario: scenario.clone(),
             hosts,
             faults,

@@ -38,6 +38,8 @@ impl World {
         if let Some((config, cluster)) = config.as_mut().zip(host.cluster.clone()) {
             config.cluster = cluster;
         }
+        #[cfg(test)]
+        config.iter_mut().for_each(|config| (self.configure)(index, config));
         let seeds = host.seeds.clone().unwrap_or(seeds);
         let has_troubles = self.has_bad_boots && !host.programs.is_empty();
         let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };

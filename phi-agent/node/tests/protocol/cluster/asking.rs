@@ -38,6 +38,20 @@ async fn a_member_that_is_cut_off_can_await_the_loss_and_the_return_of_the_major
     assert!(matches!(cluster.majority_changed(last).now_or_never(), Some(Err(Error::Ended))));
 }
 
+/// Method: `advance` moves the clock before it lets any other task run, so the members are frozen.
+#[tokio::test(start_paused = true)]
+async fn a_process_that_has_just_been_thawed_holds_no_old_majority() {
+    for (frozen_s, is_held) in [(5, true), (13, false)] {
+        let network = Network::new(1);
+        let all = start(&network, 3).await;
+        let _has_yielded = tokio::time::advance(Duration::from_secs(frozen_s)).now_or_never();
+        assert_eq!(all[0].has_majority(), is_held);
+        assert_eq!(all[0].majority().present, if is_held { 3 } else { 1 });
+        pass(2_000).await;
+        assert!(all[0].has_majority());
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn the_local_member_and_the_counters_are_current_and_outlast_the_end() {
     let network = Network::new(1);

@@ -53,6 +53,7 @@ cases! {
     one_way_verdicts: prevents_two_majorities(),
     same_name: prevents_two_majorities(),
     roll_call: prevents_two_majorities(),
+    shared_proofs: keeps_quiet("traffic", MANY_IDLE),
     objections: prevents_two_primaries(),
     relayed_answers: keeps_quiet("majority", SPOKE_PAUSES),
     verified_addresses: keeps_quiet("majority", LATE_SWITCH),
@@ -111,6 +112,12 @@ const SLOW_HEAL: &str = "
         { at = '12s', for = '4s', fault = 'partition', nodes = '0..7' },
         { at = '16s', fault = 'delay', median = '300ms', sigma = 0.1 },
     ]";
+
+/// Without shared proofs, each member must ask half of the others itself.
+const MANY_IDLE: &str = "
+    title = 'many members, and nothing happens'
+    nodes = 120
+    duration = '60s'";
 
 const SPOKE_PAUSES: &str = "
     title = 'six hosts reach only the three seeds, and one of them pauses'

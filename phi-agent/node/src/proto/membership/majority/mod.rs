@@ -20,7 +20,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::timing;
 use crate::wire::extension::SharedProof;
-use crate::wire::{Interval, Rumor, Rumors};
+use crate::wire::{Interval, Rumors};
 use poll::{Goal, Poll};
 use proof::{Proofs, Relayed, Terms};
 
@@ -170,8 +170,7 @@ pub(crate) fn share(
 /// Adds `proof` to the `rumors` of an answer. It comes first, because the list has a limit.
 pub(crate) fn with_proof(proof: Option<SharedProof>, rumors: Rumors) -> Rumors {
     let Some(rumor) = proof.and_then(SharedProof::to_rumor) else { return rumors };
-    let others = rumors.as_slice().iter().map(Rumor::clone);
-    Rumors::first_of(std::iter::once(rumor).chain(others))
+    Rumors::first_of(std::iter::once(rumor).chain(rumors.as_slice().iter().cloned()))
 }
 
 /// Takes over the `proof` in the answer of `id` to what this node sent at `sent`.
@@ -200,10 +199,9 @@ pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
 /// Does what is due once in each beat. The neighbours answer once in each `echo_interval`.
 pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mut Context) {
     members.tally.echo_interval = Some(echo_interval);
-    let terms = terms(members, cx);
-    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    proofs.conclude(terms); // fewer members may be known now
-    poll.on_beat(terms, table, cx);
+    let (goal, terms) = (goal(members, cx), terms(members, cx));
+    let (tally, table) = members.tally_mut();
+    tally.poll.on_beat(goal, terms, table, cx);
     // The first count waits for the first beat, because members are still joining.
     review(members, cx);
 }
@@ -217,13 +215,16 @@ pub(crate) fn on_due(members: &mut Membership, net: &mut Transport) {
 
 /// Reports when the majority is held or lost, and sets the timer. This is due after each input.
 pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
+    let (goal, terms) = (goal(members, cx), terms(members, cx));
+    if !members.tally.proofs.is_proved(terms) {
+        members.tally.proofs.conclude(terms); // fewer members may be known now
+    }
     if members.quorum.is_counted() {
         review(members, cx);
     }
     if !cx.health.is_connected_since(cx.now) {
         members.tally.void(cx.now);
     }
-    let (goal, terms) = (goal(members, cx), terms(members, cx));
     let (Tally { proofs, poll, .. }, table) = members.tally_mut();
     let ask_at = poll.plan(goal, (proofs, terms), table);
     let is_held = members.quorum.held_since().is_some() && cx.me.is_running();

@@ -141,9 +141,11 @@ impl Poll {
         *self = Self { spent: self.spent, ..Self::default() };
     }
 
-    pub(super) fn on_beat(&mut self, terms: Terms, table: &Table, cx: &Context) {
-        self.spent = 0;
-        self.find_place(terms, table, cx);
+    pub(super) fn on_beat(&mut self, goal: Goal, terms: Terms, table: &Table, cx: &Context) {
+        (self.spent, self.turn) = (0, None);
+        if goal == Goal::Proof {
+            self.find_place(terms, table, cx);
+        }
     }
 
     /// Returns when to [`proceed`](Self::proceed).
@@ -284,6 +286,9 @@ impl Poll {
         let round = self.round.get_or_insert(Round { began: terms.now, passes: 0 });
         round.passes = round.passes.saturating_add(1);
         let is_retry = round.passes > 1;
+        if !is_retry {
+            log!(debug, wanted = wanted.answers, turn = ?self.turn, "Asking members for their answers");
+        }
         if self.turn.is_none() && self.spent >= QUESTIONS_MAX {
             return;
         }
@@ -400,3 +405,6 @@ fn up(table: &Table) -> impl Iterator<Item = &Member> {
 fn in_line_before(own: NodeId, table: &Table) -> impl Iterator<Item = &Member> {
     up(table).take_while(move |member| member.id < own).filter(|member| member.passes_proofs())
 }
+
+#[cfg(test)]
+mod tests;

@@ -137,8 +137,9 @@ impl Proofs {
         let reading = Clock::read(asked, arrived);
         let clock = self.clocks.entry(id).or_insert(reading);
         clock.update(reading, CLOCK_STOP_MAX.of(terms.interval));
-        // A host that resumes from a suspend takes its old proof for a new one.
-        let is_age_true = arrived.checked_sub(age) >= Some(clock.running_since);
+        // A host that resumes from a suspend takes its old proof for a new one. So its clock must
+        // have been seen running since before the proof.
+        let is_age_true = arrived.checked_sub(age) > Some(clock.running_since);
         if is_age_true {
             self.accept(Proof { since: asked - age, members }, terms);
         }

@@ -171,16 +171,138 @@ fn a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
 }
 
 #[test]
-fn a_neighbour_stops_counting_when_its_lease_ends_even_without_a_verdict() {
-    for (count, dead, present) in [(5, 5..=5, 4), (12, 3..=12, 2)] {
+fn the_majority_ends_with_the_lease_even_without_a_verdict() {
+    for (count, dead, is_held) in
+        [(5, 5..=5, true), (5, 3..=5, false), (12, 7..=12, false), (12, 8..=12, true)]
+    {
         let mut net = Net::agents(count, |_| true);
         net.nodes.retain(|number, _| !dead.contains(number));
         for number in 1..*dead.start() {
             let (_, _, transport) = net.parts(number);
             transport.cx.health.hold(Duration::from_secs(60), transport.cx.now);
         }
-        net.run_ms(12_000);
+        net.events.clear();
+        net.run_ms(12_250);
         assert_eq!(net.holds(1, count), Some(Liveness::Up), "no member may accuse it");
-        assert!(net.node(1).majority().present <= present, "{:?}", net.node(1).majority());
+        let expected: Vec<u16> = (1..*dead.start()).filter(|_| is_held).collect();
+        assert_eq!(holders(&net), expected, "{dead:?} of {count}");
+        let losses = net.events.iter().filter(|(_, it)| it.change.as_str() == "majority-lost");
+        assert_eq!(losses.count(), if is_held { 0 } else { net.nodes.len() });
+    }
+}
+
+/// Method: members 1 and 2 stand for older agents, which make no offer in their handshakes.
+#[cfg(feature = "sim")]
+#[test]
+fn only_members_that_have_offered_it_get_proofs() {
+    use std::collections::BTreeSet;
+
+    use crate::proto::Safeguard;
+    use crate::proto::test_network::host_at;
+    use crate::wire::extension::SharedProof;
+    use crate::wire::{Datagram, Message};
+
+    let mut net = Net::new();
+    for number in 1..=4 {
+        let mut config = config(number, 1);
+        if number <= 2 {
+            config.safeguards = config.safeguards.without(Safeguard::SharedProofs);
+        }
+        net.start(number, config, &[addr(number % 4 + 1)]);
+    }
+    net.run_ms(10_000);
+    let has_proof = |bytes: &[u8]| match Datagram::decode(bytes).map(|it| it.message) {
+        Ok(Message::Heartbeat(heartbeat)) => SharedProof::among(&heartbeat.rumors).is_some(),
+        Ok(Message::Ack(ack)) => SharedProof::among(&ack.rumors).is_some(),
+        _ => false,
+    };
+    let with_proof = net.transmissions.iter().filter(|(_, _, bytes)| has_proof(bytes));
+    let ways = with_proof.filter_map(|(from, to, _)| host_at(*from).zip(host_at(*to)));
+    assert_eq!(ways.collect::<BTreeSet<_>>(), [(3, 4), (4, 3)].into());
+}
+
+/// A fixed quorum relies on this.
+#[test]
+fn without_a_majority_all_members_count_that_a_node_reaches() {
+    let mut net = Net::agents(41, |_| true);
+    net.nodes.retain(|number, _| *number <= 20);
+    let mut assert_counts = |cut_off: bool, expected: [usize; 2]| {
+        net.partition(&Vec::from_iter(1..=16), &[17, 18, 19, 20], cut_off);
+        (0..20).for_each(|_| _ = net.run_ms(1_000));
+        for second in 0..20 {
+            for number in 1..=20 {
+                let present = expected[usize::from(number > 16)];
+                assert_eq!(net.counted(number), (present, 41), "n{number} after {second} s");
+            }
+            net.run_ms(1_000);
+        }
+    };
+    assert_counts(false, [20, 20]);
+    assert_counts(true, [16, 4]);
+    assert_counts(false, [20, 20]);
+}
+
+#[test]
+fn a_minority_that_resumes_counts_no_old_answer() {
+    let mut net = Net::agents(7, |_| true);
+    net.nodes.retain(|number, _| *number <= 3);
+    net.run_ms(20_000);
+    assert_eq!(net.counted(1), (3, 7));
+    let now = net.now;
+    net.node_mut(1).wake(now + Duration::from_secs(13));
+    assert_eq!(net.counted(1), (1, 7));
+}
+
+/// Method: a partition begins just before the verdict, and the time of the member is over at once.
+#[test]
+fn a_down_member_expires_only_with_a_proof_that_is_newer_than_its_verdict() {
+    use crate::proto::membership::forget;
+
+    for has_newer_proof in [true, false] {
+        let mut net = Net::agents(5, |_| true);
+        net.run_ms(15_000);
+        net.power_off(5);
+        if !has_newer_proof {
+            net.run_ms(2_000);
+            partition(&mut net, 1..=2, 3..=4);
+        }
+        let (_, members, transport) = net.parts(1);
+        let down = crate::proto::State::down(members.get(id(5)).unwrap().state.incarnation);
+        members.apply(id(5), down, None, transport);
+        net.run_ms(if has_newer_proof { 3_000 } else { 1_000 });
+        assert!(net.node(1).majority().is_held());
+        let (_, members, transport) = net.parts(1);
+        forget::on_due(id(5), members, transport);
+        assert_eq!(net.holds(1, 5).is_none(), has_newer_proof);
+    }
+}
+
+/// Method: the two ends of the link know each other, and only their hubs reach both.
+#[test]
+fn a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
+    let mut rng = fastrand::Rng::with_seed(0);
+    for round in 0..24 {
+        let (near, far) = (rng.u16(1..4), rng.u16(1..4));
+        // Host 2 is the seed, and the hub.
+        let near: Vec<u16> = [1].into_iter().chain(3..2 + near).collect();
+        let far: Vec<u16> =
+            (0..far).map(|it| 2 + u16::try_from(near.len()).unwrap() + it).collect();
+        let mut net = Net::agents(*far.last().unwrap(), |_| true);
+        net.partition(&near, &far, true);
+        net.run_ms(rng.u64(10_000..15_000));
+        let process = net.nodes.remove(&1).unwrap();
+        net.run_ms(rng.u64(7_000..12_000));
+        assert_eq!(net.holds(far[0], 1), Some(Liveness::Down));
+        if round % 2 == 0 {
+            net.nodes.insert(1, process);
+        } else {
+            net.start_agent(1, 2, true);
+        }
+        net.run_ms(5_000);
+        for other in &far {
+            let states = [net.holds(*other, 1), net.holds(1, *other)];
+            assert_eq!(states, [Some(Liveness::Up); 2], "round {round}: {near:?} and {far:?}");
+        }
+        assert_eq!(holders(&net).len(), net.nodes.len(), "round {round}");
     }
 }

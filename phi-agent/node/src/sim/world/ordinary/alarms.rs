@@ -16,7 +16,7 @@ use crate::sim::world::World;
 /// The most violations of one run. The first ones matter.
 const VIOLATIONS_MAX: usize = 5;
 /// A joining node counts only members that have answered it. Its table can agree before that.
-const ROLL_CALL_MAX: Duration = Duration::from_millis(500);
+const NEW_PROOF_MAX: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Default)]
 pub(super) struct Alarms {
@@ -74,9 +74,9 @@ impl Alarms {
         self.majority_from.remove(&host);
     }
 
-    /// Records that half of a pair is absent `until` then. A roll call follows its return.
+    /// Records that half of a pair is absent `until` then. Its return needs a new proof.
     pub(super) fn excuse_majority(&mut self, until: Timestamp) {
-        self.excused_until = until.saturating_add(ROLL_CALL_MAX);
+        self.excused_until = until.saturating_add(NEW_PROOF_MAX);
     }
 
     /// Checks the process on `host`, which has just had a turn.
@@ -104,7 +104,7 @@ impl Alarms {
         self.joined.insert(host, events);
         let majority = node.majority();
         if node.has_agreed() {
-            let latest = world.now.saturating_add(ROLL_CALL_MAX);
+            let latest = world.now.saturating_add(NEW_PROOF_MAX);
             self.majority_from.entry(host).or_insert(latest);
         }
         if let Some(from) = self.majority_from.get_mut(&host).filter(|_| majority.is_held()) {
