@@ -35,8 +35,8 @@
 //! [`heartbeat_at`](Peers::heartbeat_at) takes the time at which a heartbeat arrived. If the
 //! heartbeat waited beyond a call of `poll`, the next silence starts at that call, because newer
 //! heartbeats may still be waiting. A time in the future keeps the peer up until then, unless a
-//! heartbeat with an ordinary time follows and corrects it. It does not move the time at which
-//! other peers are judged.
+//! heartbeat with an ordinary time follows and corrects it. One peer's wrong clock does not
+//! move the time at which other peers are judged.
 //!
 //! A heartbeat is *stale* if it was older than the longest silence when your program last
 //! [listened](#when-your-program-is-slow). **A stale heartbeat brings no peer up, and takes none
@@ -47,6 +47,41 @@
 //! | up | It stays up while they keep coming, so your own backlog raises no alarm. |
 //! | down | It stays down. |
 //! | new | It is up at its first recent heartbeat, and down if it falls silent before that. |
+//!
+//! # Last-seen times from a database
+//!
+//! A monitor can read the last-seen times of its peers from Redis or a table. Pass on the rows that
+//! have changed, and poll at least once per interval:
+//!
+//! ```
+//! use std::collections::HashMap;
+//! use std::time::{Duration, Instant, SystemTime};
+//! use phi_core::{Change, Peers};
+//!
+//! let mut peers = Peers::responsive(Duration::from_secs(1));
+//! let mut passed = HashMap::new();
+//! # let read_rows = || [("worker-1", SystemTime::now())];
+//! // In each round:
+//! for (worker, last_seen) in read_rows() {
+//!     let has_changed = passed.insert(worker, last_seen) != Some(last_seen);
+//!     let age = last_seen.elapsed().unwrap_or_default();
+//!     if let Some(at) = Instant::now().checked_sub(age).filter(|_| has_changed) {
+//!         peers.heartbeat_at(worker, None, at);
+//!     }
+//! }
+//! assert_eq!(peers.poll(Instant::now()), Some(Change::Up("worker-1")));
+//! ```
+//!
+//! If you pass all rows instead, a dead peer still goes down after the usual timeout. A time
+//! without a number is ignored if a poll has passed it, and it is within a thousandth of an
+//! interval of the peer's last accepted time. That rule has limits:
+//!
+//! - **A time that moves further is a new heartbeat.** A step of the wall clock does that, and so
+//!   does an age that was rounded to seconds, or cut to zero because it was negative.
+//! - **A peer that was removed or forgotten is new again** when you pass its old time. It is
+//!   reported as `Down` once more, and first as `Up` unless that time is stale.
+//! - **A backlog of messages with the same time counts as one heartbeat.** If reading them takes
+//!   longer than the timeout, the peer goes down.
 //!
 //! # Restarts of your program
 //!
@@ -117,15 +152,19 @@
 //!
 //! ## Questions during a pause
 //!
-//! After a pause, [`up`](Peers::up), [`status`](Peers::status) and [`phi`](Peers::phi) answer as
-//! they did before it. If you keep asking, but neither poll nor pass on heartbeats, that ends after
-//! 30 intervals.
+//! After a pause, [`is_available`](Peers::is_available), [`up`](Peers::up),
+//! [`status`](Peers::status) and [`phi`](Peers::phi) answer as they did before it. If you keep
+//! asking, but neither poll nor pass on heartbeats, that ends after 30 intervals.
 //!
-//! A program that has never polled has less protection: a time without heartbeats only counts as
-//! its pause if there are several peers, and up to 30 intervals. Such a pause shows only in the
-//! times of arrival, so a time in the future can hide one, or look like one. In a full table, a new
-//! peer with such a time can also replace a live one. If you pass on times from other clocks, poll
-//! regularly.
+//! A program that has never polled has less protection. A time without heartbeats only counts as
+//! its pause if at least two peers were alive when it began. It counts for up to 30 intervals, or
+//! until you have kept asking for one interval. So two peers that die together are still up at your
+//! first question 25 intervals later, while a single peer is down after such a pause.
+//!
+//! Without polls, a pause shows only in the times of arrival, so a time in the future can hide one,
+//! or look like one. In a full table, a new peer with such a time can also replace a live one. And
+//! if most peers have such times, [`up`](Peers::up) and `phi` judge all peers at the latest one. If
+//! you pass on times from other clocks, poll regularly.
 //!
 //! # Sharing `Peers` between tasks
 //!
@@ -190,6 +229,9 @@
 //! assert_eq!(peers.poll(start + Duration::from_secs(60)), Some(Change::Down("db-1")));
 //! # Ok::<(), phi_core::ConfigError>(())
 //! ```
+//!
+//! If a test has its own times and never polls, pass the time to [`up_at`](Peers::up_at) or
+//! [`status`](Peers::status). The other questions read the real clock.
 //!
 //! With tokio, a test that sleeps on paused time sees no `Down` afterwards, for the same reason.
 //! Turn pause detection off, or wait for the change:

@@ -9,7 +9,8 @@ use crate::time::{Nanos, Timestamp};
 
 /// The program that uses the table.
 ///
-/// Several methods take `watched`: the number of peers, or 0 if no silence would change any.
+/// Several methods take `watched`: 0 if no silence would change any peer, 1 if a time without
+/// heartbeats is the silence of a single peer, and otherwise more.
 #[derive(Debug, Default)]
 pub(super) struct Caller {
     /// When it created the table. That counts as its first call.

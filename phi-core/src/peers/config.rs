@@ -100,7 +100,19 @@ impl Config {
     }
 
     /// Sets the φ from which on a silent peer is down, between the shortest and the longest
-    /// silence.
+    /// silence. Useful values are 2 to 5.
+    ///
+    /// **A higher threshold soon stops making a difference**, because the timeout has a limit. For
+    /// a punctual peer:
+    ///
+    /// | settings | limit | reached at φ, after a minute | after a day |
+    /// |---|---|---|---|
+    /// | [`responsive`](Self::responsive) | 4.4 intervals | 3.1 | 5.6 |
+    /// | [`for_interval`](Self::for_interval) | 30 intervals | 4.5 | 7.0 |
+    ///
+    /// So a threshold of 8 or 12 is a fixed timeout here. To wait longer, raise the [shortest
+    /// silence](Self::with_silence). To keep Akka's threshold, use
+    /// [`AkkaDetector`](crate::AkkaDetector).
     #[must_use]
     pub const fn with_threshold(self, threshold: Threshold) -> Self {
         Self { threshold, ..self }

@@ -7,6 +7,8 @@
 mod absence;
 mod caller;
 mod config;
+mod newest;
+mod own_clock;
 mod pauses;
 mod peer;
 mod recount;
@@ -42,19 +44,20 @@ use crate::time::Timestamp;
 /// - With tokio, wait for [`changed`](Self::changed) next to your socket (feature `tokio`).
 /// - Otherwise, call [`poll`](Self::poll) at each [`next_deadline`](Self::next_deadline).
 ///
-/// If you need no changes, never poll, and ask for the [`status`](Self::status) of a peer:
+/// If you need no changes, never poll, and ask whether a peer [is available](Self::is_available):
 ///
 /// ```
-/// use std::time::{Duration, Instant};
+/// use std::time::Duration;
 /// use phi_core::Peers;
 ///
 /// let mut peers = Peers::responsive(Duration::from_secs(1)); // how often each should be heard
 /// peers.heartbeat("db-1"); // for each message
-///
-/// let status = peers.status(&"db-1", Instant::now()).expect("it is known");
-/// assert!(status.is_up());
-/// println!("φ = {:.1}", status.phi().value().min(10.0));
+/// assert!(peers.is_available("db-1"));
 /// ```
+///
+/// Without polls, several live peers that fall silent together look like a [pause of your
+/// program](crate::guide#questions-during-a-pause). They stay available for up to 30 intervals, or
+/// until you have kept asking for one interval.
 ///
 /// # When a peer is down
 ///
@@ -183,6 +186,9 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Use this if the kernel or a queue has noted the time, or to pass on saved times after a
     /// restart. A heartbeat that is older than the longest silence [brings no peer
     /// up](crate::guide#times-of-arrival). Unlike `heartbeat`, it does not replace a regular poll.
+    ///
+    /// A time that you [pass again](crate::guide#last-seen-times-from-a-database) without a number
+    /// is ignored, so it does not keep a dead peer up.
     #[inline]
     pub fn heartbeat_at(&mut self, key: K, seq: Option<u64>, at: impl Into<Instant>) {
         let at = self.convert(at.into());
@@ -297,14 +303,26 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.next_deadline().map(|deadline| self.clock.instant(deadline))
     }
 
+    /// Returns whether a peer is up now, as its [`status`](Self::status) says. An unknown peer is
+    /// not available.
+    ///
+    /// This needs no [`poll`](Self::poll). But if you do poll, do so regularly.
+    #[must_use]
+    pub fn is_available<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        self.status(key, now()).is_some_and(|status| status.is_up())
+    }
+
     /// Returns the state of one peer at the current time `now`, or `None` if the peer is unknown.
     ///
     /// **Call [`poll`](Self::poll) regularly, or never.** After the first poll, a gap between calls
     /// is a [pause of your program](crate::guide#questions-during-a-pause). So if you poll only
     /// after heartbeats, your last peer stays up for 30 intervals after its crash.
     ///
-    /// The answer agrees with [`up`](Self::up). It cannot look back: a time before the last call of
-    /// `poll` or [`heartbeat`](Self::heartbeat) counts as the time of that call.
+    /// The answer agrees with [`up_at`](Self::up_at). It cannot look back: a time before the last
+    /// call of `poll` or [`heartbeat`](Self::heartbeat) counts as the time of that call.
     ///
     /// ```
     /// # use std::time::{Duration, Instant};
@@ -331,14 +349,36 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Returns the peers that are up now, in any order. This looks at every peer.
     ///
     /// After a [pause](crate::guide#questions-during-a-pause), these are the peers from before it.
+    ///
+    /// **If your program has a clock of its own and never polls, use [`up_at`](Self::up_at).** This
+    /// method follows such a clock only if most peers, and at least two, were last heard more than
+    /// a tenth of an interval ahead of the real clock. Otherwise, it cannot tell your clock from a
+    /// peer's wrong one, and a dead peer can stay up. Until 0.7.0, it followed any time ahead.
     pub fn up(&self) -> impl Iterator<Item = &K> {
         self.table.up(self.now())
     }
 
-    /// Returns whether the last change of this peer was [`Change::Up`].
+    /// Returns the peers that are [up](Self::up) at the current time `now` of your own clock.
     ///
-    /// This is always false in a program that never [polls](Self::poll). To ask whether a peer is
-    /// up now, use [`status`](Self::status).
+    /// Like [`status`](Self::status), it cannot look back.
+    ///
+    /// ```
+    /// # use std::time::{Duration, Instant};
+    /// let mut peers = phi_core::Peers::responsive(Duration::from_secs(1));
+    /// let start = Instant::now();
+    /// peers.heartbeat_at("db-1", None, start);
+    /// assert_eq!(peers.up_at(start + Duration::from_secs(4)).count(), 1);
+    /// assert_eq!(peers.up_at(start + Duration::from_secs(5)).count(), 0);
+    /// ```
+    pub fn up_at(&self, now: impl Into<Instant>) -> impl Iterator<Item = &K> {
+        self.table.up(self.clock.at(now).max(self.table.caller().last_call()))
+    }
+
+    /// Returns false from a peer's first heartbeat until the next [`poll`](Self::poll), and always
+    /// in a program that never polls. To ask whether a peer is up now, use
+    /// [`is_available`](Self::is_available).
+    ///
+    /// This method only says whether the last change that `poll` returned was [`Change::Up`].
     #[must_use]
     pub fn is_up(&self, key: &K) -> bool {
         self.table.is_up(key)
@@ -354,6 +394,9 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     }
 
     /// Returns [φ](Status::phi) of a peer now, or `None` if the peer is unknown.
+    ///
+    /// If your program has a clock of its own and never polls, pass the time to
+    /// [`status`](Self::status) instead. This method has the same limit as [`up`](Self::up).
     #[must_use]
     pub fn phi(&self, key: &K) -> Option<Phi> {
         self.table.phi(key, self.now())
@@ -401,9 +444,9 @@ impl<K: Clone + Eq + Hash> Peers<K> {
 
     /// Returns the time at which to judge peers. The clock of the polls wins if it is ahead.
     ///
-    /// Times of arrival do not count, because one in the future would make all other peers late.
+    /// One time of arrival does not count, because one in the future would make all others late.
     fn now(&self) -> Timestamp {
-        self.clock.now().max(self.table.caller().last_call())
+        self.table.own_time(self.clock.now()).max(self.table.caller().last_call())
     }
 
     /// Returns the time at which to add a peer. The caller's clock wins if it is ahead.
@@ -414,7 +457,15 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Notes a time of arrival. Without polls, only these show that the caller has another clock.
     #[inline]
     fn note_stamp(&mut self, at: Timestamp) {
-        if self.has_added && !self.table.caller().has_polled() {
+        if self.has_added {
+            self.note_stamp_after_adding(at);
+        }
+    }
+
+    #[cold]
+    #[inline(never)] // so that other heartbeats test only one flag
+    fn note_stamp_after_adding(&mut self, at: Timestamp) {
+        if !self.table.caller().has_polled() {
             self.compare_clocks(at);
         }
     }

@@ -15,6 +15,10 @@ use crate::time::{Nanos, Timestamp};
 /// A peer is forgotten after this many times the longest silence.
 const FORGOTTEN_AFTER: u64 = 100;
 
+/// Two times are the same if they differ by at most an interval divided by this. A stored
+/// time comes out slightly different each time it is converted to an `Instant`.
+const SAME_TIME_PARTS: u64 = 1_000;
+
 /// What the caller knows about a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
@@ -165,6 +169,20 @@ impl Peer {
         }
     }
 
+    /// Returns whether the caller passes the time of the last heartbeat again, as a monitor does
+    /// that reads it from a table.
+    ///
+    /// The comparison is with the last time that was accepted, so a backlog of messages that are
+    /// very close together still advances.
+    #[inline]
+    pub(super) fn is_repeat(&self, beat: Beat) -> bool {
+        let has_waited = beat.at < beat.since;
+        let is_same = |heard: Timestamp| {
+            heard.as_nanos().abs_diff(beat.at.as_nanos()) <= self.interval.get() / SAME_TIME_PARTS
+        };
+        has_waited && beat.seq.is_none() && self.heard().is_some_and(is_same)
+    }
+
     /// Returns whether a heartbeat that arrived `at` is too old to show that the peer lives `now`.
     pub(super) fn is_stale(&self, at: Timestamp, now: Timestamp, config: &Config) -> bool {
         // Most heartbeats have not waited, and are spared the division.
@@ -297,8 +315,9 @@ impl Peer {
     ///
     /// Many short gaps would outweigh the few long ones that decide the timeout. So a burst is
     /// learnt as one punctual heartbeat in each interval.
+    #[inline(never)] // so that regular heartbeats stay short
     fn try_burst(&mut self, at: Timestamp, since: Timestamp) -> bool {
-        if !self.detector.try_skip(at) {
+        if self.is_repeat(Beat { seq: None, at, since }) || !self.detector.try_skip(at) {
             return false;
         }
         self.since = since;

@@ -15,13 +15,11 @@ pub(super) struct Slots<K, V> {
     by_key: HashMap<K, usize>,
     entries: Vec<Option<(K, V)>>,
     free: Vec<usize>,
-    /// The slot that was changed last. It may be empty, or have another key by now.
-    recent: usize,
 }
 
 impl<K: Clone + Eq + Hash, V> Slots<K, V> {
     pub(super) fn new() -> Self {
-        Self { by_key: HashMap::new(), entries: Vec::new(), free: Vec::new(), recent: 0 }
+        Self { by_key: HashMap::new(), entries: Vec::new(), free: Vec::new() }
     }
 
     #[inline]
@@ -32,21 +30,8 @@ impl<K: Clone + Eq + Hash, V> Slots<K, V> {
         self.by_key.get(key).copied()
     }
 
-    /// Returns the value of a key. Callers often read what they have just changed, and comparing
-    /// that key costs far less than hashing.
     #[inline]
     pub(super) fn value_of<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&V>
-    where
-        K: Borrow<Q>,
-    {
-        match self.get(self.recent) {
-            Some((recent, value)) if recent.borrow() == key => Some(value),
-            _ => self.look_up(key),
-        }
-    }
-
-    #[inline(never)]
-    fn look_up<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
     {
@@ -65,7 +50,6 @@ impl<K: Clone + Eq + Hash, V> Slots<K, V> {
 
     #[inline]
     pub(super) fn value_mut(&mut self, slot: usize) -> Option<&mut V> {
-        self.recent = slot;
         self.entries.get_mut(slot)?.as_mut().map(|(_, value)| value)
     }
 

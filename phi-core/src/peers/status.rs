@@ -21,7 +21,7 @@ pub struct Status<'a> {
 }
 
 impl Status<'_> {
-    /// Returns whether the peer is up, as [`Peers::up`](super::Peers::up) would say at that time.
+    /// Returns whether the peer is up, as [`Peers::up_at`](super::Peers::up_at) says for that time.
     /// An expected peer is not up before it has spoken.
     #[must_use]
     #[inline]

@@ -7,12 +7,17 @@ use core::hash::Hash;
 
 use super::caller::Caller;
 use super::config::Config;
+use super::newest::{Heard, Newest};
+use super::own_clock::OwnClock;
 use super::peer::{Beat, Peer, State};
 use super::slots::Slots;
 use super::status::Question;
 use super::timers::{NEVER, Timers};
 use crate::phi::Phi;
 use crate::time::{Nanos, Timestamp};
+
+/// A time is ahead of the real clock if it leads by more than an interval divided by this.
+const SKEW_PARTS: u64 = 10;
 
 /// A change of one peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -37,6 +42,9 @@ pub(super) struct Table<K> {
     faster: BTreeSet<(Nanos, usize)>,
     ignored: u64,
     caller: Caller,
+    /// These two are up to date only until the first poll.
+    newest: Newest,
+    own_clock: OwnClock,
 }
 
 impl<K: Clone + Eq + Hash> Table<K> {
@@ -51,6 +59,8 @@ impl<K: Clone + Eq + Hash> Table<K> {
             faster: BTreeSet::new(),
             ignored: 0,
             caller: Caller::new(start),
+            newest: Newest::default(),
+            own_clock: OwnClock::default(),
         };
         table.set_pace();
         table
@@ -163,7 +173,8 @@ impl<K: Clone + Eq + Hash> Table<K> {
         if let Some((slot, peer)) = slot.and_then(|slot| Some((slot, self.peers.value_mut(slot)?)))
         {
             if peer.try_heartbeat(beat) {
-                return self.late.set(slot, peer.suspicious_from());
+                self.late.set(slot, peer.suspicious_from());
+                return self.note_silence(slot);
             }
         }
         self.record_any(slot, key, seq, at);
@@ -179,6 +190,10 @@ impl<K: Clone + Eq + Hash> Table<K> {
         at: Timestamp,
     ) {
         let beat = Beat::new(seq, at, self.caller.last_call());
+        let known = slot.and_then(|slot| self.peers.get(slot));
+        if known.is_some_and(|(_, peer)| peer.is_repeat(beat)) {
+            return;
+        }
         self.caller.watch_from(beat.since, self.watched());
         let Some(slot) = slot.or_else(|| self.add(key(), beat.since)) else {
             self.ignored = self.ignored.saturating_add(1);
@@ -263,9 +278,26 @@ impl<K: Clone + Eq + Hash> Table<K> {
         self.changed.set(slot, peer.up_at(&self.config));
         self.late.set(slot, peer.late_at(horizon, &self.config));
         self.forgotten.set(slot, peer.forgotten_at(&self.config));
+        self.note_silence(slot);
+    }
+
+    /// Notes when the silence of a peer began. Without polls, only the peers tell about the caller.
+    #[inline]
+    fn note_silence(&mut self, slot: usize) {
+        if !self.caller.has_polled() {
+            self.note_unpolled_silence(slot);
+        }
+    }
+
+    #[inline(never)] // so that the heartbeats of a caller that polls stay short
+    fn note_unpolled_silence(&mut self, slot: usize) {
+        let Some((_, peer)) = self.peers.get(slot) else { return };
+        self.newest.record(Heard { slot, since: peer.since() });
+        self.own_clock.on_edit();
     }
 
     fn forget(&mut self, slot: usize) {
+        self.own_clock.on_edit();
         for timers in [&mut self.changed, &mut self.late, &mut self.forgotten] {
             timers.set(slot, NEVER);
         }
@@ -358,7 +390,8 @@ impl<K: Clone + Eq + Hash> Table<K> {
     }
 
     /// Returns what it takes to judge one peer at `now`.
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "most answers need only a part of the question")]
     pub(super) fn question<Q>(&self, key: &Q, now: Timestamp) -> Option<Question<'_>>
     where
         K: Borrow<Q>,
@@ -400,9 +433,40 @@ impl<K: Clone + Eq + Hash> Table<K> {
         &self.caller
     }
 
-    /// Returns the number of peers, or 0 if no silence would change any of them.
+    /// Returns the latest time of arrival if the caller never polls, and the peers show that its
+    /// clock is ahead of the real one. Otherwise, returns `real`, the time of the real clock.
+    pub(super) fn own_time(&self, real: Timestamp) -> Timestamp {
+        // The clocks of hosts always differ a little, and that must not help a wrong one to win.
+        let limit = real.saturating_add(Nanos::new(self.config.interval.get() / SKEW_PARTS));
+        let latest = self.caller.latest();
+        let times = self.peers.iter().filter_map(|(_, peer)| peer.heard());
+        let may_be_own = !self.caller.has_polled() && latest > limit;
+        if may_be_own && self.own_clock.is_ahead_of(limit, times) { latest } else { real }
+    }
+
+    /// Returns the number of peers, or 0 if no silence would change any of them. Without polls, it
+    /// is 1 if all but one were dead at the last heartbeat.
+    #[inline]
     fn watched(&self) -> usize {
-        if self.late.earliest().min(self.changed.earliest()) == NEVER { 0 } else { self.len() }
+        if self.late.earliest().min(self.changed.earliest()) == NEVER {
+            return 0;
+        }
+        if self.caller.has_polled() || self.had_two_live_peers() { self.len() } else { 1 }
+    }
+
+    /// Returns whether a second peer was alive when the last heartbeat arrived.
+    #[inline]
+    fn had_two_live_peers(&self) -> bool {
+        let Some(second) = self.newest.second() else { return false };
+        // This also covers a peer that was removed just now, which leaves the third one unknown.
+        let is_recent = self.caller.latest().saturating_since(second.since) < self.config.shortest;
+        is_recent || self.was_alive(second.slot)
+    }
+
+    #[inline(never)]
+    fn was_alive(&self, slot: usize) -> bool {
+        let horizon = self.caller.horizon_of_arrival(Timestamp::ORIGIN, self.caller.latest());
+        self.peers.get(slot).is_some_and(|(_, peer)| !peer.is_late(horizon, &self.config))
     }
 
     fn set_pace(&mut self) {

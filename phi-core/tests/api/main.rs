@@ -3,6 +3,7 @@
 //! `bits.rs` stands alone, because `.ci/bits` builds it for other processors without dependencies.
 
 mod detector;
+mod habits;
 mod models;
 mod pauses;
 mod peers;

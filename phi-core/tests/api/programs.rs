@@ -1,7 +1,8 @@
 //! Goal: `poll`, `status` and `up` agree with a small model, whether a program polls or not.
 //!
 //! Method: tokio's time is paused, and advances in ticks. The timeout is fixed, so the model is
-//! exact. The program restarts with saved times, and the clock of one peer is wrong.
+//! exact. The program restarts with saved times, and the clock of one peer is wrong. A program that
+//! polls may also pass all last-seen times again at each tick, as a monitor of a table does.
 #![cfg(feature = "tokio")]
 #![expect(clippy::expect_used, reason = "the settings are valid, and the times are small")]
 
@@ -26,6 +27,7 @@ const SKEWED: u8 = KEYS + 1;
 #[derive(Clone, Copy, Debug)]
 struct Setup {
     polls: bool,
+    repeats_times: bool,
     timeout: Duration,
     trust_after: u32,
     skew_ticks: i32,
@@ -39,9 +41,10 @@ enum Step {
 
 fn setups() -> impl Strategy<Value = Setup> {
     let skews = prop_oneof![Just(0), -200..200, 200..100_000];
-    (any::<bool>(), 12..30_u32, 1..6_u32, skews).prop_map(
-        |(polls, timeout_ticks, trust_after, skew_ticks)| Setup {
+    (any::<bool>(), 12..30_u32, 1..6_u32, skews, any::<bool>()).prop_map(
+        |(polls, timeout_ticks, trust_after, skew_ticks, repeats_times)| Setup {
             polls,
+            repeats_times: polls && repeats_times,
             timeout: TICK * timeout_ticks,
             trust_after,
             skew_ticks,
@@ -118,6 +121,9 @@ impl Program {
         for tick in 0..ticks {
             advance(TICK).await;
             self.compare();
+            for (key, model) in self.models.iter().filter(|_| self.setup.repeats_times) {
+                self.peers.heartbeat_at(*key, None, model.heard);
+            }
             self.hear(STEADY);
             self.hear_skewed();
             self.compare();

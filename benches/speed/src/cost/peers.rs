@@ -39,7 +39,7 @@ impl Work {
             Self::Poll => "heartbeat and poll, 1,000 peers",
             Self::PollNamed => "the same with String keys",
             Self::AskSender => "heartbeat and status of the sender",
-            Self::AskOther => "the same for another peer and time",
+            Self::AskOther => "the same for another peer",
         }
     }
 }
@@ -61,7 +61,7 @@ pub(super) struct Beat {
     seq: u64,
     at: Timestamp,
     instant: Instant,
-    /// The time of a poll that reads the clock again.
+    /// The time of a poll or a question that reads the clock again.
     later: Instant,
 }
 
@@ -160,9 +160,8 @@ fn ask_peers<const ASKS_OTHER: bool, const WANTS_PHI: bool>(beats: &[Beat]) -> R
     let mut peers = Peers::responsive(SETUP.interval);
     for beat in beats {
         peers.heartbeat_at(beat.key, Some(beat.seq), beat.instant);
-        let (key, now) =
-            if ASKS_OTHER { (beat.other, beat.later) } else { (beat.key, beat.instant) };
-        let Some(status) = peers.status(&key, now) else { continue };
+        let key = if ASKS_OTHER { beat.other } else { beat.key };
+        let Some(status) = peers.status(&key, beat.later) else { continue };
         if WANTS_PHI {
             black_box(status.phi());
         } else {
