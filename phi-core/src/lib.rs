@@ -1,16 +1,23 @@
 //! A φ accrual failure detector that tells you which of your peers are up. It detects a crash
 //! within 4.4 heartbeat intervals on a steady link, and waits longer if heartbeats are often late.
 //!
-//! ```text
-//! suspicion │                                    ╱
-//!         φ │┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄ ╱ ┄┄ down: such a silence is rare for this peer
-//!           │                                ╱
-//!           │    ╱│    ╱│    ╱│     ╱│    _╱
-//!           └──╱─┴──╱──┴──╱──┴───╱──┴──╱────────▶ time
-//!                ♥     ♥     ♥      ♥             heartbeats, then silence
+//! **Start with [`Peers`].** It watches any number of peers, takes any message as a heartbeat, and
+//! does not blame them for a pause of your program. If you came for the detector of [Hayashibara's
+//! paper](#sources) and of Akka, with its threshold of 8, use [`AkkaDetector`]. For `no_std`, there
+//! is [`Detector`].
+//!
+//! ```
+//! use std::time::Duration;
+//! use phi_core::Peers;
+//!
+//! let mut peers = Peers::responsive(Duration::from_secs(1)); // how often each should be heard
+//! peers.heartbeat("db-1"); // for each message
+//! assert!(peers.is_available("db-1"));
 //! ```
 //!
-//! Use it instead of a fixed timeout. Any message that a peer sends regularly can be its heartbeat.
+//! Without polls, several live peers that fall silent together look like a [pause of your
+//! program](guide#questions-during-a-pause), and can stay available for up to 30 intervals. To hear
+//! of each change in time, wait for it (feature `tokio`), or call [`Peers::poll`]:
 //!
 #![cfg_attr(feature = "tokio", doc = "```no_run")]
 #![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
@@ -20,7 +27,7 @@
 //! # async fn main() -> std::io::Result<()> {
 //! # let socket = tokio::net::UdpSocket::bind("0.0.0.0:9000").await?;
 //! # let mut buffer = [0; 64];
-//! let mut peers = Peers::responsive(Duration::from_secs(1)); // how often each should be heard
+//! # let mut peers = Peers::responsive(Duration::from_secs(1));
 //! loop {
 //!     tokio::select! {
 //!         Ok((_, from)) = socket.recv_from(&mut buffer) => peers.heartbeat(from),
@@ -30,22 +37,33 @@
 //! # }
 //! ```
 //!
-//! This needs the feature `tokio`. [`Peers`] also works without an async runtime.
+//! The [guide] has the exact guarantees of `Peers`.
 //!
-//! To ask whether one peer is available, and for its φ, call [`Peers::status`]:
+//! # The textbook detector
+//!
+//! [`AkkaDetector`] watches one peer, with Akka's φ and Akka Cluster's defaults. φ rises while the
+//! peer is silent, and the peer is unavailable from φ = 8 on:
 //!
 //! ```
-//! # use std::time::{Duration, Instant};
-//! # let mut peers = phi_core::Peers::responsive(Duration::from_secs(1));
-//! peers.heartbeat("db-1");
-//! if let Some(status) = peers.status(&"db-1", Instant::now()) {
-//!     let phi = status.phi().value().min(10.0); // capped for a graph
-//!     println!("up: {}, φ: {phi:.1}", status.is_up());
+//! use std::time::{Duration, Instant};
+//! use phi_core::AkkaDetector;
+//!
+//! let mut peer = AkkaDetector::new(Duration::from_secs(1))
+//!     .with_acceptable_heartbeat_pause(Duration::ZERO)?; // 3 s by default
+//! peer.heartbeat();
+//! assert!(peer.is_available());
+//!
+//! for millis in [1_000, 1_500, 2_000, 2_250] {
+//!     let later = Instant::now() + Duration::from_millis(millis);
+//!     println!("φ = {:.1}", peer.phi_at(later)); // 0.3, 1.6, 4.7, 7.3
 //! }
+//! # Ok::<(), phi_core::ConfigError>(())
 //! ```
 //!
-//! Without the cap, the φ of a dead peer jumps from about 3.7 to 1.8e308. The [guide] has the exact
-//! guarantees of `Peers`.
+//! That φ assumes normally distributed intervals, which real networks do not have. `Peers` learns
+//! how late each peer really is, so [its φ](#φ-and-thresholds) has another scale. On the recordings
+//! below, `Peers::responsive` is faster than Akka's defaults on average, with fewer false
+//! positives.
 //!
 //! # Presets
 //!
@@ -91,9 +109,9 @@
 //!
 //! # φ and thresholds
 //!
-//! φ (phi) says how unusual a peer's silence is. At φ = 3, a healthy peer stays silent this long
-//! only once in 1,000 heartbeats. Raising the threshold by 1 makes false positives ten times rarer,
-//! at the cost of slower detection.
+//! The φ (phi) of `Peers` says how unusual a peer's silence is. At φ = 3, a healthy peer stays
+//! silent this long only once in 1,000 heartbeats. Raising the threshold by 1 makes false positives
+//! ten times rarer, at the cost of slower detection.
 //!
 //! | cost of a false positive | threshold |
 //! |---|---|
@@ -101,7 +119,9 @@
 //! | medium: a client falls back to a replica | 3 |
 //! | high: a leader election or a failover | 4 (both presets) or 5 |
 //!
-//! Different parts of a program can read the same φ and react at different thresholds.
+//! Different parts of a program can read the same φ with [`Peers::status`], and react at different
+//! thresholds. When the timeout reaches its limit, φ jumps to [`Phi::MAX`], so [higher
+//! thresholds](Config::with_threshold) make no difference.
 //!
 //! The [`Calibrated`] model behind φ is covered by semantic versioning. Its constants change only
 //! in a major release, so your thresholds keep their meaning.
@@ -111,8 +131,9 @@
 //! | API | use it for |
 //! |---|---|
 //! | [`Peers`] | servers and other programs with an operating system |
+//! | [`AkkaDetector`] | one peer, with the φ and the settings of Akka |
 //! | [`Detector`] | one peer on your own clock: firmware, simulators, event loops |
-//! | [`ported`] | thresholds from Akka, Cassandra or chitchat |
+//! | [`ported`] | thresholds from Cassandra or chitchat, or from Akka without `std` |
 //! | [`model`] | a custom model for φ |
 //!
 //! `Detector` needs no operating system, no allocation and no clock. The whole crate contains no
@@ -122,7 +143,7 @@
 //!
 //! | feature | adds | default |
 //! |---|---|---|
-//! | `std` | [`Peers`] and [`Clock`] | yes |
+//! | `std` | [`Peers`], [`AkkaDetector`] and [`Clock`] | yes |
 //! | `tokio` | [`Peers::changed`] and [`Peers::live`] | no |
 //! | `serde` | [`Detector::snapshot`] and [`Detector::restore`], to persist learned state | no |
 //! | `alloc` | `Box<dyn Model>` and windows on the heap, without `std` | no |
@@ -161,6 +182,8 @@ extern crate std;
 struct Readme;
 
 #[cfg(feature = "std")]
+mod akka;
+#[cfg(feature = "std")]
 #[cfg_attr(
     not(feature = "tokio"),
     expect(clippy::disallowed_methods, reason = "the only file that reads a clock")
@@ -183,6 +206,8 @@ mod sequence;
 mod snapshot;
 mod time;
 
+#[cfg(feature = "std")]
+pub use akka::AkkaDetector;
 #[cfg(feature = "std")]
 pub use clock::Clock;
 pub use detector::Detector;

@@ -82,6 +82,12 @@ impl NormalConfig {
         }
     }
 
+    /// Sets the interval that the model expects before it has seen any.
+    #[cfg(feature = "std")]
+    pub(crate) fn with_first_interval(self, interval: Duration) -> Result<Self, ConfigError> {
+        Ok(Self { first_interval: first_interval(interval)?, ..self })
+    }
+
     /// Sets the minimum standard deviation (1 ns to 2⁵⁰ ns).
     ///
     /// φ is computed as if intervals varied at least this much. Otherwise the first late heartbeat

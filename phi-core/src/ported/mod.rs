@@ -1,7 +1,8 @@
 //! For programs that come from Akka, Cassandra or chitchat: their models, with the same parameters.
 //!
 //! If you have thresholds from one of these systems, they keep their meaning here. For new programs
-//! choose [`Calibrated`](crate::Calibrated) instead.
+//! choose [`Calibrated`](crate::Calibrated) instead. With `std`, `AkkaDetector` is the first row
+//! below, ready to use.
 //!
 //! | you come from | model | parameters | threshold |
 //! |---|---|---|---|

@@ -2,6 +2,7 @@
 //!
 //! `bits.rs` stands alone, because `.ci/bits` builds it for other processors without dependencies.
 
+mod akka;
 mod detector;
 mod habits;
 mod models;
