@@ -111,7 +111,7 @@ pub struct Detector {
 pub struct At {
     /// One of [`RATES`].
     pub rate: f64,
-    /// The lowest threshold with so few false alarms.
+    /// The fastest threshold with so few false alarms.
     pub threshold: f64,
     /// The time from a crash to its suspicion (periods): mean and 99th percentile.
     pub periods: f64,

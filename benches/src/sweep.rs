@@ -1,5 +1,8 @@
-//! Measures one detector on a set of recordings at all its thresholds, and finds the threshold for
-//! a rate of false alarms.
+//! Measures one detector on a set of recordings at all its thresholds, and finds the fastest
+//! threshold for a rate of false alarms.
+//!
+//! For most detectors, that is the lowest one that meets the rate. But a detector that learns from
+//! its verdicts can be slower at a lower threshold: chitchat clears its history at each alarm.
 //!
 //! [`measure`](crate::measure) replays a single recording.
 
@@ -30,7 +33,11 @@ pub(crate) struct Sweep<'a> {
 }
 
 /// The results of each network with its weight, at ascending thresholds.
-pub(crate) struct Curve(Vec<Vec<(Cell, f64)>>);
+pub(crate) struct Curve {
+    rows: Vec<Vec<(Cell, f64)>>,
+    /// Whether a higher threshold can be faster.
+    can_fall: bool,
+}
 
 /// A way to measure one recording.
 type Method = fn(&Entry, &Course, &[f64]) -> Result<Vec<Measured>>;
@@ -79,18 +86,24 @@ fn is_within(rates: impl Iterator<Item = (f64, f64)>, wanted: f64) -> bool {
 }
 
 impl Curve {
-    /// Returns the detection time (periods) at this rate of false alarms, if only these networks
-    /// count. It is interpolated between the thresholds that were measured.
+    /// Returns the shortest detection time (periods) at this rate of false alarms, if only these
+    /// networks count. It is interpolated between the thresholds that were measured.
     pub(crate) fn periods(&self, rate: f64, networks: &[usize]) -> Option<f64> {
-        let drawn = |row: usize| networks.iter().filter_map(move |it| self.0.get(row)?.get(*it));
+        let drawn = |row: usize| networks.iter().filter_map(move |it| self.rows.get(row)?.get(*it));
         let rates = |row: usize| drawn(row).map(|(cell, weight)| (cell.rate, *weight));
-        let first = (0..self.0.len()).find(|row| is_within(rates(*row), rate))?;
-        let within = Cell::mean(drawn(first).copied()).0;
-        let Some(before) = first.checked_sub(1).map(|row| Cell::mean(drawn(row).copied()).0) else {
-            return Some(within.periods);
+        let meets_rate = |row: &usize| is_within(rates(*row), rate);
+        let mean = |row: usize| Cell::mean(drawn(row).copied()).0;
+        let periods_at = |row: usize| {
+            let within = mean(row);
+            let Some(before) = row.checked_sub(1).filter(|row| !meets_rate(row)).map(mean) else {
+                return within.periods;
+            };
+            let part = (before.rate - rate) / (before.rate - within.rate);
+            let crossing = before.periods * libm::pow(within.periods / before.periods, part);
+            crossing.min(within.periods)
         };
-        let part = (before.rate - rate) / (before.rate - within.rate);
-        Some(before.periods * libm::pow(within.periods / before.periods, part))
+        let mut times = (0..self.rows.len()).filter(meets_rate).map(periods_at);
+        if self.can_fall { times.reduce(f64::min) } else { times.next() }
     }
 }
 
@@ -136,37 +149,66 @@ impl<'a> Sweep<'a> {
 
     pub(crate) fn curve(&self, weights: &Weights) -> Curve {
         let row = |cells: &Vec<Cell>| weights.iter().map(|it| mean_of(cells, it)).collect();
-        Curve(self.cells.values().map(row).collect())
+        let rows = self.cells.values().map(row).collect();
+        Curve { rows, can_fall: self.entry.learns_from_verdicts }
     }
 
     /// Returns each rate of the set with the threshold for it, if there is one.
     pub(crate) fn thresholds(&mut self) -> Result<Vec<(f64, f64)>> {
+        // All rates choose among the same thresholds, so that no stricter one finds a faster one.
+        for rate in self.set.rates() {
+            self.search(rate)?;
+        }
         let mut chosen = Vec::new();
         for rate in self.set.rates() {
-            chosen.extend(self.threshold(rate)?.map(|threshold| (rate, threshold)));
+            chosen.extend(self.choose(rate)?.map(|threshold| (rate, threshold)));
         }
         Ok(chosen)
     }
 
-    /// Finds the lowest threshold with at most this rate of false alarms, and measures there.
+    /// Finds the fastest threshold with at most this rate of false alarms, and measures there.
     /// Returns `None` if all thresholds raise more.
     pub(crate) fn threshold(&mut self, rate: f64) -> Result<Option<f64>> {
+        self.search(rate)?;
+        self.choose(rate)
+    }
+
+    /// Tries more thresholds where a faster one for this rate is likely.
+    fn search(&mut self, rate: f64) -> Result<()> {
         for _ in 0..ZOOMS {
-            let Some((below, Some(within))) = self.first(rate) else { break };
-            let step = libm::pow(within / below, 1.0 / f64::from(PARTS));
-            let inner: Vec<f64> =
-                (1..PARTS).map(|part| below * libm::pow(step, f64::from(part))).collect();
-            self.probe(&inner)?;
+            for (low, high) in self.gaps_to_search(rate) {
+                let step = libm::pow(high / low, 1.0 / f64::from(PARTS));
+                let inner = (1..PARTS).map(|part| low * libm::pow(step, f64::from(part)));
+                self.probe(&inner.collect::<Vec<_>>())?;
+            }
         }
-        let found = self.first(rate).map(|(below, within)| within.unwrap_or(below));
+        Ok(())
+    }
+
+    /// Returns the gap below the lowest threshold that meets the rate. If a higher one can be
+    /// faster, adds the gaps on both sides of the fastest one.
+    fn gaps_to_search(&self, rate: f64) -> Vec<(f64, f64)> {
+        let lowest = self.meeting(rate).next();
+        let fastest = self.fastest(rate).filter(|_| self.entry.learns_from_verdicts);
+        let tried = || self.rates.keys().copied().map(f64::from_bits);
+        let is_promising = |&(low, high): &(f64, f64)| {
+            lowest == Some(high) || fastest == Some(high) || fastest == Some(low)
+        };
+        tried().zip(tried().skip(1)).filter(is_promising).collect()
+    }
+
+    /// Measures at the fastest threshold that was tried and meets the rate, and returns it.
+    fn choose(&mut self, rate: f64) -> Result<Option<f64>> {
+        let found = self.fastest(rate);
         self.add(found.as_slice())?;
         Ok(found)
     }
 
     /// Finds the rates at ascending `thresholds`.
     fn probe(&mut self, thresholds: &[f64]) -> Result<()> {
-        // Intervals over several networks interpolate the detection times at all thresholds.
-        if self.set.networks.len() > 1 {
+        // Intervals over several networks interpolate the detection times at all thresholds. And
+        // if a higher threshold can be faster, the choice needs them.
+        if self.set.networks.len() > 1 || self.entry.learns_from_verdicts {
             return self.add_by(means, thresholds);
         }
         let courses = &self.set.courses;
@@ -181,19 +223,25 @@ impl<'a> Sweep<'a> {
         Ok(())
     }
 
-    /// Returns the lowest threshold within this rate, and the one before it: (before, within). If
-    /// even the lowest of all is within, returns (lowest, none).
-    fn first(&self, rate: f64) -> Option<(f64, Option<f64>)> {
-        let (mut before, weights) = (None, self.set.weights(rate).concat());
-        for (bits, found) in &self.rates {
-            let threshold = f64::from_bits(*bits);
-            let rates = weights.iter().filter_map(|(it, weight)| Some((*found.get(*it)?, *weight)));
-            if is_within(rates, rate) {
-                return Some(before.map_or((threshold, None), |before| (before, Some(threshold))));
-            }
-            before = Some(threshold);
+    /// Returns the fastest threshold that was tried and meets the rate. Of equal ones, the lowest.
+    fn fastest(&self, rate: f64) -> Option<f64> {
+        if !self.entry.learns_from_verdicts {
+            // Its timeouts never fall as thresholds rise, so the search has measured no times.
+            return self.meeting(rate).next();
         }
-        None
+        let weights = self.set.weights(rate);
+        let timed = |threshold| Some((threshold, self.at(threshold, &weights)?.periods));
+        let fastest = self.meeting(rate).filter_map(timed).min_by(|a, b| a.1.total_cmp(&b.1));
+        fastest.map(|(threshold, _)| threshold)
+    }
+
+    /// Returns the thresholds that were tried and meet the rate, in ascending order.
+    fn meeting(&self, rate: f64) -> impl Iterator<Item = f64> {
+        let weights = self.set.weights(rate).concat();
+        self.rates.iter().filter_map(move |(bits, found)| {
+            let rates = weights.iter().filter_map(|(it, weight)| Some((*found.get(*it)?, *weight)));
+            is_within(rates, rate).then(|| f64::from_bits(*bits))
+        })
     }
 }
 
@@ -205,6 +253,7 @@ fn mean_of(cells: &[Cell], network: &[(usize, f64)]) -> (Cell, f64) {
 mod tests {
     use super::*;
     use crate::detectors::all;
+    use crate::worlds::World;
 
     /// Goal: the fixed timeout for a rate is the length of the silence that only so many exceed. In
     /// each 100 heartbeats, one silence lasts 30 ns and two last 20 ns. All others last 10 ns.
@@ -231,6 +280,46 @@ mod tests {
             assert!((near / cell.periods - 1.0).abs() < 0.06, "{near} {cell:?}");
         }
         assert_eq!(sweep.threshold(0.99).expect("legal"), Some(0.5), "the lowest");
+    }
+
+    /// Returns a steady link with a few stalls, each of which can make chitchat forget its history.
+    fn steady_link(seed: u64) -> Set {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut trace = World::parse("normal").expect("known").trace_of(8_100);
+        let (period, mut now) = (trace.period.get(), 0);
+        for arrival in &mut trace.arrivals {
+            let stall = if random.u32(..500) == 0 { random.u64(..period / 2) } else { 0 };
+            now += period + random.u64(..period / 100) + stall;
+            arrival.at = phi_core::Timestamp::from_nanos(now);
+        }
+        Set::of(vec![trace]).expect("legal")
+    }
+
+    /// Goal: no threshold that meets a rate is faster than the chosen one. So with the same
+    /// recordings and weights, a stricter rate is never faster.
+    #[test]
+    fn a_stricter_rate_is_never_faster() {
+        let (entries, sets) = (all(), [0, 1, 2].map(steady_link));
+        let known = entries.iter().filter(|entry| entry.known_as.is_some());
+        let mut beats_the_lowest = false;
+        for (entry, set) in known.flat_map(|entry| sets.iter().map(move |set| (entry, set))) {
+            let weights = set.weights(1e-2);
+            assert_eq!(set.weights(1e-3), weights);
+            let mut sweep = Sweep::new(entry, set).expect("legal");
+            let chosen = sweep.thresholds().expect("legal");
+            let cell = |threshold: f64| sweep.at(threshold, &weights).expect("measured");
+            let times: Vec<f64> = chosen.iter().map(|(_, it)| cell(*it).periods).collect();
+            assert!(times.len() == 2 && times.is_sorted(), "{}: {times:?}", entry.name);
+            for ((rate, threshold), time) in chosen.into_iter().zip(times) {
+                let others = entry.thresholds.iter().map(|other| cell(*other));
+                assert!(cell(threshold).rate <= rate);
+                assert!(others.filter(|it| it.rate <= rate).all(|it| it.periods >= time));
+                let on_curve = sweep.curve(&weights).periods(rate, &[0]).expect("there is one");
+                assert!(on_curve <= time * (1.0 + 1e-9), "{}: {on_curve} {time}", entry.name);
+                beats_the_lowest |= sweep.meeting(rate).next() < Some(threshold);
+            }
+        }
+        assert!(beats_the_lowest, "the lowest threshold was always the fastest");
     }
 
     /// Goal: all networks have the same weight, even if one has more recordings.

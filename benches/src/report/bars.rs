@@ -4,6 +4,7 @@
 use phi_bench::results::RATES;
 use serde::Serialize;
 
+use super::colours::Colours;
 use super::headline::{Headline, KindTimes, LEAD};
 use super::table::one_in;
 use super::tuning;
@@ -25,17 +26,19 @@ const ROW: f64 = 17.0;
 const TITLE: f64 = 41.0;
 const HEAD: f64 = 98.0;
 
+/// The height of a line of the legend (pixels), as in the template.
+const LEGEND_LINE: f64 = 16.0;
+
 /// The data for the template `bars.svg`.
 #[derive(Serialize)]
 pub(super) struct Bars {
     title: [String; 2],
-    subject: String,
     height: f64,
     /// The left edge and the title of each rate.
     columns: Vec<(f64, String)>,
     groups: Vec<Group>,
-    /// Whether phi was tuned on the recordings, in words.
-    source: String,
+    /// The lines below the bars.
+    legend: Vec<String>,
 }
 
 /// All detectors on one kind of network.
@@ -51,7 +54,7 @@ struct Group {
 #[derive(Serialize)]
 struct Row {
     name: String,
-    /// Sets the colour. Only the two detectors that the title compares have one.
+    /// Sets the colour.
     class: &'static str,
     y: f64,
     bars: Vec<Bar>,
@@ -86,16 +89,32 @@ pub(super) fn bars(headline: &Headline<'_>) -> Bars {
         groups.push(Group { title: title.collect(), top, counts, rows });
         top += height;
     }
+    let legend = legend(headline, &groups);
     Bars {
         title: headline
             .verdict()
             .unwrap_or_else(|| ["Too little to compare".into(), String::new()]),
-        subject: headline.name().to_owned(),
-        height: top + 76.0,
+        height: top + 12.0 + LEGEND_LINE * legend.len() as f64,
         columns: columns.into_iter().map(|(x, rate)| (x, one_in(rate))).collect(),
         groups,
-        source: tuning::in_words(headline.recordings),
+        legend,
     }
+}
+
+/// Explains what the `groups` show, and says whether phi was tuned on their recordings.
+fn legend(headline: &Headline<'_>, groups: &[Group]) -> Vec<String> {
+    let bars = || groups.iter().flat_map(|group| &group.rows).flat_map(|row| &row.bars);
+    let mut lines = vec![if bars().any(|bar| bar.is_ahead) {
+        format!("Shorter is better. Bold: {} leads all others by 10 %.", headline.name())
+    } else {
+        "Shorter is better.".to_owned()
+    }];
+    lines.push("Each group has its own best thresholds, and its own scale.".to_owned());
+    if bars().any(|bar| bar.width == 0.0) {
+        lines.push("A dash: this rate is out of reach.".to_owned());
+    }
+    lines.push(tuning::in_words(headline.recordings));
+    lines
 }
 
 /// Returns the rows of a kind, from `top` on. Its longest bar has the width `room`.
@@ -106,6 +125,9 @@ fn rows(
     room: f64,
     top: f64,
 ) -> Vec<Row> {
+    let mut colours = Colours::default();
+    let classes: Vec<_> =
+        headline.detectors.iter().map(|it| colours.assign(it.short_name())).collect();
     let mut shown: Vec<_> = headline.detectors.iter().enumerate().take(BARS_MAX).collect();
     shown.sort_by_key(|(place, _)| *place != headline.subject); // the others keep their order
     let times =
@@ -124,11 +146,7 @@ fn rows(
     };
     let rows = shown.iter().enumerate().map(|(row, (place, detector))| Row {
         name: detector.short_name().to_owned(),
-        class: match *place {
-            0 => "timeout",
-            place if place == headline.subject => "c1",
-            _ => "rest",
-        },
+        class: classes.get(*place).copied().unwrap_or_default(),
         y: top + ROW * row as f64,
         bars: columns.iter().map(|column| bar(*place, column)).collect(),
     });
@@ -143,6 +161,7 @@ pub(super) fn two_digits(value: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::committed;
+    use super::super::scatter::panels;
     use super::*;
 
     /// Goal: the title claims no more than the bars show, and phi is highlighted only where it is
@@ -174,10 +193,25 @@ mod tests {
             assert!(bars.title.join(" ").contains(title), "{:?}", bars.title);
             for group in &bars.groups {
                 let classes = group.rows.iter().map(|row| row.class);
-                assert!(classes.take(3).eq(["c1", "timeout", "rest"]));
+                assert!(classes.take(3).eq(["c1", "c0", "c2"]));
             }
             let all = bars.groups.iter().flat_map(|it| &it.rows).flat_map(|row| &row.bars);
             assert_eq!(all.filter(|bar| bar.is_ahead).count(), highlights, "{title}");
+            assert_eq!(bars.legend[0].contains("Bold"), highlights > 0, "{title}");
+        }
+    }
+
+    #[test]
+    fn a_detector_has_the_same_colour_in_the_bars_and_the_curves() {
+        let mut findings = committed().expect("valid");
+        findings.report.results.detectors[3].known_as = Some("mine".to_owned());
+        let curves = panels(&findings)[0].draw(false);
+        let bars = bars(&Headline::of(&findings));
+        let rows: Vec<&Row> = bars.groups.iter().flat_map(|group| &group.rows).collect();
+        assert_eq!(rows.len(), 3 * BARS_MAX);
+        for row in rows {
+            let line = curves.lines.iter().find(|line| line.tip == row.name).expect("a curve");
+            assert_eq!(row.class, line.class, "{}", row.name);
         }
     }
 }

@@ -86,10 +86,12 @@ fn lines<'a>(
         let label = detector.known_as.as_deref().or_else(|| extra.map(|(_, label)| *label))?;
         Some((label, colours.assign(label)))
     };
+    // A detector that is left out still takes its colour, as it does in the bars.
+    let all = results.detectors.iter().zip(judged).map(|(it, judged)| (it, named(it), judged));
     // Without a threshold for any rate, the recordings are too short.
-    let measured = results.detectors.iter().zip(judged).filter(|(_, it)| !it.accuracy.is_empty());
-    let fair = measured.filter(|(it, _)| scheduled.is_fair(it, judged_recordings(results)));
-    fair.map(|(detector, it)| Line { detector, named: named(detector), places: &it.line }).collect()
+    let measured = all.filter(|(_, _, judged)| !judged.accuracy.is_empty());
+    let fair = measured.filter(|(it, ..)| scheduled.is_fair(it, judged_recordings(results)));
+    fair.map(|(detector, named, judged)| Line { detector, named, places: &judged.line }).collect()
 }
 
 impl Panel<'_> {
@@ -146,10 +148,11 @@ impl Panel<'_> {
 }
 
 impl Line<'_> {
-    /// Returns the places up to the first one that reaches the rate `end`.
+    /// Returns the places up to the fastest one that reaches the rate `end`.
     fn seen(&self, end: f64) -> impl Iterator<Item = &[f64; 3]> {
-        let above = self.places.iter().take_while(|[_, _, rate]| *rate > end).count();
-        self.places.iter().take(above + 1)
+        let reaching = self.places.iter().enumerate().filter(|(_, [_, _, rate])| *rate <= end);
+        let fastest = reaching.min_by(|(_, [_, a, _]), (_, [_, b, _])| a.total_cmp(b));
+        self.places.iter().take(fastest.map_or(usize::MAX, |(place, _)| place + 1))
     }
 
     /// Returns the points to draw. The last one lies on the axis, even if it has no false alarm.
@@ -194,7 +197,8 @@ mod tests {
             for (line, at) in tabled.filter(|(_, at)| panel.rates.contains(&at.rate)) {
                 let is_same =
                     |[_, periods, rate]: &[f64; 3]| *periods == at.periods && *rate <= at.rate;
-                assert!(line.places.iter().any(is_same), "{}: {at:?}", line.detector.name);
+                let mut drawn = line.seen(*panel.rates.start());
+                assert!(drawn.any(is_same), "{}: {at:?}", line.detector.name);
             }
         }
     }
