@@ -83,7 +83,7 @@ pub(super) fn has_figures(message: &str) -> bool {
 
 /// Returns whether `word` can only name a host or a program, like `web-1`, `down.example.com` or
 /// `beat[812]:`.
-fn is_name(word: &str) -> bool {
+pub(super) fn is_name(word: &str) -> bool {
     let word = word.trim_end_matches([':', '.']);
     let is_mark = |sign: char| sign.is_numeric() || "-.[]".contains(sign);
     let is_part = |sign: char| sign.is_alphabetic() || sign == '_' || is_mark(sign);

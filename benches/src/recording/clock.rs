@@ -125,7 +125,7 @@ impl<'a> Stamp<'a> {
             let is_name = word.len() <= 5 && word.bytes().all(|byte| byte.is_ascii_uppercase());
             word.starts_with(['+', '-']) || (is_name && !is_in("am pm", word))
         };
-        self.rest.split([' ', ']']).filter(|word| !word.is_empty()).find(is_zone).unwrap_or("")
+        self.rest.split([' ', ']', ')']).filter(|word| !word.is_empty()).find(is_zone).unwrap_or("")
     }
 
     /// Returns what follows the whole stamp.
@@ -154,7 +154,7 @@ impl<'a> Stamp<'a> {
         let mut rest = self.rest;
         loop {
             let text = rest.trim_start();
-            let word = text.split([' ', ']', '\t', ',', ';', '|']).next().unwrap_or(text);
+            let word = text.split([' ', ']', ')', '\t', ',', ';', '|']).next().unwrap_or(text);
             let is_offset =
                 word.strip_prefix(['+', '-']).is_some_and(|it| it.starts_with(char::is_numeric));
             let is_part = is_offset || is_in("am pm z", word.trim_end_matches(':'));
@@ -175,7 +175,7 @@ impl<'a> Stamp<'a> {
             time_ns = time_ns % (DAY_NS / 2) + half * (DAY_NS / 2);
             rest = rest.get(2..)?.trim_start();
         }
-        let offset = rest.split([' ', ']', '\t']).next()?.trim_end_matches(':');
+        let offset = rest.split([' ', ']', ')', '\t']).next()?.trim_end_matches(':');
         if offset.len() < 2 || !offset.starts_with(['+', '-']) || offset.ends_with(['-', '>']) {
             // Only distances matter, so a named zone needs no more than its summer time.
             let zone = self.zone_and_year().map_or("", |end| end.zone);

@@ -3,7 +3,9 @@
 use anyhow::{Result, bail};
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
+use super::cells::number;
 use super::clock::Stamp;
+use super::decimal::Unit;
 use super::lines::LINE_BYTES_MAX;
 
 /// The separator between two fields.
@@ -61,7 +63,7 @@ impl Splitter {
             && message.contains(char::is_alphanumeric)
             && let Some(time) = line.strip_suffix(message)
         {
-            let message = message.trim_start_matches(|sign: char| " \t],;|:-".contains(sign));
+            let message = message.trim_start_matches(|sign: char| " \t]),;|:-".contains(sign));
             return Ok(Some(vec![bare(time), bare(message)]));
         }
         let line =
@@ -104,7 +106,13 @@ impl Splitter {
     }
 }
 
-/// Removes blanks, and the quotes that the parser keeps after a blank.
+/// Removes blanks, the quotes that the parser keeps after a blank, and brackets around a number.
+/// candump writes its times in parentheses.
 fn bare(field: &str) -> &str {
-    field.trim().trim_matches(['"', '\''])
+    let field = field.trim().trim_matches(['"', '\'']);
+    let inner = field.strip_prefix(['(', '[']).and_then(|rest| rest.strip_suffix([')', ']']));
+    // A spreadsheet writes the delay −1 of a lost probe as `(1)`, or as `(1.00)`.
+    let has_fraction = |it: &&str| it.split_once('.').is_some_and(|(_, part)| part.len() > 2);
+    let is_stamp = |it: &&str| Unit::of_epoch(it).is_some() || has_fraction(it);
+    inner.filter(|it| number(it).is_some()).filter(is_stamp).unwrap_or(field)
 }

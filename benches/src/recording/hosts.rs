@@ -7,7 +7,7 @@ use super::names::{index_of, is_named, key, label, quoted};
 use super::options::Options;
 
 /// The usual names of a column with the sender, and names that may also mean the receiver.
-const HOST: &str = "host source src ipsrc peer target";
+pub(super) const HOST: &str = "host source src ipsrc peer target";
 const MAYBE_HOST: &str =
     "ip ipaddress addr address hostname server node dst dest destination url endpoint instance";
 

@@ -157,6 +157,11 @@ impl Log {
     pub(super) fn start_run(&mut self, first: Option<u64>) {
         self.runs.push(Run { start: self.beats.len(), first, ..Run::default() });
     }
+
+    /// Adds a run that failed before its first probe. That counts as one lost probe.
+    pub(super) fn add_lost_run(&mut self) {
+        self.runs.push(Run { start: self.beats.len(), unanswered: 1, ..Run::default() });
+    }
 }
 
 /// Returns whether `line` lacks its end, and is malformed or has lost digits.

@@ -88,8 +88,8 @@ impl Losses {
         self.stated.iter().any(|(stated, _)| *stated == index)
     }
 
-    /// Returns whether a column marks this row as lost.
-    pub(super) fn marks(&mut self, fields: &[&str]) -> bool {
+    /// Returns the column in which `--lost` marks this row.
+    pub(super) fn stated_in(&self, fields: &[&str]) -> Option<usize> {
         let stated = self.stated.iter().find(|(index, value)| {
             let cell = fields.get(*index).copied().unwrap_or_default();
             let limit = value.strip_prefix('>');
@@ -98,6 +98,12 @@ impl Losses {
                 || numbers
                     .is_some_and(|(a, b)| if limit.is_some() { a.0 > b.0 } else { a.0 == b.0 })
         });
+        stated.map(|(index, _)| *index)
+    }
+
+    /// Returns whether a column marks this row as lost.
+    pub(super) fn marks(&mut self, fields: &[&str]) -> bool {
+        let stated = self.stated_in(fields);
         let marks = |(index, cell): &(usize, &&str)| match self.rules.get(*index) {
             Some(Rule::Never) => false,
             Some(Rule::Also(words, digit)) => {
@@ -105,8 +111,7 @@ impl Losses {
             }
             Some(Rule::Failure) | None => is_failure(cell),
         };
-        let found =
-            stated.map(|it| it.0).or_else(|| Some(fields.iter().enumerate().find(marks)?.0));
+        let found = stated.or_else(|| Some(fields.iter().enumerate().find(marks)?.0));
         self.used.extend(found);
         found.is_some()
     }

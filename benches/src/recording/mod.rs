@@ -1,9 +1,9 @@
 //! Recorded arrivals of heartbeats, and the readers for all supported formats.
 //!
-//! [`reader`] recognises the format. [`native`], [`ping`] and [`table`] parse [`lines`] into a
-//! [`log`]. [`series`] turns that into arrivals, after [`repair`] has undone restarts, wraps and
-//! clock steps, and [`sleep`] and [`pace`] the pauses of the prober. [`rows`] accounts for every
-//! column of a table.
+//! [`reader`] recognises the format. [`native`], [`ping`], [`table`] and [`keyed`] parse [`lines`]
+//! into a [`log`]. [`series`] turns that into arrivals, after [`repair`] has undone restarts, wraps
+//! and clock steps, and [`sleep`] and [`pace`] the pauses of the prober. [`rows`] accounts for
+//! every column of a table.
 
 mod arrival;
 mod binary;
@@ -18,6 +18,7 @@ mod foreign;
 mod fractions;
 mod hosts;
 mod json;
+mod keyed;
 pub(crate) mod lines;
 pub(crate) mod log;
 mod losses;
@@ -27,6 +28,7 @@ mod native;
 mod numbers;
 mod options;
 mod pace;
+mod pairs;
 pub(crate) mod ping;
 mod ping_hosts;
 mod ping_line;
@@ -95,6 +97,8 @@ pub(crate) struct Input {
     pub(crate) silence_at_end: Duration,
     /// Why the file may be misread, each with the flags that settle it.
     pub(crate) doubts: Vec<String>,
+    /// What was repaired or left out.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Input {
@@ -105,8 +109,13 @@ impl Input {
             writeln!(io::stderr(), "{}: read as {}", file.display(), reader.read_as()).ok();
             reader.warn();
             let (source, doubts) = (file.display().to_string(), reader.header().doubts.iter());
+            // The terminal has these in its line about the format.
+            let twice = reader.counts().map(|counts| counts.twice).filter(|twice| *twice > 0);
+            let duplicates =
+                twice.map(|twice| format!("{source}: {twice} duplicates are left out"));
             Ok(Self {
                 doubts: doubts.map(|doubt| doubt_in(&source, doubt)).collect(),
+                warnings: reader.warnings().chain(duplicates).collect(),
                 shortest_delay: Duration::from(reader.round_trip().unwrap_or_default()) / 2,
                 silence_at_end: reader.silence_at_end().into(),
                 trace: Trace::read(reader)?,

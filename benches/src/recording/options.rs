@@ -3,7 +3,7 @@
 use anyhow::Result;
 use phi_core::model::{INTERVAL_MAX, Nanos};
 
-use super::decimal::{Mark, Unit};
+use super::decimal::{Mark, Unit, is_digits};
 use super::fields::Delimiter;
 use super::names::index_of;
 
@@ -73,6 +73,14 @@ impl Options {
     /// Returns whether the user has chosen a column, so that the file is a table.
     pub(super) const fn names_columns(&self) -> bool {
         self.arrival.is_some() || self.delay.is_some()
+    }
+
+    /// Returns whether the flags refer to columns by their place, or say how to split a line.
+    pub(super) fn counts_columns(&self) -> bool {
+        let roles = [&self.sequence, &self.sent, &self.arrival, &self.delay].into_iter().flatten();
+        let lost = self.lost.iter().map(|(column, _)| column);
+        let mut columns = roles.chain(lost).chain(&self.ignore);
+        self.no_header || self.delimiter.is_some() || columns.any(|column| is_digits(column))
     }
 
     /// Returns the indices of the columns that `--ignore` names.

@@ -6,13 +6,14 @@
 use anyhow::{Result, ensure};
 use phi_core::model::Nanos;
 
+use super::cells::number;
 use super::clock::{Clock, Stamp};
 use super::decimal::{self, Unit, number_ns};
 use super::lines::{Line, Lines};
 use super::log::{Beat, Kind, Log, Summary};
 use super::options::Options;
 use super::ping_hosts::Hosts;
-use super::ping_line::{Said, classify, words};
+use super::ping_line::{Said, classify, is_worded_by_ping, words};
 use super::windows::{self, Meaning, Stray};
 
 /// `icmp_seq` has 16 bits.
@@ -43,18 +44,18 @@ struct Ping {
 pub(super) fn is_log(lines: &Lines<'_>) -> bool {
     lines.head().filter(|line| !line.is_comment()).any(|line| {
         let line = line.text.to_ascii_lowercase();
+        let said = Stamp::find(&line).map_or(&*line, |stamp| stamp.rest).trim();
         // Wireshark describes packets in similar words.
         !line.contains("(ping)")
-            && match classify(line.trim()) {
-                Said::Reply { host, number, .. } => number.is_some() || !host.is_empty(),
-                // Other programs write `seq=` too, and only fping names the host.
-                Said::NoReply { host, .. } => host.is_some() || line.contains("icmp_"),
+            && match classify(said) {
+                // Other programs write `seq=` and `rtt=9ms` too.
+                Said::Reply { .. } | Said::NoReply { .. } => is_worded_by_ping(said),
                 // A script's own log can quote a banner in the middle of a line.
                 Said::Banner { .. } => {
                     let end = line.trim_end_matches([' ', '.', ':']);
                     end.ends_with("bytes") || end.ends_with("bytes of data")
                 }
-                Said::Summary { .. } | Said::Other => false,
+                Said::Summary { .. } | Said::NotStarted | Said::NotSent | Said::Other => false,
             }
     })
 }
@@ -74,8 +75,9 @@ pub(crate) fn read(lines: &mut Lines<'_>, options: &Options, log: &mut Log) -> R
         options.host.first().map(|host| format!(" from {host}")).unwrap_or_default()
     );
     let numbers = || log.beats.iter().map(|beat| beat.number);
+    let banners = log.runs.iter().filter(|run| run.first.is_some()).count();
     ensure!(
-        log.beats.len() < 3 || log.runs.len() > 2 || numbers().min() < numbers().max(),
+        log.beats.len() < 3 || banners > 1 || numbers().min() < numbers().max(),
         "{}: all replies have the same number, as from a loop around `ping -c 1`. Keep all that \
          ping prints, or record with `ping -D -i SECONDS HOST`",
         lines.source()
@@ -180,6 +182,13 @@ impl Ping {
                 let ahead = number.wrapping_sub(known) % TURN;
                 run.unanswered += if ahead < TURN / 2 { ahead } else { 0 };
             }
+            Said::NotStarted => {
+                self.last = None;
+                log.add_lost_run();
+            }
+            // BusyBox ends here, without a summary. In a run that goes on, the numbers show losses.
+            Said::NotSent if self.last.is_none() => run.unanswered = run.unanswered.max(1),
+            Said::NotSent => {}
             Said::Other => self.other(line, &text, follows_date, log),
         }
         Ok(None)
@@ -221,7 +230,11 @@ impl Ping {
 
 /// Reads the time that `ping -D` or `date +%s` puts before a line.
 fn unix_time(line: &str) -> Option<Result<i64>> {
-    if let Some((stamp, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+    let in_parentheses = line.strip_prefix('(').and_then(|rest| rest.split_once(')'));
+    let in_brackets = line.strip_prefix('[').and_then(|rest| rest.split_once(']'));
+    // A script can also put a name in parentheses.
+    let in_parentheses = in_parentheses.filter(|(inner, _)| number(inner).is_some());
+    if let Some((stamp, _)) = in_brackets.or(in_parentheses) {
         let in_other_unit = |error| number_ns(stamp, Unit::of_epoch(stamp).ok_or(error)?);
         return Some(number_ns(stamp.trim(), Unit::S).or_else(in_other_unit));
     }

@@ -21,6 +21,9 @@ pub(super) struct Hosts {
     /// Whether this run has replies of a host that was not chosen, and whether it is about one.
     pub(super) has_other_host: bool,
     pub(super) is_other_run: bool,
+    /// The runs about other hosts since the last one about the chosen host, and before that one.
+    other_runs: u64,
+    other_runs_before: u64,
 }
 
 #[derive(Clone)]
@@ -54,6 +57,7 @@ impl Hosts {
                 self.has_other_host = false;
                 self.is_other_run =
                     self.wanted.is_some() && !words(text).any(|word| self.is_chosen(word));
+                self.count_run();
                 self.banner = named_address(text).map(|(name, address)| Host {
                     name: Some(name.to_owned()),
                     address: address.to_owned(),
@@ -73,10 +77,26 @@ impl Hosts {
                 self.is_other_run &= !is_taken;
                 return Ok(is_taken);
             }
-            Said::NoReply { .. } | Said::Summary { .. } => return Ok(!self.is_other_run),
+            Said::NotStarted => {
+                // Most such errors name no host. But a loop goes through its hosts in one order.
+                self.is_other_run = self.other_runs < self.other_runs_before;
+                self.count_run();
+                return Ok(!self.is_other_run);
+            }
+            Said::NoReply { .. } | Said::Summary { .. } | Said::NotSent => {
+                return Ok(!self.is_other_run);
+            }
             Said::Reply { .. } | Said::Other => {}
         }
         Ok(true)
+    }
+
+    const fn count_run(&mut self) {
+        if self.is_other_run {
+            self.other_runs += 1;
+        } else {
+            (self.other_runs_before, self.other_runs) = (self.other_runs, 0);
+        }
     }
 
     /// Ping prints the address after the name, and some replies have only the address.

@@ -4,6 +4,15 @@
 
 use super::cells::is_address;
 use super::decimal::is_digits;
+use super::hosts::HOST;
+use super::names::{DELAY, is_in};
+use super::pairs;
+
+/// What applications call a round-trip time, apart from the usual names of such a column.
+const DURATION: &str = "took elapsed duration dur";
+
+/// What the versions of ping say if a name does not resolve.
+const NO_ADDRESS: [&str; 4] = ["name resolution", "not known", "bad address", "unknown host"];
 
 /// What a line says.
 #[derive(Debug)]
@@ -16,37 +25,102 @@ pub(super) enum Said<'a> {
     NoReply { host: Option<&'a str>, number: u64 },
     /// The counts at the end. Linux also prints how long ping ran.
     Summary { host: Option<&'a str>, sent: u32, received: u32, time_ms: Option<u32> },
+    /// Ping found no route or no address, and ended without a banner.
+    NotStarted,
+    /// Ping has started, but could not send a probe.
+    NotSent,
     /// Anything else. Among the replies of Windows, this may be a loss.
     Other,
+}
+
+/// What a figure in a reply means. Any figure that is not known counts as a size.
+#[derive(Clone, Copy)]
+enum Field {
+    Number,
+    Ttl,
+    Time,
+    Size,
 }
 
 /// Classifies a line in lower case.
 pub(super) fn classify(line: &str) -> Said<'_> {
     let said = probe(line).or_else(|| fping(line)).or_else(|| summary(line));
-    said.or_else(|| banner(line)).unwrap_or(Said::Other)
+    said.or_else(|| error(line)).or_else(|| banner(line)).unwrap_or(Said::Other)
+}
+
+/// Returns whether the line about a probe has the fields of ping or fping, in their order.
+pub(super) fn is_worded_by_ping(line: &str) -> bool {
+    if fping(line).is_some() || line.contains("bytes from") && line.contains(": icmp_") {
+        return true;
+    }
+    // Ping names its host in a sentence. With a key for that, a log can have several.
+    if pairs::keys(line).any(|key| is_in(HOST, key)) {
+        return false;
+    }
+    if line.contains("icmp_seq") || line.contains("icmp_req") {
+        return true;
+    }
+    let Some((start, _)) = line.split_once(['=', '<']) else { return false };
+    let sender = host(start);
+    let has_sender = !sender.is_empty() && start.contains(": ");
+    if !has_sender || pairs::keys(line).any(|key| is_in(DELAY, key) || is_in(DURATION, key)) {
+        return false;
+    }
+    let fields: Vec<Field> = fields(line).map(|(field, _)| field).collect();
+    match fields[..] {
+        // BusyBox, and Windows.
+        [Field::Number, Field::Ttl, ..] | [.., Field::Time, Field::Ttl] => true,
+        // Over IPv6, Windows prints no TTL.
+        [Field::Time] | [Field::Size, Field::Time] => {
+            addresses(start).any(|address| address.matches(':').count() > 1)
+        }
+        _ => false,
+    }
+}
+
+/// Returns the fields like `ttl=57` and `time<1ms` that have a figure, each with that figure.
+fn fields(line: &str) -> impl Iterator<Item = (Field, &str)> {
+    memchr::memchr2_iter(b'=', b'<', line.as_bytes()).take(8).filter_map(|sign| {
+        let (before, after) = (line.get(..sign)?, line.get(sign + 1..)?);
+        let (value, unit) = leading_number(after);
+        let key = before.get(before.bytes().rposition(is_blank).map_or(0, |at| at + 1)..)?;
+        let field = if key.ends_with("seq") || key.starts_with("seq") || key == "icmp_req" {
+            Field::Number
+        } else if key == "ttl" || key == "hlim" {
+            Field::Ttl
+        } else if is_unit(unit) {
+            Field::Time
+        } else {
+            Field::Size
+        };
+        (!value.is_empty()).then_some((field, value))
+    })
+}
+
+/// Reads `ping: connect: Network is unreachable` and the other errors that cost a probe.
+fn error(line: &str) -> Option<Said<'_>> {
+    // Ping does not translate the names of system calls.
+    if line.contains("sendto: ") || line.contains("sendmsg: ") {
+        return Some(Said::NotSent);
+    }
+    let has_no_address = line.contains("ping: ") && NO_ADDRESS.iter().any(|it| line.contains(it));
+    (line.contains("connect: ") || has_no_address).then_some(Said::NotStarted)
 }
 
 /// Reads `64 bytes from a: icmp_seq=1 ttl=57 time=12.3 ms` and its relatives.
 fn probe(line: &str) -> Option<Said<'_>> {
-    let (mut number, mut rtt_ms, mut has_ttl, mut start) = (None, None, false, None);
-    for sign in memchr::memchr2_iter(b'=', b'<', line.as_bytes()).take(8) {
-        let (before, after) = (line.get(..sign)?, line.get(sign + 1..)?);
-        let (value, unit) = leading_number(after);
-        let key = before.get(before.bytes().rposition(is_blank).map_or(0, |at| at + 1)..)?;
-        start.get_or_insert(before);
-        if value.is_empty() {
-            continue;
-        }
-        if key.ends_with("seq") || key.starts_with("seq") || key == "icmp_req" {
-            number = Some(value);
-        } else if key == "ttl" || key == "hlim" {
-            has_ttl = true;
-        } else if is_unit(unit) {
-            rtt_ms = Some(value);
+    let (mut number, mut rtt_ms, mut has_ttl) = (None, None, false);
+    for (field, value) in fields(line) {
+        match field {
+            Field::Number => number = Some(value),
+            Field::Ttl => has_ttl = true,
+            Field::Time => rtt_ms = Some(value),
+            Field::Size => {}
         }
     }
     if rtt_ms.is_some() || (number.is_some() && (has_ttl || line.contains("bytes from"))) {
-        return Some(Said::Reply { host: host(start?), number, rtt_ms });
+        let (start, _) = line.split_once(['=', '<'])?;
+        return Some(Said::Reply { host: host(start), number, rtt_ms });
     }
     // macOS: `Request timeout for icmp_seq 4`.
     let number = number.or_else(|| Some(line.split_once("icmp_seq ")?.1))?;

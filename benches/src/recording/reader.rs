@@ -142,10 +142,15 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Says what was repaired or left out. Each line starts with the name of the file.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.log.warnings.lines().map(|warning| format!("{}: {warning}", self.source))
+    }
+
     /// Prints to standard error what was repaired or left out.
     pub(crate) fn warn(&self) {
-        for warning in self.log.warnings.lines() {
-            writeln!(io::stderr(), "phi-bench: warning: {}: {warning}", self.source).ok();
+        for warning in self.warnings() {
+            writeln!(io::stderr(), "phi-bench: warning: {warning}").ok();
         }
     }
 

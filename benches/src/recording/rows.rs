@@ -5,6 +5,7 @@
 
 use anyhow::{Result, bail, ensure};
 
+use super::cells::values;
 use super::columns::Columns;
 use super::delays::interval_s;
 use super::fractions::AfterComma;
@@ -23,8 +24,10 @@ pub(super) struct Rows<'a> {
     names: &'a [String],
     pub(super) columns: Columns,
     hosts: Hosts,
-    losses: Losses,
+    pub(super) losses: Losses,
     unused: Unused,
+    /// The columns that are empty in the first rows.
+    empty: Vec<usize>,
     count: u64,
 }
 
@@ -44,6 +47,7 @@ impl<'a> Rows<'a> {
             hosts: Hosts::find(names, first, &free, options)?,
             losses: Losses::find((names, first), &free, columns.delay().is_some(), options)?,
             unused: Unused::new(settled, fractions, columns.is_numbered()),
+            empty: (0..width).filter(|index| values(first, *index).next().is_none()).collect(),
             names,
             columns,
             count: 0,
@@ -106,6 +110,7 @@ impl<'a> Rows<'a> {
         let is_free = |index: &usize| !self.columns.used().any(|used| used == *index);
         let status = self.losses.used.iter().copied().filter(is_free);
         let rest = (0..self.names.len()).filter(|it| is_free(it) && !self.losses.used.contains(it));
+        let rest = rest.filter(|index| !self.empty.contains(index));
         let lists = [(", losses", status.collect::<Vec<_>>()), ("; not used:", rest.collect())];
         let lists = lists.into_iter().filter(|(_, list)| !list.is_empty()).map(|(role, list)| {
             let names =

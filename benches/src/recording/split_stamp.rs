@@ -37,12 +37,12 @@ fn date_cells(before: &[String]) -> usize {
         let text = last(*count).unwrap_or_default().join(" ");
         // Three plain numbers can be anything.
         let has_month = text.split([' ', '-', '/']).any(|word| is_name("%b", word));
-        (has_month || is_date(text.trim_start_matches('['))) && is_calendar_date(&text)
+        (has_month || is_date(text.trim_start_matches(['[', '(']))) && is_calendar_date(&text)
     };
     (1..=3).find(is_whole_date).unwrap_or(0)
 }
 
 /// Returns whether `word` is the name of a weekday (`%a`) or of a month (`%b`).
 fn is_name(format: &str, word: &str) -> bool {
-    strtime::parse(format, word.trim_matches(['[', ','])).is_ok()
+    strtime::parse(format, word.trim_matches(['[', '(', ','])).is_ok()
 }

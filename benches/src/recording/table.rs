@@ -11,6 +11,7 @@ use super::columns::Columns;
 use super::decimal::{Unit, is_digits};
 use super::fields::{Delimiter, Splitter};
 use super::fractions::{self, AfterComma};
+use super::keyed;
 use super::lines::{Line, Lines};
 use super::log::{Kind, Log};
 use super::mixed;
@@ -54,7 +55,13 @@ pub(crate) fn read(
     kind: Kind,
     log: &mut Log,
 ) -> Result<()> {
-    let Table { delimiter, names, mut columns, start, .. } = Table::find(lines, options, kind)?;
+    let table = Table::find(lines, options, kind);
+    // The cells of a real table can have pairs too, as Wireshark's `Info` does.
+    let is_real = table.as_ref().is_ok_and(Table::has_header_and_separator);
+    if kind == Kind::Table && !is_real && keyed::is_log(lines, options) {
+        return keyed::read(lines, options, log);
+    }
+    let Table { delimiter, names, mut columns, start, .. } = table?;
     let mut splitter = Splitter::new(delimiter);
     let mut first: Vec<_> = rows(lines, start, &mut splitter).filter(|row| *row != names).collect();
     // With a header, the number of fields shows a split time.
@@ -201,6 +208,11 @@ impl<'a> Table<'a> {
             is_no_comment: !line.is_comment(),
         };
         Some((fit, table().with_context(|| format!("{}:{}", lines.source(), line.number))))
+    }
+
+    fn has_header_and_separator(&self) -> bool {
+        let is_header = self.names.len() > 1 && !self.names.iter().any(|name| name.contains('='));
+        is_header && self.delimiter != Delimiter::Blanks
     }
 
     fn can_read(mut self, row: &[String]) -> bool {

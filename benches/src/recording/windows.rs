@@ -63,7 +63,7 @@ pub(super) struct Stray {
 impl Meaning {
     /// Judges a line without its time stamp.
     pub(super) fn of(text: &str) -> Self {
-        let text = text.trim_start_matches([' ', '-', ':', ']', '|']).to_lowercase();
+        let text = text.trim_start_matches([' ', '-', ':', ']', ')', '|']).to_lowercase();
         let is_from_router = text.split_once(": ").is_some_and(|it| addresses(it.0).count() > 0);
         if PHRASES.iter().any(|phrase| text.contains(phrase)) {
             Self::Timeout

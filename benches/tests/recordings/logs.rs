@@ -6,10 +6,10 @@ use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, IBM866, SHIFT_JIS, UTF_8, WINDOWS
 use fastrand::Rng;
 use serde_json::{Value, json};
 
-use crate::{json_of, run_on, sample};
+use crate::{hints, json_of, run_on, sample};
 
 /// Returns the arrivals, the losses, the longest silence (s), and the number of doubts.
-fn read(input: impl AsRef<[u8]>, flags: &str) -> Value {
+pub(crate) fn read(input: impl AsRef<[u8]>, flags: &str) -> Value {
     let facts = json_of(input, &format!("traces show in {flags}"));
     let fact = |key: &str| facts.pointer(&format!("/0/{key}")).expect("a fact");
     let figure = |key: &str| fact(key).as_f64().expect("a figure");
@@ -139,6 +139,85 @@ fn a_loop_has_the_period_of_its_dates() {
         let undated: String = log.into_iter().skip(1).step_by(2).collect();
         assert_eq!(read(&undated, ""), json!([30 - lost, lost, lost + 1, 1]));
         assert_eq!(read(&undated, "--period 3s"), json!([30 - lost, lost, 3 * lost + 3, 0]));
+    }
+}
+
+/// Returns what one `ping -c 1` prints if it gets a reply.
+fn one_ping(name: &str, address: &str) -> String {
+    format!(
+        "PING {name} ({address}) 56(84) bytes of data.\n\
+         64 bytes from {address}: icmp_seq=1 ttl=57 time=9 ms\n--- {name} ping statistics ---\n\
+         1 packets transmitted, 1 received, 0% packet loss, time 0ms\n"
+    )
+}
+
+/// Method: the loop stamps each line, or prints the date before each run. It may ping a second
+/// host, which fails at the same time or alone.
+#[test]
+fn a_ping_that_cannot_send_is_one_loss() {
+    let errors = [
+        "ping: connect: Network is unreachable\n",
+        "connect: Network is unreachable\n",
+        "ping: @: Temporary failure in name resolution\n",
+        "PING @ (192.0.2.1): 56 data bytes\nping: sendto: Network unreachable\n",
+        "PING @ (192.0.2.1) 56(84) bytes of data.\nping: sendmsg: Network is unreachable\n\
+         1 packets transmitted, 0 received, 100% packet loss, time 0ms\n",
+    ];
+    let mut random = Rng::with_seed(1);
+    for (error, case) in errors.into_iter().flat_map(|error| (0..4).map(move |it| (error, it))) {
+        let (count, start, lost) = (random.u64(30..60), random.u64(3..15), random.u64(1..10));
+        let (has_dates, has_other, is_healthy) = (case == 0, case > 1, case == 3);
+        let run = |name, address, fails: bool| {
+            let error = error.replace('@', name).replace("192.0.2.1", address);
+            if fails { error } else { one_ping(name, address) }
+        };
+        let mut log = String::new();
+        for second in 0..count {
+            let fails = (start..start + lost).contains(&second);
+            let mut round = run("db", "192.0.2.1", fails && !is_healthy);
+            round.extend(has_other.then(|| run("web", "192.0.2.2", fails)));
+            let stamp = format!("2026-03-02 10:00:{second:02}");
+            if has_dates {
+                log.extend([&stamp, "\n", &round]);
+            } else {
+                log.extend(round.lines().flat_map(|line| [&stamp, " ", line, "\n"]));
+            }
+        }
+        let lost = if is_healthy { 0 } else { lost };
+        assert_eq!(read(&log, "--host db"), json!([count - lost, lost, lost + 1, 0]), "{log}");
+    }
+}
+
+#[test]
+fn errors_in_a_run_that_goes_on_are_not_counted_twice() {
+    let line = |number| match number {
+        10..16 => "ping: sendmsg: Network is unreachable\n".to_owned(),
+        _ => format!("64 bytes from 192.0.2.1: icmp_seq={number} ttl=57 time=9 ms\n"),
+    };
+    assert_eq!(read((1..=30).map(line).collect::<String>(), ""), json!([24, 6, 7, 0]));
+}
+
+#[test]
+fn time_stamps_can_be_in_parentheses() {
+    let mut random = Rng::with_seed(1);
+    for form in [
+        "(%s.%6f) can0 123#DEADBEEF",
+        " (%F %T.%6f)  can0  123   [4]  DE AD BE EF",
+        "(%FT%T.%3f+01:00) alive",
+        "(%s.%6f) heartbeat peer=db1",
+        "(%s.%6f) 64 bytes from 192.0.2.1: icmp_seq=@ ttl=57 time=9 ms",
+        "(%F %T) 64 bytes from 192.0.2.1: icmp_seq=@ ttl=57 time=9 ms",
+    ] {
+        // The outage includes a midnight.
+        let (start, lost) = (86_400 * random.i64(19_000..21_000) - 21, random.i64(2..9));
+        let line = |number: i64| {
+            let at = jiff::Timestamp::from_second(start + number).expect("in range");
+            format!("{}\n", at.strftime(form)).replace('@', &number.to_string())
+        };
+        let log: String = (1..=20).chain(21 + lost..=60).map(line).collect();
+        let is_read = run_on(&log, "traces show in").0;
+        let flags = if is_read { String::new() } else { hints::hint(&log, "", "like this: ") };
+        assert_eq!(hints::read(&log, &flags), json!([60 - lost, 1_000 * lost + 1_000, 0]), "{log}");
     }
 }
 

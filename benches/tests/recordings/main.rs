@@ -8,6 +8,7 @@ mod files;
 mod forms;
 mod hints;
 mod invented;
+mod keyed;
 mod logs;
 mod pace;
 mod promises;

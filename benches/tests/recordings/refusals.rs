@@ -39,10 +39,11 @@ fn converted(input: impl AsRef<[u8]>, cause: &str) -> Vec<u8> {
 
 #[test]
 fn a_log_with_sequence_numbers_is_not_taken_for_ping() {
-    let flags = hint(sample("message-seq.log"), "", "like this: ");
-    assert_eq!(read(sample("message-seq.log"), &flags), json!([114, 7_000, 0]));
-    let (_, said, _) = run_on(sample("message-seq.log"), &format!("traces show in {flags}"));
-    assert!(said.contains(" 6 lost"), "{said}");
+    for flags in ["", "--no-header --arrival 2 --sequence 6"] {
+        assert_eq!(read(sample("message-seq.log"), flags), json!([114, 7_000, 0]));
+        let (_, said, _) = run_on(sample("message-seq.log"), &format!("traces show in {flags}"));
+        assert!(said.contains("read as a table") && said.contains(" 6 lost"), "{said}");
+    }
 }
 
 #[test]
