@@ -11,7 +11,7 @@ use super::kinds::Kind;
 use super::page::{by_age, chart, headline};
 use super::scatter::panels;
 use super::tables::tables;
-use super::{Findings, committed, wave};
+use super::{Findings, accrual, committed};
 
 /// The documents with tables. Each table is between `<!-- table: NAME -->` and `<!-- end -->`. The
 /// second part says whether it only has the detectors that people know.
@@ -27,7 +27,7 @@ fn documents_show_the_committed_results() {
         ("docs/headline.svg", headline(&findings).expect("drawable")),
         ("docs/tradeoff.svg", tradeoff(&findings)),
         ("docs/age.svg", by_age(report, false).expect("drawable")),
-        ("docs/phi.svg", wave::draw().expect("legal")),
+        ("docs/accrual.svg", accrual::draw().expect("legal")),
     ];
     for (name, known) in DOCUMENTS {
         let mut text = read(name);

@@ -3,6 +3,8 @@
 //!
 //! Without recordings, it draws the committed results.
 
+#[cfg(test)]
+mod accrual;
 mod age;
 mod bars;
 mod chart;
@@ -22,8 +24,6 @@ mod scheduled;
 mod table;
 mod tables;
 mod tuning;
-#[cfg(test)]
-mod wave;
 
 use std::io::{self, IsTerminal as _, Write};
 use std::path::PathBuf;
@@ -116,6 +116,8 @@ struct Findings {
 struct Words {
     answer: String,
     doubts: Vec<String>,
+    /// What was repaired or left out of the recordings. The terminal gets this while they are read.
+    warnings: Vec<String>,
     notes: Vec<String>,
     /// For the person whose network was recorded.
     advice: Option<whatif::Summary>,
@@ -240,8 +242,10 @@ fn measured(args: &Args) -> Result<(Findings, Words)> {
     let advice =
         (is_own && known.networks.len() == 1).then(|| whatif::advice(&inputs, None, outage));
     let advice = advice.and_then(Result::ok).map(|advice| whatif::Summary::of(&advice));
-    let doubts = inputs.iter().chain(&others).flat_map(|input| input.doubts.clone()).collect();
-    Ok((Findings { is_own, ..findings }, Words { doubts, advice, ..Words::default() }))
+    let all = || inputs.iter().chain(&others);
+    let doubts = all().flat_map(|input| input.doubts.clone()).collect();
+    let warnings = all().flat_map(|input| input.warnings.clone()).collect();
+    Ok((Findings { is_own, ..findings }, Words { doubts, warnings, advice, ..Words::default() }))
 }
 
 /// Returns the held-out recordings if there are any, or else the known ones.

@@ -19,7 +19,7 @@ const TEMPLATES: [(&str, &str); 5] = [
     ("page.html", include_str!("templates/page.html")),
     ("bars.svg", include_str!("templates/bars.svg")),
     ("chart.svg", include_str!("templates/chart.svg")),
-    ("phi.svg", include_str!("templates/phi.svg")),
+    ("accrual.svg", include_str!("templates/accrual.svg")),
     ("colours.css", include_str!("templates/colours.css")),
 ];
 
