@@ -77,6 +77,7 @@
 //! - `agreement`: undisturbed members that reach each other report each other as up, and no dead
 //!   member (`agree-within`).
 //! - `majority`: a host that has reached a majority for 10 s holds it, and lists those members.
+//!   Within `agree-within`, it lists each known member that one hub reaches, and has its record.
 //! - `split-brain`: two sides of a partition never both hold a majority, under the assumptions in
 //!   `docs/design/protocol.md` (`down-within`).
 //! - `incarnations`: incarnations never decrease unless a disk was restored. No incarnation or
@@ -97,7 +98,7 @@
 //! - `sizes`: a datagram has at most 1,200 bytes, a table 10,000 members, and one input causes at
 //!   most 64 + 4n outputs.
 //! - `traffic`: over 10 s, a member sends at most (50 + n) kB/s, and 2 kB/s once it has recovered
-//!   from the last fault.
+//!   from the last fault. The three that collect proofs of the majority may then add 30 n B/s.
 //! - `events`: each change of the table emits an event, numbered without gaps. A snapshot plus its
 //!   events equals the list: the state, address, port and labels of members and services.
 //! - `invariants`: each node's caches equal its table, and every suspect, watch and open claim has

@@ -6,8 +6,9 @@
 //! all-clear  observer ──▶ all, by flood     it has a sign of life that is newer than the warning
 //! ```
 //!
-//! The second observer keeps loss on one link from causing warnings. No verdict, majority or alert
-//! depends on this layer, and it sends nothing while all members are heard.
+//! The second observer keeps loss on one link from causing warnings. No verdict about a member, no
+//! majority and no alert depends on this layer, but the answer that a host has failed can wait for
+//! it. It sends nothing while all members are heard.
 
 mod budget;
 mod doubt;
