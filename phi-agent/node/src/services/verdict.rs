@@ -368,10 +368,9 @@ mod tests {
             net.power_off(5);
             net.run_ms(6_000);
             (3..3 + silent).for_each(|number| net.power_off(number));
-            for _ in 0..300 {
-                if net.node(1).warned(net.now).count() < silent.into() {
-                    net.run_ms(10);
-                }
+            let end = net.now + Duration::from_secs(3);
+            while net.node(1).warned(net.now).count() < silent.into() && net.now < end {
+                net.run_ms(10);
             }
             let since = net.now - Duration::from_secs(age_s);
             let failed =

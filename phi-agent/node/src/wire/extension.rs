@@ -11,7 +11,7 @@
 //! | [`Extension::Offer`] | Query about the receiver, with the tag `records` | sends a Report |
 //! | [`Lookup`] | order to forget start 0, which no member has | drops it as stale |
 //! | [`SharedProof`] | notice about id 0, which no member has | never gets one |
-//! | [the offer to pass proofs on](offering_proofs) | the last four bytes of a cookie | returns the cookie |
+//! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie | returns it |
 //!
 //! A tag starts the padding. If the extension has a value, one byte with its length and the value
 //! follow.

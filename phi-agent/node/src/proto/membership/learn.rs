@@ -1,8 +1,8 @@
 //! What others tell about who exists.
 //!
 //! What others say about a member that this node watches and hears neither revives nor removes it,
-//! and does not change its incarnation. A new member must show itself, or two members must report it.
-//! One is enough for a known member at its known address, if this node does not hear that member.
+//! and does not change its incarnation. A new member must show itself, or two members must report
+//! it. One is enough for a known member at its known address, if this node does not hear it.
 
 use std::net::SocketAddr;
 

@@ -322,7 +322,7 @@ impl Records {
         }
     }
 
-    /// Returns whether `id` is new enough for records. Proofs of the majority came later than those.
+    /// Returns whether `id` is new enough for records. Those are older than shared proofs.
     fn may_have_records(&self, id: NodeId, table: &Table) -> bool {
         self.store.get(id).is_some() || table.get(id).is_some_and(Member::passes_proofs)
     }

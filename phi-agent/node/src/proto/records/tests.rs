@@ -206,7 +206,7 @@ fn the_record_of_a_later_incarnation_crosses_a_single_hub() {
 #[test]
 fn spokes_learn_the_versions_of_each_other() {
     let mut net = Net::agents(3, |_| true);
-    let spokes = Vec::from_iter(4..=20);
+    let spokes: Vec<u16> = (4..=20).collect();
     net.partition(&spokes, &spokes, true);
     for spoke in &spokes {
         net.start_agent(*spoke, 1, true);

@@ -45,8 +45,8 @@ pub(crate) fn choose(
     let is_wanted =
         |it: &Member| it.is_met() && is_other(it.id) && !chosen.contains(&it.id) && can_help(it);
     chosen.extend(table.draw(help.random, &mut net.cx.rng, is_wanted));
-    // The first vouch makes its sender the bridge. So these come last: the bridge must change now and
-    // then, because a new member needs the word of two hubs.
+    // The first vouch makes its sender the bridge. So these come last: the bridge must change now
+    // and then, because a new member needs the word of two hubs.
     let remembered = net.detours.helpers(net.cx.me.interval(), net.cx.now);
     for id in bridge.into_iter().chain(remembered.filter(|_| help.is_retry)) {
         if is_other(id) && !chosen.contains(&id) && table.is_present(id) {

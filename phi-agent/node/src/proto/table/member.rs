@@ -153,8 +153,8 @@ impl Member {
         self.path.tokens.is_some()
     }
 
-    /// Returns whether more than one member's word shows that it exists. A node that starts believes
-    /// a single source about members that are gone.
+    /// Returns whether more than one member's word shows that it exists. A node that starts
+    /// believes a single source about members that are gone.
     pub(crate) const fn is_known_to_exist(&self) -> bool {
         self.claims.exists || self.claims.is_confirmed
     }

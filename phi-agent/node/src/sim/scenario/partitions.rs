@@ -1,7 +1,8 @@
 //! Random scenarios that spend most of their time in lasting partitions.
 //!
 //! Independent faults rarely last until the promise of one majority applies. Here they do, and
-//! hosts stall, stop and start meanwhile. No member joins or leaves, because that would void the promise.
+//! hosts stall, stop and start meanwhile. No member joins or leaves, because that would void the
+//! promise.
 
 use std::ops::Range;
 use std::time::Duration;

@@ -39,7 +39,9 @@ impl World {
             config.cluster = cluster;
         }
         #[cfg(test)]
-        config.iter_mut().for_each(|config| (self.configure)(index, config));
+        if let Some(config) = &mut config {
+            (self.configure)(index, config);
+        }
         let seeds = host.seeds.clone().unwrap_or(seeds);
         let has_troubles = self.has_bad_boots && !host.programs.is_empty();
         let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };

@@ -287,7 +287,7 @@ impl Poll {
         round.passes = round.passes.saturating_add(1);
         let is_retry = round.passes > 1;
         if !is_retry {
-            log!(debug, wanted = wanted.answers, turn = ?self.turn, "Asking members for their answers");
+            log!(debug, wanted = wanted.answers, "Asking members for their answers");
         }
         if self.turn.is_none() && self.spent >= QUESTIONS_MAX {
             return;

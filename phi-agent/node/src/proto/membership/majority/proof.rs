@@ -15,7 +15,7 @@
 //! lease, and no member lies.
 //!
 //! Each date is a time on this node's clock, and never later than the truth. There are two
-//! exceptions. A vouch has no echo, so its time on the way extends the lease. And so does a sender's
+//! exceptions. A vouch has no echo, so its time on the way extends the lease. So does a sender's
 //! clock that has stood still, by at most [`CLOCK_STOP_MAX`].
 //!
 //! Nothing here depends on a verdict, a stall or a watch. Dropping an answer is always safe.
@@ -29,7 +29,7 @@ use crate::ident::NodeId;
 use crate::proto::timing::CLOCK_STOP_MAX;
 
 /// So many `members`, this node included, are linked `since` then.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Proof {
     pub(super) since: Timestamp,
     pub(super) members: usize,
@@ -70,7 +70,7 @@ pub(super) struct Relayed {
 }
 
 /// The newest proof, and the answers that can become part of a newer one.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Proofs {
     newest: Option<Proof>,
     /// Since when each member is linked, …
@@ -204,7 +204,7 @@ impl Proofs {
 }
 
 /// The clock of another member. If it stands still, it falls behind that of this node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Clock {
     /// It has not stood still for long since it showed this.
     running_since: Duration,

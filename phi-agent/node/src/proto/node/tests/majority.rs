@@ -227,7 +227,7 @@ fn without_a_majority_all_members_count_that_a_node_reaches() {
     let mut net = Net::agents(41, |_| true);
     net.nodes.retain(|number, _| *number <= 20);
     let mut assert_counts = |cut_off: bool, expected: [usize; 2]| {
-        net.partition(&Vec::from_iter(1..=16), &[17, 18, 19, 20], cut_off);
+        net.partition(&(1..=16).collect::<Vec<_>>(), &[17, 18, 19, 20], cut_off);
         (0..20).for_each(|_| _ = net.run_ms(1_000));
         for second in 0..20 {
             for number in 1..=20 {

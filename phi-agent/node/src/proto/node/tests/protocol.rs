@@ -66,16 +66,18 @@ fn a_table_of_forty_is_learned_through_one_seed() {
 }
 
 /// Method: record what twenty idle members send in 100 s. Each sends one heartbeat per interval to
-/// each neighbour on the rings. Node 1 is its own seed, so it also says hello to itself. The member
-/// with the lowest id probes others for the proof of the majority. Nothing else is sent.
+/// each neighbour on the rings. Node 1 is its own seed, so it also says hello to itself. The
+/// members with the lowest ids send probes for the proof of the majority. Nothing else is sent.
 #[test]
-fn an_idle_cluster_sends_only_heartbeats_and_the_probes_of_one_member() {
+fn an_idle_cluster_sends_only_heartbeats_and_probes_for_the_proof() {
     let mut net = Net::cluster(20);
     net.transmissions.clear();
     net.run(100 * SECOND);
     let mut sent: BTreeMap<SocketAddr, usize> = BTreeMap::new();
     let (mut hellos, mut probes) = (0, 0);
-    let first = addr((1..=20).min_by_key(|number| id(*number)).expect("twenty"));
+    let mut line: Vec<u16> = (1..=20).collect();
+    line.sort_by_key(|number| id(*number));
+    let first: Vec<_> = line.into_iter().take(3).map(addr).collect();
     let mut bytes_sent = 0;
     for (from, to, bytes) in &net.transmissions {
         bytes_sent += bytes.len();
@@ -83,10 +85,10 @@ fn an_idle_cluster_sends_only_heartbeats_and_the_probes_of_one_member() {
         if kind == Kind::Heartbeat {
             *sent.entry(*from).or_default() += 1;
         } else if kind == Kind::Probe {
-            assert_eq!(*from, first);
+            assert!(first.contains(from), "{from}");
             probes += 1;
         } else if kind == Kind::Ack {
-            assert_eq!(*to, first);
+            assert!(first.contains(to), "{to}");
         } else {
             assert_eq!((kind, *to), (Kind::Hello, addr(1)), "from {from}");
             hellos += 1;
@@ -99,7 +101,10 @@ fn an_idle_cluster_sends_only_heartbeats_and_the_probes_of_one_member() {
         assert_eq!(beats, Some(100 * degree), "{index} with {degree} neighbours");
     }
     assert!(hellos <= 25, "one hello to itself every 5 s is enough: {hellos}");
-    assert!(probes <= 34 * 11, "eleven answers every 3 s are enough: {probes}");
+    assert!(
+        probes <= 34 * (11 + 3),
+        "every 3 s, eleven for answers, and three to those ahead: {probes}"
+    );
     let per_node = bytes_sent / 100 / 20;
     assert!(per_node < 5 * 75, "it must be less than five heartbeats of 75 bytes: {per_node} B/s");
 }
