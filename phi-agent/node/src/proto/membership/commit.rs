@@ -9,9 +9,9 @@ use phi_core::Timestamp;
 
 use super::absence::{self, Expected, Footing, PossibleMove};
 use super::inquiry::Inquiries;
-use super::majority::Tally;
 use super::quorum::Quorum;
 use super::sources::Sources;
+use super::tally::Tally;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::config::Detection;

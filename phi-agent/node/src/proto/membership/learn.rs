@@ -138,10 +138,9 @@ fn on_new_process(
     }
     // Without a third member, no second one can report a process that does not answer.
     let is_only_source = members.met().all(|member| [from.id, id].contains(&member.id));
-    let is_known_there = is_known_at(presence, members);
     let is_believed = if is_alive {
         let is_silent = net.contacts().is_silent(addr) || evidence::misses(id, members, &net.cx);
-        is_silent && (is_only_source || is_known_there)
+        is_silent && (is_only_source || is_known_at(presence, members))
     } else {
         // A node that has just started must count these at once, and may get no second table that
         // has them. For a member that it remembers, its own disk is the second source.
@@ -158,16 +157,7 @@ fn on_new_process(
         members.get(id).is_some_and(|known| is_far_ahead(incarnation, known.state.incarnation));
     let is_accepted = (is_confirmed || is_believed) && !is_taken && !is_far;
     if is_accepted && !inquire(presence, from.id, members, net) {
-        let is_addr_sure = members.get(id).is_none_or(|it| it.is_met() || it.claims.is_confirmed);
-        members.admit(presence, addr, Some(from.id), net)?;
-        // Other members behind the same hub may hear of it only from this node.
-        if is_alive
-            && is_known_there
-            && is_addr_sure
-            && let Some(mut member) = members.get_mut(id)
-        {
-            *member.is_confirmed_mut() = true;
-        }
+        admit_reported(presence, from.id, members, net)?;
         if let Support::Second { first, agreement } = support
             && is_alive
         {
@@ -192,6 +182,23 @@ fn on_new_process(
         messages::send_query(from.id, id, members, net);
     }
     Err(DropReason::Stale)
+}
+
+/// Adds the process that `source` has reported to the table.
+fn admit_reported(
+    told: &Presence,
+    source: NodeId,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let is_addr_sure = members.get(told.id).is_none_or(|it| it.is_met() || it.claims.is_confirmed);
+    let is_passed_on = told.finding == Finding::Alive && is_addr_sure && is_known_at(told, members);
+    members.admit(told, told.addr, Some(source), net)?;
+    // Other members behind the same hub may hear of a known member only from this node.
+    if let Some(mut member) = members.get_mut(told.id).filter(|_| is_passed_on) {
+        *member.is_confirmed_mut() = true;
+    }
+    Ok(())
 }
 
 /// Returns whether `told` adds no member and no address to those that this node knows, or knew

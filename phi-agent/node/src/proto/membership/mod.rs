@@ -17,6 +17,7 @@ mod quorum;
 pub(crate) mod refute;
 pub(crate) mod search;
 mod sources;
+mod tally;
 pub(crate) mod verify;
 
 pub(crate) use absence::FORGET_EPHEMERAL;

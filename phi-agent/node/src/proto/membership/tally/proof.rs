@@ -30,48 +30,48 @@ use crate::proto::timing::CLOCK_STOP_MAX;
 
 /// So many `members`, this node included, are linked `since` then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Proof {
-    pub(super) since: Timestamp,
-    pub(super) members: usize,
+pub(crate) struct Proof {
+    pub(crate) since: Timestamp,
+    pub(crate) members: usize,
 }
 
 /// What a proof must meet now.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Terms {
-    pub(super) now: Timestamp,
+pub(crate) struct Terms {
+    pub(crate) now: Timestamp,
     /// The known members, this node included.
-    pub(super) known: usize,
-    pub(super) lease: Duration,
-    pub(super) interval: Duration,
+    pub(crate) known: usize,
+    pub(crate) lease: Duration,
+    pub(crate) interval: Duration,
 }
 
 impl Terms {
     /// Returns how many other members make a majority together with this node.
-    pub(super) const fn needed(self) -> usize {
+    pub(crate) const fn needed(self) -> usize {
         self.known / 2
     }
 
     /// Returns a tenth more than that, because the receivers of a proof may know more members.
-    pub(super) const fn wanted(self) -> usize {
+    pub(crate) const fn wanted(self) -> usize {
         self.needed() + self.needed().div_ceil(10)
     }
 }
 
 /// A proof as the answer to a question passes it on.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Relayed {
+pub(crate) struct Relayed {
     /// When this node sent the question.
-    pub(super) asked: Timestamp,
+    pub(crate) asked: Timestamp,
     /// When the question arrived, on the sender's clock.
-    pub(super) arrived: Duration,
+    pub(crate) arrived: Duration,
     /// How old the proof was then.
-    pub(super) age: Duration,
-    pub(super) members: usize,
+    pub(crate) age: Duration,
+    pub(crate) members: usize,
 }
 
 /// The newest proof, and the answers that can become part of a newer one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Proofs {
+pub(crate) struct Proofs {
     newest: Option<Proof>,
     /// Since when each member is linked, …
     answers: BTreeMap<NodeId, Timestamp>,
@@ -84,30 +84,30 @@ pub(super) struct Proofs {
 }
 
 impl Proofs {
-    pub(super) const fn newest(&self) -> Option<Proof> {
+    pub(crate) const fn newest(&self) -> Option<Proof> {
         self.newest
     }
 
     /// Returns whether the newest proof still counts.
-    pub(super) fn is_proved(&self, terms: Terms) -> bool {
+    pub(crate) fn is_proved(&self, terms: Terms) -> bool {
         self.newest.is_some_and(|proof| terms.now < proof.since + terms.lease)
     }
 
-    pub(super) fn linked_since(&self, id: NodeId) -> Option<Timestamp> {
+    pub(crate) fn linked_since(&self, id: NodeId) -> Option<Timestamp> {
         self.answers.get(&id).copied()
     }
 
-    pub(super) fn answer_count(&self) -> usize {
+    pub(crate) fn answer_count(&self) -> usize {
         self.answers.len()
     }
 
     /// Returns the date of the newest answer.
-    pub(super) fn last_answer(&self) -> Option<Timestamp> {
+    pub(crate) fn last_answer(&self) -> Option<Timestamp> {
         self.by_date.last().map(|(since, _)| *since)
     }
 
     /// Records that the known member `id` has answered a question that this node `asked` then.
-    pub(super) fn on_answer(&mut self, id: NodeId, asked: Timestamp, terms: Terms) {
+    pub(crate) fn on_answer(&mut self, id: NodeId, asked: Timestamp, terms: Terms) {
         let is_news = self.linked_since(id) < Some(asked);
         // A date in the future is made up.
         if !is_news || !(self.void_before..=terms.now).contains(&asked) {
@@ -121,7 +121,7 @@ impl Proofs {
     }
 
     /// Records that the known member `id` has answered a question that `helper` `asked` then.
-    pub(super) fn on_vouch(&mut self, helper: NodeId, id: NodeId, asked: Timestamp, terms: Terms) {
+    pub(crate) fn on_vouch(&mut self, helper: NodeId, id: NodeId, asked: Timestamp, terms: Terms) {
         // A vouch can also arrive across a cut in one direction, from the other side.
         if let Some(helper_since) = self.linked_since(helper) {
             self.on_answer(id, asked.min(helper_since), terms);
@@ -129,7 +129,7 @@ impl Proofs {
     }
 
     /// Takes over the proof that the known member `id` has passed on.
-    pub(super) fn on_relayed(&mut self, id: NodeId, relayed: Relayed, terms: Terms) {
+    pub(crate) fn on_relayed(&mut self, id: NodeId, relayed: Relayed, terms: Terms) {
         let Relayed { asked, arrived, age, members } = relayed;
         if asked > terms.now {
             return; // a date in the future is made up
@@ -146,7 +146,7 @@ impl Proofs {
     }
 
     /// Makes a proof of the newest answers, if there are enough.
-    pub(super) fn conclude(&mut self, terms: Terms) {
+    pub(crate) fn conclude(&mut self, terms: Terms) {
         while self.answers.len() > terms.wanted() {
             self.drop_oldest();
         }
@@ -170,21 +170,21 @@ impl Proofs {
     }
 
     /// Voids all proofs and answers from before `time`, also those that are still on their way.
-    pub(super) fn void_before(&mut self, time: Timestamp) {
+    pub(crate) fn void_before(&mut self, time: Timestamp) {
         self.void_before = self.void_before.max(time);
         self.newest.take_if(|proof| proof.since < time);
         self.drop_before(time);
     }
 
     /// Drops the answer of `id`.
-    pub(super) fn drop_answer(&mut self, id: NodeId) {
+    pub(crate) fn drop_answer(&mut self, id: NodeId) {
         if let Some(since) = self.answers.remove(&id) {
             self.by_date.remove(&(since, id));
         }
     }
 
     /// Drops all about a member that is no longer known.
-    pub(super) fn forget(&mut self, id: NodeId) {
+    pub(crate) fn forget(&mut self, id: NodeId) {
         self.drop_answer(id);
         self.clocks.remove(&id);
     }

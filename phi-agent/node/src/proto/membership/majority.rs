@@ -1,17 +1,17 @@
 //! Does this node hold a majority of the members? People ask before they promote a replica.
 //!
 //! It does if its table lists more than half of the known members as up, and it has a recent
-//! [proof] that so many have answered. The table ends a majority early, and the proof ends it for
-//! certain. [`poll`] decides who asks for the answers.
-
-mod poll;
-mod proof;
+//! [proof](super::tally::proof) that so many have answered. The table ends a majority early, and
+//! the proof ends it for certain. The [poll](super::tally::poll) decides who asks for the answers.
 
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
 use super::commit::Membership;
+use super::tally::Tally;
+use super::tally::poll::Goal;
+use super::tally::proof::{Relayed, Terms};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
@@ -21,44 +21,6 @@ use crate::proto::state::Liveness;
 use crate::proto::timing;
 use crate::wire::extension::SharedProof;
 use crate::wire::{Interval, Rumors};
-use poll::{Goal, Poll};
-use proof::{Proofs, Relayed, Terms};
-
-/// The answers that this node has, and its questions.
-#[derive(Debug, Default)]
-pub(super) struct Tally {
-    proofs: Proofs,
-    poll: Poll,
-    /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
-    echo_interval: Option<Interval>,
-}
-
-impl Tally {
-    /// Records the new state of `id`. A member that is no longer up must answer again.
-    pub(super) fn on_state(&mut self, id: NodeId, liveness: Liveness) {
-        if liveness != Liveness::Up {
-            self.proofs.drop_answer(id);
-            self.poll.forget(id);
-        }
-    }
-
-    /// Drops all about a member that has left the table.
-    pub(super) fn forget(&mut self, id: NodeId) {
-        self.proofs.forget(id);
-        self.poll.forget(id);
-    }
-
-    /// Returns the date of the newest proof.
-    pub(super) fn proved_since(&self) -> Option<Timestamp> {
-        self.proofs.newest().map(|proof| proof.since)
-    }
-
-    /// Starts again without any answer.
-    fn void(&mut self, now: Timestamp) {
-        self.proofs.void_before(now);
-        self.poll.restart();
-    }
-}
 
 /// Returns how many members this node sees, and how many there are.
 pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {

@@ -1,0 +1,48 @@
+//! What this node has collected towards its majority: the [`proof`], and the [`poll`] for it.
+
+pub(super) mod poll;
+pub(super) mod proof;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::state::Liveness;
+use crate::wire::Interval;
+use poll::Poll;
+use proof::Proofs;
+
+/// The answers that this node has, and its questions.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    pub(super) proofs: Proofs,
+    pub(super) poll: Poll,
+    /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
+    pub(super) echo_interval: Option<Interval>,
+}
+
+impl Tally {
+    /// Records the new state of `id`. A member that is no longer up must answer again.
+    pub(super) fn on_state(&mut self, id: NodeId, liveness: Liveness) {
+        if liveness != Liveness::Up {
+            self.proofs.drop_answer(id);
+            self.poll.forget(id);
+        }
+    }
+
+    /// Drops all about a member that has left the table.
+    pub(super) fn forget(&mut self, id: NodeId) {
+        self.proofs.forget(id);
+        self.poll.forget(id);
+    }
+
+    /// Returns the date of the newest proof.
+    pub(super) fn proved_since(&self) -> Option<Timestamp> {
+        self.proofs.newest().map(|proof| proof.since)
+    }
+
+    /// Starts again without any answer.
+    pub(super) fn void(&mut self, now: Timestamp) {
+        self.proofs.void_before(now);
+        self.poll.restart();
+    }
+}
