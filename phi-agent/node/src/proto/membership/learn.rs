@@ -11,6 +11,7 @@ use super::inquiry::Inquiry;
 use super::sources::{Agreement, Support};
 use super::{absence, claims, evidence, lookup, refute};
 use crate::ident::NodeId;
+use crate::proto::absent::Absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::send::{Limit, Purpose, Transport, hello, join, messages, storm, sync};
@@ -18,7 +19,7 @@ use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, Urgency};
 use crate::proto::timing;
-use crate::wire::{Finding, Page, Presence};
+use crate::wire::{Finding, Page, Presence, Rumor};
 
 /// Handles a part of another member's table.
 pub(crate) fn on_page(
@@ -97,6 +98,7 @@ pub(crate) fn learn(
         Finding::Alive | Finding::Down | Finding::Left { .. } | Finding::Away { .. } => {
             on_move(from, presence, members, net);
             let result = claims::on_found(from, id, claim, members, net);
+            challenge_if_missing(from.id, presence, members, net);
             // If one source was not enough for its return, a handshake is.
             let is_still_gone =
                 |member: &Member| !member.is_present() && member.state.yields_to(claim);
@@ -105,6 +107,27 @@ pub(crate) fn learn(
             }
             result
         }
+    }
+}
+
+/// Has a member refute that it is missing, if `source` lists it as up in the same incarnation. This
+/// node cannot reach it, and no other member takes that state over, so none would tell it.
+fn challenge_if_missing(
+    source: NodeId,
+    told: &Presence,
+    members: &mut Membership,
+    net: &mut Transport,
+) {
+    let is_missing = |member: &Member| {
+        member.absent() == Some(Absent::Missing) && member.state.incarnation == told.incarnation
+    };
+    if told.finding != Finding::Alive || !members.get(told.id).is_some_and(is_missing) {
+        return;
+    }
+    members.sources.confirm(told, source, net.cx.now); // so that the source is asked again
+    if net.may(Limit::Later, told.id, timing::NOTICE_SPACING) {
+        let notice = Rumor::Notice { id: told.id, incarnation: told.incarnation };
+        messages::send_rumor(source, notice, members, net);
     }
 }
 
@@ -304,9 +327,22 @@ pub(super) fn reported_alive<'a>(
     members.sources.living(lately)
 }
 
-/// Drops old reports that have found no second source.
-pub(crate) fn on_beat(members: &mut Membership, net: &Transport) {
+/// Drops old reports that have found no second source. Asks again about known members that only one
+/// source reaches: the tables of the neighbours may all agree, so that nothing else causes a pull.
+pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     members.sources.expire(net.cx.now);
+    let lately = net.cx.now - timing::SETTLED.of(net.cx.me.interval());
+    for (told, source) in members.sources.living_with_source(lately) {
+        let is_open = match members.get(told.id) {
+            Some(known) if known.session == told.session => known.absent() == Some(Absent::Missing),
+            Some(known) if known.state.incarnation.start >= told.incarnation.start => false,
+            // While the hellos may still be answered, the source is not believed anyway.
+            Some(_) | None => net.contacts().is_silent(told.addr),
+        };
+        if is_open && is_known_at(told, members) {
+            sync::pull_about(told.id, source, net);
+        }
+    }
 }
 
 /// Says hello soon where a process is said to be.

@@ -144,7 +144,7 @@ mod tests {
         net.cx.now = NOW.saturating_add(Duration::from_secs(10));
         assert!(!learn::awaits_reported(&members, &net));
         net.cx.now = NOW.saturating_add(Duration::from_secs(600));
-        learn::on_beat(&mut members, &net);
+        learn::on_beat(&mut members, &mut net);
         assert_eq!(members.sources().len(), 0);
     }
 

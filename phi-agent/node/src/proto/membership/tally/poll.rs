@@ -431,6 +431,10 @@ mod tests {
         (members, net)
     }
 
+    fn probed_member(message: &Message) -> Option<NodeId> {
+        if let Message::Probe(probe) = message { Some(probe.subject) } else { None }
+    }
+
     /// Runs for a second. Returns the members that were probed, and the number of all questions.
     fn run_a_second(
         (members, net): &mut (Membership, Transport),
@@ -441,13 +445,12 @@ mod tests {
         for _ in 0..100 {
             net.cx.now = net.cx.now + Duration::from_millis(10);
             majority::on_due(members, net);
-            for message in drain(net).0 {
-                questions += 1;
-                let Message::Probe(probe) = message else { continue };
-                probed.insert(probe.subject.to_bits());
-                if answers(probe.subject.to_bits()) {
-                    majority::on_answer(probe.subject, net.cx.now, members, &net.cx);
-                }
+            let sent = drain(net).0;
+            questions += sent.len();
+            let subjects: Vec<NodeId> = sent.iter().filter_map(probed_member).collect();
+            probed.extend(subjects.iter().map(|id| id.to_bits()));
+            for id in subjects.into_iter().filter(|id| answers(id.to_bits())) {
+                majority::on_answer(id, net.cx.now, members, &net.cx);
             }
         }
         (probed, questions)

@@ -306,3 +306,21 @@ fn a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
         assert_eq!(holders(&net).len(), net.nodes.len(), "round {round}");
     }
 }
+
+/// Method: hosts 1 and 2 restart while they are cut off. Then they reach only host 3.
+#[test]
+fn a_missing_member_behind_a_hub_is_back_unless_it_has_died() {
+    for is_alive in [true, false] {
+        let mut net = Net::agents(5, |_| true);
+        net.partition(&[1, 2], &[3, 4, 5], true);
+        net.start_agent(2, 2, true);
+        net.start_agent(1, 2, true);
+        net.run_ms(15_000);
+        assert_eq!(net.holds(1, 5), Some(Liveness::Away));
+        net.nodes.retain(|number, _| is_alive || *number != 5);
+        net.partition(&[1, 2], &[3], false);
+        net.run_ms(20_000);
+        assert_eq!(net.holds(1, 4), Some(Liveness::Up));
+        assert_eq!(net.holds(1, 5) == Some(Liveness::Up), is_alive);
+    }
+}
