@@ -201,7 +201,7 @@ impl Membership {
             if let Some(verdict) = self.expected.same_verdict(presence) {
                 member.learn_details(verdict, None, now);
             }
-            member.claims.exists |= self.expected.misses(id);
+            member.claims.exists |= self.expected.misses(id) || source.is_none(); // on the disk
             // One that is gone cannot prove its address. The own disk is the second source.
             member.claims.is_confirmed = !member.is_present() && self.expected.remembers(presence);
             if let Some(evicted) = self.table.insert(member)? {
