@@ -305,7 +305,7 @@ impl Runner {
                 timers_late: self.lateness.clone(),
                 standing,
                 standing_since,
-                stale: self.engine.stale(now),
+                stale: self.engine.readiness(now).for_lists().err(),
                 majority: node.majority(),
                 not_met: node.not_met().map(|it| (it.name.clone(), it.addr)).collect(),
                 addr: interfaces::own_addr(node, socket.local_addr()),

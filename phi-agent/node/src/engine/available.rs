@@ -1,95 +1,111 @@
-//! The one list that a program routes by: the members that are up, or the usable instances of a
-//! service.
+//! Turns the members or the instances of a service into the list that a program routes by.
 
 use std::net::{IpAddr, SocketAddr};
 
 use phi_core::Timestamp;
 
 use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Node, Suspicion};
-use crate::services::{Listing, floor};
+use crate::proto::{Liveness, Node};
+use crate::services::route::{self, Candidate, Facts};
+use crate::services::{Listing, Query, ServiceObservation};
 use crate::wire::Labels;
+
+/// The answer to a [`Query`].
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct Route {
+    /// The same targets always have the same order.
+    pub targets: Vec<Target>,
+    /// Whether the list ignores the health checks. `None` without a floor.
+    pub below_floor: Option<bool>,
+}
 
 /// A member, or an instance of a service on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Target {
-    #[doc(hidden)]
     pub name: Name,
-    #[doc(hidden)]
     pub id: NodeId,
     /// The address of the member's agent.
-    #[doc(hidden)]
     pub addr: SocketAddr,
     /// Where the instance listens. For a member, this is where its agent does.
-    #[doc(hidden)]
     pub ip: IpAddr,
-    #[doc(hidden)]
     pub port: Option<u16>,
-    #[doc(hidden)]
     pub labels: Labels,
-    #[doc(hidden)]
-    pub suspicion: Suspicion,
 }
 
-/// Returns the members that are up, this one included. Others reach it at `own_addr`.
-pub(super) fn members(node: &Node, own_addr: SocketAddr, now: Timestamp) -> Vec<Target> {
-    let up = node.members().filter(|member| member.state.liveness == Liveness::Up);
-    let ids = up.map(|member| member.id).chain([node.config().identity.id]);
-    ids.filter_map(|id| member(id, node, own_addr, now)).collect()
+/// A target before it is chosen. Only the chosen ones are copied.
+#[derive(Debug)]
+struct Item<'a> {
+    name: &'a Name,
+    id: NodeId,
+    addr: SocketAddr,
+    instance: Option<&'a ServiceObservation>,
 }
 
-/// Returns the instances of `service` that clients on any host can use.
-pub(super) fn instances(
-    service: &Name,
-    listing: &Listing,
-    node: &Node,
-    own_addr: SocketAddr,
-    now: Timestamp,
-) -> Vec<Target> {
-    let needs_reserve = listing.needs_reserve(service);
-    let targets = listing.named(service).cloned().filter_map(|mut instance| {
-        let host = member(instance.id, node, own_addr, now)?;
-        instance.addr = host.addr;
-        instance.rate(host.suspicion, needs_reserve);
-        let (ip, port, suspicion) = (instance.ip(), instance.port, instance.suspicion);
-        instance.is_available().then_some(Target { ip, port, suspicion, ..host })
-    });
-    targets.collect()
+/// What a list is made from.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sources<'a> {
+    pub(super) node: &'a Node,
+    pub(super) listing: &'a Listing,
+    /// Where the others reach this agent.
+    pub(super) own_addr: SocketAddr,
+    pub(super) now: Timestamp,
 }
 
-/// Returns the instances of `service` that only a floor adds to the list.
-pub(super) fn fallbacks(
-    service: &Name,
-    listing: &Listing,
-    node: &Node,
-    own_addr: SocketAddr,
-    now: Timestamp,
-) -> Vec<Target> {
-    let targets = listing.named(service).filter_map(|instance| {
-        let suspicion = floor::fallback_level(instance, node.suspicion(instance.id, now), node)?;
-        let host = member(instance.id, node, own_addr, now)?;
-        let mut instance = instance.clone();
-        instance.addr = host.addr;
-        Some(Target { ip: instance.ip(), port: instance.port, suspicion, ..host })
-    });
-    targets.collect()
+impl<'a> Sources<'a> {
+    pub(super) fn route(self, query: &'a Query) -> Route {
+        let candidates = match &query.service {
+            Some(service) => self.instances(service),
+            None => self.members(),
+        };
+        let selection = route::select(candidates, query);
+        Route {
+            targets: selection.listed.iter().map(target).collect(),
+            below_floor: selection.below_floor,
+        }
+    }
+
+    fn members(self) -> Vec<Candidate<'a, Item<'a>>> {
+        let staying = self.node.members().filter(|member| member.state.liveness != Liveness::Left);
+        let ids = staying.map(|member| member.id).chain([self.node.config().identity.id]);
+        ids.filter_map(|id| self.member(id)).collect()
+    }
+
+    fn instances(self, service: &'a Name) -> Vec<Candidate<'a, Item<'a>>> {
+        let candidate = |instance: &'a ServiceObservation| {
+            let host = self.member(instance.id)?;
+            Some(Candidate {
+                item: Item { instance: Some(instance), ..host.item },
+                labels: host.labels,
+                facts: instance.facts(),
+                level: instance.listed_level(host.level),
+            })
+        };
+        self.listing.named(service).filter_map(candidate).collect()
+    }
+
+    fn member(self, id: NodeId) -> Option<Candidate<'a, Item<'a>>> {
+        let own = &self.node.config().identity;
+        let (name, addr, labels, liveness) = match self.node.member(id) {
+            Some(member) => (&member.name, member.addr, &member.labels, member.state.liveness),
+            None if id == own.id => (&own.name, self.own_addr, &own.labels, Liveness::Up),
+            None => return None,
+        };
+        Some(Candidate {
+            item: Item { name, id, addr, instance: None },
+            labels,
+            facts: if liveness == Liveness::Up { Facts::HEALTHY } else { Facts::RULED_OUT },
+            level: self.node.suspicion(id, self.now),
+        })
+    }
 }
 
-fn member(id: NodeId, node: &Node, own_addr: SocketAddr, now: Timestamp) -> Option<Target> {
-    let own = &node.config().identity;
-    let (name, addr, labels) = match node.member(id) {
-        Some(member) => (&member.name, member.addr, &member.labels),
-        None if id == own.id => (&own.name, own_addr, &own.labels),
-        None => return None,
+fn target(candidate: &Candidate<'_, Item<'_>>) -> Target {
+    let Item { name, id, addr, instance } = candidate.item;
+    let (ip, port) = match instance {
+        Some(instance) => (instance.ip_on(addr), instance.port),
+        None => (addr.ip(), Some(addr.port())),
     };
-    Some(Target {
-        name: name.clone(),
-        id,
-        addr,
-        ip: addr.ip(),
-        port: Some(addr.port()),
-        labels: labels.clone(),
-        suspicion: node.suspicion(id, now),
-    })
+    Target { name: name.clone(), id, addr, ip, port, labels: candidate.labels.clone() }
 }

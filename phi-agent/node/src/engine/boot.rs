@@ -8,7 +8,6 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use super::graceful_leave::GracefulLeave;
-use super::staleness::Staleness;
 use super::{Engine, Turn};
 use crate::findings;
 use crate::proto::{Config, Memory, Node, Setup};
@@ -63,7 +62,6 @@ impl Engine {
             services,
             findings: findings::Board::default(),
             graceful_leave: GracefulLeave::NotOrdered,
-            staleness: Staleness::new(at.now),
             roster: None,
             labels: None,
             checkpoint: Checkpoint::new(saved, at),

@@ -127,9 +127,11 @@ fn saved_deadlines_follow_a_step_of_the_wall_clock() {
 fn a_member_without_a_record_is_listed_after_three_intervals() {
     let net = Net::agents(3, |number| number != 3);
     let mut roster = Roster::new(addr(1), true);
+    let services = Layer::new(crate::services::Registry::default(), net.node(1));
     let steps = [0, 2_999, 3_000].map(|millis| {
         let now = net.now.saturating_add(Duration::from_millis(millis));
-        roster.update(&net.nodes[&1], true, now).map(|it| (it.events.len(), it.has_joined))
+        let update = roster.update(net.node(1), services.readiness(net.node(1), now), now);
+        update.map(|it| (it.events.len(), it.has_joined))
     });
     assert_eq!(steps, [Some((2, false)), None, Some((1, true))]);
 }

@@ -7,18 +7,10 @@ use std::num::NonZeroU16;
 
 use phi_core::Timestamp;
 
+use super::route::EvidenceAgainst;
 use crate::ident::Incarnation;
 use crate::proto::{Liveness, Member, Node, Reading, reach};
 use crate::wire::reach::Reach;
-
-/// The evidence against an instance, in rising order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Evidence {
-    None,
-    /// A fault of phi or a blip of the network would look the same, and can hit all instances.
-    Weak,
-    Strong,
-}
 
 /// How an agent went away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +29,7 @@ pub(super) struct Agentless {
     departure: Option<Departure>,
     /// Whether another member has had the address. Any answer from there is then not its own.
     is_replaced: bool,
-    evidence: Evidence,
+    evidence: EvidenceAgainst,
     /// When different evidence takes effect, if it still stands then.
     changes_at: Option<Timestamp>,
 }
@@ -65,7 +57,7 @@ impl Agentless {
             departure: same_absence.and_then(|it| it.departure).or_else(|| look.departure()),
             is_replaced: same_absence.is_some_and(|it| it.is_replaced)
                 || look.node.has_lost_address(look.member, look.now),
-            evidence: before.map_or(Evidence::None, |before| before.evidence),
+            evidence: before.map_or(EvidenceAgainst::None, |before| before.evidence),
             changes_at: None,
         };
         // The answer of the host can come after the accusation.
@@ -92,7 +84,7 @@ impl Agentless {
         Self { changes_at: None, ..self }
     }
 
-    pub(super) const fn evidence(self) -> Evidence {
+    pub(super) const fn evidence(self) -> EvidenceAgainst {
         self.evidence
     }
 
@@ -101,12 +93,12 @@ impl Agentless {
     }
 
     /// Returns the evidence that needs no witness.
-    const fn own_evidence(self) -> Evidence {
+    const fn own_evidence(self) -> EvidenceAgainst {
         match self.departure {
-            _ if self.is_replaced => Evidence::Strong,
-            Some(Departure::Ended) => Evidence::None,
-            Some(Departure::Hung) => Evidence::Weak,
-            Some(Departure::Silent) | None => Evidence::Strong,
+            _ if self.is_replaced => EvidenceAgainst::Strong,
+            Some(Departure::Ended) => EvidenceAgainst::None,
+            Some(Departure::Hung) => EvidenceAgainst::Weak,
+            Some(Departure::Silent) | None => EvidenceAgainst::Strong,
         }
     }
 }
@@ -134,17 +126,17 @@ impl Look<'_> {
             || self.member.has_agent_ended() && !self.node.config().detection.trusts_refusals()
     }
 
-    fn evidence_of_witnesses(self) -> Evidence {
+    fn evidence_of_witnesses(self) -> EvidenceAgainst {
         let of_host = reach::of(self.member, None, self.records);
         let of_port = self.port.and_then(|port| reach::of(self.member, Some(port), self.records));
         // A firewall may have begun to block the host check alone.
         let worst = if of_port == Some(Reach::Answers) { of_port } else { of_host.max(of_port) };
         match worst {
-            Some(Reach::Gone) => Evidence::Strong,
-            Some(Reach::Unanswered) => Evidence::Weak,
+            Some(Reach::Gone) => EvidenceAgainst::Strong,
+            Some(Reach::Unanswered) => EvidenceAgainst::Weak,
             // Where no check works, a host that stops refusing datagrams is the only hint.
-            None if !self.member.has_host_outlived_agent() => Evidence::Weak,
-            Some(Reach::Answers) | None => Evidence::None,
+            None if !self.member.has_host_outlived_agent() => EvidenceAgainst::Weak,
+            Some(Reach::Answers) | None => EvidenceAgainst::None,
         }
     }
 }

@@ -1,20 +1,20 @@
 //! The services of all members, and their changes as numbered events.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
 
-use super::agentless::{Agentless, Evidence, Look};
 use super::failure;
 use super::reading::{changes_at, services_of};
 use super::removed::{Instance, Removed};
-use super::usability::Usability;
+use super::route::{Facts, Needs};
+use super::usability::{Seen, Usability};
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Member, Node, Suspicion, is_uncheckable};
+use crate::proto::{Node, Suspicion, is_uncheckable};
 use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
 
 /// A service, as the local agent sees it.
@@ -65,11 +65,8 @@ pub struct ServiceObservation {
     /// The reason in its record. A doubt about its agent can replace that in `reason`.
     written_reason: ServiceReason,
     usability: Usability,
-    /// Its port, if other hosts can check that.
-    witnessed_port: Option<NonZeroU16>,
-    agentless: Option<Agentless>,
     /// Whether it has failed at any time since it was last up or ended.
-    has_outage_failed: bool,
+    pub(super) has_outage_failed: bool,
     /// Whether the members can say if it has failed.
     pub(super) has_evidence: bool,
     /// Since when `failed` is what it is.
@@ -112,30 +109,28 @@ impl Listing {
 
     /// Returns a copy with the levels of this moment.
     pub(crate) fn rated(&self, node: &Node, now: Timestamp) -> Self {
-        let reserves = self.iter().filter(|instance| instance.usability == Usability::Reserve);
-        let mut short: BTreeSet<&Name> = reserves.map(|instance| &instance.name).collect();
-        short.retain(|name| self.needs_reserve(name));
+        let mut needs: BTreeMap<&Name, Needs> = BTreeMap::new();
+        // Only the level of an instance with weak evidence depends on the other instances.
+        for doubtful in self.iter().filter(|instance| instance.facts().evidence.is_weak()) {
+            let all = self.named(&doubtful.name).map(ServiceObservation::facts);
+            needs.entry(&doubtful.name).or_insert_with(|| Needs::of(all));
+        }
         let mut copy = self.clone();
         for (id, instances) in &mut copy.0 {
             let host = node.suspicion(*id, now);
+            let level = |instance: &ServiceObservation| {
+                let needs = needs.get(&instance.name).copied().unwrap_or_default();
+                instance.usability.level(host, needs)
+            };
             // Most levels are unchanged, and their lists stay shared.
-            if instances.iter().all(|it| it.suspicion == it.level(host, short.contains(&it.name))) {
+            if instances.iter().all(|instance| instance.suspicion == level(instance)) {
                 continue;
             }
             for instance in Arc::make_mut(instances) {
-                instance.rate(host, short.contains(&instance.name));
+                instance.suspicion = level(instance);
             }
         }
         copy
-    }
-
-    /// Returns whether fewer than half of the instances of `name` would remain without those in
-    /// reserve. Instances that certainly cannot serve do not count: hosts that were retired last
-    /// week must not bring back one that hangs today.
-    pub(crate) fn needs_reserve(&self, name: &Name) -> bool {
-        let public = || self.named(name).filter(|instance| !instance.local_only);
-        let reserve = public().filter(|instance| instance.usability == Usability::Reserve).count();
-        reserve > 0 && reserve > public().filter(|instance| instance.usability.is_usable()).count()
     }
 
     /// Returns the instances of the service `name`.
@@ -156,8 +151,6 @@ pub(crate) struct Board {
     due: BTreeMap<NodeId, Timestamp>,
     /// Counts the updates. Not every change of a level is an event.
     pub(crate) generation: u64,
-    /// Whether the agent is still catching up after its start, and gives clients no list.
-    pub(crate) is_starting: bool,
 }
 
 impl Board {
@@ -186,17 +179,20 @@ impl Board {
     }
 
     /// Reads the services of the member `id` again. Returns the changes.
-    pub(super) fn update(
+    pub(super) fn read(
         &mut self,
         id: NodeId,
         node: &Node,
+        is_starting: bool,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
+        let Some(records) = node.records() else { return Vec::new() };
         self.generation += 1;
         self.update_host(id, node, now);
         let before = self.listing.0.remove(&id).unwrap_or_default();
         let (mut after, mut events) = (observe(id, node, now), Vec::new());
-        for new in &mut after {
+        let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
+        for (new, written) in after.iter_mut().zip(written) {
             let old = find(&before, &new.name);
             let skipped_end = old.and_then(|old| new.skipped_end(old, now));
             if let Some(ended) = &skipped_end {
@@ -205,9 +201,10 @@ impl Board {
             let is_event = new.follow(skipped_end.as_ref().or(old), now);
             let is_newly_failed = new.failed && !new.has_outage_failed;
             new.has_outage_failed |= new.failed;
-            new.weigh(old.and_then(|old| old.agentless), node, self.is_starting, now);
+            let seen = Seen { written, instance: new, node, records, is_starting, now };
+            new.usability = old.map_or(Usability::UNSEEN, |old| old.usability).after(seen);
             // The level in an event is about this instance alone.
-            new.rate(node.suspicion(id, now), false);
+            new.suspicion = new.usability.level(node.suspicion(id, now), Needs::default());
             if is_event || is_newly_failed {
                 events.push(self.emit(new.clone(), is_newly_failed, now));
             }
@@ -222,7 +219,7 @@ impl Board {
             self.removed.add(&old.name, instance);
             events.push(self.emit(gone, false, now));
         }
-        let settles_at = after.iter().filter_map(|instance| instance.agentless?.changes_at());
+        let settles_at = after.iter().filter_map(|instance| instance.usability.changes_at());
         self.due.remove(&id);
         self.due.extend(settles_at.chain(changes_at(id, node, now)).min().map(|at| (id, at)));
         if !after.is_empty() {
@@ -259,7 +256,12 @@ impl ServiceObservation {
     /// translated address, or if the service is [local only](Self::local_only).
     #[must_use]
     pub fn ip(&self) -> IpAddr {
-        self.other_ip.unwrap_or_else(|| self.addr.ip())
+        self.ip_on(self.addr)
+    }
+
+    /// The same, if its member has the address `member`.
+    pub(crate) fn ip_on(&self, member: SocketAddr) -> IpAddr {
+        self.other_ip.unwrap_or_else(|| member.ip())
     }
 
     /// Returns whether it needs attention.
@@ -269,57 +271,14 @@ impl ServiceObservation {
         self.state == ServiceState::Down && !self.maintenance
     }
 
-    /// Sets its level, given that of its member. That one changes with time alone.
-    pub(crate) fn rate(&mut self, host: Suspicion, needs_reserve: bool) {
-        self.suspicion = self.level(host, needs_reserve);
+    /// Returns what decides whether clients on other hosts should use it.
+    pub(crate) const fn facts(&self) -> Facts {
+        if self.local_only { Facts::RULED_OUT } else { self.usability.facts }
     }
 
-    fn level(&self, host: Suspicion, needs_reserve: bool) -> Suspicion {
-        let is_called_up = needs_reserve && self.usability == Usability::Reserve;
-        if is_called_up { Suspicion::WITHOUT_AGENT } else { self.usability.suspicion(host) }
-    }
-
-    /// Returns whether clients on other hosts should use it.
-    pub(crate) fn is_available(&self) -> bool {
-        let is_called_up = self.suspicion == Suspicion::WITHOUT_AGENT;
-        (self.usability.is_usable() || is_called_up) && !self.local_only
-    }
-
-    /// Returns the evidence against it while it has no news from its agent.
-    pub(super) fn evidence(&self) -> Evidence {
-        self.agentless.map_or(Evidence::None, Agentless::evidence)
-    }
-
-    /// Adds the evidence that has come up without its agent, `before` or now.
-    fn weigh(&mut self, before: Option<Agentless>, node: &Node, is_starting: bool, now: Timestamp) {
-        let member = node.member(self.id);
-        let missed = member.filter(|member| member.state.liveness != Liveness::Up);
-        self.agentless = match missed.zip(node.records()) {
-            Some((member, records)) => {
-                let look =
-                    Look { member, port: self.witnessed_port, node, records, is_starting, now };
-                Some(Agentless::after(before, look))
-            }
-            None if self.usability == Usability::Unconfirmed => before.map(Agentless::after_return),
-            None => None,
-        };
-        self.usability = self.usability.given(self.evidence());
-        // To an agent that is cut off, all others are silent, so none is worse than another.
-        let is_candidate = match self.usability {
-            Usability::Unusable => false,
-            Usability::RuledOut => missed.is_some_and(Member::is_present),
-            Usability::WithHost
-            | Usability::Unconfirmed
-            | Usability::WithoutAgent
-            | Usability::Reserve => true,
-        };
-        if self.reason == ServiceReason::CutOff && is_candidate {
-            self.usability = Usability::WithoutAgent;
-        }
-        // After a failure, only a new sign of life makes it usable. Its host may have rebooted.
-        if self.has_outage_failed {
-            self.usability = Usability::Unusable;
-        }
+    /// Returns its level in a list that has it. Its member has the level `host`.
+    pub(crate) fn listed_level(&self, host: Suspicion) -> Suspicion {
+        self.usability.listed_level(host)
     }
 
     const fn is_lost_to_witnesses(&self) -> bool {
@@ -390,9 +349,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
     let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
     let observe = |(it, written): (Service, &Service)| ServiceObservation {
         written_reason: written.reason,
-        usability: Usability::of(id, written, it.reason, node),
-        witnessed_port: written.witnessed_port(),
-        agentless: None,
+        usability: Usability::UNSEEN,
         suspicion: Suspicion::ABSENT,
         member: member.clone(),
         id,

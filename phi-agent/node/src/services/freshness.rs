@@ -1,4 +1,4 @@
-//! The one answer to "is this evidence current?".
+//! Remembers what this agent may have missed, and says whether a piece of evidence is still current.
 //!
 //! An agent can miss something in three ways: it does not run, it has no majority, or it hears none
 //! of the neighbours that bring it records. What it knew before may then be wrong, and must not
@@ -57,8 +57,6 @@ pub(super) enum Basis {
     Check { ended: Stamp },
     /// A check on this host that has just reached its limit.
     Timeout { began: Stamp, limit: Duration },
-    /// The states of the other members.
-    View,
     /// The records of the other members.
     Records,
     /// The loss of a host. All members are found again in the time `to_settle` after a partition.
@@ -74,7 +72,6 @@ impl Freshness {
             Basis::Timeout { began, limit } => {
                 self.stalls.total.saturating_sub(began.total) <= limit / 10
             }
-            Basis::View => self.has_majority && now >= self.view_since,
             Basis::Records => now >= self.records_since,
             // When a partition heals, the majority is back before the last members are. An old loss
             // shows when the records begin to count, or just after that.
@@ -90,11 +87,6 @@ impl Freshness {
     /// have been in the same minority.
     pub(super) fn records_count_from(majority_since: Timestamp) -> Timestamp {
         majority_since.saturating_add(CATCH_UP)
-    }
-
-    /// Returns whether the node has just come out of a stall or a suspend.
-    pub(crate) fn is_catching_up(&self, now: Timestamp) -> bool {
-        now < self.view_since || self.is_paused(now)
     }
 
     /// Returns whether verdicts must wait for a moment, but keep their age if they still hold then.

@@ -6,11 +6,12 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::board::{Board, ServiceEvent};
-use super::freshness::Basis;
+use super::catch_up::CatchUp;
 use super::last_record::LastRecord;
+use super::readiness::Readiness;
 use super::registry::Registry;
 use super::saved::Calendar;
-use super::verdict::{self, Knowledge, Question, Verdict, Who};
+use super::verdict::{self, Question, Verdict, Who};
 use crate::proto::{Node, Reading, Safeguard};
 
 /// How long after catching up an agent still believes a reminder of its maintenance.
@@ -25,6 +26,7 @@ const REMINDER_LAG: Duration = Duration::from_secs(1);
 pub(crate) struct Layer {
     pub(crate) registry: Registry,
     pub(crate) board: Board,
+    pub(crate) catch_up: CatchUp,
     /// When the list of all services was first current.
     first_current_at: Option<Timestamp>,
     /// The start of the node in which the registry counts changes.
@@ -35,17 +37,12 @@ impl Layer {
     pub(crate) fn new(mut registry: Registry, node: &Node) -> Self {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
         let start = node.incarnation().start;
-        Self { registry, board: Board::default(), first_current_at: None, start }
+        let catch_up = CatchUp::new(node.started());
+        Self { registry, board: Board::default(), catch_up, first_current_at: None, start }
     }
 
-    /// Returns whether the list of all services is current. The records of the others arrive a
-    /// moment after the majority, so that alone would let an empty list pass.
-    pub(crate) fn is_current(&self, node: &Node, now: Timestamp) -> bool {
-        // A node that is alone has nothing to wait for, not even its first look for neighbours.
-        let is_alone = node.members().next().is_none();
-        let has_records = node.records().is_some_and(Reading::is_synced)
-            && self.registry.freshness.is_current(Basis::Records, now);
-        node.majority().is_held() && (is_alone || has_records)
+    pub(crate) const fn readiness<'a>(&'a self, node: &'a Node, now: Timestamp) -> Readiness<'a> {
+        Readiness { node, freshness: &self.registry.freshness, catch_up: &self.catch_up, now }
     }
 
     /// Returns whether the list of all services has been current at any time since the start.
@@ -124,7 +121,7 @@ impl Layer {
         node: &mut Node,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
-        if !self.has_been_current() && self.is_current(node, now) {
+        if !self.has_been_current() && self.readiness(node, now).for_services() {
             self.first_current_at = Some(now);
         }
         if node.records().is_some_and(Reading::is_cut_from_news) {
@@ -136,7 +133,8 @@ impl Layer {
         if self.registry.freshness.on_majority(node.majority().is_held(), now) {
             hosts.extend(self.board.hosts());
         }
-        hosts.into_iter().flat_map(|id| self.board.update(id, node, now)).collect()
+        let is_starting = self.catch_up.is_starting();
+        hosts.into_iter().flat_map(|id| self.board.read(id, node, is_starting, now)).collect()
     }
 
     /// Returns the answer about `who`, or about the majority.
@@ -147,8 +145,7 @@ impl Layer {
         node: &Node,
         now: Timestamp,
     ) -> Verdict {
-        let known = Knowledge { node, board: &self.board, freshness: &self.registry.freshness };
-        verdict::of(who, question, known, now)
+        verdict::of(who, question, &self.board, self.readiness(node, now))
     }
 
     /// Lets the witnesses check the hosts that `who` names. Without services, they do that only on
@@ -177,10 +174,11 @@ mod tests {
     fn the_list_is_current_again_a_second_after_a_cut_from_all_neighbours() {
         let net = Net::agents(3, |_| true);
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
-        assert!(layer.is_current(&net.nodes[&1], net.now));
+        assert!(layer.readiness(&net.nodes[&1], net.now).for_services());
         layer.registry.freshness.on_cut_from_news(net.now);
         let after = |millis| net.now.saturating_add(Duration::from_millis(millis));
-        let is_current = [999, 1_000].map(|it| layer.is_current(&net.nodes[&1], after(it)));
+        let is_current =
+            [999, 1_000].map(|it| layer.readiness(&net.nodes[&1], after(it)).for_services());
         assert_eq!(is_current, [false, true]);
     }
 

@@ -6,12 +6,12 @@
 mod address;
 mod agentless;
 mod board;
+pub(crate) mod catch_up;
 mod check;
 mod check_result;
 mod checkpoint;
 mod entry;
 mod failure;
-pub(crate) mod floor;
 mod freshness;
 mod http;
 mod last_record;
@@ -19,14 +19,15 @@ mod layer;
 mod listeners;
 mod maintenance;
 mod plan;
+mod readiness;
 mod reading;
 mod registry;
 mod removed;
 mod report;
+pub(crate) mod route;
 mod saved;
 mod sources;
 mod streak;
-#[doc(hidden)]
 mod usability;
 pub mod verdict;
 
@@ -47,12 +48,15 @@ pub use http::{HttpCheck, HttpHeader, HttpServer};
 pub(crate) use layer::Layer;
 pub(crate) use listeners::Listeners;
 pub(crate) use plan::{Choice, ConnectProbe, Plan, Sighting};
+pub(crate) use readiness::Readiness;
 #[cfg(feature = "sim")]
 pub(crate) use reading::services_of;
 pub(crate) use registry::Registry;
 pub use report::ServiceError;
 #[doc(hidden)]
 pub use report::{Beat, EVERY, Reporter, Source, TIME_MAX};
+#[doc(hidden)]
+pub use route::Query;
 pub(crate) use saved::{Calendar, Saved};
 #[doc(hidden)]
 pub use streak::FailedChecks;

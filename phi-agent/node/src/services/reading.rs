@@ -3,7 +3,7 @@
 use phi_core::Timestamp;
 
 use super::failure::{self, Evidence};
-use super::freshness::Freshness;
+use super::readiness::Readiness;
 use crate::ident::NodeId;
 use crate::proto::{CheckResults, Liveness, Member, Node, Standing};
 use crate::wire::service::Service;
@@ -32,7 +32,8 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     });
     let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
     let results = absent.map(|member| CheckResults::of(member, records));
-    let is_current = node.majority().is_held() && (member.is_none() || now >= caught_up_at(node));
+    let is_current = node.majority().is_held()
+        && (member.is_none() || now >= Readiness::for_failures_from(node));
     // A node that was cut off may hold the last record of a member that is long gone.
     let may_be_old = member.is_some_and(|it| may_be_gone(it, node));
     let read = |last: &Service| {
@@ -80,7 +81,7 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
     let next_look = may_be_gone(member, node).then(|| now.saturating_add(member.interval.get()));
     let times = record.body.content.services.iter().flat_map(|service| {
         let maintenance_ends = record.maintenance_ends(service).filter(|_| is_absent);
-        [maintenance_ends, Some(caught_up_at(node)), next_look]
+        [maintenance_ends, Some(Readiness::for_failures_from(node)), next_look]
     });
     times.flatten().filter(|at| *at > now).min()
 }
@@ -92,11 +93,6 @@ fn may_be_gone(member: &Member, node: &Node) -> bool {
     let overdue_at = last_sign.map(|last| last.saturating_add(2 * member.interval.get()));
     let is_unheard = overdue_at.is_some() && overdue_at < node.majority_since();
     is_unheard || member.is_said_to_be_down()
-}
-
-fn caught_up_at(node: &Node) -> Timestamp {
-    // A new process can hold the majority before it has first counted the members.
-    Freshness::records_count_from(node.majority_since().unwrap_or_else(|| node.started()))
 }
 
 /// Returns the reason of a service whose agent is away or down.

@@ -1,71 +1,154 @@
-//! May clients use an instance of a service? Its state alone does not say: an instance whose agent
-//! is upgraded is `unknown`, and serves as well as before.
+//! Collects the facts about one instance that the list to route by needs, and gives it a level.
+//!
+//! Its state alone does not say whether clients may use it: an instance whose agent is upgraded is
+//! `unknown`, and serves as well as before.
 
-use super::agentless::Evidence;
-use crate::ident::NodeId;
-use crate::proto::{Liveness, Node, Suspicion};
+use phi_core::Timestamp;
+
+use super::agentless::{Agentless, Look};
+use super::board::ServiceObservation;
+use super::route::{Check, EvidenceAgainst, Facts, Needs};
+use crate::proto::{Liveness, Member, Node, Reading, Suspicion};
 use crate::wire::service::{Service, ServiceReason};
 
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Usability {
+    pub(super) facts: Facts,
+    /// `None` if the instance does not serve, whatever its agent does.
+    support: Option<Support>,
+    agentless: Option<Agentless>,
+}
+
+/// What supports the belief that an instance serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Usability {
-    /// It is up, as far as its host is.
-    WithHost,
-    /// It was up, and its agent is back but has not said so again.
+enum Support {
+    /// Its agent says so.
+    Confirmed,
+    /// Its agent is back, but has not said so again.
     Unconfirmed,
-    /// It was up, and its agent is suspect or absent.
+    /// Its agent said so, and is now suspect or absent.
     WithoutAgent,
-    /// There is weak evidence against it. It is used only if too few instances would remain.
-    Reserve,
-    /// There is strong evidence against it, and it has no news from its agent.
-    RuledOut,
-    Unusable,
+}
+
+/// One reading of an instance.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Seen<'a> {
+    /// What its record says, …
+    pub(super) written: &'a Service,
+    /// … and what this agent concludes from that.
+    pub(super) instance: &'a ServiceObservation,
+    pub(super) node: &'a Node,
+    pub(super) records: Reading<'a>,
+    pub(super) is_starting: bool,
+    pub(super) now: Timestamp,
 }
 
 impl Usability {
-    /// Judges an instance on the member `id`. `written` is what its record says, and `reason` what
-    /// `node` concludes from that. [`given`](Self::given) adds the evidence against it.
-    pub(super) fn of(id: NodeId, written: &Service, reason: ServiceReason, node: &Node) -> Self {
-        use ServiceReason::{AgentAbsent, AgentRestarted, Alive, CutOff, Outdated, Suspect};
-        let Some(records) = node.records() else { return Self::Unusable };
-        // An older agent does not say what a service was before the restart. Most were up.
-        let is_old = records.get(id).is_some_and(|record| !record.body.content.warns);
-        let awaits_news = written.was_up || is_old && written.reason == AgentRestarted;
-        let was_up = written.reason == Alive || awaits_news;
+    /// An instance before its first reading.
+    pub(super) const UNSEEN: Self =
+        Self { facts: Facts::RULED_OUT, support: None, agentless: None };
+
+    /// Returns the conclusion from this one and a new reading.
+    pub(super) fn after(self, seen: Seen<'_>) -> Self {
+        let support = seen.support();
+        let agentless = match seen.look() {
+            Some(look) => Some(Agentless::after(self.agentless, look)),
+            None if seen.is_unconfirmed() => self.agentless.map(Agentless::after_return),
+            None => None,
+        };
+        let found = agentless.map_or(EvidenceAgainst::None, Agentless::evidence);
+        let evidence = match support {
+            None => EvidenceAgainst::Strong,
+            Some(_) if seen.is_explained_by_own_cut(found) => EvidenceAgainst::None,
+            Some(_) => found,
+        };
+        let check = if seen.written.is_fallback { Check::Fails } else { Check::Passes };
+        Self { facts: Facts { check, evidence }, support, agentless }
+    }
+
+    /// Returns when time alone next changes the facts.
+    pub(super) fn changes_at(self) -> Option<Timestamp> {
+        self.agentless?.changes_at()
+    }
+
+    /// Returns the level of the instance in a list that has it. Its member has the level `host`.
+    pub(super) fn listed_level(self, host: Suspicion) -> Suspicion {
+        match self.support {
+            _ if self.facts.evidence.is_weak() => Suspicion::WITHOUT_AGENT,
+            Some(Support::Confirmed) => host,
+            Some(Support::Unconfirmed) => host.max(Suspicion::WITHOUT_AGENT),
+            Some(Support::WithoutAgent) => Suspicion::WITHOUT_AGENT,
+            None => Suspicion::ABSENT,
+        }
+    }
+
+    /// Returns the level that users see, given the `needs` of the whole service.
+    pub(super) fn level(self, host: Suspicion, needs: Needs) -> Suspicion {
+        if self.support.is_none() || self.facts.check == Check::Fails {
+            Suspicion::ABSENT
+        } else if needs.admit(self.facts) {
+            self.listed_level(host)
+        } else if host >= Suspicion::SUSPECT {
+            host // it rises with that of a silent member, until the verdict
+        } else {
+            Suspicion::ABSENT
+        }
+    }
+}
+
+impl<'a> Seen<'a> {
+    fn support(self) -> Option<Support> {
+        // After a failure, only a new sign of life counts, because its host may have rebooted. But
+        // the floor exists for checks that have failed.
+        let has_failed = self.instance.has_outage_failed && !self.written.is_fallback;
+        if has_failed || !self.may_serve() {
+            None
+        } else if self.missed().is_some() || self.instance.reason == ServiceReason::CutOff {
+            Some(Support::WithoutAgent)
+        } else if self.is_unconfirmed() {
+            Some(Support::Unconfirmed)
+        } else {
+            Some(Support::Confirmed)
+        }
+    }
+
+    /// Returns whether it served at the last news, and no verdict or maintenance has ended that.
+    fn may_serve(self) -> bool {
+        use ServiceReason::{AgentAbsent, Alive, CutOff, Outdated, Suspect};
+        let Self { written, instance, .. } = self;
+        let has_served = written.reason == Alive || written.is_fallback || self.awaits_news();
         // Any other reason is a conclusion about the host or the service.
-        let is_open =
-            reason == written.reason || matches!(reason, AgentAbsent | CutOff | Outdated | Suspect);
-        if !was_up || !is_open || records.is_in_maintenance(id) {
-            return Self::Unusable;
-        }
-        match node.member(id).filter(|member| member.state.liveness != Liveness::Up) {
-            None if awaits_news || reason == Outdated => Self::Unconfirmed,
-            None => Self::WithHost,
-            Some(_) => Self::WithoutAgent,
-        }
+        let is_open = instance.reason == written.reason
+            || matches!(instance.reason, AgentAbsent | CutOff | Outdated | Suspect);
+        has_served && is_open && !instance.maintenance
     }
 
-    /// Applies the `evidence` that has come up since its agent went away.
-    pub(super) const fn given(self, evidence: Evidence) -> Self {
-        match (self, evidence) {
-            (Self::Unconfirmed | Self::WithoutAgent, Evidence::Weak) => Self::Reserve,
-            (Self::Unconfirmed | Self::WithoutAgent, Evidence::Strong) => Self::RuledOut,
-            _ => self,
-        }
+    fn is_unconfirmed(self) -> bool {
+        self.may_serve() && (self.awaits_news() || self.instance.reason == ServiceReason::Outdated)
     }
 
-    pub(super) const fn is_usable(self) -> bool {
-        matches!(self, Self::WithHost | Self::Unconfirmed | Self::WithoutAgent)
+    /// Returns whether it was up before its agent restarted, which cannot tell yet.
+    fn awaits_news(self) -> bool {
+        // An older agent does not say what a service was before the restart. Most were up.
+        let record = self.records.get(self.instance.id);
+        let is_old = record.is_some_and(|record| !record.body.content.warns);
+        self.written.was_up || is_old && self.written.reason == ServiceReason::AgentRestarted
     }
 
-    /// Returns the level of an instance whose member has the level `host`.
-    pub(super) fn suspicion(self, host: Suspicion) -> Suspicion {
-        match self {
-            Self::WithHost => host,
-            Self::Unconfirmed => host.max(Suspicion::WITHOUT_AGENT),
-            Self::WithoutAgent => Suspicion::WITHOUT_AGENT,
-            // The level rises with that of a silent member, until the verdict.
-            Self::Reserve | Self::RuledOut if host >= Suspicion::SUSPECT => host,
-            Self::Reserve | Self::RuledOut | Self::Unusable => Suspicion::ABSENT,
-        }
+    /// To an agent that is cut off, all others are silent. Only an earlier verdict still counts.
+    fn is_explained_by_own_cut(self, evidence: EvidenceAgainst) -> bool {
+        let is_suspect = self.missed().is_some_and(Member::is_present);
+        self.instance.reason == ServiceReason::CutOff && (evidence.is_weak() || is_suspect)
+    }
+
+    /// Returns its member, unless that is up.
+    fn missed(self) -> Option<&'a Member> {
+        self.node.member(self.instance.id).filter(|member| member.state.liveness != Liveness::Up)
+    }
+
+    fn look(self) -> Option<Look<'a>> {
+        let Self { written, node, records, is_starting, now, .. } = self;
+        let port = written.witnessed_port();
+        Some(Look { member: self.missed()?, port, node, records, is_starting, now })
     }
 }

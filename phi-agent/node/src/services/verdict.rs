@@ -7,9 +7,10 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::board::{Board, ServiceObservation};
-use super::freshness::{Basis, Freshness};
+use super::freshness::Basis;
+use super::readiness::Readiness;
 use crate::ident::{Name, ParseNameError};
-use crate::proto::{Liveness, Majority, Member, Node, Reading};
+use crate::proto::{Liveness, Majority, Member, Node};
 use crate::wire::service::ServiceReason;
 use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
 
@@ -75,40 +76,27 @@ pub enum Ground {
     Service(ServiceReason, Option<u8>),
 }
 
-/// All that an answer rests on.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Knowledge<'a> {
-    pub(super) node: &'a Node,
-    pub(super) board: &'a Board,
-    pub(super) freshness: &'a Freshness,
-}
-
 /// Returns the answer about `who`, or about the majority.
 pub(super) fn of(
     who: Option<&Who>,
     question: Question,
-    known: Knowledge<'_>,
-    now: Timestamp,
+    board: &Board,
+    readiness: Readiness<'_>,
 ) -> Verdict {
-    let Knowledge { node, board, freshness } = known;
+    let Readiness { node, freshness, now, .. } = readiness;
     let unknown = |ground| Verdict::new(Unknown, ground, now);
     let since = freshness.view_since();
-    let needs_records = |who: &Who| who.service.is_some() || question == Question::Failure;
-    let has_records = || {
-        node.records().is_some_and(Reading::is_synced) && freshness.is_current(Basis::Records, now)
-    };
+    let needs_records =
+        who.is_some_and(|who| who.service.is_some() || question == Question::Failure);
     let may_be_stale = |found: Verdict| {
         let loss = Basis::LostHost { since: found.since, to_settle: time_to_settle(node) };
         found.is_lost_host() && !freshness.is_current(loss, now)
     };
-    let found = match who {
-        None if !freshness.has_majority() => Verdict::new(Down, Ground::Minority, since),
-        _ if !freshness.has_majority() => unknown(Ground::Minority),
-        _ if !freshness.is_current(Basis::View, now) => unknown(Ground::CatchingUp),
-        _ if freshness.is_paused(now) => unknown(Ground::Paused),
-        None => Verdict::new(Up, Ground::Majority, since),
-        Some(who) if needs_records(who) && !has_records() => unknown(Ground::CatchingUp),
-        Some(who) => match who.look_up(question, node, board) {
+    let found = match (who, readiness.for_verdicts(needs_records)) {
+        (None, Err(Ground::Minority)) => Verdict::new(Down, Ground::Minority, since),
+        (_, Err(ground)) => unknown(ground),
+        (None, Ok(())) => Verdict::new(Up, Ground::Majority, since),
+        (Some(who), Ok(())) => match who.look_up(question, node, board) {
             Some(found) if may_be_stale(found) => unknown(Ground::CatchingUp),
             Some(found) if may_be_partition(found, node, now) => unknown(Ground::Unsettled),
             Some(found) if may_be_minority(found, node, now) => unknown(Ground::Unsettled),
@@ -304,6 +292,8 @@ mod tests {
     use super::*;
     use crate::ident::{Incarnation, NodeId};
     use crate::proto::Config;
+    use crate::services::catch_up::CatchUp;
+    use crate::services::freshness::Freshness;
 
     fn at(seconds: u64) -> Timestamp {
         Timestamp::from_nanos(seconds * 1_000_000_000)
@@ -391,8 +381,13 @@ mod tests {
             let verdict = of(
                 Some(&who),
                 Question::State,
-                Knowledge { node: &node, board: &Board::default(), freshness: &trust },
-                at(now),
+                &Board::default(),
+                Readiness {
+                    node: &node,
+                    freshness: &trust,
+                    catch_up: &CatchUp::new(at(0)),
+                    now: at(now),
+                },
             );
             (verdict.state, verdict.since)
         };

@@ -31,7 +31,7 @@ impl Followers {
             of_node: engine.node().generation(),
             of_services: engine.services().board.generation,
             majority: Some(engine.node().majority()),
-            stale: engine.stale(clock::now()),
+            stale: engine.readiness(clock::now()).for_lists().err(),
         };
         self.0.send_if_modified(|known| std::mem::replace(known, basis) != basis);
     }

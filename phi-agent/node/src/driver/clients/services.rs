@@ -59,13 +59,14 @@ pub struct ServiceSnapshot {
 impl ServiceSnapshot {
     pub(crate) fn of(engine: &Engine, bound: SocketAddr, damaged: Option<PathBuf>) -> Self {
         let (node, services, as_of) = (engine.node(), engine.services(), clock::now());
+        let readiness = engine.readiness(as_of);
         Self {
             as_of,
             history: services.board.log.events().iter().cloned().collect(),
             damaged,
-            is_current: services.is_current(node, as_of),
+            is_current: readiness.for_services(),
             has_been_current: services.has_been_current(),
-            stale: engine.stale(as_of),
+            stale: readiness.for_lists().err(),
             listing: services.board.listing().rated(node, as_of),
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),
             levels: services.registry.levels(as_of),

@@ -4,6 +4,18 @@ use super::ServiceReason::*;
 use super::*;
 use crate::proto::test_network::{Net, id};
 
+impl Board {
+    /// Reads the services of `id` as an agent that has caught up.
+    pub(in crate::services) fn update(
+        &mut self,
+        id: NodeId,
+        node: &Node,
+        now: Timestamp,
+    ) -> Vec<Arc<ServiceEvent>> {
+        self.read(id, node, false, now)
+    }
+}
+
 #[test]
 fn the_maintenance_of_an_absent_member_has_a_deadline() {
     let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());

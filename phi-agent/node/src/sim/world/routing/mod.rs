@@ -15,7 +15,7 @@ use phi_core::Timestamp;
 use super::World;
 use super::event_queue::EventQueue;
 use crate::ident::Name;
-use crate::proto::Suspicion;
+use crate::services::Query;
 use crate::sim::history::{Finding, Moment};
 use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
@@ -172,9 +172,9 @@ impl Site {
         let host = self.world.hosts.get(reader).filter(|host| host.can_run())?;
         let engine = host.process.as_ref()?.engine();
         let now = host.clock.shown(self.world.now);
-        let targets = engine.available(self.service.as_ref(), host.place.addr(), now).ok()?;
-        let trusted = targets.iter().filter(|target| target.suspicion < Suspicion::WARNED);
-        Some(trusted.filter_map(|target| self.world.truth.home(target.id)).collect())
+        let query = Query { service: self.service.clone(), below: Some(2.0), ..Query::default() };
+        let route = engine.route(&query, host.place.addr(), now).ok()?;
+        Some(route.targets.iter().filter_map(|target| self.world.truth.home(target.id)).collect())
     }
 }
 

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use super::steps::Step::*;
 use super::*;
+use crate::proto::Suspicion;
 
 const ZERO: Duration = Duration::ZERO;
 

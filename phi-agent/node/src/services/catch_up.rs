@@ -1,5 +1,5 @@
-//! Can a program route by what this agent sees? If not, its list may be too short only because of
-//! this agent's own trouble, and the program had better keep the list that it has.
+//! Remembers a start or a cut until the agent has caught up. Its lists may be too short until then,
+//! so a program had better keep the one that it has.
 
 use std::time::Duration;
 
@@ -44,9 +44,8 @@ impl Stale {
     }
 }
 
-/// Remembers a start or a cut until the agent has caught up.
 #[derive(Debug)]
-pub(super) struct Staleness {
+pub(crate) struct CatchUp {
     cause: Option<Stale>,
     /// When the agent was last cut off, or has started.
     cut_at: Timestamp,
@@ -67,7 +66,7 @@ enum Company {
     Survivor,
 }
 
-impl Staleness {
+impl CatchUp {
     pub(super) const fn new(now: Timestamp) -> Self {
         Self {
             cause: Some(Stale::Starting),
@@ -79,7 +78,7 @@ impl Staleness {
     }
 
     /// Begins to wait for the members that `node` has read from its disk.
-    pub(super) fn on_restored(&mut self, node: &Node) {
+    pub(crate) fn on_restored(&mut self, node: &Node) {
         // An earlier process has already waited for these in vain.
         let was_missing = |member: &Presence| member.cause.as_ref().is_some_and(Cause::is_missing);
         self.awaited =
@@ -104,7 +103,7 @@ impl Staleness {
         self.cause.filter(|_| !is_overdue && !has_caught_up(node))
     }
 
-    pub(super) fn update(&mut self, node: &Node, now: Timestamp) {
+    pub(crate) fn update(&mut self, node: &Node, now: Timestamp) {
         self.company = self.company.next(node, now);
         // This keeps the search for an awaited member short in a large cluster.
         while self.awaited.pop_if(|id| is_accounted_for(*id, node)).is_some() {}
@@ -131,8 +130,9 @@ impl Staleness {
     fn is_cut_off(&self, node: &Node, now: Timestamp) -> bool {
         match node.standing() {
             (Standing::Connected, _) => matches!(self.company.next(node, now), Company::Lost(_)),
-            // If hosts answer, all other agents may have crashed where ICMP is dropped. The first
-            // ones have left the list by now, so clients get a full one before they must keep it.
+            // If hosts answer, all other agents may have crashed where ICMP is dropped. Warnings
+            // have then shortened the list, and clients would keep that short one. So the agent
+            // answers for one more interval, in which it lists those servers again.
             (Standing::CutOff, since) => {
                 let is_new = self.cause.is_none() && now < since.saturating_add(intervals(1, node));
                 !(is_new && node.reaches_silent_host())
