@@ -13,13 +13,16 @@ use phi_core::Timestamp;
 use super::wait_log::WaitLog;
 use super::{Checker, Report};
 use crate::sim::facts::{Fact, Phase, View};
-use crate::sim::history::Observation;
+use crate::sim::history::{Observation, State};
 use crate::sim::truth::Truth;
 
 /// A stall extends the silence timeout by up to so many intervals, …
 const EXTENSION: u32 = 6;
 /// … for so many.
 const STALL_MEMORY: u32 = 60;
+/// An accuser without voters decides alone after 10 intervals. Up to 6 pass before it accuses, and
+/// it then asks one last time.
+const ALONE_WITHIN: u32 = 17;
 
 #[derive(Debug)]
 pub(super) struct Completeness {
@@ -62,6 +65,13 @@ impl Completeness {
         })
     }
 
+    /// Returns whether `observer` has had the time for a verdict without any votes.
+    fn had_time_alone(&self, observer: usize, subject: usize, view: View, truth: &Truth) -> bool {
+        let within = self.interval * ALONE_WITHIN;
+        truth.has_lasted(truth.gone_since(subject).max(view.present_since), within)
+            && truth.is_in_majority(observer, within)
+    }
+
     fn observers<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = usize> + use<'a> {
         let within = self.limit(truth);
         (0..truth.hosts()).filter(move |host| {
@@ -91,6 +101,16 @@ impl Checker for Completeness {
                 view.state.is_present() && since(view.present_since) > self.limit(truth)
             };
             let Some(view) = truth.view(observer, *subject).filter(is_late) else { continue };
+            // Members that never knew the suspect cannot vote, and look like ones behind a cut.
+            let mut others =
+                (0..truth.hosts()).filter(|host| *host != observer && truth.runs(*host));
+            let has_no_voters = others.all(|other| truth.view(other, *subject).is_none());
+            if has_no_voters
+                && view.state == State::Suspect
+                && !self.had_time_alone(observer, *subject, view, truth)
+            {
+                continue;
+            }
             if self.reported.insert((observer, *subject, fact.sessions)) {
                 let mut sentences = vec![format!(
                     "n{observer} reports n{subject} {}, but n{subject} has been gone for {:.1} s",
@@ -112,10 +132,23 @@ impl Checker for Completeness {
 mod tests {
     use super::*;
     use crate::sim::checkers::settled::{FIRST, Stage};
-    use crate::sim::history::State;
 
     fn stage() -> Stage<Completeness> {
         Stage::new(3, Completeness::new(Duration::from_secs(10), Duration::from_secs(1)))
+    }
+
+    #[test]
+    fn only_an_accuser_without_voters_gets_the_time_to_decide_alone() {
+        for (has_voter, limit_s) in [(true, 10), (false, 16)] {
+            let mut stage = stage();
+            stage.says(0, 1, State::Alive, FIRST).says(1, 0, State::Alive, FIRST);
+            stage.says(0, 2, State::Suspect, FIRST).wait(20);
+            if has_voter {
+                stage.says(1, 2, State::Down, FIRST);
+            }
+            stage.truth.ended(2, Phase::Dead);
+            assert_eq!([limit_s, 1].map(|seconds| stage.wait(seconds).found.len()), [0, 1]);
+        }
     }
 
     #[test]

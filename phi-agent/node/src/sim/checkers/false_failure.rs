@@ -18,6 +18,8 @@ pub(super) struct FalseFailure {
     works_since: BTreeMap<(usize, usize), Timestamp>,
     /// The plan of each program, since when it holds, and whether all members must know it.
     plans: BTreeMap<(usize, usize), (Plan, Timestamp, bool)>,
+    /// How many processes the agent of each program had had at its last fact.
+    sessions: BTreeMap<(usize, usize), u32>,
     /// The end of the last maintenance that all members must know, while any plan holds.
     known_until: BTreeMap<(usize, usize), Timestamp>,
     /// The address of each host that its agent has had time to announce, and since when it has
@@ -31,6 +33,7 @@ impl FalseFailure {
             calm_for,
             works_since: BTreeMap::new(),
             plans: BTreeMap::new(),
+            sessions: BTreeMap::new(),
             known_until: BTreeMap::new(),
             addresses: BTreeMap::new(),
         }
@@ -62,7 +65,12 @@ impl FalseFailure {
         if it.plan == Plan::None {
             self.known_until.remove(&(it.host, it.number));
         }
-        *plan = if plan.0 == it.plan { *plan } else { new };
+        // An agent can return and stop again between two facts. The others must hear of it too.
+        let sessions = truth.fact(it.host).map_or(0, |host| host.sessions);
+        let has_restarted = self.sessions.insert((it.host, it.number), sessions) != Some(sessions);
+        if plan.0 != it.plan || it.plan == Plan::OfHost && has_restarted {
+            *plan = new;
+        }
         let has_spoken = truth.fact(it.host).is_some_and(|host| match it.plan {
             Plan::None => false,
             Plan::Ended | Plan::Maintenance(_) => {
@@ -166,6 +174,22 @@ mod tests {
         failed: true,
         host_failed: false,
     };
+
+    #[test]
+    fn a_second_stop_between_two_facts_must_be_heard_again() {
+        for (stops_again, findings) in [(false, 1), (true, 0)] {
+            let mut stage = Stage::new(3, FalseFailure::new(Duration::from_secs(10)));
+            let away = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
+            stage.all_meet().wait(20).truth.ended(0, Phase::Left);
+            stage.show(&Observation::Program(away)).truth.close(0, 1, true);
+            if stops_again {
+                stage.truth.started(0, crate::ident::Incarnation::of_start(2));
+                stage.truth.ended(0, Phase::Left);
+            }
+            stage.wait(1).show(&Observation::Program(away)).show(&Observation::Failure(FAILED));
+            assert_eq!(stage.found.len(), findings);
+        }
+    }
 
     #[test]
     fn a_failure_of_a_working_service_is_found() {
