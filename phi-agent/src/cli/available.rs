@@ -219,7 +219,8 @@ async fn handle_all(
 }
 
 fn one_line(list: &AvailableView) -> String {
-    serde_json::to_string(list).unwrap_or_default()
+    // The reasons are for the log. Without them, equal lists have equal lines.
+    serde_json::to_string(&AvailableView { left_out: None, ..list.clone() }).unwrap_or_default()
 }
 
 fn table(list: &AvailableView) -> String {

@@ -19,6 +19,10 @@ pub(crate) struct AvailableView {
     /// Whether the list also has instances that fail their check. It is absent without a floor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) below_floor: Option<bool>,
+    /// Only in a stream: why the others were left out when the list changed, by their ids. It has
+    /// no names, so that a search of the line for a name finds only what is listed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) left_out: Option<BTreeMap<String, String>>,
 }
 
 /// A member, or the instance of a service on it.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use phi_core::Timestamp;
 
 use super::checks::connects::Connects;
+use super::checks::own_port::listeners;
 use super::clients::findings;
 use super::clients::inquiries::{Inquiries, Testimony};
 use super::clients::listeners::Listeners;
@@ -88,6 +89,7 @@ impl Outputs {
             match output {
                 Output::Node(output) => self.on_node_output(output, node, cause, now),
                 Output::Connect(to, wait) => self.connects.start(to, wait, bound.ip()),
+                Output::CheckOwn(check) if !check.trigger.fires(|| listeners(check.port)) => {}
                 Output::CheckOwn(check) => {
                     // One turn may begin many checks, and a look at the interfaces is slow.
                     let host = host

@@ -5,9 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 use phi_core::Timestamp;
 
 use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Node};
+use crate::proto::{Liveness, Node, Suspicion};
 use crate::services::route::{self, Candidate, Facts};
-use crate::services::{Listing, Query, ServiceObservation};
+use crate::services::{Exclusion, Listing, Query, ServiceObservation};
 use crate::wire::Labels;
 
 /// The answer to a [`Query`].
@@ -18,6 +18,8 @@ pub struct Route {
     pub targets: Vec<Target>,
     /// Whether the list ignores the health checks. `None` without a floor.
     pub below_floor: Option<bool>,
+    /// The other members or instances that the query selects.
+    pub left_out: Vec<(NodeId, Exclusion)>,
 }
 
 /// A member, or an instance of a service on it.
@@ -40,6 +42,7 @@ struct Item<'a> {
     name: &'a Name,
     id: NodeId,
     addr: SocketAddr,
+    liveness: Liveness,
     instance: Option<&'a ServiceObservation>,
 }
 
@@ -60,9 +63,12 @@ impl<'a> Sources<'a> {
             None => self.members(),
         };
         let selection = route::select(candidates, query);
+        let explain =
+            |candidate: &Candidate<'_, Item<'_>>| (candidate.item.id, exclusion(candidate, query));
         Route {
             targets: selection.listed.iter().map(target).collect(),
             below_floor: selection.below_floor,
+            left_out: selection.left_out.iter().map(explain).collect(),
         }
     }
 
@@ -93,7 +99,7 @@ impl<'a> Sources<'a> {
             None => return None,
         };
         Some(Candidate {
-            item: Item { name, id, addr, instance: None },
+            item: Item { name, id, addr, liveness, instance: None },
             labels,
             facts: if liveness == Liveness::Up { Facts::HEALTHY } else { Facts::RULED_OUT },
             level: self.node.suspicion(id, self.now),
@@ -102,10 +108,21 @@ impl<'a> Sources<'a> {
 }
 
 fn target(candidate: &Candidate<'_, Item<'_>>) -> Target {
-    let Item { name, id, addr, instance } = candidate.item;
+    let Item { name, id, addr, instance, .. } = candidate.item;
     let (ip, port) = match instance {
         Some(instance) => (instance.ip_on(addr), instance.port),
         None => (addr.ip(), Some(addr.port())),
     };
     Target { name: name.clone(), id, addr, ip, port, labels: candidate.labels.clone() }
+}
+
+fn exclusion(candidate: &Candidate<'_, Item<'_>>, query: &Query) -> Exclusion {
+    let Candidate { item, level, .. } = candidate;
+    let is_warned =
+        item.liveness == Liveness::Up && (Suspicion::WARNED..Suspicion::ABSENT).contains(level);
+    match item.instance {
+        _ if is_warned && !query.trusts(*level) => Exclusion::Warning,
+        Some(instance) => instance.exclusion(),
+        None => Exclusion::Member(item.liveness),
+    }
 }

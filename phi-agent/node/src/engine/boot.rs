@@ -11,7 +11,7 @@ use super::graceful_leave::GracefulLeave;
 use super::{Engine, Turn};
 use crate::findings;
 use crate::proto::{Config, Memory, Node, Setup};
-use crate::services::{Calendar, Checkpoint, Layer, Registry, Saved};
+use crate::services::{BootId, Calendar, Checkpoint, Layer, Registry, Saved};
 
 /// What the last process has left in the state directory, apart from its identity.
 #[derive(Clone, Debug, Default)]
@@ -35,13 +35,15 @@ pub(crate) struct Launch {
     /// Whether the process runs for a while before its driver has looked up the seeds.
     pub(crate) has_unresolved_seeds: bool,
     pub(crate) checks_hosts: bool,
+    pub(crate) boot: Option<BootId>,
 }
 
 impl Engine {
     /// Returns the core of a new process. The members on the `disk` wait for
     /// [`Input::Restore`](super::Input::Restore).
     pub(crate) fn start(launch: Launch, disk: Disk, at: Calendar) -> Self {
-        let Launch { config, entropy, seed_names, has_unresolved_seeds, checks_hosts } = launch;
+        let Launch { config, entropy, seed_names, has_unresolved_seeds, checks_hosts, boot } =
+            launch;
         let Disk { memory, setup, services: saved, is_unwritable } = disk;
 
         let mut node = Node::new(config, &entropy, at.now);
@@ -52,7 +54,9 @@ impl Engine {
 
         let is_restart = node.incarnation().start > 1;
         let restore = if is_restart { Registry::rejoin } else { Registry::restore };
-        let mut services = Layer::new(restore(saved.clone(), at), &node);
+        let restored = saved.iter().map(|service| service.in_boot(boot)).collect();
+        let mut services = Layer::new(restore(restored, at), &node);
+        services.registry.boot = boot;
         if is_unwritable {
             services.registry.doubt_disk();
         }

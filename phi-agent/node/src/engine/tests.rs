@@ -23,6 +23,7 @@ fn start(checks_hosts: bool) -> Engine {
         seed_names: BTreeSet::new(),
         has_unresolved_seeds: false,
         checks_hosts,
+        boot: None,
     };
     Engine::start(launch, Disk::default(), Calendar { now: at(0), unix: Duration::ZERO })
 }

@@ -1,12 +1,13 @@
 //! What speaks against an instance while its agent cannot speak for it. There are two rules:
 //!
 //! - If the agent stopped or crashed, the instance stays until there is evidence against it.
-//! - If the agent is silent, the instance is out, because its host may hang.
+//! - If the agent is silent or missing, the instance is out, because its host may hang.
 
 use std::num::NonZeroU16;
 
 use phi_core::Timestamp;
 
+use super::exclusion::Exclusion;
 use super::route::EvidenceAgainst;
 use crate::ident::Incarnation;
 use crate::proto::{Liveness, Member, Node, Reading, reach};
@@ -92,12 +93,21 @@ impl Agentless {
         self.changes_at
     }
 
+    /// Returns what its evidence is, for people.
+    pub(super) const fn exclusion(self) -> Exclusion {
+        match self.departure {
+            _ if self.is_replaced => Exclusion::AddressTaken,
+            Some(Departure::Ended) => Exclusion::Unreached,
+            Some(Departure::Silent | Departure::Hung) | None => Exclusion::SilentAgent,
+        }
+    }
+
     /// Returns the evidence that needs no witness.
     const fn own_evidence(self) -> EvidenceAgainst {
         match self.departure {
             _ if self.is_replaced => EvidenceAgainst::Strong,
             Some(Departure::Ended) => EvidenceAgainst::None,
-            Some(Departure::Hung) => EvidenceAgainst::Weak,
+            Some(Departure::Hung) => EvidenceAgainst::SilentAgent,
             Some(Departure::Silent) | None => EvidenceAgainst::Strong,
         }
     }
@@ -106,7 +116,7 @@ impl Agentless {
 impl Look<'_> {
     /// Returns `None` if the verdict has arrived before its cause.
     fn departure(self) -> Option<Departure> {
-        if self.member.state.liveness == Liveness::Away {
+        if self.member.state.liveness == Liveness::Away && self.member.has_agent_ended() {
             return Some(Departure::Ended);
         }
         if !self.member.has_agent_ended() {
@@ -122,7 +132,10 @@ impl Look<'_> {
     /// Returns whether the host answered as its agent fell silent. A later refusal may be that of a
     /// dead host that boots, so it counts only where refusals cannot cause the verdict themselves.
     fn has_host_answered(self) -> bool {
+        // No observer has seen a missing member fall silent, so only the witnesses can tell.
+        let answers_witness = || reach::of(self.member, None, self.records) == Some(Reach::Answers);
         self.member.known_cause().is_some_and(|cause| cause.host_answers)
+            || self.member.is_missing() && answers_witness()
             || self.member.has_agent_ended() && !self.node.config().detection.trusts_refusals()
     }
 
@@ -133,9 +146,9 @@ impl Look<'_> {
         let worst = if of_port == Some(Reach::Answers) { of_port } else { of_host.max(of_port) };
         match worst {
             Some(Reach::Gone) => EvidenceAgainst::Strong,
-            Some(Reach::Unanswered) => EvidenceAgainst::Weak,
+            Some(Reach::Unanswered) => EvidenceAgainst::Timeouts,
             // Where no check works, a host that stops refusing datagrams is the only hint.
-            None if !self.member.has_host_outlived_agent() => EvidenceAgainst::Weak,
+            None if !self.member.has_host_outlived_agent() => EvidenceAgainst::Timeouts,
             Some(Reach::Answers) | None => EvidenceAgainst::None,
         }
     }

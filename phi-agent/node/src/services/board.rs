@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
 
+use super::exclusion::Exclusion;
 use super::failure;
 use super::reading::{changes_at, services_of};
 use super::removed::{Instance, Removed};
@@ -281,6 +282,20 @@ impl ServiceObservation {
         self.usability.listed_level(host)
     }
 
+    /// Returns why a list leaves it out, if not for a warning.
+    pub(crate) fn exclusion(&self) -> Exclusion {
+        // In a shutdown, the agent leaves a moment after the service has ended.
+        let has_stopped =
+            matches!(self.written_reason.state(), ServiceState::Down | ServiceState::Ended);
+        match self.usability.exclusion() {
+            _ if self.local_only => Exclusion::LocalOnly,
+            _ if self.maintenance => Exclusion::Service(ServiceReason::Maintenance),
+            Some(exclusion) => exclusion,
+            None if has_stopped => Exclusion::Service(self.written_reason),
+            None => Exclusion::Service(self.reason),
+        }
+    }
+
     const fn is_lost_to_witnesses(&self) -> bool {
         matches!(self.reason, ServiceReason::HostUnreachable | ServiceReason::PortClosed)
     }
@@ -304,9 +319,13 @@ impl ServiceObservation {
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
         let ((start, count), (old_start, old_count)) = (self.changes, old.changes);
-        // Two or more changes since the last record: the rate limit may hide that it was up.
-        // Each start counts from 0.
-        let has_flapped = count.wrapping_sub(if start == old_start { old_count } else { 0 }) > 1;
+        // Each process counts from 0. One with an old disk reuses the number of an earlier start,
+        // and shows itself by a count that goes back.
+        let step = count.wrapping_sub(old_count);
+        let is_same_process = start == old_start && step <= u8::MAX / 2;
+        let new_changes = if is_same_process { step } else { count };
+        // With two or more, the rate limit of records may have hidden that it was up.
+        let has_flapped = new_changes > 1;
         self.last_up =
             if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };
         // The last record of an absent agent can arrive after the verdict of the witnesses. What

@@ -12,6 +12,7 @@ use super::address::{AgentAddress, Freedom, Search};
 use super::check_result::CheckResult;
 use super::freshness::{Basis, Freshness, Stamp};
 use super::http::HttpCheck;
+use super::listeners::Listeners;
 use super::plan::Sighting;
 use super::streak::{CHECK_REPEAT, FailedChecks};
 use crate::ident::Name;
@@ -48,6 +49,15 @@ pub(crate) struct OwnCheck {
     pub(crate) search: Search,
     pub(crate) http: Option<Arc<HttpCheck>>,
     pub(crate) limit: Duration,
+    pub(crate) trigger: Trigger,
+}
+
+/// When the driver makes a check. One that it skips gets no answer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Trigger {
+    Always,
+    /// Only if the sockets that listen at the port are no longer these.
+    OtherListeners(Listeners),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,6 +76,8 @@ pub(crate) struct Checked {
     /// Where the port has accepted, if it has.
     pub(crate) sighting: Option<Sighting>,
     pub(crate) agent: Option<AgentAddress>,
+    /// The sockets at the port before a bare connect.
+    pub(crate) listeners: Listeners,
 }
 
 /// What a result says about the service.
@@ -147,6 +159,22 @@ impl Declared {
     }
 }
 
+impl Trigger {
+    pub(crate) fn fires(&self, listeners: impl FnOnce() -> Listeners) -> bool {
+        match self {
+            Self::Always => true,
+            Self::OtherListeners(known) => *known != listeners(),
+        }
+    }
+}
+
+impl Checked {
+    /// Returns whether the port is closed. A timeout may only mean that a server's queue is full.
+    pub(super) const fn is_refused(&self) -> bool {
+        self.sighting.is_none() && matches!(self.result, CheckResult::Failed(_))
+    }
+}
+
 #[cfg(any(test, feature = "sim"))]
 impl OwnCheck {
     /// Makes a bare check without a network: `probe` says how each address answers.
@@ -156,8 +184,10 @@ impl OwnCheck {
         probe: impl Fn(IpAddr) -> super::ConnectProbe,
     ) -> Checked {
         use super::Choice;
+        let accepts = |ip: &IpAddr| probe(*ip) == super::ConnectProbe::Accepted;
+        let listeners = Listeners(host.all.iter().copied().filter(accepts).collect());
         let mut sighting = None;
-        let result = self.search.plan(host, &super::Listeners::default()).map_or_else(
+        let result = self.search.plan(host, &Listeners::default()).map_or_else(
             CheckResult::OwnError,
             |plan| {
                 let probes: Vec<_> = plan.addresses().map(probe).collect();
@@ -172,7 +202,14 @@ impl OwnCheck {
                 }
             },
         );
-        Checked { id: self.id.clone(), port: self.port, result, sighting, agent: host.agent }
+        Checked {
+            id: self.id.clone(),
+            port: self.port,
+            result,
+            sighting,
+            agent: host.agent,
+            listeners,
+        }
     }
 }
 

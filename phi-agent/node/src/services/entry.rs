@@ -78,7 +78,7 @@ impl Entry {
             watch: Watch::restore(saved, calendar)?,
             maintenance: Maintenance::restore(saved, calendar),
             published: Service {
-                was_up: saved.reason.is_none() && !saved.ended,
+                was_up: saved.may_still_be_up(),
                 ..Service::new(saved.name.clone(), AgentRestarted)
             },
         })
@@ -174,10 +174,10 @@ impl Entry {
         // A declared service is starting until its first check has ended.
         let is_unchecked = own == ServiceReason::Starting && self.is_declared();
         let has_no_news = !in_maintenance && (own == AgentRestarted || is_unchecked);
-        // The disk does not know of a server that stopped after the agent, as in a reboot.
-        let is_port_closed = self.watch.reports().is_some_and(Reports::has_last_connect_failed);
+        // The disk does not know of a server that stopped after the agent.
+        let may_have_stopped = self.watch.reports().is_some_and(Reports::has_last_connect_failed);
         let new = Service {
-            was_up: self.published.was_up && has_no_news && !is_port_closed,
+            was_up: self.published.was_up && has_no_news && !may_have_stopped,
             reason,
             code,
             failed,
@@ -188,6 +188,7 @@ impl Entry {
             is_declared: self.is_declared(),
             refuses_check: !in_maintenance && self.watch.refuses_check(),
             is_fallback: !in_maintenance && self.watch.is_fallback(),
+            is_port_closed: reason == Alive && self.watch.is_port_closed(),
             ..self.published.clone()
         };
         let has_first_message = new.message.is_empty() && !self.message(reason).is_empty();

@@ -11,6 +11,7 @@ use super::last_record::LastRecord;
 use super::readiness::Readiness;
 use super::registry::Registry;
 use super::saved::Calendar;
+use super::unheard::Unheard;
 use super::verdict::{self, Question, Verdict, Who};
 use crate::proto::{Node, Reading, Safeguard};
 
@@ -27,6 +28,7 @@ pub(crate) struct Layer {
     pub(crate) registry: Registry,
     pub(crate) board: Board,
     pub(crate) catch_up: CatchUp,
+    pub(crate) unheard: Unheard,
     /// When the list of all services was first current.
     first_current_at: Option<Timestamp>,
     /// The start of the node in which the registry counts changes.
@@ -38,11 +40,24 @@ impl Layer {
         registry.blames_silence = !node.config().safeguards.has(Safeguard::LostReporter);
         let start = node.incarnation().start;
         let catch_up = CatchUp::new(node.started());
-        Self { registry, board: Board::default(), catch_up, first_current_at: None, start }
+        Self {
+            registry,
+            board: Board::default(),
+            catch_up,
+            unheard: Unheard::default(),
+            first_current_at: None,
+            start,
+        }
     }
 
     pub(crate) const fn readiness<'a>(&'a self, node: &'a Node, now: Timestamp) -> Readiness<'a> {
-        Readiness { node, freshness: &self.registry.freshness, catch_up: &self.catch_up, now }
+        Readiness {
+            node,
+            freshness: &self.registry.freshness,
+            catch_up: &self.catch_up,
+            unheard: &self.unheard,
+            now,
+        }
     }
 
     /// Returns whether the list of all services has been current at any time since the start.
@@ -50,9 +65,9 @@ impl Layer {
         self.first_current_at.is_some()
     }
 
-    /// Returns when time alone can next change the state of a service, here or on another host.
+    /// Returns when time alone can next change anything about a service, here or on another host.
     pub(crate) fn due_at(&self) -> Timestamp {
-        self.registry.due_at().min(self.board.due_at())
+        self.registry.due_at().min(self.board.due_at()).min(self.unheard.due_at())
     }
 
     /// Judges the services of this host, and passes changes to the node. Returns whether the disk

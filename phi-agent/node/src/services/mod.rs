@@ -11,7 +11,9 @@ mod check;
 mod check_result;
 mod checkpoint;
 mod entry;
+mod exclusion;
 mod failure;
+mod flapping;
 mod freshness;
 mod http;
 mod last_record;
@@ -28,6 +30,7 @@ pub(crate) mod route;
 mod saved;
 mod sources;
 mod streak;
+mod unheard;
 mod usability;
 pub mod verdict;
 
@@ -44,6 +47,8 @@ pub(crate) use check_result::CheckResult;
 pub use check_result::{CANNOT_CHECK, LISTENS_AT};
 pub(crate) use checkpoint::Checkpoint;
 #[doc(hidden)]
+pub use exclusion::Exclusion;
+#[doc(hidden)]
 pub use http::{HttpCheck, HttpHeader, HttpServer};
 pub(crate) use layer::Layer;
 pub(crate) use listeners::Listeners;
@@ -57,6 +62,7 @@ pub use report::ServiceError;
 pub use report::{Beat, EVERY, Reporter, Source, TIME_MAX};
 #[doc(hidden)]
 pub use route::Query;
-pub(crate) use saved::{Calendar, Saved};
+pub(crate) use saved::{BootId, Calendar, Saved};
 #[doc(hidden)]
 pub use streak::FailedChecks;
+pub(crate) use unheard::Unheard;

@@ -7,7 +7,9 @@ use phi_core::Timestamp;
 
 use super::catch_up::{CatchUp, Stale};
 use super::freshness::{Basis, Freshness};
+use super::unheard::Unheard;
 use super::verdict::Ground;
+use crate::ident::NodeId;
 use crate::proto::{Node, Reading};
 
 /// An agent at one moment. Some facts take a walk through the table, so each is computed on demand.
@@ -16,6 +18,7 @@ pub(crate) struct Readiness<'a> {
     pub(super) node: &'a Node,
     pub(super) freshness: &'a Freshness,
     pub(super) catch_up: &'a CatchUp,
+    pub(super) unheard: &'a Unheard,
     pub(super) now: Timestamp,
 }
 
@@ -28,6 +31,11 @@ impl Readiness<'_> {
             None if self.has_stalled() || self.has_slept() => Err(Stale::Stalled),
             None => Ok(()),
         }
+    }
+
+    /// Returns whether they can also route to the member `id`, if a list has it.
+    pub(crate) fn for_target(self, id: NodeId) -> bool {
+        !self.unheard.contains(id, self.node, self.now)
     }
 
     /// Returns whether the agent can give a verdict, which perhaps `needs_records`.
@@ -47,9 +55,14 @@ impl Readiness<'_> {
 
     /// Returns whether the agent knows the services of the members that run. The records arrive a
     /// moment after the majority, so that alone would let an empty list pass.
-    pub(crate) fn for_services(self) -> bool {
+    pub(super) fn for_services(self) -> bool {
         // A node that is alone has nothing to wait for, not even its first look for neighbours.
         self.has_majority() && (self.is_alone() || self.has_records())
+    }
+
+    /// Returns `current` of the API, which must not contradict a list that is still starting.
+    pub(crate) fn for_clients(self) -> bool {
+        self.for_services() && self.is_behind() != Some(Stale::Starting)
     }
 
     /// Returns whether a `Cluster` knows the members for which `joined` must wait.

@@ -11,7 +11,7 @@ use super::entry::Entry;
 use super::freshness::Freshness;
 use super::last_record::{self, LastRecord};
 use super::report::{Beat, EVERY_USUAL, Reporter, ServiceError, Source};
-use super::saved::{Calendar, Saved};
+use super::saved::{BootId, Calendar, Saved};
 use crate::ident::Name;
 use crate::wire::service::{SERVICES_MAX, Service, ServiceReason, ServiceState};
 
@@ -45,6 +45,8 @@ pub(crate) struct Registry {
     is_settled: bool,
     /// Whether the silence of a reporter counts as evidence. Only the simulator sets this.
     pub(super) blames_silence: bool,
+    /// The present boot of this host, where the system tells.
+    pub(crate) boot: Option<BootId>,
     /// The checks to make.
     checks: Vec<OwnCheck>,
     last_check_number: u64,
@@ -279,7 +281,10 @@ impl Registry {
     }
 
     pub(crate) fn save(&self, calendar: Calendar) -> Vec<Saved> {
-        self.entries.values().map(|entry| entry.save(calendar)).collect()
+        self.entries
+            .values()
+            .map(|entry| Saved { boot: self.boot, ..entry.save(calendar) })
+            .collect()
     }
 
     /// Returns φ of each service that is up or silent.

@@ -1,8 +1,124 @@
 //! The policy of the list to route by. All other files only collect its facts.
+//!
+//! 1. Take the instances on the hosts with the `label`.
+//! 2. List the healthy ones. While they are fewer than half, add those that flap, and then those
+//!    with weak evidence against them. [`Needs::admit`] has the whole table.
+//! 3. Leave out those whose suspicion is not `below` the level.
+//! 4. Compare the list with the one that would result if all checks passed. If it has less than the
+//!    `floor` of that, ignore the checks: a shared dependency can fail them on all instances.
+
+use phi_core::Timestamp;
 
 use crate::ident::Name;
 use crate::proto::Suspicion;
 use crate::wire::Labels;
+
+/// Makes the list. It keeps the order of the `candidates`.
+pub(crate) fn select<'a, T>(
+    mut candidates: Vec<Candidate<'a, T>>,
+    query: &Query,
+) -> Selection<'a, T> {
+    candidates.retain(|candidate| query.selects(candidate.labels));
+    let all = || candidates.iter().map(|candidate| candidate.facts);
+    let needs = Needs::of(all());
+    let needs_if_passing = Needs::of(all().map(Facts::as_if_passing));
+
+    let is_listed = |candidate: &Candidate<'_, T>, ignores_checks: bool| {
+        let is_admitted = needs.admit(candidate.facts)
+            || ignores_checks && needs_if_passing.admit(candidate.facts.as_if_passing());
+        is_admitted && query.trusts(candidate.level)
+    };
+    let below_floor = query.floor.map(|percent| {
+        let usable = candidates.iter().filter(|candidate| is_listed(candidate, false)).count();
+        let serving = candidates.iter().filter(|candidate| is_listed(candidate, true)).count();
+        100 * usable < percent * serving
+    });
+    let ignores_checks = below_floor == Some(true);
+    let (listed, left_out) =
+        candidates.into_iter().partition(|candidate| is_listed(candidate, ignores_checks));
+    Selection { listed, left_out, below_floor }
+}
+
+/// Which doubtful instances a list needs, because fewer than half would remain without them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Needs {
+    flapping: bool,
+    /// When the instances with weak evidence became more than half, if they are.
+    reserve_since: Option<Timestamp>,
+}
+
+impl Needs {
+    pub(super) fn admit(self, facts: Facts) -> bool {
+        match (facts.check, facts.evidence) {
+            (Check::Fails, _) | (_, EvidenceAgainst::Strong) => false,
+            (Check::Passes, EvidenceAgainst::None) => true,
+            (Check::Flaps, EvidenceAgainst::None) => self.flapping,
+            (_, EvidenceAgainst::SilentAgent) => self.reserve_since.is_some(),
+            // A blip that spreads looks like hosts that power off in turn. So those that left
+            // while enough remained stay out, and the later ones keep the list at half.
+            (_, EvidenceAgainst::Timeouts) => {
+                self.reserve_since.is_some_and(|since| facts.clear_until >= since)
+            }
+        }
+    }
+
+    /// Instances that certainly cannot serve do not count: hosts that were retired last week must
+    /// not bring back one that hangs today.
+    pub(super) fn of(all: impl Iterator<Item = Facts>) -> Self {
+        let all: Vec<Facts> = all.filter(|facts| facts.check != Check::Fails).collect();
+        let healthy = all.iter().filter(|facts| **facts == Facts::HEALTHY).count();
+        let counted = all.iter().filter(|facts| facts.evidence < EvidenceAgainst::Strong).count();
+        Self { flapping: 2 * healthy < counted, reserve_since: reserve_since(all) }
+    }
+}
+
+/// Goes through the evidence in the order in which it came up. Returns when the instances with weak
+/// evidence first outnumbered those without any.
+fn reserve_since(mut all: Vec<Facts>) -> Option<Timestamp> {
+    let mut clear = all.len();
+    let mut weak = 0;
+    all.retain(|facts| facts.evidence != EvidenceAgainst::None);
+    all.sort_unstable_by_key(|facts| facts.clear_until);
+    for facts in all {
+        clear -= 1;
+        weak += usize::from(facts.evidence.is_weak());
+        if weak > clear {
+            return Some(facts.clear_until);
+        }
+    }
+    None
+}
+
+/// What the policy knows about an instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Facts {
+    pub(super) check: Check,
+    pub(super) evidence: EvidenceAgainst,
+    /// When evidence began to come up. It is [`Timestamp::MAX`] without any, and the origin if this
+    /// agent has never seen the instance without.
+    pub(super) clear_until: Timestamp,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Check {
+    Passes,
+    /// It passes now, but has failed again and again.
+    Flaps,
+    /// It has passed before, and the port has accepted connections ever since.
+    Fails,
+}
+
+/// What speaks against an instance apart from its check, in rising order. Evidence is *weak* if a
+/// harmless event would look the same, and could hit all instances at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum EvidenceAgainst {
+    None,
+    /// Weak: its agent has ended, and connects have begun to time out, as in a blip of the network.
+    Timeouts,
+    /// Weak: its agent is silent while its host answers, as after a fault of phi.
+    SilentAgent,
+    Strong,
+}
 
 /// Which list a client asks for.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -18,29 +134,6 @@ pub struct Query {
     pub floor: Option<usize>,
 }
 
-/// What the policy knows about an instance.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Facts {
-    pub(super) check: Check,
-    pub(super) evidence: EvidenceAgainst,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Check {
-    Passes,
-    /// It has passed before, and the port still accepts connections.
-    Fails,
-}
-
-/// What speaks against an instance apart from its check, in rising order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum EvidenceAgainst {
-    None,
-    /// A fault of phi or a blip of the network would look the same, and can hit all instances.
-    Weak,
-    Strong,
-}
-
 /// An instance or a member.
 #[derive(Debug)]
 pub(crate) struct Candidate<'a, T> {
@@ -51,68 +144,29 @@ pub(crate) struct Candidate<'a, T> {
     pub(crate) level: Suspicion,
 }
 
+/// The candidates that have the label.
 #[derive(Debug)]
 pub(crate) struct Selection<'a, T> {
     pub(crate) listed: Vec<Candidate<'a, T>>,
+    pub(crate) left_out: Vec<Candidate<'a, T>>,
     /// `None` without a floor.
     pub(crate) below_floor: Option<bool>,
 }
 
-/// Makes the list. It keeps the order of the `candidates`.
-pub(crate) fn select<'a, T>(
-    mut candidates: Vec<Candidate<'a, T>>,
-    query: &Query,
-) -> Selection<'a, T> {
-    let needs = Needs::of(candidates.iter().map(|candidate| candidate.facts));
-    candidates.retain(|candidate| query.selects(candidate.labels) && query.trusts(candidate.level));
-
-    let is_usable = |candidate: &Candidate<'_, T>| needs.admit(candidate.facts);
-    let may_serve = |candidate: &Candidate<'_, T>| {
-        is_usable(candidate) || candidate.facts.evidence == EvidenceAgainst::None
-    };
-    let usable = candidates.iter().filter(|candidate| is_usable(candidate)).count();
-    let serving = candidates.iter().filter(|candidate| may_serve(candidate)).count();
-    let below_floor = query.floor.map(|percent| 100 * usable < percent * serving);
-    if below_floor == Some(true) {
-        candidates.retain(may_serve);
-    } else {
-        candidates.retain(is_usable);
-    }
-    Selection { listed: candidates, below_floor }
-}
-
-/// Which doubtful instances a list needs, because fewer than half would remain without them.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Needs {
-    reserve: bool,
-}
-
-impl Needs {
-    pub(super) const fn admit(self, facts: Facts) -> bool {
-        match (facts.check, facts.evidence) {
-            (Check::Fails, _) | (_, EvidenceAgainst::Strong) => false,
-            (Check::Passes, EvidenceAgainst::None) => true,
-            (Check::Passes, EvidenceAgainst::Weak) => self.reserve,
-        }
-    }
-
-    /// Instances that certainly cannot serve do not count: hosts that were retired last week must
-    /// not bring back one that hangs today.
-    pub(super) fn of(all: impl Iterator<Item = Facts>) -> Self {
-        let all: Vec<Facts> = all.filter(|facts| facts.check != Check::Fails).collect();
-        let count = |evidence| all.iter().filter(|facts| facts.evidence == evidence).count();
-        Self { reserve: count(EvidenceAgainst::Weak) > count(EvidenceAgainst::None) }
-    }
-}
-
 impl Facts {
-    pub(crate) const HEALTHY: Self = Self { check: Check::Passes, evidence: EvidenceAgainst::None };
-    pub(crate) const RULED_OUT: Self = Self { evidence: EvidenceAgainst::Strong, ..Self::HEALTHY };
+    pub(crate) const HEALTHY: Self =
+        Self { check: Check::Passes, evidence: EvidenceAgainst::None, clear_until: Timestamp::MAX };
+    pub(crate) const RULED_OUT: Self =
+        Self { evidence: EvidenceAgainst::Strong, clear_until: Timestamp::ORIGIN, ..Self::HEALTHY };
+
+    const fn as_if_passing(self) -> Self {
+        Self { check: Check::Passes, ..self }
+    }
 }
 
 impl EvidenceAgainst {
     pub(super) const fn is_weak(self) -> bool {
-        matches!(self, Self::Weak)
+        matches!(self, Self::Timeouts | Self::SilentAgent)
     }
 }
 
@@ -121,7 +175,10 @@ impl Query {
         self.label.as_ref().is_none_or(|(key, value)| labels.get(key.as_str()) == Some(value))
     }
 
-    fn trusts(&self, level: Suspicion) -> bool {
+    pub(crate) fn trusts(&self, level: Suspicion) -> bool {
         self.below.is_none_or(|below| level.get() < below)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -66,7 +66,17 @@ pub(crate) struct Saved {
     /// Whether a floor may list it. A restart of its agent must not shorten that list either.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) fallback: bool,
+    /// The boot in which it was saved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) boot: Option<BootId>,
+    /// Whether that was an earlier boot, so that its server has stopped since.
+    #[serde(skip)]
+    pub(super) has_rebooted: bool,
 }
+
+/// A number that differs for each boot of a host.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BootId(pub(crate) u32);
 
 /// Why a missing report proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,9 +152,13 @@ impl Saved {
             return Ok(whole);
         }
         // The longest files have no room for these fields. The length only limits a wrong clock,
-        // and the next check finds a fallback again.
-        let shorten =
-            |service: &Self| Self { back_within_s: None, fallback: false, ..service.clone() };
+        // and only the list to route by needs the other two.
+        let shorten = |service: &Self| Self {
+            back_within_s: None,
+            fallback: false,
+            boot: None,
+            ..service.clone()
+        };
         serde_json::to_vec(&services.iter().map(shorten).collect::<Vec<_>>())
     }
 
@@ -171,7 +185,25 @@ impl Saved {
             reboot: None,
             passed: None,
             fallback: false,
+            boot: None,
+            has_rebooted: false,
         }
+    }
+
+    /// Returns what still holds in the `current` boot. If either boot is unknown, all of it does.
+    pub(crate) fn in_boot(&self, current: Option<BootId>) -> Self {
+        let has_rebooted = self.boot.zip(current).is_some_and(|(saved, current)| saved != current);
+        Self { has_rebooted, fallback: self.fallback && !has_rebooted, ..self.clone() }
+    }
+
+    /// Returns whether it was up, and may have run ever since.
+    pub(super) const fn may_still_be_up(&self) -> bool {
+        self.reason.is_none() && !self.ended && !self.has_rebooted
+    }
+
+    /// Returns whether it has been up since its port last opened.
+    pub(super) const fn has_served(&self) -> bool {
+        self.fallback || self.may_still_be_up()
     }
 
     pub(crate) const fn name(&self) -> &Name {

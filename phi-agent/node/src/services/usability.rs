@@ -7,6 +7,8 @@ use phi_core::Timestamp;
 
 use super::agentless::{Agentless, Look};
 use super::board::ServiceObservation;
+use super::exclusion::Exclusion;
+use super::flapping::Flapping;
 use super::route::{Check, EvidenceAgainst, Facts, Needs};
 use crate::proto::{Liveness, Member, Node, Reading, Suspicion};
 use crate::wire::service::{Service, ServiceReason};
@@ -17,6 +19,8 @@ pub(super) struct Usability {
     /// `None` if the instance does not serve, whatever its agent does.
     support: Option<Support>,
     agentless: Option<Agentless>,
+    flapping: Flapping,
+    is_port_closed: bool,
 }
 
 /// What supports the belief that an instance serves.
@@ -45,8 +49,13 @@ pub(super) struct Seen<'a> {
 
 impl Usability {
     /// An instance before its first reading.
-    pub(super) const UNSEEN: Self =
-        Self { facts: Facts::RULED_OUT, support: None, agentless: None };
+    pub(super) const UNSEEN: Self = Self {
+        facts: Facts::RULED_OUT,
+        support: None,
+        agentless: None,
+        flapping: Flapping::NEVER,
+        is_port_closed: false,
+    };
 
     /// Returns the conclusion from this one and a new reading.
     pub(super) fn after(self, seen: Seen<'_>) -> Self {
@@ -57,18 +66,49 @@ impl Usability {
             None => None,
         };
         let found = agentless.map_or(EvidenceAgainst::None, Agentless::evidence);
+        let is_port_closed = seen.written.is_port_closed;
         let evidence = match support {
             None => EvidenceAgainst::Strong,
+            Some(_) if is_port_closed => EvidenceAgainst::Strong,
             Some(_) if seen.is_explained_by_own_cut(found) => EvidenceAgainst::None,
             Some(_) => found,
         };
-        let check = if seen.written.is_fallback { Check::Fails } else { Check::Passes };
-        Self { facts: Facts { check, evidence }, support, agentless }
+        let clear_until = if evidence == EvidenceAgainst::None {
+            Timestamp::MAX
+        } else {
+            self.facts.clear_until.min(seen.now)
+        };
+        let flapping = self.flapping.after(seen.written, seen.now);
+        let check = if seen.written.is_fallback {
+            Check::Fails
+        } else if flapping.flaps() {
+            Check::Flaps
+        } else {
+            Check::Passes
+        };
+        let facts = Facts { check, evidence, clear_until };
+        if facts != self.facts {
+            let ServiceObservation { member, name, reason, .. } = seen.instance;
+            log!(debug, %member, service = %name, ?reason, ?check, ?evidence, "New facts for routing");
+        }
+        Self { facts, support, agentless, flapping, is_port_closed }
     }
 
     /// Returns when time alone next changes the facts.
     pub(super) fn changes_at(self) -> Option<Timestamp> {
-        self.agentless?.changes_at()
+        let settles_at = self.agentless.and_then(Agentless::changes_at);
+        settles_at.into_iter().chain(self.flapping.ends_at()).min()
+    }
+
+    /// Returns why a list may leave it out, unless the reason of its state says that.
+    pub(super) fn exclusion(self) -> Option<Exclusion> {
+        match (self.facts.check, self.facts.evidence) {
+            _ if self.support.is_none() => None,
+            _ if self.is_port_closed => Some(Exclusion::PortRefuses),
+            (Check::Flaps, EvidenceAgainst::None) => Some(Exclusion::Flapping),
+            (_, EvidenceAgainst::None) => None,
+            _ => self.agentless.map(Agentless::exclusion),
+        }
     }
 
     /// Returns the level of the instance in a list that has it. Its member has the level `host`.
@@ -84,9 +124,12 @@ impl Usability {
 
     /// Returns the level that users see, given the `needs` of the whole service.
     pub(super) fn level(self, host: Suspicion, needs: Needs) -> Suspicion {
+        // Flapping, and the closed port of a program that runs, change only the list.
+        let is_trusted = self.facts.evidence == EvidenceAgainst::None
+            || self.support == Some(Support::Confirmed);
         if self.support.is_none() || self.facts.check == Check::Fails {
             Suspicion::ABSENT
-        } else if needs.admit(self.facts) {
+        } else if is_trusted || needs.admit(self.facts) {
             self.listed_level(host)
         } else if host >= Suspicion::SUSPECT {
             host // it rises with that of a silent member, until the verdict

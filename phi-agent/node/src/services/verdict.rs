@@ -386,6 +386,7 @@ mod tests {
                     node: &node,
                     freshness: &trust,
                     catch_up: &CatchUp::new(at(0)),
+                    unheard: &crate::services::Unheard::default(),
                     now: at(now),
                 },
             );

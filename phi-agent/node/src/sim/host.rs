@@ -13,10 +13,12 @@ use phi_core::Timestamp;
 use super::host_clock::Clock;
 use super::place::{HostId, Place};
 use super::process::{Packet, Process};
+use super::rate_limit::RateLimit;
 use super::rng::SimRng;
 use super::workload::Program;
 use crate::engine::{Disk, Input};
 use crate::ident::{Name, NodeId};
+use crate::services::BootId;
 
 /// The most datagrams in a socket. Linux allows 212,992 bytes by default, and counts some 850 for a
 /// small datagram.
@@ -39,6 +41,7 @@ pub(super) struct Host {
     /// The rate of its clock without faults (ppm).
     pub(super) drift_ppm: i32,
     pub(super) powered: bool,
+    pub(super) boot_id: BootId,
     pub(super) process: Option<Process>,
     pub(super) socket: VecDeque<Arrival>,
     /// The process was told to leave, but has not run since.
@@ -56,6 +59,8 @@ pub(super) struct Host {
     pub(super) firewalls: u32,
     /// Whether a firewall drops its "port unreachable".
     pub(super) drops_icmp: bool,
+    /// The firewall in front of the ports of its programs.
+    pub(super) rate_limit: Option<RateLimit>,
     pub(super) paused: u32,
     pub(super) suspended: u32,
     pub(super) suspended_at: Timestamp,
@@ -114,6 +119,7 @@ impl Host {
             clock,
             drift_ppm,
             powered: true,
+            boot_id: BootId::default(),
             process: None,
             socket: VecDeque::new(),
             told_to_leave: None,
@@ -124,6 +130,7 @@ impl Host {
             programs: Vec::new(),
             firewalls: 0,
             drops_icmp: false,
+            rate_limit: None,
             paused: 0,
             suspended: 0,
             moves: 0,

@@ -186,6 +186,7 @@ mod network;
 mod outcome;
 mod place;
 mod process;
+mod rate_limit;
 mod replica;
 mod rng;
 mod run_hash;

@@ -20,7 +20,7 @@ pub(super) use crate::proto::Safeguards;
 use crate::proto::{self, Config, Liveness, MembersMax, Memory, Node, Safeguard};
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
-use crate::services::{Beat, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
+use crate::services::{Beat, BootId, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{HEADER_LEN, Header, Labels};
 
@@ -150,6 +150,7 @@ impl Process {
         seed: &[u8; 32],
         disk: Disk,
         boot: Boot,
+        boot_id: BootId,
         now: Timestamp,
     ) -> Self {
         // The world is the name server, so seeds are addresses from the start.
@@ -159,6 +160,7 @@ impl Process {
             seed_names: BTreeSet::new(),
             has_unresolved_seeds: false,
             checks_hosts: true,
+            boot: Some(boot_id),
         };
         let engine = Engine::start(launch, disk, Calendar { now, unix: boot.unix(now) });
         Self { engine, replica: None, boot, is_unsaved: false, unchecked_turns: 0 }
@@ -194,6 +196,10 @@ impl Process {
             self.unchecked_turns = 0;
         }
         is_due
+    }
+
+    pub(super) const fn engine_mut(&mut self) -> &mut Engine {
+        &mut self.engine
     }
 
     pub(super) const fn engine(&self) -> &Engine {

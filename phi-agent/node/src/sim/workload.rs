@@ -10,8 +10,8 @@ use phi_core::Timestamp;
 use super::rng::SimRng;
 use crate::ident::Name;
 use crate::services::{
-    Beat, Checked, ConnectProbe, Declared, FailedChecks, HostAddresses, OwnCheck, Reporter,
-    ServiceReason, Source,
+    Beat, CheckResult, Checked, ConnectProbe, Declared, FailedChecks, HostAddresses, OwnCheck,
+    Reporter, ServiceReason, Source,
 };
 
 /// The chance in each second of each kind of trouble, such as a planned end or a lost reporter.
@@ -54,6 +54,7 @@ pub(super) enum Life {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Program {
     pub(super) name: Name,
     pub(super) watch: Watch,
@@ -62,6 +63,8 @@ pub(super) struct Program {
     /// The time between two checks, if it has a check.
     every: Duration,
     pub(super) life: Life,
+    /// Whether it fails its check even while its port is open.
+    pub(super) fails_check: bool,
     /// Since when its life is what it is.
     pub(super) since: Timestamp,
     /// The running reporter.
@@ -93,7 +96,13 @@ pub(super) fn check(programs: &[Program], ip: IpAddr, check: &OwnCheck) -> Check
     } else {
         ConnectProbe::Refused
     };
-    check.answer(&HostAddresses::of_one(ip), |_| probe.clone())
+    let mut checked = check.answer(&HostAddresses::of_one(ip), |_| probe.clone());
+    // The agent only connects to the port of a program that a reporter checks.
+    let mut declared = programs.iter().filter(|program| program.watch == Watch::Settings);
+    if declared.any(|program| program.fails_check && program.name == check.id.service) {
+        checked.result = CheckResult::Failed("status 503".to_owned());
+    }
+    checked
 }
 
 impl Program {
@@ -112,6 +121,7 @@ impl Program {
             grace: rng.chance(0.3).then(|| rng.between(TIMES[0], TIMES[1])),
             every,
             life: Life::Dead,
+            fails_check: false,
             since: now,
             token: None,
             unread: None,
@@ -128,10 +138,19 @@ impl Program {
     }
 
     /// Draws how a server with default settings is monitored, and starts it.
-    pub(super) fn server(has_port: bool, rng: &mut SimRng, now: Timestamp) -> Option<Self> {
+    pub(super) fn server(
+        has_port: bool,
+        has_check: bool,
+        rng: &mut SimRng,
+        now: Timestamp,
+    ) -> Option<Self> {
         let drawn = Self::draw(0, rng, now)?;
-        let needs_port = drawn.watch == Watch::Settings;
-        let watch = if needs_port && !has_port { Watch::Parent } else { drawn.watch };
+        let watch = match drawn.watch {
+            Watch::Settings if !has_port => Watch::Parent,
+            Watch::Parent if has_check => Watch::Check,
+            Watch::Heartbeats if has_check => Watch::Settings,
+            Watch::Parent | Watch::Check | Watch::Heartbeats | Watch::Settings => drawn.watch,
+        };
         let port = NonZeroU16::new(80).filter(|_| has_port);
         let mut program = Self { watch, port, grace: None, every: SECOND, ..drawn };
         program.start(rng, now);
@@ -282,7 +301,7 @@ impl Program {
     /// Makes the check of `phi beat --while`, whose result the reports repeat until the next one.
     fn check(&mut self, now: Timestamp) {
         self.checked_at = now;
-        self.has_check_failed = self.life != Life::Works;
+        self.has_check_failed = self.life != Life::Works || self.fails_check;
         self.failed_checks.record(self.has_check_failed);
         let pause = self.failed_checks.pause(self.every).unwrap_or(self.every);
         self.check_at = now.saturating_add(pause);

@@ -61,6 +61,7 @@ impl Process {
             seed_names: seed_names(&options),
             has_unresolved_seeds: false, // the first turn looks them up, before any time passes
             checks_hosts: options.host_check,
+            boot: None,
         };
         let mut engine = Engine::start(launch, state.disk, Calendar { now, unix: unix(now) });
         engine.keep_roster(addr, !options.seeds.is_empty());

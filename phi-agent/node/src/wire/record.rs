@@ -15,7 +15,7 @@ use super::message::Digest;
 use super::path::PathNote;
 use super::reach::ReachReport;
 use super::service::{SERVICES_MAX, Service, ServiceReason, plain_text};
-use super::service_extra::Extra;
+use super::service_extra::{Extra, closed_ports, mark_closed_ports};
 use super::trial::{PORTS_MAX, Trial};
 use super::values::Values;
 use super::warning::{NOTES_MAX, Note};
@@ -97,7 +97,7 @@ pub(crate) struct Content {
 enum Room {
     ForAll,
     NoMessages,
-    /// Neither messages nor the evidence for routing, which other witnesses have too.
+    /// Neither messages nor the evidence for routing. Other witnesses have most of that too.
     NoReaches,
     /// None of those, and no addresses.
     NoAddresses,
@@ -180,6 +180,7 @@ impl Content {
     pub(crate) fn is_calm(&self) -> bool {
         use ServiceReason::{AgentRestarted, Alive, Starting};
         self.services.iter().all(|it| matches!(it.reason, Alive | Starting | AgentRestarted))
+            && closed_ports(&self.services) == 0
             && self.has_no_evidence()
     }
 
@@ -229,6 +230,8 @@ impl Content {
         let planned =
             |it: &Service| (0_u8..).zip(ServiceReason::PLANNED).find(|(_, own)| *own == it.planned);
         let planned: Vec<_> = self.services.iter().filter_map(planned).map(|it| it.0).collect();
+        let has_room_for_routing = matches!(room, Room::ForAll | Room::NoMessages);
+        let closed = closed_ports(&self.services);
         let fields = [
             self.agent.as_ref().map(|agent| (1, bytes(agent))),
             self.labels.as_ref().map(|labels| (2, bytes(labels))),
@@ -251,7 +254,8 @@ impl Content {
             self.back_within_s.map(|seconds| (19, bytes(&seconds))),
             self.is_unsaved.then_some((20, Vec::new())),
             self.warns.then_some((21, Vec::new())),
-            list(22, &self.reaches).filter(|_| matches!(room, Room::ForAll | Room::NoMessages)),
+            list(22, &self.reaches).filter(|_| has_room_for_routing),
+            (closed != 0 && has_room_for_routing).then(|| (23, bytes(&closed))),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -286,6 +290,7 @@ impl Content {
                 20 => content.is_unsaved = true,
                 21 => content.warns = true,
                 22 => content.reaches = decode_reaches(&value)?,
+                23 => mark_closed_ports(&mut content.services, body::decode(&value)?),
                 _of_a_later_version => {}
             }
         }

@@ -107,6 +107,8 @@ pub(crate) struct Service {
     /// Whether it has been up, and now fails its check while its port still accepts. Agents up to
     /// version 0.7.0 do not say.
     pub(crate) is_fallback: bool,
+    /// Whether it is up, but has closed its port. Agents up to version 0.8.0 do not say.
+    pub(crate) is_port_closed: bool,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
     /// What it waits for, as far as its reason does not say. Only its own next agent needs that.
@@ -161,6 +163,7 @@ impl Service {
             refuses_check: false,
             was_up: false,
             is_fallback: false,
+            is_port_closed: false,
             maintenance_s: 0,
             awaits: Awaits::Nothing,
             planned: None,

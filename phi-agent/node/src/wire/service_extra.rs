@@ -5,7 +5,7 @@ use std::num::NonZeroU16;
 
 use bincode::{Decode, Encode};
 
-use super::service::{Awaits, Place, Service};
+use super::service::{Awaits, Place, SERVICES_MAX, Service};
 
 const DECLARED: u8 = 1;
 const REFUSES_CHECK: u8 = 2;
@@ -66,5 +66,18 @@ impl Extra {
             service.place = Place::Elsewhere(self.ip);
         }
         service.port = NonZeroU16::new(self.port).or(service.port);
+    }
+}
+
+/// Returns one bit for each service that has closed its port. The flags above are all taken.
+pub(super) fn closed_ports(services: &[Service]) -> u64 {
+    const { assert!(SERVICES_MAX <= u64::BITS as usize) };
+    let numbered = (0..u64::BITS).zip(services);
+    numbered.map(|(bit, service)| u64::from(service.is_port_closed) << bit).sum()
+}
+
+pub(super) fn mark_closed_ports(services: &mut [Service], bits: u64) {
+    for (bit, service) in (0..u64::BITS).zip(services) {
+        service.is_port_closed = bits & (1 << bit) != 0;
     }
 }

@@ -56,6 +56,7 @@ impl AvailableQuery {
     }
 }
 
+/// A new reason alone is no change, and must not wake any follower.
 impl PartialEq for List {
     fn eq(&self, other: &Self) -> bool {
         self.route.targets == other.route.targets
@@ -72,6 +73,12 @@ impl List {
             available: sorted.into_iter().map(TargetView::from).collect(),
             majority: self.majority.into(),
             below_floor: self.route.below_floor,
+            left_out: None,
         }
+    }
+
+    pub(super) fn view_with_reasons(&self) -> AvailableView {
+        let reasons = self.route.left_out.iter().map(|(id, why)| (id.to_string(), why.to_string()));
+        AvailableView { left_out: Some(reasons.collect()), ..self.view() }
     }
 }

@@ -1,8 +1,8 @@
 //! Says who has left or entered the list that a handler gets. Reads no clock and does no IO.
 //!
-//! A line has only names and addresses, whose types allow no free text. So no member can forge one.
+//! A line has only names, addresses and the local agent's fixed reasons, so no member can forge it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -18,8 +18,8 @@ const SPACING: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 pub(super) struct ChangeLog {
-    /// The list as the lines so far describe it.
-    listed: BTreeSet<String>,
+    /// The list as the lines so far describe it: each name and address, with its member's id.
+    listed: BTreeMap<String, String>,
     is_below_floor: bool,
     /// The lists that have come since the last line.
     unreported: u64,
@@ -56,11 +56,20 @@ impl ChangeLog {
 
     fn take_changes(&mut self, list: &AvailableView) -> Vec<String> {
         let show = |target: &TargetView| format!("{} ({})", target.name, target.address());
-        let listed: BTreeSet<String> = list.available.iter().map(show).collect();
+        let listed: BTreeMap<String, String> =
+            list.available.iter().map(|target| (show(target), target.id.clone())).collect();
         let is_below_floor = list.below_floor == Some(true);
         let mut parts = Vec::new();
-        parts.extend(name_some("left the list", self.listed.difference(&listed)));
-        parts.extend(name_some("entered the list", listed.difference(&self.listed)));
+        let mut by_reason: BTreeMap<&str, Vec<&String>> = BTreeMap::new();
+        for (shown, id) in self.listed.iter().filter(|(shown, _)| !listed.contains_key(*shown)) {
+            by_reason.entry(reason(id, list)).or_default().push(shown);
+        }
+        for (reason, all) in by_reason {
+            let left = name_some("left the list", all.into_iter());
+            parts.extend(left.map(|left| format!("{left}: {reason}")));
+        }
+        let entered = listed.keys().filter(|shown| !self.listed.contains_key(*shown));
+        parts.extend(name_some("entered the list", entered));
         match (self.is_below_floor, is_below_floor) {
             (false, true) => parts.push("below the floor, so failed checks are ignored".to_owned()),
             (true, false) => parts.push("no longer below the floor".to_owned()),
@@ -71,6 +80,16 @@ impl ChangeLog {
         }
         *self = Self { listed, is_below_floor, unreported: 0, rested_at: self.rested_at };
         parts
+    }
+}
+
+/// Returns why an entry of the member `id` is no longer in `list`.
+fn reason<'a>(id: &str, list: &'a AvailableView) -> &'a str {
+    match list.left_out.as_ref().map(|reasons| reasons.get(id)) {
+        Some(Some(reason)) => reason,
+        _ if list.available.iter().any(|target| target.id == id) => "its address or name changed",
+        Some(None) => "it was removed, or is no longer selected",
+        None => "this agent is too old to say why",
     }
 }
 
@@ -93,7 +112,7 @@ mod tests {
 
     fn list(numbers: Range<u64>) -> AvailableView {
         let target = |number| {
-            json!({"name": format!("w{number}"), "id": "\nphi: forged", "addr": "[::1]:1",
+            json!({"name": format!("w{number}"), "id": format!("\nphi: {number}"), "addr": "[::1]:1",
                 "ip": "::1", "port": 80, "labels": {"a": "\nphi: forged"}})
         };
         let available: Vec<_> = numbers.map(target).collect();
@@ -107,11 +126,21 @@ mod tests {
         let mut line = |list| log.describe(&list, true, Timestamp::ORIGIN).unwrap_or_default();
         assert_eq!(line(list(0..1)), "entered the list: w0 ([::1]:80); 1 listed");
         assert_eq!(line(list(0..1)), "");
-        let both = "left the list: w0 ([::1]:80); entered the list: w1 ([::1]:80); 1 listed";
-        assert_eq!(line(list(1..2)), both);
+        let both =
+            "left the list: w0 ([::1]:80): it flaps; entered the list: w1 ([::1]:80); 1 listed";
+        let left_out = Some([("\nphi: 0".to_owned(), "it flaps".to_owned())].into());
+        assert_eq!(line(AvailableView { left_out, ..list(1..2) }), both);
         let below = AvailableView { below_floor: Some(true), ..list(1..2) };
         assert!(line(below).starts_with("below the floor"));
         assert_eq!(line(list(1..2)), "no longer below the floor; 1 listed");
+    }
+
+    #[test]
+    fn an_entry_that_the_agent_does_not_explain_has_a_reason_too() {
+        let new = AvailableView { left_out: Some(BTreeMap::new()), ..list(0..1) };
+        assert!(reason("\nphi: 0", &new).contains("address"));
+        assert!(reason("other", &new).contains("removed"));
+        assert!(reason("other", &list(0..1)).contains("too old"));
     }
 
     #[test]

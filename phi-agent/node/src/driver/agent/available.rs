@@ -27,10 +27,10 @@ pub struct Availability {
 impl Availability {
     fn of(query: &Query, runner: &mut Runner) -> Self {
         runner.tell(Input::Look { has_failed: None });
-        let (engine, bound, now) = (&runner.engine, runner.local_addr(), clock::now());
-        let node = engine.node();
-        let own_addr = interfaces::own_addr(node, bound).unwrap_or(bound);
-        let route = engine.route(query, own_addr, now);
+        let (bound, now) = (runner.local_addr(), clock::now());
+        let own_addr = interfaces::own_addr(runner.engine.node(), bound).unwrap_or(bound);
+        let route = runner.engine.route(query, own_addr, now);
+        let node = runner.engine.node();
         let changes_with_time = route.is_err() || node.warned(now).next().is_some();
         let pause = level_step(node);
         Self {

@@ -109,6 +109,7 @@ impl Agent {
             seed_names,
             has_unresolved_seeds: has_seeds,
             checks_hosts: options.host_check,
+            boot: super::system::boot_id(),
         };
         let disk = state.take_disk(services.services);
         let engine = Engine::start(launch, disk, Calendar { now, unix: clock::wall() });

@@ -51,7 +51,7 @@ impl NewsChannel {
     /// Tells the subscribers if the list of services has become current, or is no longer.
     pub(crate) fn update(&mut self, engine: &Engine) {
         if self.is_current.is_some() {
-            self.set_current(engine.readiness(clock::now()).for_services());
+            self.set_current(engine.readiness(clock::now()).for_clients());
         }
     }
 

@@ -64,7 +64,7 @@ impl ServiceSnapshot {
             as_of,
             history: services.board.log.events().iter().cloned().collect(),
             damaged,
-            is_current: readiness.for_services(),
+            is_current: readiness.for_clients(),
             has_been_current: services.has_been_current(),
             stale: readiness.for_lists().err(),
             listing: services.board.listing().rated(node, as_of),

@@ -15,6 +15,6 @@ pub(super) use family::{
     is_port_taken, may_run, monotonic, restrict, user,
 };
 pub(super) use kernel::{
-    DropCounter, INTEREST, PortSharing, SLOTS, Timer, ask_for_refusals, connect_and_close,
+    DropCounter, INTEREST, PortSharing, SLOTS, Timer, ask_for_refusals, boot_id, connect_and_close,
     force_receive_buffer, read_refusals, stamp, tcp_listeners,
 };

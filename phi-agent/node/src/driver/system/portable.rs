@@ -39,6 +39,10 @@ pub(in crate::driver) async fn connect_and_close(
     TcpSocket::from_std_stream(socket.into()).connect(addr).await?.local_addr()
 }
 
+pub(in crate::driver) const fn boot_id() -> Option<crate::services::BootId> {
+    None
+}
+
 pub(in crate::driver) fn tcp_listeners(_port: NonZeroU16) -> io::Result<Vec<IpAddr>> {
     Err(io::ErrorKind::Unsupported.into())
 }

@@ -262,6 +262,7 @@ pub(crate) fn on_vouch(
         return Ok(());
     }
     if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
+        *member.is_vouched_mut() |= then(age) >= net.cx.started();
         verify::on_answer(&mut member, then(heard), &mut net.cx);
         majority::on_vouch(from.id, (subject, then(heard)), members, net);
     }

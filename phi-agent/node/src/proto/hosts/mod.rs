@@ -3,6 +3,7 @@
 //! ```text
 //! witness    chooses the hosts that this node checks
 //! target     checks one of them, with a series of connects for the host and for each port
+//! port_check keeps the connects to one port below a firewall's rate limit
 //! results    reads what all witnesses have written into their records
 //! objections tells the witnesses that a member on trial still answers this node
 //! reach      the weaker evidence that only routing uses
@@ -12,6 +13,7 @@
 //! decides whether they mean that something has failed.
 
 mod objections;
+mod port_check;
 mod port_schedule;
 pub(crate) mod reach;
 pub(crate) mod results;

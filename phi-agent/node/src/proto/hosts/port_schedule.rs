@@ -1,17 +1,12 @@
-//! When a witness connects to an open port of an absent member again.
-//!
-//! `ufw limit` rejects the sixth connection in 30 s, which would look like a closed port, and lock
-//! this host out. So each witness pauses for 10 s, and the witnesses take turns. Only two pauses in
-//! 30 s may be shorter. Six connections then span three full pauses, and more.
+//! The witnesses of an absent member take turns at its ports, so that one of them soon finds a port
+//! closed although each connects only rarely.
 
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// The usual pause after a port has answered.
-pub(super) const PAUSE: Duration = Duration::from_secs(10);
-/// The window of the rate limit, with a margin.
-const WINDOW: Duration = Duration::from_secs(32);
+use super::port_check::PAUSE;
+
 /// Each connect is a little late. One that is so close to its turn counts as on time.
 const TOLERANCE: Duration = Duration::from_millis(250);
 
@@ -19,10 +14,6 @@ const TOLERANCE: Duration = Duration::from_millis(250);
 pub(super) struct PortSchedule {
     /// How long after the start of the absence this witness has its first turn.
     offset: Duration,
-    /// From when a pause may be cut short to get into turn, …
-    may_shift_at: Timestamp,
-    /// … and to answer another witness.
-    may_recheck_at: Timestamp,
 }
 
 impl PortSchedule {
@@ -47,15 +38,6 @@ impl PortSchedule {
             now.saturating_add(PAUSE).saturating_sub(Duration::from_nanos(into_pause) + TOLERANCE);
         let pause = Duration::from(turn.saturating_since(last));
         let is_out_of_turn = pause > TOLERANCE && pause + TOLERANCE < PAUSE;
-        (is_out_of_turn && turn >= self.may_shift_at).then_some(turn)
-    }
-
-    pub(super) fn on_shift(&mut self, now: Timestamp) {
-        self.may_shift_at = now.saturating_add(WINDOW);
-    }
-
-    /// Returns whether the ports may be checked out of turn now, and counts that.
-    pub(super) fn take_recheck(&mut self, now: Timestamp) -> bool {
-        crate::proto::timing::may_again(&mut self.may_recheck_at, WINDOW, now)
+        is_out_of_turn.then_some(turn)
     }
 }

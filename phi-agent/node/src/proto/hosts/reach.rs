@@ -35,6 +35,15 @@ impl Streak {
         self.began.get_or_insert(now);
     }
 
+    /// Returns the connects without an answer. The last one may still get it.
+    pub(super) const fn unanswered(self) -> u8 {
+        self.connects
+    }
+
+    pub(super) const fn is_refused(self) -> bool {
+        self.is_refused
+    }
+
     pub(super) const fn on_refusal(&mut self) {
         self.is_refused = true;
     }
@@ -63,6 +72,13 @@ pub(crate) fn of(member: &Member, port: Option<NonZeroU16>, records: Reading<'_>
     };
     let results = || records.about(member.id).filter_map(result);
     results().find(|reach| *reach == Reach::Answers).or_else(|| results().max())
+}
+
+/// Returns whether a witness other than this node reports an answer of this `port`.
+pub(super) fn answers_another(member: &Member, port: NonZeroU16, records: Reading<'_>) -> bool {
+    let others = records.store.about(member.id).filter(|(id, _)| records.table.is_up(*id));
+    let mut reports = others.filter_map(|(id, _)| report(records.current(id)?, member));
+    reports.any(|report| report.result(Some(port)) == Some(Reach::Answers))
 }
 
 /// Returns whether any witness reports a failure, so that the others must speak.

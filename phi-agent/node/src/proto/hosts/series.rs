@@ -53,9 +53,9 @@ impl Series {
         std::mem::replace(&mut self.unanswered, 0) > 0
     }
 
-    /// Returns whether exactly one connect has failed since an answer, and the next is under way.
-    pub(super) const fn has_first_miss(self) -> bool {
-        self.has_worked && self.unanswered == 2
+    /// Returns how many connects have failed since an answer, without the one that is under way.
+    pub(super) const fn misses(self) -> u8 {
+        if self.has_worked { self.streak.unanswered().saturating_sub(1) } else { 0 }
     }
 
     /// Returns when the last connect was, if it has been answered.
@@ -79,6 +79,13 @@ impl Series {
     pub(super) fn excuse(&mut self) {
         if !self.is_blocked {
             self.unanswered = self.unanswered.min(1); // the last one may still be answered
+        }
+    }
+
+    /// Makes the outcome depend on one more connect.
+    pub(super) fn reopen(&mut self) {
+        if !self.is_blocked {
+            self.unanswered = self.unanswered.min(MISSES - 1);
         }
     }
 

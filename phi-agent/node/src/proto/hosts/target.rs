@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::port_schedule::{self, PortSchedule};
+use super::port_check::{self, PortCheck};
+use super::port_schedule::PortSchedule;
 use super::series::{Series, Spacing};
 use super::{reach, results};
 use crate::ident::Incarnation;
@@ -31,6 +32,8 @@ const RARE: Duration = Duration::from_secs(60);
 const RARE_BARE: Duration = Duration::from_secs(300);
 /// How long a datagram of an absent agent counts. One that hears nobody sends every 5 s or sooner.
 const HEARD_FOR: Duration = Duration::from_secs(12);
+/// More lost host checks in a row are never put down to the link.
+const USUAL_MISSES_MAX: u8 = 3;
 
 /// Why this node checks a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +63,9 @@ pub(super) struct Target {
     /// The start of the member that was told of the last answer.
     told: Option<u64>,
     host: Series,
-    ports: BTreeMap<NonZeroU16, Series>,
+    /// The most host checks in a row that the link has lost while the agent has been missed.
+    usual_misses: u8,
+    ports: BTreeMap<NonZeroU16, PortCheck>,
     pub(super) schedule: PortSchedule,
     /// Whether any witness reported a failure for routing at the last look.
     is_in_question: bool,
@@ -84,6 +89,7 @@ impl Target {
             heard_until: None,
             told: None,
             host,
+            usual_misses: 0,
             ports,
             schedule,
             is_in_question: false,
@@ -93,13 +99,14 @@ impl Target {
     /// Records that the host answers. Returns whether a check of it was open.
     pub(super) fn on_answer(&mut self) -> bool {
         self.told = None;
+        self.usual_misses = self.host.misses().clamp(self.usual_misses, USUAL_MISSES_MAX);
         self.host.on_answer()
     }
 
     /// Returns the connects to the service at `addr`, if that is on this host.
     pub(super) fn port_mut(&mut self, addr: SocketAddr) -> Option<&mut Series> {
         let port = NonZeroU16::new(addr.port()).filter(|_| addr.ip() == self.addr.ip())?;
-        self.ports.get_mut(&port)
+        Some(&mut self.ports.get_mut(&port)?.series)
     }
 
     /// Returns whether the agent is missed, and its host has answered the last check.
@@ -137,7 +144,11 @@ impl Target {
 
     /// Discards all failures.
     pub(super) fn excuse(&mut self) {
-        self.ports.values_mut().chain([&mut self.host]).for_each(Series::excuse);
+        self.ports
+            .values_mut()
+            .map(|check| &mut check.series)
+            .chain([&mut self.host])
+            .for_each(Series::excuse);
     }
 
     /// Returns whether the member must be told now that its host answers.
@@ -163,17 +174,33 @@ impl Target {
         let now = records.cx.now;
         let is_in_question = !member.is_present() && reach::is_in_question(member, records);
         let was_in_question = std::mem::replace(&mut self.is_in_question, is_in_question);
-        let last = self.ports.values().filter_map(|series| series.answered_at()).max();
+        for (port, check) in &mut self.ports {
+            check.answers_another =
+                is_in_question && reach::answers_another(member, *port, records);
+        }
+        let last = self.ports.values().filter_map(|check| check.series.answered_at()).max();
         let Some(last) = last.filter(|_| !member.is_present()) else { return Timestamp::MAX };
-        let must_recheck = is_in_question && !was_in_question && self.schedule.take_recheck(now);
+        let must_recheck = is_in_question && !was_in_question;
         if !must_recheck {
-            match self.schedule.shift_at(last, member.lasted(now), now) {
-                Some(turn) if turn <= now => self.schedule.on_shift(now),
-                later => return later.unwrap_or(Timestamp::MAX),
+            // Getting into turn can wait, so it must leave some of the budget for a retry.
+            let mut open = self.ports.values().filter(|check| check.series.answered_at().is_some());
+            let turn = self.schedule.shift_at(last, member.lasted(now), now);
+            let turn = turn.filter(|turn| open.all(|check| *turn >= check.rested_at()));
+            if turn.is_none_or(|turn| turn > now) {
+                return turn.unwrap_or(Timestamp::MAX);
             }
         }
-        self.ports.values_mut().for_each(Series::hurry);
+        self.hurry_ports();
         Timestamp::MAX
+    }
+
+    fn hurry_ports(&mut self) {
+        self.ports.values_mut().for_each(|check| check.series.hurry());
+    }
+
+    /// Returns the failed host checks in a row that the loss of the link does not explain.
+    const fn host_misses(&self) -> u8 {
+        self.host.misses().saturating_sub(self.usual_misses)
     }
 
     /// Starts the checks that are due. Returns when to call again.
@@ -191,6 +218,9 @@ impl Target {
         if std::mem::replace(&mut self.missed, missed).is_some_and(|old| Some(old) != missed) {
             self.excuse(); // the outage explains these failures
         }
+        if !is_missed {
+            self.usual_misses = 0;
+        }
         self.heard_until.take_if(|until| now >= *until || !is_missed);
         let interval = member.interval.get().max(STEADY);
         let answer = net.answer_wait(member.active_watch());
@@ -207,22 +237,24 @@ impl Target {
         };
         let port_spacing = |series: &Series| {
             let usual = spacing(series);
-            Spacing { answered: usual.answered.max(port_schedule::PAUSE), ..usual }
+            Spacing { answered: usual.answered.max(port_check::PAUSE), ..usual }
         };
         if self.host.take_turn(spacing(&self.host), !is_missed, now) && member.may_check_host() {
             connects.add(self.addr, None);
             // If the host has died, an old answer of a port must not hold up the verdict.
-            if is_missed && self.host.has_first_miss() {
-                self.ports.values_mut().for_each(Series::hurry);
+            if is_missed && self.host_misses() == 1 {
+                self.hurry_ports();
             }
         }
         let mut due =
             self.host.due_at(spacing(&self.host)).min(self.heard_until.unwrap_or(Timestamp::MAX));
-        for (port, series) in &mut self.ports {
-            if series.take_turn(port_spacing(series), !is_missed, now) && member.may_check_host() {
+        let host_misses = self.host_misses();
+        for (port, check) in &mut self.ports {
+            let is_due = check.take_turn(port_spacing(&check.series), host_misses, !is_missed, now);
+            if is_due && member.may_check_host() {
                 connects.add(self.addr, Some(*port));
             }
-            due = due.min(series.due_at(port_spacing(series)));
+            due = due.min(check.due_at(port_spacing(&check.series), host_misses));
         }
         due
     }
@@ -247,7 +279,7 @@ impl Target {
             is_outsider: self.role == Role::Outsider,
             hears: self.heard_until.is_some(),
             host: self.host_outcome(member, records),
-            ports: self.ports.iter().map(|(port, it)| (*port, it.outcome(false))).collect(),
+            ports: self.ports.iter().map(|(port, it)| (*port, it.series.outcome(false))).collect(),
         };
         let has = |wanted| trial.outcomes().any(|it| it == wanted);
         let is_awaited = trial.is_outsider && trial.host != Outcome::Open;
@@ -260,8 +292,10 @@ impl Target {
 
     /// Returns the evidence for routing about an absent member, once any witness has a failure.
     pub(super) fn reach(&self, member: &Member, records: Reading<'_>) -> Option<ReachReport> {
+        // No other source says whether the host of a missing member answers.
+        let is_awaited = self.is_in_question || member.is_missing();
         // A host that has died with its agent is in no list. That common case must cost no record.
-        if !self.is_in_question && !member.has_host_outlived_agent() || !member.may_check_host() {
+        if !is_awaited && !member.has_host_outlived_agent() || !member.may_check_host() {
             return None;
         }
         let last_report = reach::report(records.draft(), member);
@@ -274,13 +308,18 @@ impl Target {
             let found = series.streak.reach(member.interval.get().max(STEADY), records.cx.now);
             // An open connect does not withdraw a result, but a first one waits for its answer.
             let reach = found.or_else(|| last_report?.result(port))?;
+            // Otherwise, witnesses could keep each other within the budget with old answers.
+            let check = port.and_then(|port| self.ports.get(&port));
+            if found.is_none() && check.is_some_and(|check| check.is_held_back(records.cx.now)) {
+                return None;
+            }
             series.should_work(has_worked_elsewhere).then_some((port, reach))
         };
-        let ports = self.ports.iter().map(|(port, series)| (Some(*port), series));
+        let ports = self.ports.iter().map(|(port, check)| (Some(*port), &check.series));
         let results = ports.chain([(None, &self.host)]).filter_map(result).collect();
         let report =
             ReachReport { subject: member.id, start: member.state.incarnation.start, results };
-        (report.has_failure() || self.is_in_question).then_some(report)
+        (report.has_failure() || is_awaited).then_some(report)
     }
 
     fn host_outcome(&self, member: &Member, records: Reading<'_>) -> Outcome {

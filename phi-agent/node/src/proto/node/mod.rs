@@ -28,7 +28,8 @@ use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
 use crate::proto::records::Reading;
-use crate::proto::send::{Transport, UnknownKey, broadcast, hello, repair};
+use crate::proto::send::helpers::{self, Help};
+use crate::proto::send::{Transport, UnknownKey, broadcast, hello, messages, repair};
 use crate::proto::session::{Sessions, sealing};
 use crate::proto::stats::Stats;
 use crate::proto::table::Member;
@@ -334,6 +335,16 @@ impl Node {
         let mut there = self.members.all_at(member.path.source);
         let is_taken = there.any(|other| other.has_outlasted(member, now));
         !member.is_present() && (is_taken || self.addr() == Some(member.addr))
+    }
+
+    /// Asks others to probe the member `id`, with which this node has had no handshake.
+    pub(crate) fn probe_through_helpers(&mut self, id: NodeId) {
+        let Self { members, net, .. } = self;
+        let random = if net.bridge(members).is_some() { 0 } else { 2 };
+        let help = Help { observers: 0, random, is_retry: true };
+        for helper in helpers::choose(id, help, |_| true, members, net) {
+            messages::send_relay(helper, id, members, net);
+        }
     }
 
     /// Returns whether [`Input::Forget`] may remove the member `id` now.

@@ -15,6 +15,8 @@ pub(crate) struct Claims {
     pub(crate) is_confirmed: bool,
     /// Whether this node has ever listed it as up or suspect, or remembers it from its disk.
     pub(crate) exists: bool,
+    /// Whether another member has heard it since this node started.
+    pub(crate) is_vouched: bool,
     /// When another member last showed that it lists this one too.
     pub(crate) shared_at: Option<Timestamp>,
     /// The accusations against it.

@@ -153,6 +153,11 @@ impl Member {
         self.path.tokens.is_some()
     }
 
+    /// Returns whether it has answered this process, directly or through a helper.
+    pub(crate) const fn has_answered(&self) -> bool {
+        self.is_met() || self.claims.is_vouched
+    }
+
     /// Returns whether more than one member's word shows that it exists. A node that starts
     /// believes a single source about members that are gone.
     pub(crate) const fn is_known_to_exist(&self) -> bool {

@@ -44,6 +44,7 @@ impl MemberMut<'_> {
         is_addr_unverified_mut => path.is_addr_unverified: bool,
         is_confirmed_mut => claims.is_confirmed: bool,
         is_translated_mut => path.is_translated: bool,
+        is_vouched_mut => claims.is_vouched: bool,
         votes_mut => claims.votes: Votes,
         labels_mut => labels: Labels,
         may_have_moved_mut => path.may_have_moved: bool,

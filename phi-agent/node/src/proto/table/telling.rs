@@ -15,7 +15,10 @@ impl Member {
     /// Returns whether its agent is known to have stopped or crashed, as opposed to being silent.
     pub(crate) fn has_agent_ended(&self) -> bool {
         match (self.state.liveness, self.known_cause()) {
-            (Liveness::Away | Liveness::Left, _) => true,
+            (Liveness::Left, _) => true,
+            // A missing member is away too, and its cause can arrive later.
+            (Liveness::Away, _) => self.history.has_announced_leave,
+            (_, Some(cause)) if cause.is_missing() => false,
             (_, Some(cause)) => matches!(cause.reason, Reason::Refused | Reason::DidNotReturn),
             // If many agents crash at once, a verdict can arrive without its cause.
             (Liveness::Down, None) => {
@@ -23,6 +26,11 @@ impl Member {
             }
             (Liveness::Up | Liveness::Suspect, None) => false,
         }
+    }
+
+    /// Returns whether it was not found again after the other agents had restarted.
+    pub(crate) fn is_missing(&self) -> bool {
+        self.known_cause().is_some_and(Cause::is_missing)
     }
 
     /// Returns whether its host still ran when its agent had ended or fallen silent.

@@ -124,3 +124,20 @@ fn a_late_record_of_a_dead_host_begins_no_second_outage() {
         assert_eq!(new.has_outage_failed, is_same_outage);
     }
 }
+
+#[test]
+fn a_count_that_goes_back_in_the_same_start_is_that_of_a_new_process() {
+    let mut net = Net::agents(3, |_| true);
+    net.report(1, Killed);
+    net.run_ms(1_000);
+    let down = observe(id(1), net.node(2), net.now).remove(0);
+    for (before, after, is_same_outage) in
+        [(2, 0, true), (9, 1, true), (9, 2, false), (2, 4, false), (255, 1, false)]
+    {
+        let old =
+            ServiceObservation { changes: (1, before), has_outage_failed: true, ..down.clone() };
+        let mut new = ServiceObservation { changes: (1, after), ..down.clone() };
+        new.follow(Some(&old), net.now);
+        assert_eq!(new.has_outage_failed, is_same_outage, "{before} to {after}");
+    }
+}

@@ -81,8 +81,11 @@ impl Host {
             let now = self.registry.due_at().min(self.now);
             self.registry.judge(now);
             for check in self.registry.take_checks() {
-                self.registry.on_checked(&self.answer(&check), now);
-                self.checks += 1;
+                let checked = self.answer(&check);
+                if check.trigger.fires(|| checked.listeners.clone()) {
+                    self.registry.on_checked(&checked, now);
+                    self.checks += 1;
+                }
             }
         }
         self

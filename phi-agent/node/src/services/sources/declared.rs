@@ -8,7 +8,7 @@ use phi_core::Timestamp;
 use super::said::Said;
 use crate::services::CheckResult;
 use crate::services::address::{Freedom, Whereabouts};
-use crate::services::check::{Blame, CheckId, Checked, Checker, Declared, OwnCheck};
+use crate::services::check::{Blame, CheckId, Checked, Checker, Declared, OwnCheck, Trigger};
 use crate::services::failure::Evidence;
 use crate::services::freshness::{Basis, Freshness, Stall, Stamp};
 use crate::services::saved::{Calendar, Saved, SavedPass};
@@ -28,6 +28,8 @@ pub(in crate::services) struct ByCheck {
     pub(super) refuses_check: bool,
     /// Whether the port has accepted a connection during that check.
     port_accepts: bool,
+    /// Whether a check has passed since the port was last closed. Until then, the server warms up.
+    has_served: bool,
 }
 
 #[derive(Debug)]
@@ -54,6 +56,7 @@ impl ByCheck {
             checked: None,
             refuses_check: false,
             port_accepts: same.is_some_and(|old| old.port_accepts),
+            has_served: same.is_some_and(|old| old.has_served),
         }
     }
 
@@ -67,6 +70,7 @@ impl ByCheck {
             checked: None,
             refuses_check: false,
             port_accepts: saved.fallback,
+            has_served: saved.has_served(),
         }
     }
 
@@ -101,7 +105,7 @@ impl ByCheck {
     }
 
     pub(super) fn is_fallback(&self) -> bool {
-        self.said.is_failed_check() && self.port_accepts && self.passed().is_some()
+        self.said.is_failed_check() && self.port_accepts && self.has_served
     }
 
     pub(super) const fn port(&self) -> Option<NonZeroU16> {
@@ -179,6 +183,7 @@ impl ByCheck {
             search: self.whereabouts.search(declared.freedom(), now),
             http: declared.http.clone(),
             limit: declared.limit,
+            trigger: Trigger::Always,
         })
     }
 
@@ -204,6 +209,7 @@ impl ByCheck {
             self.checked = Some(freshness.stamp());
             self.refuses_check = found.blame == Blame::Declaration;
             self.port_accepts = checked.sighting.is_some();
+            self.has_served = found.reason == Alive || self.has_served && !checked.is_refused();
             self.warms_up.take_if(|_| found.reason == Alive);
         }
         checker.has_passed && (!had_passed || known != self.whereabouts.to_save())

@@ -11,6 +11,7 @@
 
 mod declared;
 mod heartbeats;
+mod listening;
 mod port;
 mod reporter;
 mod reports;
@@ -55,7 +56,12 @@ impl Watch {
         }
         let reports = Reports::restore(saved, calendar)?;
         Some(match saved.reporter {
-            Some(who) => Self::Reporter(Box::new(ByReporter::restore(reports, who, calendar.now))),
+            Some(who) => Self::Reporter(Box::new(ByReporter::restore(
+                reports,
+                who,
+                saved.has_served(),
+                calendar.now,
+            ))),
             None => Self::Heartbeats(Box::new(ByHeartbeats::new(reports))),
         })
     }
@@ -209,6 +215,12 @@ impl Watch {
         }
     }
 
+    /// Returns whether a program under `phi beat` has closed a port that was open.
+    pub(super) fn is_port_closed(&self) -> bool {
+        let Self::Reporter(source) = self else { return false };
+        source.reports.port.as_ref().is_some_and(Port::refuses)
+    }
+
     /// Records that the agent has met a member, and so knows which of its addresses that uses.
     pub(super) fn on_first_member(&mut self, now: Timestamp) {
         if let Self::Declared(it) = self {
@@ -285,6 +297,11 @@ impl Watch {
     ) -> bool {
         if let Self::Declared(it) = self {
             return it.on_checked(checked, freshness, now);
+        }
+        if let Self::Reporter(source) = self
+            && checked.is_refused()
+        {
+            source.on_refusal();
         }
         if let Some(reports) = self.reports_mut() {
             reports.on_connect(checked, freshness.stamp(), now);

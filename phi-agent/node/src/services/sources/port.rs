@@ -1,14 +1,15 @@
 //! The agent's connects to the port of a service on its own host: in case `phi beat` is lost,
-//! after a crash of the program, and while its check fails.
+//! after a crash of the program, while its check fails, and when its sockets change.
 
 use std::num::NonZeroU16;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::listening::Listening;
 use crate::services::CheckResult;
 use crate::services::address::{Freedom, Search, Whereabouts};
-use crate::services::check::Checked;
+use crate::services::check::{Checked, Trigger};
 use crate::wire::service::Place;
 
 /// So many connects in a row must fail.
@@ -35,6 +36,7 @@ pub(super) struct Port {
     whereabouts: Whereabouts,
     /// Whether the service has come back since its address was found, perhaps at another one.
     must_search: bool,
+    listening: Listening,
 }
 
 /// What the port has done since the program crashed.
@@ -60,6 +62,7 @@ impl Port {
             since_crash: SinceCrash::Unknown,
             whereabouts: Whereabouts::default(),
             must_search: false,
+            listening: Listening::default(),
         }
     }
 
@@ -80,6 +83,7 @@ impl Port {
             return;
         }
         self.was_open = Some(is_open);
+        self.listening.on_result(checked, now);
         self.since_crash = match (self.since_crash, is_gone, is_open) {
             (_, None, _) => SinceCrash::Unknown,
             (SinceCrash::Unknown, Some(true), true) => SinceCrash::Outlives,
@@ -109,6 +113,7 @@ impl Port {
     /// Lets the next connect try all addresses, because the service is up again and may have moved.
     pub(super) const fn search_again(&mut self) {
         self.must_search = true;
+        self.listening.forget_refusal();
     }
 
     /// Tries the port again at once if its address was a guess, which the agent can improve now.
@@ -141,9 +146,25 @@ impl Port {
         self.last = None;
     }
 
+    /// Returns the condition for a connect, if one may be due.
+    pub(super) fn take_connect(&mut self, is_needed: bool, now: Timestamp) -> Option<Trigger> {
+        if self.take_turn(is_needed, now) {
+            Some(Trigger::Always)
+        } else if self.has_worked && !is_needed {
+            self.listening.take_look(now) // these connects are no evidence, and are not counted
+        } else {
+            None
+        }
+    }
+
+    /// Returns whether it was open, and has refused the last connect.
+    pub(super) const fn refuses(&self) -> bool {
+        self.has_worked && self.listening.refuses()
+    }
+
     /// Returns whether a connect is due, and counts it. Until the port `is_needed` as evidence,
     /// one connect that works at the member's address is enough.
-    pub(super) fn take_turn(&mut self, is_needed: bool, now: Timestamp) -> bool {
+    fn take_turn(&mut self, is_needed: bool, now: Timestamp) -> bool {
         let is_found = self.has_worked && !self.must_search;
         let pause = match (is_needed, self.unanswered) {
             (true, 1..=MISSES) => QUICK,

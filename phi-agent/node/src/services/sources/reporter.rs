@@ -24,7 +24,7 @@ pub(in crate::services) struct ByReporter {
     contact: Contact,
     /// Until when the reporter keeps the name without a new report.
     held_until: Option<Timestamp>,
-    /// Whether this reporter has seen the service up, and has seen no planned end since.
+    /// Whether this reporter has seen the service up, and no planned end or closed port since.
     has_been_up: bool,
 }
 
@@ -53,10 +53,13 @@ impl ByReporter {
     }
 
     /// Waits for a reporter of the agent's last process to find this one.
-    pub(super) fn restore(reports: Reports, who: Reporter, now: Timestamp) -> Self {
+    pub(super) fn restore(
+        reports: Reports,
+        who: Reporter,
+        has_been_up: bool,
+        now: Timestamp,
+    ) -> Self {
         let held_until = Some(now.saturating_add(RECONNECT));
-        let was_fallback = reports.port.as_ref().is_some_and(|port| port.was_open == Some(true));
-        let has_been_up = was_fallback || reports.said.word == Alive;
         Self { reports, who, contact: Contact::Alive, held_until, has_been_up }
     }
 
@@ -193,6 +196,11 @@ impl ByReporter {
             return None;
         }
         self.reports.take_connect(id, is_needed, now)
+    }
+
+    /// Records that its port is closed. The next server there must pass a check of its own.
+    pub(super) const fn on_refusal(&mut self) {
+        self.has_been_up = false;
     }
 
     pub(super) fn is_fallback(&self) -> bool {

@@ -427,13 +427,14 @@ impl Reports {
         now: Timestamp,
     ) -> Option<OwnCheck> {
         let port = self.port.as_mut()?;
-        let is_due = port.take_turn(is_needed, now);
-        is_due.then(|| OwnCheck {
+        let trigger = port.take_connect(is_needed, now)?;
+        Some(OwnCheck {
             id,
             port: port.number,
             search: port.search(now),
             http: None,
             limit: PORT_WAIT,
+            trigger,
         })
     }
 

@@ -46,7 +46,8 @@ impl World {
         let has_troubles = self.has_bad_boots && !host.programs.is_empty();
         let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };
         host.process = config.map(|config| {
-            let mut process = Process::start(config, &seed, host.disk.clone(), boot, now);
+            let mut process =
+                Process::start(config, &seed, host.disk.clone(), boot, host.boot_id, now);
             if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {
                 process.keep_replica();
             }
@@ -119,6 +120,7 @@ impl World {
         // The crash of an agent does not switch a dead host on.
         host.powered &= phase != Phase::Dead;
         if !host.powered {
+            host.boot_id.0 += 1;
             host.programs.iter_mut().for_each(|program| program.cut_off(self.now));
         }
         if ran {

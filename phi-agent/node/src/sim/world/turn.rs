@@ -37,8 +37,13 @@ impl World {
         self.trace.number(u64::from(to.host.0) << 16 | u64::from(from.host.0));
         self.trace.bytes(packet.bytes());
         if let Packet::Dial(port) = packet {
-            let answer =
-                if is_open(&host.programs, port) { Packet::Accepted } else { Packet::Closed };
+            let is_admitted =
+                host.rate_limit.as_mut().is_none_or(|limit| limit.admits(from.host, now));
+            let answer = if is_admitted && is_open(&host.programs, port) {
+                Packet::Accepted
+            } else {
+                Packet::Closed
+            };
             return self.enter_network(Flight {
                 from: to,
                 to: from,
@@ -137,7 +142,9 @@ impl World {
             // A connect on the same host needs no network, and no time.
             for own in std::mem::take(&mut outputs.own_checks) {
                 let checked = check(&host.programs, host.place.addr().ip(), &own);
-                process.handle(Input::Answered(&Answer::Own(Box::new(checked))), now, outputs);
+                if own.trigger.fires(|| checked.listeners.clone()) {
+                    process.handle(Input::Answered(&Answer::Own(Box::new(checked))), now, outputs);
+                }
             }
         }
         let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);

@@ -38,11 +38,18 @@ struct Attempt<'a> {
     host: &'a HostAddresses,
     sighting: Option<Sighting>,
     rest: Option<Rest>,
+    listeners: Listeners,
+}
+
+/// Returns the sockets at `port`. Without the kernel's list, connects alone must find the service.
+pub(in crate::driver) fn listeners(port: NonZeroU16) -> Listeners {
+    Listeners(system::tcp_listeners(port).unwrap_or_default())
 }
 
 /// Makes a check. Returns what it has found, and the rest of the reply, which must still be read.
 pub(super) async fn check(check: &OwnCheck, host: &HostAddresses) -> (Checked, Option<Rest>) {
-    let mut attempt = Attempt { check, host, sighting: None, rest: None };
+    let mut attempt =
+        Attempt { check, host, sighting: None, rest: None, listeners: Listeners::default() };
     let outcome = match &check.http {
         None => attempt.connect().await,
         Some(http) => attempt.request(http).await,
@@ -53,6 +60,7 @@ pub(super) async fn check(check: &OwnCheck, host: &HostAddresses) -> (Checked, O
         result: outcome.unwrap_or_else(|early| early),
         sighting: attempt.sighting,
         agent: host.agent,
+        listeners: attempt.listeners,
     };
     (checked, attempt.rest)
 }
@@ -60,9 +68,10 @@ pub(super) async fn check(check: &OwnCheck, host: &HostAddresses) -> (Checked, O
 impl Attempt<'_> {
     async fn connect(&mut self) -> Result<CheckResult, CheckResult> {
         let OwnCheck { port, limit, .. } = *self.check;
-        self.sighting = Some(
-            connect_probe::reach(&self.plan(port)?, port, Purpose::Bare, limit).await?.sighting,
-        );
+        self.listeners = listeners(port);
+        let plan = self.plan_among(&self.listeners)?;
+        self.sighting =
+            Some(connect_probe::reach(&plan, port, Purpose::Bare, limit).await?.sighting);
         Ok(CheckResult::Passed)
     }
 
@@ -114,9 +123,11 @@ impl Attempt<'_> {
     }
 
     fn plan(&self, port: NonZeroU16) -> Result<Plan, CheckResult> {
-        // Without the kernel's list, the connects alone must find the service.
-        let listeners = Listeners(system::tcp_listeners(port).unwrap_or_default());
-        self.check.search.plan(self.host, &listeners).map_err(|why| connect_probe::own_error(&why))
+        self.plan_among(&listeners(port))
+    }
+
+    fn plan_among(&self, listeners: &Listeners) -> Result<Plan, CheckResult> {
+        self.check.search.plan(self.host, listeners).map_err(|why| connect_probe::own_error(&why))
     }
 }
 

@@ -16,6 +16,7 @@ use quinn_udp::RecvMeta;
 use socket2::{SockAddr, Socket};
 use tokio::io::Interest;
 
+use crate::services::BootId;
 pub(in crate::driver) use connect::connect_and_close;
 pub(in crate::driver) use drops::DropCounter;
 pub(in crate::driver) use errors::{ask_for_refusals, read_refusals};
@@ -27,6 +28,13 @@ pub(in crate::driver) const SLOTS: usize = 8;
 
 /// What the loop waits for at its socket.
 pub(in crate::driver) const INTEREST: Interest = Interest::READABLE.add(Interest::ERROR);
+
+/// Returns the first part of the random UUID that the kernel draws at each boot; see `random(4)`.
+pub(in crate::driver) fn boot_id() -> Option<BootId> {
+    let uuid = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let (first, _) = uuid.split_once('-')?;
+    u32::from_str_radix(first, 16).ok().map(BootId)
+}
 
 /// `BPF_RET | BPF_K`: choose socket number 0 of the port.
 const CHOOSE_FIRST: sock_filter = sock_filter { code: 0x06, jt: 0, jf: 0, k: 0 };

@@ -1,4 +1,4 @@
-//! Which services a floor may list.
+//! Which services a floor may list, and which have closed their port.
 
 use super::*;
 
@@ -7,6 +7,21 @@ impl Host {
     fn is_fallback(&mut self, expected: bool) -> &mut Self {
         assert_eq!(self.services()[0].is_fallback, expected, "{:?}", self.services());
         self
+    }
+
+    fn start_in_boot(&mut self, last: u32, current: u32) -> &mut Self {
+        self.registry.boot = Some(BootId(last));
+        let file = Saved::encode_all(&self.registry.save(self.calendar())).unwrap();
+        let saved: Vec<Saved> = serde_json::from_slice(&file).unwrap();
+        let restored = saved.iter().map(|service| service.in_boot(Some(BootId(current))));
+        self.registry = Registry::restore(restored.collect(), self.calendar());
+        self
+    }
+
+    #[track_caller]
+    fn is_port_closed(&mut self, expected: bool) -> &mut Self {
+        assert_eq!(self.services()[0].is_port_closed, expected);
+        self.is(Alive, false)
     }
 
     fn answers(&mut self, result: &CheckResult) -> &mut Self {
@@ -23,8 +38,17 @@ fn a_failed_health_check_is_a_fallback_after_a_pass_and_while_the_port_accepts()
         host.answers(&CheckResult::Passed).is_fallback(false);
         host.answers(&failure).is_fallback(true).wait(99).is_fallback(true);
         host.reboot(1).is_fallback(true).declare(&all).is_fallback(true).wait(9).is_fallback(true);
-        host.port(false).wait(2).is_fallback(false).reboot(1).declare(&all).is_fallback(false);
-        host.port(true).wait(2).is_fallback(true);
+        host.port(false).answers(&CheckResult::Failed("refused".into())).is_fallback(false);
+        host.port(true)
+            .answers(&failure)
+            .is_fallback(false)
+            .reboot(1)
+            .declare(&all)
+            .is_fallback(false);
+        host.port(true).wait(2).is_fallback(false);
+        host.answers(&CheckResult::Passed).answers(&failure).is_fallback(true);
+        host.start_in_boot(1, 1).declare(&all).wait(2).is_fallback(true);
+        host.start_in_boot(1, 2).is_fallback(false).declare(&all).wait(2).is_fallback(false);
     }
 }
 
@@ -38,7 +62,8 @@ fn a_failed_check_command_is_a_fallback_after_a_pass_and_while_the_port_accepts(
     host.reboot(1).is_fallback(true).repeat(&failing, 20).is_fallback(true);
     host.maintain(5).is_fallback(false).repeat(&failing, 7).is_fallback(true);
     host.port(false).repeat(&failing, 2).is_fallback(false).repeat(&failing, 99);
-    host.port(true).repeat(&alive, 2).beat(failing.clone()).is_fallback(true);
+    host.port(true).repeat(&failing, 9).is_fallback(false);
+    host.repeat(&alive, 2).beat(failing.clone()).is_fallback(true);
     // The connect follows the report at once.
     host.repeat(&alive, 2).port(false).beat(failing.clone()).wait(0).is_fallback(false);
     host.port(true).repeat(&ended, 2).repeat(&failing, 3).is_fallback(false);
@@ -52,4 +77,26 @@ fn no_other_fault_is_a_fallback() {
         host.port(true).repeat(&Beat { port, ..reported(1, Alive) }, 3);
         host.repeat(&Beat { port, ..reported(1, word) }, 9).is_fallback(false);
     }
+}
+
+#[test]
+fn a_service_may_still_be_up_after_a_restart_of_its_agent_but_not_after_a_reboot() {
+    for (boot, was_up) in [(1, true), (2, false)] {
+        let mut host = Host::default();
+        host.beat(own("a", 1, Alive)).start_in_boot(1, boot);
+        assert_eq!(host.services()[0].was_up, was_up);
+    }
+}
+
+#[test]
+fn a_running_program_that_closes_its_port_is_marked_with_few_connects_and_stays_up() {
+    let alive = Beat { port: Some(PORT), ..reported(1, Alive) };
+    let mut host = Host::default();
+    // A port that has never been open may be for UDP.
+    host.repeat(&alive, 3).is_port_closed(false).port(true).repeat(&alive, 9);
+    host.checks = 0;
+    assert_eq!(host.repeat(&alive, 300).is_port_closed(false).checks, 0);
+    host.port(false).repeat(&alive, 1).is_port_closed(true);
+    assert_eq!(host.repeat(&alive, 35).is_port_closed(true).checks, 4);
+    host.port(true).repeat(&alive, 1).is_port_closed(false);
 }

@@ -16,6 +16,8 @@ const IN_WITHIN: Duration = Duration::from_secs(10);
 const FIRST_CHECK: Duration = Duration::from_secs(1);
 /// … and how long it waits for a service that it cannot check.
 const FIRST_REPORT: Duration = Duration::from_secs(15);
+/// How long a server that has flapped stays out after its last outage.
+const FLAPS_FOR: Duration = Duration::from_secs(30);
 
 /// The numbers of the hosts in a list.
 pub(super) type List = BTreeSet<usize>;
@@ -41,15 +43,23 @@ impl Checker {
         list: &List,
         facts: &Facts,
     ) -> Result<(), String> {
+        if let Some(other) = list.range(facts.layout.selected()..).next() {
+            return Err(format!("n{reader} lists n{other}, which lacks the label"));
+        }
         if facts.now < facts.blip_until {
             return check_blip(reader, list, facts);
         }
         self.looks += u32::from(self.last_look != facts.now);
         self.last_look = facts.now;
+        check_flapping(reader, list, facts)?;
+        check_floor(reader, list, facts)?;
         for (number, server) in facts.servers().enumerate() {
             let is_listed = list.contains(&number);
-            let is_cut = [Some([reader, number]), Some([number, reader])].contains(&facts.bad_link);
-            if !is_listed && !is_cut && is_due(server, facts) {
+            if !is_listed
+                && !is_cut(reader, number, facts)
+                && is_due(server, facts)
+                && !seems_needless(server, list, facts)
+            {
                 return Err(format!("n{reader} leaves out n{number}, which serves"));
             }
             if !is_listed {
@@ -85,16 +95,103 @@ fn check_blip(reader: usize, list: &List, facts: &Facts) -> Result<(), String> {
     Ok(())
 }
 
+/// Servers that flap are listed only if fewer than half would remain without them.
+fn check_flapping(reader: usize, list: &List, facts: &Facts) -> Result<(), String> {
+    let spare = left_out(reader, list, facts)
+        .filter(|host| host.reported_for >= IN_WITHIN && may_flap(host))
+        .count();
+    // `below` applies later, so a server that has just fallen silent still counts.
+    if spare
+        > list.len()
+            + left_out(reader, list, facts).filter(|host| may_be_warned(host, facts)).count()
+    {
+        return Err(format!("n{reader} lists {list:?}, although {spare} that flap are up"));
+    }
+    let steady = facts.servers().filter(|host| is_due(host, facts)).count();
+    let percent = facts.layout.floor.unwrap_or(0).max(50);
+    let are_enough = 100 * steady >= percent * facts.layout.selected();
+    match facts.flapping.iter().find(|number| list.contains(number)) {
+        Some(number) if are_enough => Err(format!("n{reader} lists n{number}, which flaps")),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Servers that fail only their check are listed below the floor, and only there.
+fn check_floor(reader: usize, list: &List, facts: &Facts) -> Result<(), String> {
+    let percent = facts.layout.floor.unwrap_or(0);
+    let is_sick =
+        |host: &HostFacts| host.sick_for >= Some(IN_WITHIN) && host.broken_since.is_none();
+    let is_candidate = |host: &&HostFacts| {
+        is_sick(host)
+            && !host.is_missing
+            && facts.since(host.agent_since) >= IN_WITHIN
+            && (!host.is_silent() || are_most_silent(facts))
+    };
+    let spare = left_out(reader, list, facts).filter(is_candidate).count();
+    if 100 * list.len() < percent * (list.len() + spare) {
+        return Err(format!(
+            "n{reader} lists {list:?} below the floor, without {spare} that serve"
+        ));
+    }
+    let listed = || list.iter().filter_map(|number| facts.hosts.get(*number));
+    let usable = listed().filter(|host| is_due(host, facts)).count();
+    if listed().any(is_sick) && 100 * usable >= percent * list.len() {
+        return Err(format!("n{reader} lists {list:?} above the floor, with a failed check"));
+    }
+    Ok(())
+}
+
+/// Returns the servers that `reader` reaches, but does not list.
+fn left_out<'a>(
+    reader: usize,
+    list: &List,
+    facts: &'a Facts,
+) -> impl Iterator<Item = &'a HostFacts> {
+    let is_left_out =
+        move |number: usize| !list.contains(&number) && !is_cut(reader, number, facts);
+    facts
+        .servers()
+        .enumerate()
+        .filter(move |(number, _)| is_left_out(*number))
+        .map(|(_, host)| host)
+}
+
+fn is_cut(reader: usize, server: usize, facts: &Facts) -> bool {
+    [Some([reader, server]), Some([server, reader])].contains(&facts.bad_link)
+}
+
+fn may_flap(server: &HostFacts) -> bool {
+    server.outages >= 3 && server.reported_for < FLAPS_FOR + IN_WITHIN
+}
+
+fn may_be_warned(server: &HostFacts, facts: &Facts) -> bool {
+    facts.since(server.agent_since) < IN_WITHIN
+}
+
 /// Returns whether all readers that reach `server` must list it.
 fn is_due(server: &HostFacts, facts: &Facts) -> bool {
-    let works_in_silence =
-        |host: &HostFacts| host.is_silent() && host.broken_since.is_none() && !host.is_missing;
-    if !works_in_silence(server) {
-        return server.reported_for >= IN_WITHIN;
+    if server.is_silent() {
+        works_in_silence(server, facts) && are_most_silent(facts) && server.sick_for.is_none()
+    } else {
+        server.reported_for >= IN_WITHIN && !may_flap(server)
     }
-    let has_waited = |host: &HostFacts| facts.since(host.agent_since) >= IN_WITHIN;
-    let silent = facts.servers().filter(|host| works_in_silence(host) && has_waited(host)).count();
-    has_waited(server) && 2 * silent > facts.layout.servers
+}
+
+fn works_in_silence(host: &HostFacts, facts: &Facts) -> bool {
+    let has_waited = facts.since(host.agent_since) >= IN_WITHIN;
+    host.is_silent() && host.broken_since.is_none() && !host.is_missing && has_waited
+}
+
+fn are_most_silent(facts: &Facts) -> bool {
+    let silent = facts.servers().filter(|host| works_in_silence(host, facts)).count();
+    2 * silent > facts.layout.selected()
+}
+
+/// Returns whether a reader has enough servers without a silent one. After its restart, it takes
+/// agents that a watchdog has killed for crashed ones, and counts their servers as healthy.
+fn seems_needless(server: &HostFacts, list: &List, facts: &Facts) -> bool {
+    let has_killed = facts.servers().any(|host| host.agent == Agent::Killed);
+    server.is_silent() && has_killed && 2 * list.len() >= facts.layout.selected()
 }
 
 /// Returns whether `reader` has no way to learn that `server` cannot serve.
@@ -103,7 +200,7 @@ fn is_unknowable(server: &HostFacts, reader: usize, facts: &Facts) -> bool {
     match server.agent {
         // It looks like an agent that has crashed on a healthy host.
         Agent::Killed => started >= Some(server.agent_since),
-        Agent::Ended => !facts.layout.has_ports && server.machine == Machine::On,
+        Agent::Ended => !facts.layout.has_ports() && server.machine == Machine::On,
         // The new agent has only its disk, and the reader has forgotten what the witnesses said.
         Agent::Runs => {
             let unchecked_for = if server.checks_own_port { FIRST_CHECK } else { FIRST_REPORT };
@@ -122,12 +219,18 @@ fn is_kept(server: &HostFacts, list: &List, facts: &Facts) -> bool {
         (Machine::Off, Some(since)) => {
             host.agent == Agent::Ended && facts.since(since) < OUT_WITHIN
         }
-        (Machine::On, Some(_)) => host.is_silent() && !facts.layout.has_ports,
+        // The witnesses need a moment to find the closed port of a host that has just booted.
+        (Machine::On, Some(_)) if host.agent == Agent::Ended => {
+            facts.since(host.agent_since) < 2 * FIRST_CHECK
+        }
+        (Machine::On, Some(_)) => host.is_silent() && !facts.layout.has_ports(),
         // The reader may not have heard yet that its outage is over.
         (_, None) => host.reported_for < IN_WITHIN,
     };
+    // Those whose timeouts began first stay out, but count towards the half.
+    let in_doubt = facts.servers().filter(|host| is_in_doubt(host)).count();
     let listed = list.iter().filter_map(|number| facts.hosts.get(*number));
-    is_in_doubt(server) && 2 * listed.filter(|host| is_in_doubt(host)).count() > list.len()
+    is_in_doubt(server) && in_doubt > listed.filter(|host| !is_in_doubt(host)).count()
 }
 
 #[cfg(test)]
@@ -137,7 +240,7 @@ mod tests {
 
     /// Shows lists, eight seconds apart, after some hosts have hung. Returns the first wrong one.
     fn first_wrong(hung: usize, lists: &[&[usize]]) -> Option<usize> {
-        let layout = Layout { hosts: 4, servers: 3, has_ports: true, drops_icmp: false };
+        let layout = Layout::plain(4);
         let mut facts = Facts::new(layout, Timestamp::ORIGIN);
         for host in &mut facts.hosts {
             host.agent = Agent::Runs;
@@ -163,5 +266,27 @@ mod tests {
         assert_eq!(first_wrong(1, &[healthy, all]), Some(1), "it returns");
         assert_eq!(first_wrong(0, &[all, healthy]), Some(1), "a healthy server is lost");
         assert_eq!(first_wrong(2, &[&[2], all, all, all]), None, "too few would remain");
+    }
+
+    #[test]
+    fn lists_that_ignore_the_label_the_floor_or_flapping_are_rejected() {
+        let is_right = |sick: usize, flapping: usize, list: &[usize]| {
+            let layout = Layout { zone: Some(4), floor: Some(50), ..Layout::plain(6) };
+            let mut facts = Facts::new(layout, Timestamp::ORIGIN);
+            for (number, host) in facts.hosts.iter_mut().enumerate() {
+                host.agent = Agent::Runs;
+                host.sick_for = (number < sick).then_some(Duration::ZERO);
+                host.outages = if number < flapping { 3 } else { 0 };
+            }
+            facts.flapping.extend(0..flapping);
+            facts.advance(Timestamp::ORIGIN + IN_WITHIN);
+            Checker::default().check(5, &list.iter().copied().collect(), &facts).is_ok()
+        };
+        let zone = [0, 1, 2, 3];
+        assert!(is_right(0, 0, &zone) && !is_right(0, 0, &[0, 1, 2, 3, 4]));
+        assert!(is_right(2, 0, &[2, 3]) && !is_right(2, 0, &zone));
+        assert!(is_right(3, 0, &zone) && !is_right(3, 0, &[3]));
+        assert!(is_right(0, 2, &[2, 3]) && !is_right(0, 2, &zone));
+        assert!(is_right(0, 3, &zone) && !is_right(0, 3, &[3]));
     }
 }

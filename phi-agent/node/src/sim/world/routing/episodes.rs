@@ -4,18 +4,22 @@ use std::time::Duration;
 
 use super::facts::{Agent, Machine};
 use super::steps::Step::{
-    Hang, KillAgent, PowerOff, PowerOn, Resume, StartAgent, StartServer, StopAgent, StopServer,
+    FailCheck, Hang, KillAgent, PassCheck, PowerOff, PowerOn, Resume, StartAgent, StartServer,
+    StopAgent, StopServer, WarmUp,
 };
-use super::{SECOND, Site};
+use super::{Monitoring, SECOND, Site};
 
 /// Long enough for each limit of the checker to run out.
 const LONG: Duration = Duration::from_secs(25);
+/// A trouble so soon after a fault races with the warning and the verdict.
+const SOON: Duration = Duration::from_secs(3);
 
 impl Site {
     pub(super) fn episode(&mut self) {
         self.fault();
         for _ in 0..self.rng.below(3) {
-            self.pass_up_to(LONG);
+            let within = if self.rng.chance(0.5) { SOON } else { LONG };
+            self.pass_up_to(within);
             self.trouble();
         }
         self.pass_up_to(2 * LONG);
@@ -27,7 +31,8 @@ impl Site {
         let servers = self.facts.layout.servers;
         let count = if self.rng.chance(0.5) { 1 } else { 1 + self.rng.below(servers) };
         let hosts = self.rng.choose(count, servers);
-        match self.rng.below(10) {
+        let has_checks = self.facts.layout.monitoring == Monitoring::PortAndCheck;
+        match self.rng.below(if has_checks { 16 } else { 10 }) {
             0 => self.take_on(Hang, &hosts, SECOND),
             1 => {
                 self.take_on(Hang, &hosts, SECOND);
@@ -41,8 +46,45 @@ impl Site {
             6 => self.take_on(KillAgent, &hosts, 3 * SECOND),
             7 => self.take_all(&[StopAgent, StopServer], &hosts, LONG),
             8 => self.take_on(StopServer, &hosts, SECOND),
-            _ => {} // the trouble hits a healthy site
+            9 => {} // the trouble hits a healthy site
+            10 | 11 => self.take_on(FailCheck, &hosts, 3 * SECOND),
+            12 => {
+                self.take_on(FailCheck, &hosts, 3 * SECOND);
+                self.pass(10 * SECOND);
+                self.take_on(KillAgent, &hosts, 3 * SECOND);
+            }
+            13 => self.start_slowly(&hosts),
+            14 => self.reboot_slowly(&hosts),
+            _ => self.flap(&hosts),
         }
+    }
+
+    /// Restarts servers, which warm up until the repair. Their ports are closed for a check or two.
+    pub(super) fn start_slowly(&mut self, hosts: &[usize]) {
+        self.take_on(StopServer, hosts, SECOND);
+        self.pass(2 * SECOND);
+        self.take_on(WarmUp, hosts, 3 * SECOND);
+    }
+
+    /// The same after a power loss. No agent sees a closed port.
+    pub(super) fn reboot_slowly(&mut self, hosts: &[usize]) {
+        self.take_on(PowerOff, hosts, SECOND);
+        self.pass(10 * SECOND);
+        self.take_all(&[PowerOn, WarmUp, StartAgent], hosts, 3 * SECOND);
+    }
+
+    pub(super) fn flap(&mut self, hosts: &[usize]) {
+        for outage in 1..=4 + self.rng.below(6) {
+            self.take_on(FailCheck, hosts, SECOND / 2);
+            self.pass(2 * SECOND);
+            if outage == 3 {
+                self.facts.flapping = hosts.to_vec();
+            }
+            self.take_on(PassCheck, hosts, SECOND / 2);
+            self.pass(2 * SECOND);
+        }
+        // They flap for 30 s more, but an agent that restarts from now on does not know that.
+        self.facts.flapping.clear();
     }
 
     fn trouble(&mut self) {
@@ -66,7 +108,19 @@ impl Site {
                 let server = self.rng.below(self.facts.layout.servers);
                 // Without a third host, no other member would reach the server.
                 if running.iter().any(|other| ![first, server].contains(other)) && first != server {
-                    self.break_link([first, server], LONG);
+                    let restarts = self.rng.chance(0.5);
+                    let end = if self.rng.chance(0.5) && running.contains(&server) {
+                        server
+                    } else {
+                        first
+                    };
+                    self.break_link([first, server], |site| {
+                        if restarts {
+                            site.pass_up_to(10 * SECOND);
+                            site.restart_in_turn(&[end]);
+                        }
+                        site.pass(LONG);
+                    });
                 }
             }
             _ => {
@@ -114,6 +168,9 @@ impl Site {
         for (step, hosts) in starts {
             self.take_on(step, &hosts, 3 * SECOND);
         }
+        // Only its own agent can tell that a check passes again.
+        let sick = self.facts.select(|host| host.sick_for.is_some());
+        self.take_on(PassCheck, &sick, SECOND);
         self.pass(15 * SECOND);
         self.pass_up_to(10 * SECOND);
     }

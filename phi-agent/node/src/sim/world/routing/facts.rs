@@ -15,6 +15,8 @@ pub(super) struct Facts {
     pub(super) blip_until: Timestamp,
     /// Two hosts that cannot reach each other, or could not a moment ago.
     pub(super) bad_link: Option<[usize; 2]>,
+    /// The servers that all agents have just seen fail three times.
+    pub(super) flapping: Vec<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -24,8 +26,12 @@ pub(super) struct HostFacts {
     pub(super) agent_since: Timestamp,
     /// Since when its server cannot serve, if that is so.
     pub(super) broken_since: Option<Timestamp>,
-    /// How long its agent has run since the server was last broken, or the agent silent.
+    /// How long its agent has run since the server was last broken or sick, or the agent silent.
     pub(super) reported_for: Duration,
+    /// If its server fails its check although it serves: how long its agent has run since.
+    pub(super) sick_for: Option<Duration>,
+    /// How often its server has stopped or failed its check since its last calm minute.
+    pub(super) outages: u32,
     /// Whether all other agents have restarted while its own was absent.
     pub(super) is_missing: bool,
     /// Whether its agent connects to the port of its server.
@@ -58,17 +64,33 @@ impl Facts {
             agent_since: now,
             broken_since: None,
             reported_for: Duration::ZERO,
+            sick_for: None,
+            outages: 0,
             is_missing: false,
             checks_own_port: false,
         };
-        Self { layout, now, hosts: vec![host; layout.hosts], blip_until: now, bad_link: None }
+        Self {
+            layout,
+            now,
+            hosts: vec![host; layout.hosts],
+            blip_until: now,
+            bad_link: None,
+            flapping: Vec::new(),
+        }
     }
 
     pub(super) fn advance(&mut self, now: Timestamp) {
         let passed = Duration::from(now.saturating_since(self.now));
         self.now = now;
         for host in &mut self.hosts {
-            if host.broken_since.is_some() || host.is_silent() || host.is_missing {
+            if host.agent == Agent::Runs {
+                host.sick_for = host.sick_for.map(|time| time + passed);
+            }
+            if host.reported_for > Duration::from_secs(60) {
+                host.outages = 0;
+            }
+            let has_outage = host.broken_since.is_some() || host.sick_for.is_some();
+            if has_outage || host.is_silent() || host.is_missing {
                 host.reported_for = Duration::ZERO;
             } else if host.agent == Agent::Runs {
                 host.reported_for += passed;
@@ -76,8 +98,9 @@ impl Facts {
         }
     }
 
+    /// Returns the servers that the query selects.
     pub(super) fn servers(&self) -> impl Iterator<Item = &HostFacts> {
-        self.hosts.iter().take(self.layout.servers)
+        self.hosts.iter().take(self.layout.selected())
     }
 
     /// Returns the numbers of the hosts that are `wanted`.

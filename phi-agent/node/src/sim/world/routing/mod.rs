@@ -6,6 +6,7 @@
 mod checker;
 mod episodes;
 mod facts;
+mod layout;
 mod steps;
 
 use std::time::Duration;
@@ -14,16 +15,18 @@ use phi_core::Timestamp;
 
 use super::World;
 use super::event_queue::EventQueue;
-use crate::ident::Name;
+use crate::engine::Route;
 use crate::services::Query;
 use crate::sim::history::{Finding, Moment};
 use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
+use crate::sim::rate_limit::RateLimit;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 use crate::sim::workload::{Program, Watch};
 use checker::{Checker, List};
 use facts::Facts;
+use layout::{Layout, Monitoring};
 
 const CHECKER: &str = "routing";
 /// The time between two looks at all lists.
@@ -38,22 +41,13 @@ struct Site {
     checker: Checker,
     /// The draws of the episodes. The world has its own.
     rng: SimRng,
-    service: Option<Name>,
+    query: Query,
     /// The list that the clients on each host use. They keep it while their agent is stale.
     kept: Vec<List>,
     /// Only the first one counts, because a wrong list is wrong at many looks.
     violation: Option<Finding>,
     next_look: Timestamp,
     next_report: Timestamp,
-}
-
-/// The hosts of a site. The first ones run the service, and the rest are only clients.
-#[derive(Clone, Copy, Debug)]
-struct Layout {
-    hosts: usize,
-    servers: usize,
-    has_ports: bool,
-    drops_icmp: bool,
 }
 
 /// Runs one site. The scenario gives the most hosts, and the time in which episodes begin.
@@ -76,20 +70,13 @@ pub(in crate::sim) fn run(
     (outcome, story)
 }
 
-impl Layout {
-    fn draw(hosts_max: usize, rng: &mut SimRng) -> Self {
-        let hosts = 2 + rng.below(hosts_max.max(2) - 1);
-        let clients_max = if rng.chance(0.7) { 1 } else { hosts - 1 };
-        let servers = hosts - rng.below(clients_max + 1);
-        Self { hosts, servers, has_ports: rng.chance(0.85), drops_icmp: rng.chance(0.2) }
-    }
-}
-
 impl Site {
     /// Starts all hosts, and lets the cluster settle.
     fn new(scenario: &Scenario, layout: Layout, seed: u64, with_story: bool) -> Self {
         let mut sized = scenario.clone();
         sized.nodes = layout.hosts;
+        sized.labels = layout.labels();
+        sized.loss = sized.loss.max(layout.loss);
         let mut world = World::new(&sized, seed, with_story).without_checkers();
         // Here it is the episodes that start agents.
         world.event_queue = EventQueue::default();
@@ -97,17 +84,18 @@ impl Site {
         let mut rng = SimRng::new(seed, 1);
         for (index, host) in world.hosts.iter_mut().enumerate() {
             host.drops_icmp = layout.drops_icmp;
-            let program = Program::server(layout.has_ports, &mut rng, world.now);
+            host.rate_limit = layout.has_rate_limit.then(RateLimit::default);
+            let has_check = layout.monitoring == Monitoring::PortAndCheck;
+            let program = Program::server(layout.has_ports(), has_check, &mut rng, world.now);
             host.programs.extend(program.filter(|_| index < layout.servers));
         }
         let mut facts = Facts::new(layout, world.now);
         for (host, facts) in world.hosts.iter().zip(&mut facts.hosts) {
             let is_checked = |program: &Program| program.watch != Watch::Heartbeats;
-            facts.checks_own_port = layout.has_ports && host.programs.iter().all(is_checked);
+            facts.checks_own_port = layout.has_ports() && host.programs.iter().all(is_checked);
         }
-        let mut programs = world.hosts.iter().flat_map(|host| &host.programs);
         let mut site = Self {
-            service: programs.next().map(|program| program.name.clone()),
+            query: layout.query(),
             facts,
             checker: Checker::default(),
             kept: vec![List::new(); layout.hosts],
@@ -167,14 +155,21 @@ impl Site {
         }
     }
 
-    /// Returns the answer to `/v1/available?below=2`, unless the agent is stale or does not run.
-    fn list_of(&self, reader: usize) -> Option<List> {
-        let host = self.world.hosts.get(reader).filter(|host| host.can_run())?;
-        let engine = host.process.as_ref()?.engine();
-        let now = host.clock.shown(self.world.now);
-        let query = Query { service: self.service.clone(), below: Some(2.0), ..Query::default() };
-        let route = engine.route(&query, host.place.addr(), now).ok()?;
+    fn list_of(&mut self, reader: usize) -> Option<List> {
+        let route = self.route_of(reader)?;
         Some(route.targets.iter().filter_map(|target| self.world.truth.home(target.id)).collect())
+    }
+
+    /// Returns the answer of `/v1/available`, unless the agent is stale or does not run.
+    fn route_of(&mut self, reader: usize) -> Option<Route> {
+        let host = self.world.hosts.get_mut(reader).filter(|host| host.can_run())?;
+        let engine = host.process.as_mut()?.engine_mut();
+        let deadline = engine.deadline();
+        let route = engine.route(&self.query, host.place.addr(), host.clock.shown(self.world.now));
+        if engine.deadline() < deadline {
+            self.world.wake(HostId::new(reader));
+        }
+        route.ok()
     }
 }
 

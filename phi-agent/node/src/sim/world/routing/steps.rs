@@ -23,6 +23,11 @@ pub(super) enum Step {
     StartAgent,
     StopServer,
     StartServer,
+    /// The server opens its port, but neither serves nor passes its check until it has started.
+    WarmUp,
+    /// The server fails its check, and still serves.
+    FailCheck,
+    PassCheck,
     Hang,
     Resume,
     PowerOff,
@@ -38,6 +43,9 @@ impl Step {
             Self::StartAgent => "start-agent",
             Self::StopServer => "stop-server",
             Self::StartServer => "start-server",
+            Self::WarmUp => "warm-up",
+            Self::FailCheck => "fail-check",
+            Self::PassCheck => "pass-check",
             Self::Hang => "hang",
             Self::Resume => "resume",
             Self::PowerOff => "power-off",
@@ -72,7 +80,15 @@ impl Site {
                 programs.for_each(|program| program.stop(host.process.is_some(), now));
                 self.world.wake(id);
             }
-            Step::StartServer => programs.for_each(|program| program.start(&mut self.rng, now)),
+            Step::StartServer | Step::WarmUp => {
+                for program in programs {
+                    program.start(&mut self.rng, now);
+                    program.fails_check = step == Step::WarmUp;
+                }
+            }
+            Step::FailCheck | Step::PassCheck => {
+                programs.for_each(|program| program.fails_check = step == Step::FailCheck)
+            }
             Step::Hang | Step::Resume => self.world.set_paused(id, step == Step::Hang),
             Step::PowerOff => self.world.kill(id, Phase::Dead, "host-death"),
             Step::PowerOn => host.powered = true,
@@ -100,12 +116,20 @@ impl Site {
             host.set_agent(agent, now);
         }
         host.is_missing &= agent != Agent::Runs;
+        host.outages += u32::from(matches!(step, Step::StopServer | Step::FailCheck));
+        if matches!(step, Step::FailCheck | Step::PassCheck | Step::StartServer) {
+            host.sick_for = (step == Step::FailCheck).then_some(Duration::ZERO);
+        }
         host.machine = match step {
             Step::Hang => Machine::Hung,
             Step::PowerOff => Machine::Off,
             Step::Resume | Step::PowerOn => Machine::On,
-            Step::StopAgent | Step::KillAgent | Step::StartAgent => return,
-            Step::StopServer | Step::StartServer => host.machine,
+            Step::StopAgent
+            | Step::KillAgent
+            | Step::StartAgent
+            | Step::FailCheck
+            | Step::PassCheck => return,
+            Step::StopServer | Step::StartServer | Step::WarmUp => host.machine,
         };
         if matches!(step, Step::StartServer | Step::Resume) {
             host.broken_since = None;
@@ -148,21 +172,25 @@ impl Site {
     pub(super) fn blip(&mut self, hosts: &[usize], length: Duration) {
         self.facts.blip_until = self.world.now.saturating_add(length + RECOVERY);
         let all = Hosts::all(self.facts.layout.hosts);
-        self.cut(&Ways::Both(Hosts::of(hosts.iter().copied()), all), length);
+        self.cut(&Ways::Both(Hosts::of(hosts.iter().copied()), all), |site| site.pass(length));
     }
 
-    pub(super) fn break_link(&mut self, ends: [usize; 2], length: Duration) {
+    pub(super) fn break_link(&mut self, ends: [usize; 2], meanwhile: impl FnOnce(&mut Self)) {
         self.facts.bad_link = Some(ends);
         let [one, other] = ends.map(|end| Hosts::of([end]));
-        self.cut(&Ways::Both(one, other), length);
+        self.cut(&Ways::Both(one, other), meanwhile);
         self.facts.bad_link = None;
     }
 
-    fn cut(&mut self, ways: &Ways, length: Duration) {
-        self.world.note_fault(|| format!("cut {ways} for {length:.1?}"));
-        for (begins, time) in [(true, length), (false, RECOVERY)] {
-            self.world.switch_rule(0, Rule::new(0, ways.clone(), Effect::Cut), begins);
-            self.pass(time);
-        }
+    pub(super) fn cut(&mut self, ways: &Ways, meanwhile: impl FnOnce(&mut Self)) {
+        self.switch_cut(0, ways, true);
+        meanwhile(self);
+        self.switch_cut(0, ways, false);
+        self.pass(RECOVERY);
+    }
+
+    pub(super) fn switch_cut(&mut self, number: usize, ways: &Ways, begins: bool) {
+        self.world.note_fault(|| format!("{} {ways}", if begins { "cut" } else { "heal" }));
+        self.world.switch_rule(number, Rule::new(number, ways.clone(), Effect::Cut), begins);
     }
 }

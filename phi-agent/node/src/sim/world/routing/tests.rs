@@ -6,6 +6,9 @@ use super::steps::Step::*;
 use super::*;
 use crate::proto::Suspicion;
 
+mod policy;
+mod restarts;
+
 const ZERO: Duration = Duration::ZERO;
 
 /// Runs `test` on the smallest site, the largest, and others. The last host is only a client.
@@ -26,12 +29,26 @@ fn on_layouts(
             1 => *hosts.end(),
             _ => drawn,
         };
-        let layout =
-            change(Layout { hosts, servers: hosts - 1, has_ports: true, drops_icmp: false });
+        let layout = change(Layout::plain(hosts));
         println!("seed {seed}: {layout:?}");
         let mut site = Site::new(&Scenario::named("routing").unwrap(), layout, seed, false);
         test(&mut site);
         assert_eq!(site.violation, None);
+    }
+}
+
+impl Layout {
+    pub(super) const fn plain(hosts: usize) -> Self {
+        Self {
+            hosts,
+            servers: hosts - 1,
+            monitoring: Monitoring::Port,
+            drops_icmp: false,
+            has_rate_limit: false,
+            loss: 0.0,
+            zone: None,
+            floor: None,
+        }
     }
 }
 
@@ -41,7 +58,7 @@ impl Site {
     }
 
     fn servers(&self) -> Vec<usize> {
-        (0..self.facts.layout.servers).collect()
+        (0..self.facts.layout.selected()).collect()
     }
 
     /// Asserts that the clients of all running agents use all servers but `out`.
@@ -67,7 +84,7 @@ impl Site {
         self.take(Resume, host);
     }
 
-    fn time_until(&mut self, holds: impl Fn(&Self) -> bool) -> Duration {
+    fn time_until(&mut self, holds: impl Fn(&mut Self) -> bool) -> Duration {
         let began = self.world.elapsed();
         for _ in 0..600 {
             if holds(self) {
@@ -146,7 +163,7 @@ fn the_evidence_outlasts_a_restart_of_each_witness() {
 fn a_server_that_no_member_can_check_stays_listed() {
     on_layouts(
         2..=6,
-        |layout| Layout { has_ports: false, ..layout },
+        |layout| Layout { monitoring: Monitoring::NoPort, ..layout },
         |site| {
             site.take(StopAgent, 0);
             site.assert_stays_without(&[], 320);
@@ -304,7 +321,7 @@ fn the_only_server_stays_listed_after_a_hang_of_its_agent_and_a_bad_link() {
             site.pass(10 * SECOND);
             site.take_all(&[KillAgent, Resume], &[0], SECOND);
             site.pass(10 * SECOND);
-            site.break_link([0, 1], 20 * SECOND);
+            site.break_link([0, 1], |site| site.pass(20 * SECOND));
             site.assert_without(&[]);
         },
     );
@@ -315,7 +332,7 @@ fn one_witness_with_a_bad_link_takes_out_no_server() {
     on_sites(3..=8, |site| {
         site.take(KillAgent, 0);
         site.pass_up_to(20 * SECOND);
-        site.break_link([0, 1], 40 * SECOND);
+        site.break_link([0, 1], |site| site.pass(40 * SECOND));
         site.assert_without(&[]);
     });
 }

@@ -1,0 +1,77 @@
+//! The connects of one witness to one port, within a budget.
+//!
+//! `ufw limit` rejects the sixth connection in 30 s, which looks like a closed port. Quick retries
+//! would then keep this host locked out, and one witness after the other would call a healthy
+//! service failed. So a witness pauses for 10 s, and only two pauses in 30 s may be shorter. Six
+//! connections then span three full pauses, and more.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::series::{Series, Spacing};
+
+/// The usual pause between two connects.
+pub(super) const PAUSE: Duration = Duration::from_secs(10);
+/// The window of the rate limit, with a margin.
+const WINDOW: Duration = Duration::from_secs(32);
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct PortCheck {
+    pub(super) series: Series,
+    /// Whether another witness reports that the port answers.
+    pub(super) answers_another: bool,
+    pause_ends: Timestamp,
+    /// When the last two early connects leave the window, the older one first.
+    early_until: [Timestamp; 2],
+}
+
+impl PortCheck {
+    /// Returns whether a connect is due, and counts it. The host check has had `host_misses`.
+    pub(super) fn take_turn(
+        &mut self,
+        spacing: Spacing,
+        host_misses: u8,
+        in_health: bool,
+        now: Timestamp,
+    ) -> bool {
+        let is_due = now >= self.due_at(spacing, host_misses)
+            && self.series.take_turn(spacing, in_health, now);
+        if is_due {
+            if now < self.pause_ends {
+                let [_, newer] = self.early_until;
+                self.early_until = [newer, now + WINDOW];
+            }
+            self.pause_ends = now + PAUSE;
+        }
+        // Within the budget, the last failure can be 10 s old. A verdict needs a new one.
+        if self.answers_another {
+            self.series.reopen();
+        }
+        is_due
+    }
+
+    pub(super) fn due_at(self, spacing: Spacing, host_misses: u8) -> Timestamp {
+        let wanted = self.series.due_at(spacing);
+        // A dead host or a closed port must be found quickly. One miss is common under loss.
+        let misses = self.series.streak.unanswered().saturating_add(host_misses);
+        let may_be_dead = misses > 1 || self.series.streak.is_refused();
+        if may_be_dead && !self.answers_another { wanted } else { wanted.max(self.allowed_at()) }
+    }
+
+    /// Returns whether a retry would have to wait, so that the last answer may get old.
+    pub(super) fn is_held_back(self, now: Timestamp) -> bool {
+        self.answers_another && now < self.allowed_at()
+    }
+
+    /// Returns from when the whole budget is there.
+    pub(super) const fn rested_at(self) -> Timestamp {
+        let [_, newer] = self.early_until;
+        newer
+    }
+
+    fn allowed_at(self) -> Timestamp {
+        let [older, _] = self.early_until;
+        older.min(self.pause_ends)
+    }
+}

@@ -1,0 +1,77 @@
+//! What stays the same during a run: the hosts of a site, their network, and the clients' query.
+
+use crate::services::Query;
+use crate::sim::rng::SimRng;
+use crate::wire::Labels;
+
+/// The first hosts run the service, and the rest are only clients.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Layout {
+    pub(super) hosts: usize,
+    pub(super) servers: usize,
+    pub(super) monitoring: Monitoring,
+    pub(super) drops_icmp: bool,
+    pub(super) has_rate_limit: bool,
+    /// The share of all packets that are lost.
+    pub(super) loss: f64,
+    /// If clients ask for a label: how many of the first servers have it.
+    pub(super) zone: Option<usize>,
+    pub(super) floor: Option<usize>,
+}
+
+/// What all servers have in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Monitoring {
+    NoPort,
+    Port,
+    PortAndCheck,
+}
+
+impl Layout {
+    pub(super) fn draw(hosts_max: usize, rng: &mut SimRng) -> Self {
+        let hosts = 2 + rng.below(hosts_max.max(2) - 1);
+        let clients_max = if rng.chance(0.7) { 1 } else { hosts - 1 };
+        let servers = hosts - rng.below(clients_max + 1);
+        let monitoring = match rng.below(20) {
+            0..3 => Monitoring::NoPort,
+            3..10 => Monitoring::Port,
+            _ => Monitoring::PortAndCheck,
+        };
+        Self {
+            hosts,
+            servers,
+            monitoring,
+            drops_icmp: rng.chance(0.2),
+            has_rate_limit: rng.chance(0.2),
+            loss: if rng.chance(0.25) { rng.unit() * 0.05 } else { 0.0 },
+            zone: rng.chance(0.3).then(|| 1 + rng.below(servers)),
+            floor: rng.chance(0.4).then(|| 25 * (1 + rng.below(4))),
+        }
+    }
+
+    pub(super) fn has_ports(self) -> bool {
+        self.monitoring != Monitoring::NoPort
+    }
+
+    /// Returns how many of the first servers the query selects.
+    pub(super) fn selected(self) -> usize {
+        self.zone.unwrap_or(self.servers)
+    }
+
+    /// Returns the query of the routing guide.
+    pub(super) fn query(self) -> Query {
+        let key = "zone".parse().ok().filter(|_| self.zone.is_some());
+        Query {
+            service: "s0".parse().ok(),
+            label: key.map(|key| (key, "a".to_owned())),
+            below: Some(2.0),
+            floor: self.floor,
+        }
+    }
+
+    /// Returns the labels of the first hosts.
+    pub(super) fn labels(self) -> Vec<Labels> {
+        let labels = Labels::new(self.query().label.into_iter().collect());
+        vec![labels.unwrap_or_default(); self.selected()]
+    }
+}

@@ -1,0 +1,155 @@
+//! Labels, floors, flapping, timeouts and rate limits, each with the opposite situation.
+
+use super::*;
+use crate::services::verdict::Question;
+use crate::services::{Exclusion, ServiceReason};
+use crate::sim::network::rule::Ways;
+use crate::sim::place::Hosts;
+
+const fn with_checks(layout: Layout) -> Layout {
+    Layout { monitoring: Monitoring::PortAndCheck, ..layout }
+}
+
+const fn with_floor(layout: Layout) -> Layout {
+    Layout { floor: Some(50), ..with_checks(layout) }
+}
+
+impl Site {
+    fn reasons(&mut self) -> Vec<Exclusion> {
+        let route = self.route_of(self.client()).unwrap();
+        route.left_out.into_iter().map(|(_, reason)| reason).collect()
+    }
+
+    fn has_first_server_failed(&self) -> bool {
+        let host = &self.world.hosts[self.client()];
+        let (engine, now) =
+            (host.process.as_ref().unwrap().engine(), host.clock.shown(self.world.now));
+        engine.verdict(Some(&"n0/s0".parse().unwrap()), Question::Failure, now).failed()
+            == Some(true)
+    }
+}
+
+#[test]
+fn too_few_are_counted_among_the_servers_with_the_label() {
+    let small_zone = |layout: Layout| Layout { zone: Some(layout.hosts / 3), ..layout };
+    on_layouts(6..=12, small_zone, |site| {
+        site.take_on(Hang, &site.servers(), SECOND);
+        site.pass(10 * SECOND);
+        site.assert_stays_without(&[], 10);
+        site.repair();
+        // Most servers hang, but the zone has enough without its first one.
+        let hung: Vec<_> = (site.servers().len()..site.client()).chain([0]).collect();
+        site.take_on(Hang, &hung, SECOND);
+        site.pass(15 * SECOND);
+        site.assert_stays_without(&[0], 10);
+    });
+}
+
+#[test]
+fn the_floor_lists_no_server_that_warms_up() {
+    for restart in [Site::start_slowly, Site::reboot_slowly] {
+        on_layouts(5..=8, with_floor, |site| {
+            let slow = site.servers().split_off(1);
+            restart(site, &slow);
+            site.pass(5 * SECOND);
+            site.assert_stays_without(&slow, 15);
+        });
+    }
+}
+
+#[test]
+fn the_floor_keeps_its_servers_while_their_agents_restart_or_all_fall_silent() {
+    let clients = |layout: Layout| Layout { servers: layout.hosts - 2, ..with_floor(layout) };
+    on_layouts(4..=8, clients, |site| {
+        let all = site.servers();
+        site.take_on(FailCheck, &all, SECOND);
+        site.pass(10 * SECOND);
+        for step in [StopAgent, StartAgent] {
+            site.take(step, 0);
+            site.assert_stays_without(&[], 8);
+        }
+        site.take(Hang, 0);
+        site.pass(3 * SECOND);
+        site.assert_stays_without(&[0], 10);
+        site.take_on(Hang, &all[1..], SECOND);
+        site.pass(10 * SECOND);
+        site.assert_stays_without(&[], 10);
+    });
+}
+
+#[test]
+fn hosts_that_power_off_in_turn_stay_out_and_a_staggered_blip_leaves_half() {
+    for is_blip in [false, true] {
+        on_sites(5..=9, |site| {
+            let hit = site.servers().split_off(1);
+            let (client, all) = (site.client(), Hosts::all(site.facts.layout.hosts));
+            let ways = |host: usize| Ways::Both(Hosts::of([host]), all.clone());
+            site.take_on(StopAgent, &hit, SECOND);
+            site.pass(2 * SECOND);
+            if is_blip {
+                site.facts.blip_until = Timestamp::MAX;
+            }
+            let ticks: Vec<_> = hit.iter().map(|host| (site.rng.below(50), *host)).collect();
+            for now in 0..200 {
+                let before = site.kept[client].clone();
+                for &(begins, host) in &ticks {
+                    if is_blip && (now == begins || now == begins + 60) {
+                        site.switch_cut(host, &ways(host), now == begins);
+                    } else if now == begins {
+                        site.take(PowerOff, host);
+                    }
+                }
+                site.pass(LOOK);
+                let list = &site.kept[client];
+                assert!(if is_blip { 2 * list.len() >= client } else { list.is_subset(&before) });
+            }
+            site.assert_without(if is_blip { &[] } else { &hit });
+        });
+    }
+}
+
+#[test]
+fn a_server_that_flaps_stays_out_unless_all_do() {
+    on_layouts(3..=7, with_checks, |site| {
+        site.flap(&[0]);
+        assert_eq!(site.reasons(), [Exclusion::Flapping]);
+        site.assert_stays_without(&[0], 27);
+        site.pass(3 * SECOND);
+        site.assert_without(&[]);
+        site.flap(&site.servers());
+        site.assert_stays_without(&[], 10);
+    });
+}
+
+#[test]
+fn stalls_have_a_reason_and_are_no_flapping() {
+    on_layouts(4..=7, with_checks, |site| {
+        for _ in 0..4 {
+            site.take(Hang, 0);
+            site.time_until(|site| !site.kept[site.client()].contains(&0));
+            assert_eq!(site.reasons(), [Exclusion::Warning]);
+            site.take(Resume, 0);
+            site.pass(3 * SECOND);
+            site.assert_without(&[]);
+        }
+        site.take(FailCheck, 0);
+        site.pass(2 * SECOND);
+        assert_eq!(site.reasons(), [Exclusion::Service(ServiceReason::CheckFailed)]);
+    });
+}
+
+#[test]
+fn under_loss_the_checks_of_a_port_with_a_rate_limit_fail_only_a_server_that_has_ended() {
+    let lossy = |layout| Layout { has_rate_limit: true, loss: 0.05, ..layout };
+    on_layouts(3..=7, lossy, |site| {
+        site.take(StopAgent, 0);
+        for _ in 0..280 {
+            site.pass(SECOND);
+            assert!(!site.has_first_server_failed());
+        }
+        let end = if site.rng.chance(0.5) { PowerOff } else { StopServer };
+        site.take(end, 0);
+        let delay = site.time_until(|site| site.has_first_server_failed());
+        assert!(delay < if end == PowerOff { 6 * SECOND } else { 14 * SECOND }, "{delay:?}");
+    });
+}

@@ -1,0 +1,83 @@
+//! Agents that restart just as a server falls silent, and those that restart among healthy ones.
+
+use super::*;
+use crate::sim::network::rule::Ways;
+use crate::sim::place::Hosts;
+
+impl Site {
+    /// Restarts the client. Returns how much longer its list waits than the agent as a whole.
+    fn extra_wait(&mut self) -> Duration {
+        let client = self.client();
+        self.take_all(&[StopAgent, StartAgent], &[client], SECOND);
+        self.time_until(|site| {
+            let host = &site.world.hosts[client];
+            let engine = host.process.as_ref().unwrap().engine();
+            engine.readiness(host.clock.shown(site.world.now)).for_lists().is_ok()
+        });
+        self.time_until(|site| site.list_of(client).is_some())
+    }
+
+    fn assert_prompt_with_and_without_a_hub(&mut self) {
+        assert!(self.extra_wait() <= 2 * SECOND);
+        self.pass(10 * SECOND);
+        // The hub is a seed. Its layout may be anything from one broken link to a lone spoke.
+        let client = self.client();
+        let near = 2 + self.rng.below(client - 1);
+        self.facts.blip_until = Timestamp::MAX;
+        self.cut(&Ways::Both(Hosts::of(1..near), Hosts::of(near..=client)), |site| {
+            site.pass(20 * SECOND);
+            let wait = site.extra_wait();
+            assert!(wait <= 2 * SECOND, "{wait:?}");
+            site.pass(5 * SECOND);
+            site.assert_without(&[]);
+        });
+    }
+}
+
+#[test]
+fn a_host_that_hangs_just_before_all_other_agents_restart_stays_out() {
+    on_sites(3..=5, |site| {
+        for _ in 0..4 {
+            site.take(Hang, 0);
+            site.facts.hosts[0].is_missing = true;
+            site.take_all(&[StopAgent, StartAgent], &site.facts.running(), 2 * SECOND);
+            site.pass(16 * SECOND);
+            site.assert_stays_without(&[0], 10);
+            site.repair();
+        }
+    });
+}
+
+#[test]
+fn a_reader_that_restarts_after_a_warning_does_not_list_the_silent_host_again() {
+    on_sites(3..=10, |site| {
+        site.take(PowerOff, 0);
+        site.time_until(|site| !site.kept[site.client()].contains(&0));
+        site.take_all(&[KillAgent, StartAgent], &[site.client()], SECOND / 4);
+        let wait = site.time_until(|site| site.list_of(site.client()).is_some());
+        assert!(wait < 15 * SECOND, "{wait:?}");
+        site.pass(SECOND);
+        site.assert_stays_without(&[0], 10);
+    });
+}
+
+#[test]
+fn a_list_without_the_silent_host_does_not_wait_for_it() {
+    let first_only = |layout| Layout { zone: Some(1), ..layout };
+    on_layouts(4..=10, first_only, |site| {
+        site.take(PowerOff, 1);
+        assert_eq!(site.extra_wait(), ZERO);
+    });
+}
+
+#[test]
+fn among_healthy_members_a_list_hardly_waits() {
+    on_sites(3..=16, Site::assert_prompt_with_and_without_a_hub);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_among_a_hundred_healthy_members_a_list_hardly_waits() {
+    let mut site = Site::new(&Scenario::named("routing").unwrap(), Layout::plain(100), 0, false);
+    site.assert_prompt_with_and_without_a_hub();
+}
