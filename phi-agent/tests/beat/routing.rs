@@ -68,6 +68,25 @@ fn a_floor_lists_a_failed_check_until_its_port_closes() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", not(phi_portable)))]
+fn a_closed_port_and_a_maintenance_take_a_running_program_out_with_a_reason() {
+    let host = Host::start();
+    let server = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let addr = server.local_addr().expect("bound");
+    let follower = Run::start(&mut host.phi("available /job -f --exec true"));
+    let _beat = host.beat(&format!("--port {} -- sleep", addr.port()), "600");
+    follower.warning("entered the list");
+    host.stays("up"); // meanwhile, the agent finds the port open
+    drop(server);
+    follower.warning(&format!("left the list: db ({addr}): its port refuses connections"));
+    host.stays("up");
+    let _server = TcpListener::bind(addr).expect("it is still free");
+    follower.warning("entered the list");
+    assert_eq!(host.code("beat job --back-within 1h"), 0);
+    follower.warning(&format!("left the list: db ({addr}): it is in maintenance"));
+}
+
+#[test]
 fn the_first_block_of_the_readme_runs_as_printed() {
     if Need::Python3.is_missing() {
         return;

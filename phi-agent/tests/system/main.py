@@ -23,6 +23,7 @@ from majority import MAJORITY
 from nat import NAT
 from ordinary import ORDINARY
 from partial import PARTIAL
+from policy import POLICY
 from recipes import (
     dnsmasq,
     failsafe,
@@ -42,7 +43,7 @@ from services import speed, starved, traffic
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
-LISTS = (*ROUTING, *HALF_DEAD, *REFUSALS)
+LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
 GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES, *PARTIAL)}
