@@ -27,15 +27,15 @@ pub(super) struct PortCheck {
 }
 
 impl PortCheck {
-    /// Returns whether a connect is due, and counts it. The host check has had `host_misses`.
+    /// Returns whether a connect is due, and counts it. Other checks have had `other_misses`.
     pub(super) fn take_turn(
         &mut self,
         spacing: Spacing,
-        host_misses: u8,
+        other_misses: u8,
         in_health: bool,
         now: Timestamp,
     ) -> bool {
-        let is_due = now >= self.due_at(spacing, host_misses)
+        let is_due = now >= self.due_at(spacing, other_misses)
             && self.series.take_turn(spacing, in_health, now);
         if is_due {
             if now < self.pause_ends {
@@ -51,10 +51,10 @@ impl PortCheck {
         is_due
     }
 
-    pub(super) fn due_at(self, spacing: Spacing, host_misses: u8) -> Timestamp {
+    pub(super) fn due_at(self, spacing: Spacing, other_misses: u8) -> Timestamp {
         let wanted = self.series.due_at(spacing);
         // A dead host or a closed port must be found quickly. One miss is common under loss.
-        let misses = self.series.streak.unanswered().saturating_add(host_misses);
+        let misses = self.series.streak.unanswered().saturating_add(other_misses);
         let may_be_dead = misses > 1 || self.series.streak.is_refused();
         if may_be_dead && !self.answers_another { wanted } else { wanted.max(self.allowed_at()) }
     }

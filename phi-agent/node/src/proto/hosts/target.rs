@@ -248,13 +248,14 @@ impl Target {
         }
         let mut due =
             self.host.due_at(spacing(&self.host)).min(self.heard_until.unwrap_or(Timestamp::MAX));
-        let host_misses = self.host_misses();
+        let other_misses = self.host_misses().saturating_add(self.is_in_question.into());
         for (port, check) in &mut self.ports {
-            let is_due = check.take_turn(port_spacing(&check.series), host_misses, !is_missed, now);
+            let is_due =
+                check.take_turn(port_spacing(&check.series), other_misses, !is_missed, now);
             if is_due && member.may_check_host() {
                 connects.add(self.addr, Some(*port));
             }
-            due = due.min(check.due_at(port_spacing(&check.series), host_misses));
+            due = due.min(check.due_at(port_spacing(&check.series), other_misses));
         }
         due
     }

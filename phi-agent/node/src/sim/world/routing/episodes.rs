@@ -67,7 +67,7 @@ impl Site {
     }
 
     /// The same after a power loss. No agent sees a closed port.
-    pub(super) fn reboot_slowly(&mut self, hosts: &[usize]) {
+    fn reboot_slowly(&mut self, hosts: &[usize]) {
         self.take_on(PowerOff, hosts, SECOND);
         self.pass(10 * SECOND);
         self.take_all(&[PowerOn, WarmUp, StartAgent], hosts, 3 * SECOND);

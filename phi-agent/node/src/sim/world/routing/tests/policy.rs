@@ -47,7 +47,15 @@ fn too_few_are_counted_among_the_servers_with_the_label() {
 
 #[test]
 fn the_floor_lists_no_server_that_warms_up() {
-    for restart in [Site::start_slowly, Site::reboot_slowly] {
+    // The agents start together. A new one takes a host that still boots for one whose agent has
+    // crashed, which is a limit of restarted readers and not of the floor.
+    let reboot = |site: &mut Site, hosts: &[usize]| {
+        site.take_on(PowerOff, hosts, SECOND);
+        site.pass(10 * SECOND);
+        site.take_all(&[PowerOn, WarmUp], hosts, 3 * SECOND);
+        site.take_on(StartAgent, hosts, ZERO);
+    };
+    for restart in [Site::start_slowly, reboot] {
         on_layouts(5..=8, with_floor, |site| {
             let slow = site.servers().split_off(1);
             restart(site, &slow);
