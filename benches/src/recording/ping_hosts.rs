@@ -95,7 +95,8 @@ impl Hosts {
         if self.is_other_run {
             self.other_runs += 1;
         } else {
-            (self.other_runs_before, self.other_runs) = (self.other_runs, 0);
+            self.other_runs_before = self.other_runs;
+            self.other_runs = 0;
         }
     }
 

@@ -204,22 +204,21 @@ impl Truth {
 
     /// Like [`disturb`](Self::disturb), for a pause.
     pub(super) fn pause(&mut self, host: usize, begins: bool) {
-        let now = self.now;
-        if let Some(fact) = self.facts.get_mut(host) {
-            fact.disturbances = stepped(fact.disturbances, begins);
-            fact.pauses = stepped(fact.pauses, begins);
-            fact.calm_since = now;
-        }
+        self.stall(host, begins, |fact| &mut fact.pauses);
     }
 
     /// Like [`disturb`](Self::disturb), for wake-ups that are late.
     pub(super) fn overload(&mut self, host: usize, begins: bool) {
-        let now = self.now;
-        if let Some(fact) = self.facts.get_mut(host) {
-            fact.disturbances = stepped(fact.disturbances, begins);
-            fact.overloads = stepped(fact.overloads, begins);
-            fact.calm_since = now;
-        }
+        self.stall(host, begins, |fact| &mut fact.overloads);
+    }
+
+    /// Records a disturbance that leaves the host steady, and has a `counter` of its own.
+    fn stall(&mut self, host: usize, begins: bool, counter: fn(&mut Fact) -> &mut u32) {
+        let Some(fact) = self.facts.get_mut(host) else { return };
+        fact.disturbances = stepped(fact.disturbances, begins);
+        fact.calm_since = self.now;
+        let count = counter(fact);
+        *count = stepped(*count, begins);
     }
 
     /// Records that a fault closes a way, or no longer does.

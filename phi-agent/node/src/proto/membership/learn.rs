@@ -313,15 +313,15 @@ pub(crate) fn awaits_reported(members: &Membership, net: &Transport) -> bool {
             && !net.contacts().is_silent(reported.addr)
             && !members.is_met_at(reported.addr)
     };
-    reported_alive(members, &net.cx).any(may_answer)
+    reported_alive(members, &net.cx).any(|(reported, _source)| may_answer(reported))
         || members.inquiries.subjects().next().is_some()
 }
 
-/// Returns the live processes that still have only one source.
+/// Returns the live processes that still have only one source, each with that source.
 pub(super) fn reported_alive<'a>(
     members: &'a Membership,
     cx: &Context,
-) -> impl Iterator<Item = &'a Presence> {
+) -> impl Iterator<Item = (&'a Presence, NodeId)> + use<'a> {
     // A member that still exists is reported again, because the tables differ.
     let lately = cx.now.saturating_sub(timing::SETTLED.of(cx.me.interval()));
     members.sources.living(lately)
@@ -331,8 +331,7 @@ pub(super) fn reported_alive<'a>(
 /// source reaches: the tables of the neighbours may all agree, so that nothing else causes a pull.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     members.sources.expire(net.cx.now);
-    let lately = net.cx.now - timing::SETTLED.of(net.cx.me.interval());
-    for (told, source) in members.sources.living_with_source(lately) {
+    for (told, source) in reported_alive(members, &net.cx) {
         let is_open = match members.get(told.id) {
             Some(known) if known.session == told.session => known.absent() == Some(Absent::Missing),
             Some(known) if known.state.incarnation.start >= told.incarnation.start => false,

@@ -38,9 +38,9 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
 /// Returns until when the [`count`] holds without a further answer. From then on, this node counts
 /// only itself.
 pub(crate) fn count_expires_at(members: &Membership, cx: &Context) -> Timestamp {
-    let (tally, terms) = (&members.tally, terms(members, cx));
-    let proved_since = tally.proved_since().filter(|_| tally.proofs.is_proved(terms));
-    let date = proved_since.or_else(|| tally.proofs.last_answer());
+    let (proofs, terms) = (&members.tally.proofs, terms(members, cx));
+    let proved_since = proofs.current(terms).map(|proof| proof.since);
+    let date = proved_since.or_else(|| proofs.last_answer());
     date.filter(|_| needs_proof(terms, cx)).map_or(Timestamp::MAX, |date| date + terms.lease)
 }
 
@@ -119,8 +119,7 @@ pub(crate) fn share(
     cx: &Context,
 ) -> Option<SharedProof> {
     members.get(id).filter(|member| member.passes_proofs())?;
-    let proofs = &members.tally.proofs;
-    let proof = proofs.newest().filter(|_| proofs.is_proved(terms(members, cx)));
+    let proof = members.tally.proofs.current(terms(members, cx));
     Some(SharedProof {
         // Even without a proof, the receiver needs the clock to judge the next one.
         members: proof.map_or(0, |proof| proof.members),

@@ -99,16 +99,8 @@ impl Sources {
         told.filter(|told| told.since <= then).map(|told| told.presence.addr)
     }
 
-    /// Returns the live processes that one member has reported after `then`.
-    pub(super) fn living(&self, then: Timestamp) -> impl Iterator<Item = &Presence> {
-        self.living_with_source(then).map(|(presence, _)| presence)
-    }
-
-    /// The same, each with that member.
-    pub(super) fn living_with_source(
-        &self,
-        then: Timestamp,
-    ) -> impl Iterator<Item = (&Presence, NodeId)> {
+    /// Returns the live processes that one member has reported after `then`, each with that member.
+    pub(super) fn living(&self, then: Timestamp) -> impl Iterator<Item = (&Presence, NodeId)> {
         let recent = self.by_subject.values().filter(move |told| told.repeated > then);
         let living = recent.filter(|told| told.presence.finding == Finding::Alive);
         living.map(|told| (&*told.presence, told.source))

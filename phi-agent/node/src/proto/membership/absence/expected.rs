@@ -56,12 +56,9 @@ impl Expected {
 
     /// Returns whether `told` is the remembered process of a member at its address, or a later one.
     pub(crate) fn may_be_process_of_remembered(&self, told: &Presence) -> bool {
-        self.remembered.get(&told.id).is_some_and(|known| {
-            let is_later = told.incarnation.start >= known.incarnation.start;
-            known.addr == told.addr
-                && is_later
-                && !is_far_ahead(told.incarnation, known.incarnation)
-        })
+        let known = self.remembered.get(&told.id);
+        let is_far = known.is_some_and(|known| is_far_ahead(told.incarnation, known.incarnation));
+        self.remembers(told) && !self.remembers_later_start(told) && !is_far
     }
 
     pub(crate) fn remembers_later_start(&self, told: &Presence) -> bool {

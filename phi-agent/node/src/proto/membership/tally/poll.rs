@@ -142,7 +142,8 @@ impl Poll {
     }
 
     pub(crate) fn on_beat(&mut self, goal: Goal, terms: Terms, table: &Table, cx: &Context) {
-        (self.spent, self.turn) = (0, None);
+        self.spent = 0;
+        self.turn = None;
         if goal == Goal::Proof {
             self.find_place(terms, table, cx);
         }
@@ -156,9 +157,10 @@ impl Poll {
         table: &Table,
     ) -> Timestamp {
         let up_count = table.count(Liveness::Up);
+        let has_grown = up_count > self.up_count;
+        self.up_count = up_count;
         // When a partition heals, the members that are back should not wait for the next pass.
-        if up_count > std::mem::replace(&mut self.up_count, up_count) && self.spent < QUESTIONS_MAX
-        {
+        if has_grown && self.spent < QUESTIONS_MAX {
             self.next_at = self.next_at.min(terms.now + BATCH_SPACING);
         }
         let wanted_at = match goal {

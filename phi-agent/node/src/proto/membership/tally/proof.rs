@@ -35,6 +35,12 @@ pub(crate) struct Proof {
     pub(crate) members: usize,
 }
 
+impl Proof {
+    fn is_within_lease(self, terms: Terms) -> bool {
+        terms.now < self.since + terms.lease
+    }
+}
+
 /// What a proof must meet now.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terms {
@@ -88,9 +94,13 @@ impl Proofs {
         self.newest
     }
 
-    /// Returns whether the newest proof still counts.
+    /// Returns the newest proof, if it still counts.
+    pub(crate) fn current(&self, terms: Terms) -> Option<Proof> {
+        self.newest.filter(|proof| proof.is_within_lease(terms))
+    }
+
     pub(crate) fn is_proved(&self, terms: Terms) -> bool {
-        self.newest.is_some_and(|proof| terms.now < proof.since + terms.lease)
+        self.current(terms).is_some()
     }
 
     pub(crate) fn linked_since(&self, id: NodeId) -> Option<Timestamp> {
@@ -163,7 +173,7 @@ impl Proofs {
     fn accept(&mut self, proof: Proof, terms: Terms) {
         let counts = 2 * proof.members > terms.known
             && proof.since >= self.void_before
-            && terms.now < proof.since + terms.lease;
+            && proof.is_within_lease(terms);
         if counts && Some(proof) > self.newest {
             self.newest = Some(proof);
         }
