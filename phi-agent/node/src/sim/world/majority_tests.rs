@@ -56,7 +56,9 @@ fn watch(
     is_watched: impl Fn(usize, Duration) -> bool,
 ) -> Seen {
     let (mut seen, began) = (Seen::default(), world.elapsed());
-    world.hosts.iter_mut().for_each(|host| host.sent_bytes = 0);
+    for host in &mut world.hosts {
+        host.sent_bytes = 0;
+    }
     while world.now < START + Duration::from_secs(end_s) {
         world.run_until(world.now + STEP);
         let mut turns = 0;
@@ -169,21 +171,21 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     assert_no_findings(world);
 }
 
+/// Upgrades three more members, when so many `percent` are upgraded already. They are the first
+/// three in line, in reverse, so that each one takes the turn over.
+///
 /// Method: first processes pass no proofs on and trust their tables, like agents up to 0.8.0.
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_no_running_member_loses_its_majority_whatever_share_is_upgraded() {
-    let size = size();
-    let shares = [0, 1, size / 10, size * 3 / 10, size * 6 / 10, size * 9 / 10];
-    let mut faults = Vec::new();
-    for (stage, hosts) in shares.windows(2).enumerate() {
-        for host in hosts[0]..hosts[1] {
-            // The restarts of a stage take 5 s, and the next one begins after more than a lease.
-            let at = 15_000 + 20_000 * stage + 5_000 * (host - hosts[0]) / (hosts[1] - hosts[0]);
-            faults.push(format!("{{ at = '{at}ms', fault = 'restart', nodes = [{host}] }}"));
-        }
-    }
+fn assert_upgrade_keeps_majority(percent: usize) {
+    let (size, line) = (size(), line(size()));
+    let restarted = &line[..3];
+    let restart = |(host, at)| format!("{{ at = '{at}s', fault = 'restart', nodes = [{host}] }}");
+    let faults: Vec<String> = restarted.iter().zip([31, 29, 15]).map(restart).collect();
     let mut world = new_world(size, &faults);
+    // Hundreds of restarts would take too long, so these hosts begin with their second process.
+    let others = (0..size).filter(|host| !restarted.contains(host));
+    for host in others.take(size * percent / 100) {
+        world.hosts[host].starts = 1;
+    }
     world.configure = |_, config| {
         if config.identity.incarnation.start == 1 {
             let without_proofs = config.safeguards.without(Safeguard::SharedProofs);
@@ -191,12 +193,27 @@ fn long_no_running_member_loses_its_majority_whatever_share_is_upgraded() {
         }
     };
     watch(&mut world, 15, "forming", all);
-    for (end_s, upgraded) in (35..).step_by(20).zip(&shares[1..]) {
-        let is_running = |_, runs_for| runs_for > Duration::from_secs(3);
-        let seen = watch(&mut world, end_s, &format!("{upgraded} upgraded"), is_running);
-        assert!(seen.lacking.is_empty() && seen.turns_max <= 3 * TURNS_MAX, "{seen:?}");
-    }
+    // More than a lease follows the first restart, and the last one.
+    let is_running = |_, runs_for| runs_for > Duration::from_secs(3);
+    let seen = watch(&mut world, 45, &format!("{percent} % upgraded"), is_running);
+    assert!(seen.lacking.is_empty(), "{seen:?}");
+    assert!((1..=3 * TURNS_MAX).contains(&seen.turns_max), "{seen:?}");
     assert_no_findings(world);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_no_running_member_loses_its_majority_early_in_an_upgrade() {
+    assert_upgrade_keeps_majority(0);
+    assert_upgrade_keeps_majority(10);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_no_running_member_loses_its_majority_later_in_an_upgrade() {
+    for percent in [30, 60, 90] {
+        assert_upgrade_keeps_majority(percent);
+    }
 }
 
 fn set_profile(profile: Profile, config: &mut Config) {
