@@ -215,9 +215,10 @@ fn admit_reported(
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     let is_addr_sure = members.get(told.id).is_none_or(|it| it.is_met() || it.claims.is_confirmed);
-    let is_passed_on = told.finding == Finding::Alive && is_addr_sure && is_known_at(told, members);
+    let is_passed_on = is_addr_sure && is_known_at(told, members);
     members.admit(told, told.addr, Some(source), net)?;
-    // Other members behind the same hub may hear of a known member only from this node.
+    // Other members behind the same hub may hear of a known member only from this node. A process
+    // that has already ended counts too, or the address would no longer be sure for the next one.
     if let Some(mut member) = members.get_mut(told.id).filter(|_| is_passed_on) {
         *member.is_confirmed_mut() = true;
     }
@@ -371,5 +372,36 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
         // If this node has moved as well, the neighbour cannot tell it. So it must not wait for
         // silence.
         hello::contact(presence.addr, Purpose::Introduced, members, net);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ident::{Incarnation, SessionId};
+    use crate::proto::fixture::{id, layers, presence};
+
+    /// Member 1 restarts twice at `addr`, and this node learns of the first restart only after that
+    /// process has ended. Returns whether it tells others of the second one.
+    fn passes_second_restart_on(addr: SocketAddr) -> bool {
+        let (mut members, mut net) = layers(3);
+        for (start, finding) in [(2, Finding::Down), (3, Finding::Alive)] {
+            let incarnation = Incarnation::of_start(start);
+            let session = SessionId::from_bits(u128::MAX - u128::from(start));
+            let told = Presence { addr, session, incarnation, finding, ..presence(1) };
+            admit_reported(&told, id(2), &mut members, &mut net).unwrap();
+        }
+        assert!(members.is_up(id(1)));
+        members.get(id(1)).unwrap().is_reported()
+    }
+
+    #[test]
+    fn a_member_that_restarts_twice_behind_a_hub_is_passed_on() {
+        assert!(passes_second_restart_on(presence(1).addr));
+    }
+
+    #[test]
+    fn a_process_that_has_ended_confirms_no_new_address() {
+        assert!(!passes_second_restart_on(presence(9).addr));
     }
 }
