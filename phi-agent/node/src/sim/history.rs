@@ -107,6 +107,8 @@ pub(super) enum Observation<'a> {
     Incarnation { host: usize, incarnation: Incarnation },
     /// A process ran: the most outputs for one input, the longest datagram, and all that it sent.
     Turn { host: usize, outputs: usize, datagram_bytes: usize, sent_bytes: u64 },
+    /// So many of the bytes that a process has sent in its turn were tables and records.
+    Repairs { host: usize, sent_bytes: u64 },
     /// A process ran, and says that it is one of the few that collect proofs of the majority.
     Collects { host: usize },
     /// A process ran: whether it says that it is connected, and how it counts the members.

@@ -22,11 +22,14 @@ use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
 use crate::services::{Beat, BootId, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
 use crate::wire::service::{Service, ServiceReason};
-use crate::wire::{HEADER_LEN, Header, Labels};
+use crate::wire::{HEADER_LEN, Header, Kind, Labels};
 
 /// The bytes that a seal adds to a datagram in plaintext: the AEAD tag, in place of a session
 /// token.
 const SEAL_BYTES: usize = crate::wire::SEAL_BYTES - crate::wire::Pass::LEN;
+
+/// The headers of a datagram: Ethernet, IPv4 and UDP.
+pub(super) const AROUND_BYTES: usize = 14 + 20 + 8;
 
 /// The longest datagram.
 pub(super) const DATAGRAM_BYTES_MAX: usize = crate::wire::DATAGRAM_BYTES_MAX;
@@ -48,6 +51,11 @@ pub(super) fn damaged_place(roll: usize, bytes: &[u8]) -> usize {
     }
     let place = roll % HEADER_LEN.min(bytes.len().max(1));
     if place == 1 { 0 } else { place }
+}
+
+/// Returns whether a datagram has a page of a table, or records.
+pub(super) fn is_repair(bytes: &[u8]) -> bool {
+    Header::parse_any(bytes).is_ok_and(|header| header.kind == Kind::Page)
 }
 
 fn is_sealed(bytes: &[u8]) -> bool {

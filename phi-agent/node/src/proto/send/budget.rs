@@ -16,15 +16,15 @@ use crate::ident::NodeId;
 const IN_FLIGHT_MAX: usize = 8;
 
 /// The time in which the budget regains one full datagram: 32 a second.
-const REFILL: Duration = Duration::from_micros(31_250);
+pub(crate) const REFILL: Duration = Duration::from_micros(31_250);
 
 /// The full datagrams that can be sent at once. They are the tables for 64 members that join
 /// together.
-const BURST: u32 = 256;
+pub(crate) const BURST: u32 = 256;
 
 /// More of them, only for the first datagram of each answer. So a crowd still learns of some other
 /// members, and can ask those.
-const RESERVE: u32 = 128;
+pub(crate) const RESERVE: u32 = 128;
 
 /// Records with values have a budget of their own, which regains 128 datagrams a second.
 const VALUES_REFILL: Duration = Duration::from_nanos(7_812_500);

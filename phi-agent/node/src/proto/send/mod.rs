@@ -3,7 +3,7 @@
 pub(crate) mod addresses;
 mod answers;
 pub(crate) mod broadcast;
-mod budget;
+pub(crate) mod budget;
 mod contacts;
 mod detours;
 mod gossip;

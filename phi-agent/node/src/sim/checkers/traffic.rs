@@ -7,7 +7,9 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::{Checker, Report};
+use crate::proto::budget;
 use crate::sim::history::{Observation, ProgramFact};
+use crate::sim::process::{AROUND_BYTES, DATAGRAM_BYTES_MAX};
 use crate::sim::truth::Truth;
 
 /// The length of a window, in intervals. It is at least as many seconds.
@@ -23,9 +25,20 @@ const COLLECTORS_MAX: usize = 3;
 const COLLECTING_MAX: u64 = 30;
 
 /// Returns the most bytes in one interval during faults. A member may have to probe all of its
-/// neighbours, and to pass on news about every other member.
+/// neighbours, and to pass on news about every other member. This includes repair at the rate at
+/// which its budget refills.
 const fn bytes_max(hosts: usize) -> u64 {
     50_000 + 1_000 * hosts as u64
+}
+
+/// Returns how many of the `repair_bytes` of a window come from the burst of the repair budget.
+/// A node saves that burst up for a crowd that joins, and may spend it on top of the steady rate.
+fn burst_bytes(repair_bytes: u64, window: Duration) -> u64 {
+    let datagram_bytes = (AROUND_BYTES + DATAGRAM_BYTES_MAX) as u64;
+    let refills = u64::try_from(window.as_nanos() / budget::REFILL.as_nanos()).unwrap_or(u64::MAX);
+    let steady_bytes = refills.saturating_mul(datagram_bytes);
+    let saved_bytes = u64::from(budget::BURST + budget::RESERVE) * datagram_bytes;
+    repair_bytes.saturating_sub(steady_bytes).min(saved_bytes)
 }
 
 #[derive(Debug)]
@@ -38,6 +51,8 @@ pub(super) struct Traffic {
     since: Option<Timestamp>,
     /// What each member has sent in it.
     sent: Vec<u64>,
+    /// How much of that was tables and records.
+    repair_bytes: BTreeMap<usize, u64>,
     /// The members whose turn it has been in it to collect proofs.
     collectors: BTreeSet<usize>,
     programs: BTreeMap<(usize, usize), ProgramFact>,
@@ -53,6 +68,7 @@ impl Traffic {
             normal_within,
             since: None,
             sent,
+            repair_bytes: BTreeMap::new(),
             collectors: BTreeSet::new(),
             programs,
             changed: None,
@@ -79,7 +95,9 @@ impl Traffic {
         let limit = |host: usize| {
             let is_extra = is_quiet && collectors.contains(&host);
             let extra = if is_extra { COLLECTING_MAX * hosts as u64 } else { 0 };
-            (usual + extra).saturating_mul(units)
+            let repair_bytes = self.repair_bytes.get(&host).filter(|_| !is_quiet);
+            let burst = repair_bytes.map_or(0, |bytes| burst_bytes(*bytes, length));
+            (usual + extra).saturating_mul(units).saturating_add(burst)
         };
         let over = self.sent.iter().enumerate().filter(|(host, sent)| **sent > limit(*host));
         if let Some((host, sent)) = over.max_by_key(|(_, sent)| **sent) {
@@ -87,6 +105,7 @@ impl Traffic {
             report(format!("n{host} sent {sent} bytes in {length:?}{when}; the limit is {most}"));
         }
         self.sent.fill(0);
+        self.repair_bytes.clear();
         self.since = Some(truth.now);
     }
 }
@@ -97,6 +116,9 @@ impl Checker for Traffic {
             && let Some(sent) = self.sent.get_mut(host)
         {
             *sent += sent_bytes;
+        }
+        if let Observation::Repairs { host, sent_bytes } = *observation {
+            *self.repair_bytes.entry(host).or_default() += sent_bytes;
         }
         if let Observation::Collects { host } = *observation {
             self.collectors.insert(host);
@@ -130,6 +152,24 @@ mod tests {
             stage.show(&turn).wait(10).found.len()
         });
         assert_eq!(found, [0, 1, 1, 2], "{:?}", stage.found);
+    }
+
+    #[test]
+    fn only_repair_may_use_the_burst_of_its_budget() {
+        for (repair_bytes, other_bytes, findings) in [
+            (536_000, 64_000, 0),
+            (64_000, 536_000, 1),
+            (870_000, 130_000, 0),
+            (870_000, 140_000, 1),
+            (1_010_000, 0, 1),
+        ] {
+            let mut stage = Stage::new(3, Traffic::new(3, Duration::from_secs(1), None));
+            let sent_bytes = repair_bytes + other_bytes;
+            stage.wait(0);
+            stage.show(&Observation::Turn { host: 1, outputs: 1, datagram_bytes: 1, sent_bytes });
+            stage.show(&Observation::Repairs { host: 1, sent_bytes: repair_bytes });
+            assert_eq!(stage.wait(10).found.len(), findings, "{repair_bytes} and {other_bytes}");
+        }
     }
 
     #[test]

@@ -13,11 +13,10 @@ use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{Address, HostId, Place};
-use crate::sim::process::{Outputs, Packet, Process, damaged_place, wire_len};
+use crate::sim::process::{
+    AROUND_BYTES, Outputs, Packet, Process, damaged_place, is_repair, wire_len,
+};
 use crate::sim::workload::{Program, check, is_open};
-
-/// The headers of a datagram: Ethernet, IPv4 and UDP.
-const AROUND_BYTES: usize = 14 + 20 + 8;
 
 /// The bytes of a datagram that a refusal quotes.
 const QUOTED_BYTES_MAX: usize = 128;
@@ -198,14 +197,7 @@ impl World {
         self.inspect(index);
         self.report_events(index, &outputs.events);
         self.log_warnings(index);
-        let longest = outputs.datagrams.iter().map(|(_, bytes)| bytes.len()).max().unwrap_or(0);
-        let sent = outputs.datagrams.iter().map(|(_, bytes)| AROUND_BYTES + wire_len(bytes));
-        self.check(Observation::Turn {
-            host: index,
-            outputs: outputs.most,
-            datagram_bytes: longest,
-            sent_bytes: sent.sum::<usize>() as u64,
-        });
+        self.report_traffic(index, &outputs);
         if let (Some((id, starts)), Some(host)) = (outputs.persisted, self.hosts.get_mut(index)) {
             host.starts = host.starts.max(starts);
             if host.id != id {
@@ -233,6 +225,22 @@ impl World {
         }
         self.outputs.datagrams = outputs.datagrams; // it is empty, and keeps its memory
         self.plan(id);
+    }
+
+    /// Shows the checkers what the member on `host` sends in this turn.
+    fn report_traffic(&mut self, host: usize, outputs: &Outputs) {
+        let datagrams = || outputs.datagrams.iter().map(|(_, bytes)| bytes.as_slice());
+        let cost = |bytes| (AROUND_BYTES + wire_len(bytes)) as u64;
+        self.check(Observation::Turn {
+            host,
+            outputs: outputs.most,
+            datagram_bytes: datagrams().map(<[u8]>::len).max().unwrap_or(0),
+            sent_bytes: datagrams().map(cost).sum(),
+        });
+        let repair_bytes = datagrams().filter(|bytes| is_repair(bytes)).map(cost).sum();
+        if repair_bytes > 0 {
+            self.check(Observation::Repairs { host, sent_bytes: repair_bytes });
+        }
     }
 
     /// Shows the checkers the events of the member on the host `index`.
