@@ -34,7 +34,7 @@ const CORE: &[&[&str]] = &[
     &["snapshot", "peers"],
 ];
 const NODE: &[&[&str]] = &[
-    &["ident", "event_log", "error"],
+    &["ident", "bucket", "event_log", "error"],
     &["wire"],
     &["seal"],
     &["proto"],

@@ -16,6 +16,8 @@
 #[macro_use]
 mod log;
 
+#[doc(hidden)]
+pub mod bucket;
 mod cluster;
 pub mod driver;
 mod engine;

@@ -6,15 +6,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
+use phi_node::bucket::{Bucket, Rate};
 
 use crate::views::available::{AvailableView, TargetView};
 
 /// The most names in each part of a line.
 const NAMES_MAX: usize = 8;
-/// So many lines may come at once, …
-const BURST: u32 = 30;
-/// … and then one in this time. It sums up the changes since the last one.
-const SPACING: Duration = Duration::from_secs(10);
+/// A line that has had to wait sums up the changes since the last one.
+const LINES: Rate = Rate { burst: 30, refill: Duration::from_secs(10) };
 
 #[derive(Debug, Default)]
 pub(super) struct ChangeLog {
@@ -23,8 +22,7 @@ pub(super) struct ChangeLog {
     is_below_floor: bool,
     /// The lists that have come since the last line.
     unreported: u64,
-    /// When a whole burst is allowed again.
-    rested_at: Timestamp,
+    lines: Bucket,
 }
 
 impl ChangeLog {
@@ -41,8 +39,7 @@ impl ChangeLog {
         now: Timestamp,
     ) -> Option<String> {
         self.unreported += u64::from(is_new);
-        let rested_at = self.rested_at.max(now).saturating_add(SPACING);
-        if rested_at > now.saturating_add(SPACING * BURST) {
+        if now < self.lines.ready_at(LINES) {
             return None;
         }
         let parts = self.take_changes(list);
@@ -50,7 +47,7 @@ impl ChangeLog {
         if parts.is_empty() {
             return None;
         }
-        self.rested_at = rested_at;
+        self.lines.spend(1, LINES, now);
         Some(format!("{}; {} listed", parts.join("; "), list.available.len()))
     }
 
@@ -78,7 +75,7 @@ impl ChangeLog {
         if self.unreported > 1 {
             parts.push(format!("{} changes since the last line", self.unreported));
         }
-        *self = Self { listed, is_below_floor, unreported: 0, rested_at: self.rested_at };
+        *self = Self { listed, is_below_floor, unreported: 0, lines: self.lines };
         parts
     }
 }

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// A subject gets so many lines at once, …
-const BURST: u32 = 30;
-/// … and then one in this time.
-const SPACING: Duration = Duration::from_secs(60);
+use crate::bucket::{Bucket, Rate};
+
+/// The lines about one subject.
+const LINES: Rate = Rate { burst: 30, refill: Duration::from_secs(60) };
 /// The time between two looks at the lines that wait.
 const LOOK: Duration = Duration::from_secs(5);
 /// The most subjects that are remembered. Further ones are not limited.
@@ -43,8 +43,7 @@ pub(super) struct Due<L> {
 
 #[derive(Debug)]
 struct Subject<L> {
-    /// When it has its whole burst again.
-    rested_at: Timestamp,
+    lines: Bucket,
     /// Whether the log has an alarm without an end.
     is_alarmed: bool,
     waiting: Option<Waiting<L>>,
@@ -64,7 +63,7 @@ impl<K: Ord, L> Throttle<K, L> {
         if self.subjects.len() >= SUBJECTS_MAX && !self.subjects.contains_key(&key) {
             return Some(Due { line, skipped: 0, delay: Duration::ZERO });
         }
-        let new = Subject { rested_at: now, is_alarmed: false, waiting: None };
+        let new = Subject { lines: Bucket::default(), is_alarmed: false, waiting: None };
         let subject = self.subjects.entry(key).or_insert(new);
         let skipped = subject.waiting.as_ref().map_or(0, |older| older.skipped + 1);
         subject.waiting = Some(Waiting { line, role, since: now, skipped });
@@ -80,7 +79,7 @@ impl<K: Ord, L> Throttle<K, L> {
         self.look_at = now.saturating_add(LOOK);
         let ready = self.subjects.values_mut().filter(|subject| subject.has_room(now));
         let due = ready.filter_map(|subject| subject.take(now)).collect();
-        self.subjects.retain(|_, subject| subject.rested_at > now);
+        self.subjects.retain(|_, subject| !subject.lines.time_to_fill(now).is_zero());
         due
     }
 
@@ -98,12 +97,12 @@ impl<K, L> Default for Throttle<K, L> {
 
 impl<L> Subject<L> {
     fn has_room(&self, now: Timestamp) -> bool {
-        self.rested_at <= now.saturating_add(SPACING * (BURST - 1))
+        now >= self.lines.ready_at(LINES)
     }
 
     fn take(&mut self, now: Timestamp) -> Option<Due<L>> {
         let Waiting { line, role, since, skipped } = self.waiting.take()?;
-        self.rested_at = self.rested_at.max(now).saturating_add(SPACING);
+        self.lines.spend(1, LINES, now);
         if role != Role::Other {
             self.is_alarmed = role == Role::Alarm;
         }

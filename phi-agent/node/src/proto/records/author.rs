@@ -1,18 +1,15 @@
 //! The own record: what it should say, and when and in which version it is written.
 
-use std::time::Duration;
-
 use phi_core::Timestamp;
 
 use super::store::Record;
+use crate::bucket::{Bucket, Rate};
 use crate::ident::Incarnation;
 use crate::wire::Identity;
 use crate::wire::record::{Content, Version};
 
-/// A member writes so many records at once, …
-const BURST: u32 = 8;
-/// … and then one in this time. So a flapping service cannot flood the cluster.
-const REFILL: Duration = Duration::from_secs(1);
+/// A flapping service must not flood the cluster.
+const RECORDS: Rate = Rate::per_second(1, 8);
 
 #[derive(Debug, Default)]
 pub(super) struct Author {
@@ -22,9 +19,9 @@ pub(super) struct Author {
     rival: Option<Version>,
     /// The start in which this process wrote its last record.
     written_in: Option<u64>,
-    full_at: Timestamp,
+    of_news: Bucket,
     /// Changes of values have a budget of the same size, so that they never delay an alarm.
-    values_full_at: Timestamp,
+    of_values: Bucket,
 }
 
 impl Author {
@@ -56,9 +53,8 @@ impl Author {
         if is_valid && !self.is_changed {
             return Timestamp::MAX;
         }
-        let full_at =
-            if self.is_for_values(held, own) { self.values_full_at } else { self.full_at };
-        full_at.saturating_sub(REFILL * (BURST - 1))
+        let bucket = if self.is_for_values(held, own) { self.of_values } else { self.of_news };
+        bucket.ready_at(RECORDS)
     }
 
     /// Returns the version for the draft, or `None` if this incarnation has no more.
@@ -69,8 +65,8 @@ impl Author {
         now: Timestamp,
     ) -> Option<Version> {
         let is_for_values = self.is_for_values(held, incarnation);
-        let full_at = if is_for_values { &mut self.values_full_at } else { &mut self.full_at };
-        *full_at = now.max(*full_at).saturating_add(REFILL);
+        let bucket = if is_for_values { &mut self.of_values } else { &mut self.of_news };
+        bucket.spend(1, RECORDS, now);
         let version = match held.map(|it| it.version).max(self.rival) {
             // Each start writes the same bare record, so a restart is no news.
             None if self.draft.is_bare() => Version::default(),

@@ -9,25 +9,26 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use crate::bucket::{Bucket, Rate};
 use crate::ident::NodeId;
 
 /// The most requests in flight. A node that is behind has only one, as the test
 /// `a_node_that_is_behind_has_one_request_in_flight` demands.
 const IN_FLIGHT_MAX: usize = 8;
 
-/// The time in which the budget regains one full datagram: 32 a second.
-pub(crate) const REFILL: Duration = Duration::from_micros(31_250);
+/// The full datagrams of answers. The burst has the tables for 64 members that join together.
+const ANSWERS: Rate = Rate::per_second(32, 256);
 
-/// The full datagrams that can be sent at once. They are the tables for 64 members that join
-/// together.
-pub(crate) const BURST: u32 = 256;
+/// The first datagram of each answer can take more from the same bucket. So a crowd still learns of
+/// some other members, and can ask those.
+pub(crate) const FIRST_OF_ANSWERS: Rate = Rate { burst: ANSWERS.burst + 128, ..ANSWERS };
 
-/// More of them, only for the first datagram of each answer. So a crowd still learns of some other
-/// members, and can ask those.
-pub(crate) const RESERVE: u32 = 128;
+/// Members that have left and tombstones can be thousands, so they leave half of that bucket to
+/// what a node needs in order to join.
+const HISTORY: Rate = Rate { burst: ANSWERS.burst / 2, ..ANSWERS };
 
-/// Records with values have a budget of their own, which regains 128 datagrams a second.
-const VALUES_REFILL: Duration = Duration::from_nanos(7_812_500);
+/// The datagrams of records with values.
+const VALUES: Rate = Rate::per_second(128, 256);
 
 /// A node is behind if a request has waited for longer in its socket.
 const BEHIND: Duration = Duration::from_millis(200);
@@ -43,23 +44,14 @@ const SERVED_FAR_BEHIND: u32 = 2;
 /// A node that leaves its socket unread for so long is paused. That says nothing about the load.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The probes to members that one other member reports as back: so many at once, …
-const QUESTIONS: u32 = 32;
+/// The probes to members that one other member reports as back.
+const QUESTIONS: Rate = Rate::per_second(8, 32);
 
-/// … and then one in this time.
-const QUESTION_REFILL: Duration = Duration::from_millis(125);
+/// The datagrams with gossip for suspects.
+const FOR_SUSPECTS: Rate = Rate::per_second(128, 512);
 
-/// The datagrams with gossip for suspects: so many at once, …
-const FOR_SUSPECTS: u32 = 512;
-
-/// … and then 128 a second.
-const FOR_SUSPECTS_REFILL: Duration = Duration::from_nanos(7_812_500);
-
-/// The extra copies of news for members that are back: so many at once, …
-const FOR_RETURNED: u32 = 2_048;
-
-/// … and then 64 a second.
-const FOR_RETURNED_REFILL: Duration = Duration::from_micros(15_625);
+/// The extra copies of news for members that are back.
+const FOR_RETURNED: Rate = Rate::per_second(64, 2_048);
 
 /// A request that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,16 +65,11 @@ pub(crate) enum Request {
 #[derive(Debug, Default)]
 pub(crate) struct Budget {
     in_flight: Vec<(Request, Timestamp)>,
-    /// When the budget for answers is full again.
-    full_at: Timestamp,
-    /// When the budget for values is full again.
-    values_full_at: Timestamp,
-    /// When the budget for probes to members that may be back is full again.
-    questions_full_at: Timestamp,
-    /// When the budget for gossip to suspects is full again.
-    for_suspects_full_at: Timestamp,
-    /// When the budget for copies to members that are back is full again.
-    for_returned_full_at: Timestamp,
+    answers: Bucket,
+    values: Bucket,
+    questions: Bucket,
+    for_suspects: Bucket,
+    for_returned: Bucket,
     /// Until when the requests count that this node has served late.
     behind_until: Timestamp,
     /// How long the last datagram had waited in the socket, pauses aside, …
@@ -156,44 +143,34 @@ impl Budget {
 
     /// Returns whether one more datagram of an answer may be sent, and counts it.
     pub(crate) fn take_datagram(&mut self, is_first: bool, now: Timestamp) -> bool {
-        let most = if is_first { BURST + RESERVE } else { BURST };
-        take(&mut self.full_at, most, REFILL, now)
+        let rate = if is_first { FIRST_OF_ANSWERS } else { ANSWERS };
+        self.answers.take(1, rate, now)
     }
 
-    /// The same for members that have left, and for tombstones. There can be thousands, so they
-    /// leave half of the budget to what a node needs in order to join.
+    /// The same for members that have left, and for tombstones.
     pub(crate) fn take_history(&mut self, now: Timestamp) -> bool {
-        take(&mut self.full_at, BURST / 2, REFILL, now)
+        self.answers.take(1, HISTORY, now)
     }
 
     /// Returns whether one more datagram with values may be sent, and counts it.
     pub(crate) fn take_values(&mut self, now: Timestamp) -> bool {
-        take(&mut self.values_full_at, BURST, VALUES_REFILL, now)
+        self.values.take(1, VALUES, now)
     }
 
     /// Returns whether one more datagram with gossip may go to a suspect, and counts it.
     pub(crate) fn take_for_suspect(&mut self, now: Timestamp) -> bool {
-        take(&mut self.for_suspects_full_at, FOR_SUSPECTS, FOR_SUSPECTS_REFILL, now)
+        self.for_suspects.take(1, FOR_SUSPECTS, now)
     }
 
     /// Returns whether one more member that is back gets a copy of the news, and counts it.
     pub(crate) fn take_for_returned(&mut self, now: Timestamp) -> bool {
-        take(&mut self.for_returned_full_at, FOR_RETURNED, FOR_RETURNED_REFILL, now)
+        self.for_returned.take(1, FOR_RETURNED, now)
     }
 
     /// Returns whether one more member that may be back gets a probe at once, and counts it.
     pub(crate) fn take_question(&mut self, now: Timestamp) -> bool {
-        take(&mut self.questions_full_at, QUESTIONS, QUESTION_REFILL, now)
+        self.questions.take(1, QUESTIONS, now)
     }
-}
-
-/// Takes one of `most` tokens from a bucket that is full again at `full_at`.
-fn take(full_at: &mut Timestamp, most: u32, refill: Duration, now: Timestamp) -> bool {
-    let may = *full_at < now.saturating_add(refill * most);
-    if may {
-        *full_at = (*full_at).max(now).saturating_add(refill);
-    }
-    may
 }
 
 #[cfg(test)]

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// One byte takes this time to pay for, which makes 2 kB/s, …
-const BYTE: Duration = Duration::from_micros(500);
-/// … and a member can be so far in debt, which makes 64 kB.
-const BURST: Duration = Duration::from_secs(32);
+use crate::bucket::{Bucket, Rate};
+
+const BYTES: Rate = Rate::per_second(2_000, 64_000);
 /// About what a datagram and a note take on the wire (bytes).
 const DATAGRAM_BYTES: usize = 100;
 const NOTE_BYTES: usize = 25;
@@ -19,24 +18,19 @@ const SPACING_PART: u32 = 128;
 
 #[derive(Debug, Default)]
 pub(super) struct Budget {
-    /// When all bytes that were sent are paid for.
-    paid_at: Timestamp,
+    bytes: Bucket,
 }
 
 impl Budget {
     /// Pays for a datagram with so many `notes`, if there is any budget left.
     pub(super) fn take(&mut self, notes: usize, now: Timestamp) -> bool {
-        if self.debt(now) > BURST {
-            return false;
-        }
         let bytes = u32::try_from(DATAGRAM_BYTES + NOTE_BYTES * notes).unwrap_or(u32::MAX);
-        self.paid_at = self.paid_at.max(now).saturating_add(BYTE * bytes);
-        true
+        self.bytes.take(bytes, BYTES, now)
     }
 
     /// Returns whether only the half is left that is kept for all-clears.
     pub(super) fn is_low(&self, now: Timestamp) -> bool {
-        self.debt(now) > BURST / 2
+        self.debt(now) > BYTES.refill * BYTES.burst / 2
     }
 
     /// Returns how long the next batch must wait.
@@ -45,7 +39,7 @@ impl Budget {
     }
 
     fn debt(&self, now: Timestamp) -> Duration {
-        self.paid_at.saturating_since(now).into()
+        self.bytes.time_to_fill(now)
     }
 }
 

@@ -35,9 +35,10 @@ const fn bytes_max(hosts: usize) -> u64 {
 /// A node saves that burst up for a crowd that joins, and may spend it on top of the steady rate.
 fn burst_bytes(repair_bytes: u64, window: Duration) -> u64 {
     let datagram_bytes = (AROUND_BYTES + DATAGRAM_BYTES_MAX) as u64;
-    let refills = u64::try_from(window.as_nanos() / budget::REFILL.as_nanos()).unwrap_or(u64::MAX);
+    let rate = budget::FIRST_OF_ANSWERS;
+    let refills = u64::try_from(window.as_nanos() / rate.refill.as_nanos()).unwrap_or(u64::MAX);
     let steady_bytes = refills.saturating_mul(datagram_bytes);
-    let saved_bytes = u64::from(budget::BURST + budget::RESERVE) * datagram_bytes;
+    let saved_bytes = u64::from(rate.burst) * datagram_bytes;
     repair_bytes.saturating_sub(steady_bytes).min(saved_bytes)
 }
 
