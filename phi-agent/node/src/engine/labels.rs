@@ -11,15 +11,10 @@ use crate::wire::Labels;
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Relabelled {
-    #[doc(hidden)]
     pub id: NodeId,
-    #[doc(hidden)]
     pub name: Name,
-    #[doc(hidden)]
     pub addr: SocketAddr,
-    #[doc(hidden)]
     pub liveness: Liveness,
-    #[doc(hidden)]
     pub labels: Labels,
 }
 

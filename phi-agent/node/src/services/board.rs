@@ -82,14 +82,10 @@ pub struct ServiceObservation {
 #[derive(Debug)]
 #[doc(hidden)]
 pub struct ServiceEvent {
-    #[doc(hidden)]
     pub number: u64,
-    #[doc(hidden)]
     pub at: Timestamp,
-    #[doc(hidden)]
     pub service: ServiceObservation,
     /// Whether this is the first event of an outage that says `failed`.
-    #[doc(hidden)]
     pub is_newly_failed: bool,
 }
 

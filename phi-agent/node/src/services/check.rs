@@ -22,22 +22,15 @@ use crate::wire::service::ServiceReason::{self, Alive, CheckFailed, CheckTimeout
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Declared {
-    #[doc(hidden)]
     pub name: Name,
-    #[doc(hidden)]
     pub port: NonZeroU16,
     /// The address of this host at which it listens. Without one, the checks find that out.
-    #[doc(hidden)]
     pub address: Option<IpAddr>,
     /// Without a request, the port must accept.
-    #[doc(hidden)]
     pub http: Option<Arc<HttpCheck>>,
-    #[doc(hidden)]
     pub every: Duration,
     /// A check that takes longer fails.
-    #[doc(hidden)]
     pub limit: Duration,
-    #[doc(hidden)]
     pub grace: Option<Duration>,
 }
 

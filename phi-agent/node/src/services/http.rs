@@ -17,14 +17,10 @@ const PATH_SHOWN_MIN: usize = 16;
 #[doc(hidden)]
 pub struct HttpCheck {
     /// What a URL says next to the path. It directs only the check.
-    #[doc(hidden)]
     pub server: Option<HttpServer>,
-    #[doc(hidden)]
     pub path: String,
-    #[doc(hidden)]
     pub headers: Vec<HttpHeader>,
     /// The statuses that pass. Without any, all of 2xx do.
-    #[doc(hidden)]
     pub statuses: Vec<u16>,
 }
 
@@ -32,15 +28,11 @@ pub struct HttpCheck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct HttpServer {
-    #[doc(hidden)]
     pub is_tls: bool,
     /// A name or an address, without brackets. It is never resolved.
-    #[doc(hidden)]
     pub host: String,
-    #[doc(hidden)]
     pub port: NonZeroU16,
     /// The host and the port as the URL has them: the value of the header `Host`.
-    #[doc(hidden)]
     pub authority: String,
 }
 
@@ -48,9 +40,7 @@ pub struct HttpServer {
 #[derive(Clone, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct HttpHeader {
-    #[doc(hidden)]
     pub name: String,
-    #[doc(hidden)]
     pub value: Zeroizing<String>,
 }
 

@@ -23,34 +23,22 @@ pub const EVERY: RangeInclusive<Duration> = Duration::from_millis(10)..=TIME_MAX
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Beat {
-    #[doc(hidden)]
     pub name: Name,
-    #[doc(hidden)]
     pub uid: u32,
-    #[doc(hidden)]
     pub source: Source,
     /// The promised time until the next heartbeat. `None` keeps the last promise, or means 1 s.
-    #[doc(hidden)]
     pub every: Option<Duration>,
     /// `None` keeps the last value, unless a reporter says so. The same holds for the port.
-    #[doc(hidden)]
     pub grace: Option<Duration>,
-    #[doc(hidden)]
     pub port: Option<NonZeroU16>,
-    #[doc(hidden)]
     pub reason: ServiceReason,
-    #[doc(hidden)]
     pub code: u8,
-    #[doc(hidden)]
     pub message: String,
     /// Whether a reason that means down is evidence of a failure.
-    #[doc(hidden)]
     pub is_evidence: bool,
     /// How long ago the check began whose failure it reports. Zero if the reporter does not say.
-    #[doc(hidden)]
     pub check_age: Duration,
     /// Whether its reporter ends with this report.
-    #[doc(hidden)]
     pub is_last: bool,
 }
 
@@ -72,10 +60,8 @@ pub enum Source {
 #[doc(hidden)]
 pub struct Reporter {
     /// The random number that it chose.
-    #[doc(hidden)]
     pub token: u32,
     /// Its process id, if the agent can see it.
-    #[doc(hidden)]
     pub pid: Option<i32>,
 }
 

@@ -21,9 +21,7 @@ const PARTITION: u32 = 5;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Who {
-    #[doc(hidden)]
     pub host: Option<Name>,
-    #[doc(hidden)]
     pub service: Option<Name>,
 }
 
@@ -42,14 +40,11 @@ pub enum Question {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Verdict {
-    #[doc(hidden)]
     pub state: ServiceState,
     /// Only the answer about a failure says so.
     pub(crate) is_failed: bool,
-    #[doc(hidden)]
     pub ground: Ground,
     /// The answer has been the same, without any doubt, at least since then.
-    #[doc(hidden)]
     pub since: Timestamp,
 }
 

@@ -71,17 +71,12 @@ pub(super) fn ring(numbers: &BTreeSet<u8>) -> Option<Ring> {
 
 /// Returns the names of all safeguards.
 pub fn safeguard_names() -> impl Iterator<Item = &'static str> {
-    safeguards_by_name().map(|(name, _)| name)
-}
-
-fn safeguards_by_name() -> impl Iterator<Item = (&'static str, Safeguard)> {
-    let all = Safeguard::ALL.into_iter().chain(Safeguard::OF_SERVICES);
-    all.chain(Safeguard::OF_HISTORY).chain(Safeguard::OF_MAJORITY).chain(Safeguard::OF_BROKEN_LINKS)
+    Safeguard::named().map(|(name, _)| name)
 }
 
 /// Switches one safeguard off. Returns `None` if no safeguard has this name.
 pub(super) fn without(safeguards: Safeguards, name: &str) -> Option<Safeguards> {
-    let (_, safeguard) = safeguards_by_name().find(|(known, _)| *known == name)?;
+    let (_, safeguard) = Safeguard::named().find(|(known, _)| *known == name)?;
     Some(safeguards.without(safeguard))
 }
 

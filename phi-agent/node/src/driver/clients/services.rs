@@ -34,22 +34,16 @@ pub struct LiveMember {
 #[derive(Debug)]
 #[doc(hidden)]
 pub struct ServiceSnapshot {
-    #[doc(hidden)]
     pub as_of: Timestamp,
     /// The newest events, the oldest first.
-    #[doc(hidden)]
     pub history: Vec<Arc<ServiceEvent>>,
     /// Where a damaged file of services was set aside.
-    #[doc(hidden)]
     pub damaged: Option<PathBuf>,
     /// Whether this agent sees a majority, and has the records of the others.
-    #[doc(hidden)]
     pub is_current: bool,
     /// Whether that was so at any time since its start.
-    #[doc(hidden)]
     pub has_been_current: bool,
     /// Why its levels may be wrong.
-    #[doc(hidden)]
     pub stale: Option<Stale>,
     listing: Listing,
     own: (NodeId, SocketAddr),

@@ -182,8 +182,8 @@ fn seconds(length: Duration) -> f64 {
     (length.as_secs_f64() * 1e3).round() / 1e3
 }
 
-/// Returns the value of φ. It says nothing if it is beyond all numbers: the member was not expected
-/// any more.
+/// Returns the value of φ, or `None` once the silence is longer than the model allows for. φ is
+/// `f64::MAX` then, which would only confuse a reader.
 #[doc(hidden)]
 #[must_use]
 pub fn finite(phi: Phi) -> Option<f64> {

@@ -103,41 +103,32 @@ impl Safeguard {
         ("turns", Self::Turns),
     ];
 
-    /// The safeguards of services, with their names.
+    /// The other safeguards. The length of [`ALL`](Self::ALL) is released, so it cannot grow.
     #[cfg(feature = "sim")]
-    pub(crate) const OF_SERVICES: [(&'static str, Self); 5] = [
+    const LATER: [(&'static str, Self); 16] = [
         ("outsiders", Self::Outsiders),
         ("still-heard", Self::StillHeard),
         ("host-fact", Self::HostFact),
         ("lost-reporter", Self::LostReporter),
         ("awaited-services", Self::AwaitedServices),
-    ];
-
-    /// The safeguards against a long history, with their names.
-    #[cfg(feature = "sim")]
-    pub(crate) const OF_HISTORY: [(&'static str, Self); 3] = [
         ("inherited-age", Self::InheritedAge),
         ("lookups", Self::Lookups),
         ("resumed-pages", Self::ResumedPages),
-    ];
-
-    /// The safeguards against two majorities, with their names.
-    #[cfg(feature = "sim")]
-    pub(crate) const OF_MAJORITY: [(&'static str, Self); 4] = [
         ("one-way-verdicts", Self::OneWayVerdicts),
         ("same-name", Self::SameName),
         ("roll-call", Self::RollCall),
         ("shared-proofs", Self::SharedProofs),
-    ];
-
-    /// The safeguards for partitions that are partial or heal late, with their names.
-    #[cfg(feature = "sim")]
-    pub(crate) const OF_BROKEN_LINKS: [(&'static str, Self); 4] = [
         ("objections", Self::Objections),
         ("relayed-answers", Self::RelayedAnswers),
         ("verified-addresses", Self::VerifiedAddresses),
         ("helper-pulls", Self::HelperPulls),
     ];
+
+    /// Returns every safeguard with its name.
+    #[cfg(feature = "sim")]
+    pub(crate) fn named() -> impl Iterator<Item = (&'static str, Self)> {
+        Self::ALL.into_iter().chain(Self::LATER)
+    }
 
     #[cfg(feature = "sim")]
     const fn bit(self) -> u64 {
@@ -185,10 +176,10 @@ mod tests {
     /// Goal: each switch turns off its own rule and no other one.
     #[test]
     fn switches_are_independent() {
-        for (name, safeguard) in Safeguard::ALL {
+        for (name, safeguard) in Safeguard::named() {
             let without = Safeguards::default().without(safeguard);
             let off: Vec<_> =
-                Safeguard::ALL.into_iter().filter(|(_, other)| !without.has(*other)).collect();
+                Safeguard::named().filter(|(_, other)| !without.has(*other)).collect();
             assert_eq!(off, [(name, safeguard)]);
         }
     }

@@ -1,4 +1,4 @@
-//! Why a member is down. It is for people: no verdict depends on it.
+//! Why a member is down. No verdict depends on it, but the list to route by does.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
 //! Frozen or gone? Before this node accuses a silent member, the driver asks whether its host
 //! lives.
 //!
-//! The answer is a hint for people. It is never part of a verdict.
+//! No verdict depends on the answer. But only if the host answers can its servers return to a list
+//! in which too few remain.
 
 use std::net::SocketAddr;
 

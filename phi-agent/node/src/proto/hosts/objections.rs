@@ -34,7 +34,8 @@ struct Objection {
     /// Only the answer to a probe from this time on counts, and only once.
     counts_from: Timestamp,
     probe_at: Timestamp,
-    /// Without any, this node stands by for as long as the witnesses hear of the member.
+    /// The probes that go out in any case. At 0, this node probes only while the witnesses have no
+    /// vouch from another member.
     probes_left: u32,
 }
 
