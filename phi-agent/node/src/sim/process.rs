@@ -31,6 +31,9 @@ const SEAL_BYTES: usize = crate::wire::SEAL_BYTES - crate::wire::Pass::LEN;
 /// The headers of a datagram: Ethernet, IPv4 and UDP.
 pub(super) const AROUND_BYTES: usize = 14 + 20 + 8;
 
+/// The version in the records of simulated nodes. It is fixed, so that a release changes no run.
+const VERSION: &str = "0.8.0";
+
 /// The longest datagram.
 pub(super) const DATAGRAM_BYTES_MAX: usize = crate::wire::DATAGRAM_BYTES_MAX;
 
@@ -165,7 +168,8 @@ impl Process {
             checks_hosts: true,
             boot: Some(boot_id),
         };
-        let engine = Engine::start(launch, disk, Calendar { now, unix: boot.unix(now) });
+        let mut engine = Engine::start(launch, disk, Calendar { now, unix: boot.unix(now) });
+        engine.node_mut().edit_record(now).agent = VERSION.parse().ok();
         Self { engine, replica: None, boot, is_unsaved: false, unchecked_turns: 0 }
     }
 

@@ -1,8 +1,9 @@
 //! Goal: a change that is not meant to alter the protocol's behaviour does not alter it.
 //!
 //! Method: reduce some hundred simulated runs to one number each, and compare the numbers with
-//! `behaviour.txt`. To accept new behaviour, run this test with `PHI_ACCEPT_BEHAVIOUR=1`, and
-//! commit the file with the change that explains it.
+//! `behaviour.txt`. A summary next to each number shows a reviewer what a change has done. To
+//! accept new behaviour, run this test with `PHI_ACCEPT_BEHAVIOUR=1`, and commit the file with the
+//! change that explains it.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use phi_node::proto::Profile;
-use phi_node::sim::{Moment, NAMED, Scenario, run_with_story, safeguard_names};
+use phi_node::sim::{Moment, NAMED, Outcome, Scenario, run_with_story, safeguard_names};
 
 use super::{is_full, is_small, sweep};
 
@@ -54,14 +55,13 @@ impl Hasher for Fnv {
 }
 
 /// Reduces a run to one number: all datagrams, all changes of a member's state, all findings.
-fn digest(case: &Case) -> u64 {
-    let (outcome, story) = run_with_story(&case.scenario, case.seed);
+fn digest(outcome: &Outcome, story: &[Moment]) -> u64 {
     let mut text = format!("{} {} {}", outcome.trace, outcome.socket_drops, outcome.refusals);
     for finding in &outcome.findings {
         // The text of a finding may change, but not the finding itself.
         write!(text, "{}{}", finding.checker, finding.at.as_nanos()).expect("memory");
     }
-    for moment in &story {
+    for moment in story {
         if let Moment::Change(change) = moment {
             let (at, state) = (change.at.as_nanos(), change.state.as_str());
             let who = (change.observer, change.subject, change.number);
@@ -71,6 +71,23 @@ fn digest(case: &Case) -> u64 {
     let mut hasher = Fnv(0xcbf2_9ce4_8422_2325);
     hasher.write(text.as_bytes());
     hasher.finish()
+}
+
+/// Returns the reports of `down`, the false positives as incidents, the slowest detection of a
+/// death, the mean traffic of a member, and the findings of the checkers.
+fn summary(outcome: &Outcome, story: &[Moment]) -> String {
+    let is_down = |moment: &&Moment| matches!(moment, Moment::Change(change) if change.state.as_str() == "down");
+    let downs = story.iter().filter(is_down).count();
+    let delays = outcome.deaths.iter().flat_map(|death| &death.noticed_s);
+    let slowest = delays.copied().fold(0.0, f64::max);
+    let (wrong, traffic) = (outcome.false_down_incidents, outcome.bytes_per_node_s);
+    let findings = outcome.findings.len();
+    format!("downs={downs} false={wrong} slowest={slowest:.1}s B/s={traffic:.0} found={findings}")
+}
+
+fn line(case: &Case) -> String {
+    let (outcome, story) = run_with_story(&case.scenario, case.seed);
+    format!("{:016x} {:42} {}\n", digest(&outcome, &story), case.label, summary(&outcome, &story))
 }
 
 fn cases() -> Vec<Case> {
@@ -109,8 +126,8 @@ fn digests(cases: &[Case]) -> String {
     // Long and short runs mix, so each thread takes the next free case.
     let work = || {
         while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let digest = digest(case);
-            done.lock().expect("no run panics").insert(case.label.as_str(), digest);
+            let line = line(case);
+            done.lock().expect("no run panics").insert(case.label.as_str(), line);
         }
     };
     std::thread::scope(|scope| {
@@ -119,11 +136,7 @@ fn digests(cases: &[Case]) -> String {
         }
     });
     let done = done.into_inner().expect("no run panics");
-    cases.iter().fold(String::new(), |mut lines, case| {
-        let digest = done.get(case.label.as_str()).expect("each case has run");
-        writeln!(lines, "{digest:016x} {}", case.label).expect("memory");
-        lines
-    })
+    cases.iter().map(|case| done.get(case.label.as_str()).expect("each has run").as_str()).collect()
 }
 
 /// The first seed of each small scenario shows most changes of behaviour.
