@@ -277,13 +277,13 @@ impl<T: DeserializeOwned> Lines<T> {
             if searched > RESPONSE_BYTES_MAX {
                 return Err(self.client.garbled(&"a line is too long"));
             }
-            let second = || clock::now().saturating_add(Duration::from_secs(1));
+            let second = || clock::now() + Duration::from_secs(1);
             let (seconds, until) = *self.silence.get_or_insert_with(|| (0, second()));
             if seconds >= SILENT_SECONDS_MAX {
                 self.silence = None;
                 return Err(AskError::TimedOut { path: self.client.path.clone() });
             }
-            let left = until.saturating_since(clock::now()).into();
+            let left = until - clock::now();
             let Ok(frame) = tokio::time::timeout(left, self.body.frame()).await else {
                 self.silence = Some((seconds + 1, second()));
                 continue;

@@ -130,7 +130,7 @@ impl<T> Connection<T> {
 
     fn has_had_its_time(&self) -> bool {
         let kept = if self.is_busy() { KEPT_BUSY } else { KEPT_IDLE };
-        clock::now() >= self.since.saturating_add(kept)
+        clock::now() >= self.since + kept
     }
 }
 

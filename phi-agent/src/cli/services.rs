@@ -178,7 +178,7 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
     let events: Vec<_> = view.events.iter().filter(|event| event.service.id == it.id).collect();
     let words = std::iter::once("Then").chain(std::iter::repeat(""));
     for (word, event) in words.zip(events.iter().rev().take(EVENTS_MAX).rev()) {
-        let age = Duration::from(view.as_of_ns.0.saturating_since(event.mono_ns.0));
+        let age = view.as_of_ns.0 - event.mono_ns.0;
         let time = exact_time(&event.time, age.as_secs_f64());
         lines.push(format!("{word:<5} {time}  {}", change(&event.service)));
     }

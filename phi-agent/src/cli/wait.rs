@@ -83,7 +83,7 @@ async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
     let client = connect::client(&args.socket)?;
     let mut subject =
         Subject { who: args.who.clone(), id: None, state: None, looked_up: Timestamp::ORIGIN };
-    let end = args.timeout.map_or(Timestamp::MAX, |it| clock::now().saturating_add(it.0));
+    let end = args.timeout.map_or(Timestamp::MAX, |it| clock::now() + it.0);
     let wanted = args.state.unwrap_or(Wanted::Up);
     let question = if wanted == Wanted::Failed { Question::Failure } else { Question::State };
     let mut streak = Streak { wanted, since: None };
@@ -106,7 +106,7 @@ async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
             warn(&format!("this agent does not know {who} yet; waiting for it"));
             has_warned = true;
         }
-        clock::sleep_until(end.min(clock::now().saturating_add(POLL))).await;
+        clock::sleep_until(end.min(clock::now() + POLL)).await;
         answer = ask(&client, who, question, end).await;
     }
     Ok(Exit::Done)
@@ -119,7 +119,7 @@ async fn ask(
     question: Question,
     end: Timestamp,
 ) -> Result<VerdictView, Exit> {
-    let left = Duration::from(end.saturating_since(clock::now())).max(LAST_ANSWER);
+    let left = (end - clock::now()).max(LAST_ANSWER);
     let answer = tokio::time::timeout(left, client.verdict(who, question)).await;
     answer
         .map_err(|_late| Exit::NoResponse("the agent did not answer in time".to_owned()))?
@@ -180,11 +180,11 @@ impl Subject {
         // The list can be long. A name passes to another member only while its agent is stopped,
         // and that shows in the state.
         let now = clock::now();
-        let may_be_renamed = answer.never_seen && now >= self.looked_up.saturating_add(LOOK_UP);
+        let may_be_renamed = answer.never_seen && now >= self.looked_up + LOOK_UP;
         if now >= end || self.state == Some(answer.state) && !may_be_renamed {
             return false;
         }
-        let left = Duration::from(end.saturating_since(now));
+        let left = end - now;
         let Ok(Ok(view)) = tokio::time::timeout(left, client.members()).await else { return false };
         self.state = Some(answer.state);
         self.looked_up = now;
@@ -220,7 +220,7 @@ impl Streak {
         let now = answer.as_of_ns.0;
         let since = before.filter(|since| answer.since_ns.0 <= *since).unwrap_or(now);
         self.since = Some(since);
-        Some(now.saturating_since(since).into())
+        Some(now - since)
     }
 }
 

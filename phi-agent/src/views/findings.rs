@@ -139,7 +139,7 @@ impl FindingView {
         };
         let hosts = it.subject.hosts();
         // A finding outlasts its fault, by up to 15 minutes. After a repair, people must see that.
-        let quiet = Duration::from(now.saturating_since(it.seen)).as_secs();
+        let quiet = (now - it.seen).as_secs();
         let least = if it.kind == Kind::Lost { BACK_SHOWN_S } else { QUIET_SHOWN_S };
         let quiet = (quiet >= least && !it.is_over).then(|| format!("; last seen {quiet} s ago"));
         Self {
@@ -164,7 +164,7 @@ impl FindingView {
             bad: it.share.0,
             of: it.share.1,
             since: wall_before(it.seen, it.lasted),
-            age_s: seconds(it.lasted.saturating_add(now.saturating_since(it.seen).into())),
+            age_s: seconds(it.lasted.saturating_add(now - it.seen)),
             last_seen: wall(it.seen),
             over: it.is_over,
             title: finding_words::title(it).to_owned(),
@@ -294,8 +294,7 @@ mod tests {
     fn a_group_that_is_back_says_so_sooner_than_a_loss_that_pauses() {
         for (kind, after_s) in [(Kind::Lost, 10), (Kind::Lossy, 40)] {
             let it = finding(kind, Subject::Network, None);
-            let what =
-                |s| FindingView::new(&it, it.seen.saturating_add(Duration::from_secs(s))).what;
+            let what = |s| FindingView::new(&it, it.seen + Duration::from_secs(s)).what;
             assert!(!what(after_s - 1).contains("last seen"));
             assert!(what(after_s).ends_with(&format!("; last seen {after_s} s ago")));
         }

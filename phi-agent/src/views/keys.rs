@@ -63,9 +63,9 @@ pub struct UnknownKeyView {
 impl UnknownKeyView {
     pub(crate) fn new(key: &UnknownKey, now: Timestamp) -> Self {
         let id = if key.id.is_key() { key.id.to_string() } else { "plaintext".to_owned() };
-        let age_s = seconds(now.saturating_since(key.last).into());
-        let in_use_s = seconds(key.last.saturating_since(key.since).into());
-        let refused_s = key.refused_since.map(|at| seconds(key.last.saturating_since(at).into()));
+        let age_s = seconds(now - key.last);
+        let in_use_s = seconds(key.last - key.since);
+        let refused_s = key.refused_since.map(|at| seconds(key.last - at));
         Self { id, from: key.from, count: key.count, age_s, in_use_s, refused_s }
     }
 }

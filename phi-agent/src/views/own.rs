@@ -193,7 +193,7 @@ impl SeedView {
             seed: seed.seed.clone(),
             problem: seed.problem.map(|problem| SeedFault::from(problem).as_str().to_owned()),
             detail: seed.problem.map(|problem| problem.to_string()),
-            age_s: seconds(as_of.saturating_since(seed.since).into()),
+            age_s: seconds(as_of - seed.since),
         }
     }
 
@@ -246,7 +246,7 @@ impl SelfView {
             threshold: node.config.detection.threshold(identity.interval).value(),
             standing: Standing::from(node.standing).as_str().to_owned(),
             standing_since: wall(node.standing_since),
-            standing_age_s: seconds(seen.as_of.saturating_since(node.standing_since).into()),
+            standing_age_s: seconds(seen.as_of - node.standing_since),
             majority: node.majority.into(),
             not_met: not_met.collect(),
             insecure_plaintext: !node.local_addr.ip().is_loopback()

@@ -46,14 +46,14 @@ impl PastQuery {
 impl PastView {
     /// Returns the events of `recent` that are not older than `since`.
     pub(crate) fn new(recent: &Recent, since: Option<Duration>) -> Self {
-        let from = since.map_or(recent.complete_since, |since| recent.as_of.saturating_sub(since));
+        let from = since.map_or(recent.complete_since, |since| recent.as_of - since);
         let events = recent.events.iter().filter(|event| event.at >= from || since.is_none());
         let complete_since = recent.complete_since.max(from);
         Self {
             as_of_ns: MonoNs(recent.as_of),
             seq: recent.events.last().map_or(0, |event| event.number),
             complete_since: wall(complete_since),
-            complete_since_age_s: seconds(recent.as_of.saturating_since(complete_since).into()),
+            complete_since_age_s: seconds(recent.as_of - complete_since),
             events: events.map(|event| EventView::from(&**event)).collect(),
         }
     }

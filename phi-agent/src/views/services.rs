@@ -184,7 +184,7 @@ impl ServiceView {
             code: it.code,
             why: it.reason.why(it.code),
             since: wall(it.since),
-            state_age_s: seconds(now.saturating_since(it.since).into()),
+            state_age_s: seconds(now - it.since),
             host_check: it.host_check,
             phi: it.phi.and_then(finite),
             suspicion: Some(it.suspicion.get()),

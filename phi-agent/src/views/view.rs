@@ -169,7 +169,7 @@ impl MembersView {
             as_of_ns: MonoNs(seen.as_of),
             seq: seen.last_event,
             standing: Standing::from(seen.node.standing).as_str().to_owned(),
-            standing_age_s: seconds(seen.as_of.saturating_since(seen.node.standing_since).into()),
+            standing_age_s: seconds(seen.as_of - seen.node.standing_since),
             majority: seen.node.majority.into(),
             stale: seen.node.stale.map(|stale| stale.as_str().to_owned()),
             members,
@@ -206,11 +206,8 @@ impl MemberView {
         let bearers = namesakes.get(&member.name).filter(|_| member.liveness != Liveness::Left);
         let (same_name, same_name_count) = others(member.id, bearers.map_or(&[], Vec::as_slice));
         let deadline = member.deadline.filter(|_| member.observed);
-        let until = |deadline: Timestamp| {
-            seconds(deadline.saturating_since(as_of).into())
-                - seconds(as_of.saturating_since(deadline).into())
-        };
-        let age = |since: Timestamp| seconds(as_of.saturating_since(since).into());
+        let until = |deadline: Timestamp| seconds(deadline - as_of) - seconds(as_of - deadline);
+        let age = |since: Timestamp| seconds(as_of - since);
         // If a member is away without a word, no host knows when it was lost.
         let is_missing = member.liveness == Liveness::Away && member.cause.is_some();
         let is_known = member.liveness != Liveness::Up && !is_missing;
@@ -285,7 +282,7 @@ impl MemberView {
         }
         // Each observer got its own last heartbeat. This agent names the one that it got itself,
         // unless it stopped watching earlier.
-        let own = member.last_heartbeat.map(|at| seconds(as_of.saturating_since(at).into()));
+        let own = member.last_heartbeat.map(|at| seconds(as_of - at));
         let latest = self.last_heartbeat_age_s.unwrap_or(f64::MAX) + 2.0 * seconds(member.mean);
         let own = own.filter(|own| *own <= latest);
         self.last_heartbeat_age_s = own.or(self.last_heartbeat_age_s);

@@ -44,7 +44,7 @@ pub(super) fn ask(agent: &Running, words: &str) -> (i32, String, String) {
 
 /// Waits until the services of `agent` fit, and returns them.
 pub(super) fn until(agent: &Running, fits: impl Fn(&[Value]) -> bool) -> Vec<Value> {
-    let deadline = clock::now().saturating_add(LIMIT);
+    let deadline = clock::now() + LIMIT;
     loop {
         let answer: Value =
             serde_json::from_str(&ask(agent, "services --json").1).unwrap_or_default();

@@ -27,7 +27,7 @@ fn addresses(groups: &Value) -> Vec<&str> {
 }
 
 pub(super) fn wait_for(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = clock::now().saturating_add(LIMIT);
+    let deadline = clock::now() + LIMIT;
     while !holds() {
         assert!(clock::now() < deadline, "not in time: {what}");
         thread::sleep(Duration::from_millis(2));

@@ -26,7 +26,7 @@ fn report(agent: &Running, service: &str, reason: &str, message: &str) {
 
 /// Repeats a command until it prints `expected`.
 fn await_output(agent: &Running, words: &str, expected: &str) {
-    let deadline = clock::now().saturating_add(LIMIT);
+    let deadline = clock::now() + LIMIT;
     while let (_, text, _) = ask(agent, words)
         && !text.contains(expected)
     {

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     fn after(milliseconds: u64) -> Timestamp {
-        clock::now().saturating_add(Duration::from_millis(milliseconds))
+        clock::now() + Duration::from_millis(milliseconds)
     }
 
     /// Goal: the alarm never returns early. This holds after cancelled waits, for a deadline that

@@ -12,20 +12,20 @@ use super::system;
 /// Returns the current time. Except on Windows, all processes of a host share this clock.
 #[must_use]
 pub fn now() -> Timestamp {
-    Timestamp::ORIGIN.saturating_add(system::monotonic())
+    Timestamp::ORIGIN + system::monotonic()
 }
 
 /// Returns the wall-clock time of `then`, for people. It is off by every change of the wall clock
 /// since `then`, so it must never be computed with.
 #[must_use]
 pub fn wall_time(then: Timestamp) -> SystemTime {
-    let ago = Duration::from(now().saturating_since(then));
+    let ago = now() - then;
     SystemTime::UNIX_EPOCH + wall().saturating_sub(ago)
 }
 
 /// Waits until `deadline`, and never returns earlier.
 pub async fn sleep_until(deadline: Timestamp) {
-    let left = Duration::from(deadline.saturating_since(now()));
+    let left = deadline - now();
     tokio::time::sleep(left).await;
 }
 
@@ -49,7 +49,7 @@ impl StampConverter {
     pub(super) fn new(last_drain: Timestamp) -> Self {
         let now = now();
         let wall = wall();
-        Self { now, wall, longest_wait: now.saturating_since(last_drain).into() }
+        Self { now, wall, longest_wait: now - last_drain }
     }
 
     /// Returns when this converter was created.
@@ -60,7 +60,7 @@ impl StampConverter {
     /// Returns the arrival time of a datagram. Without a `stamp` of the kernel, that is now.
     pub(super) fn arrived(&self, stamp: Option<Duration>) -> Timestamp {
         let waited = stamp.map_or(Duration::ZERO, |stamp| self.wall.saturating_sub(stamp));
-        self.now.saturating_sub(waited.min(self.longest_wait))
+        self.now - waited.min(self.longest_wait)
     }
 }
 
@@ -85,7 +85,7 @@ impl SuspendWatch {
     /// Returns for how long the host may have been suspended since the last call.
     pub(super) fn take_suspend(&mut self) -> Option<Duration> {
         let last = std::mem::replace(self, Self::new());
-        let awake = Duration::from(self.now.saturating_since(last.now));
+        let awake = self.now - last.now;
         let gain = self.wall.saturating_sub(last.wall).saturating_sub(awake);
         (gain >= Self::GAIN_MIN).then_some(gain)
     }

@@ -129,7 +129,7 @@ impl Runner {
             }
             let (now, due) = (clock::now(), self.engine.node().deadline());
             if now >= due {
-                self.lateness.record(now.saturating_since(due).into());
+                self.lateness.record(now - due);
             }
             let read_until = unread_since.unwrap_or(now);
             self.tell(Input::Proceed { read_until, unix: clock::wall() });
@@ -208,7 +208,7 @@ impl Runner {
             let input = Input::Node(proto::Input::Unreachable { to, quoted });
             let _never_refused = outputs.handle(engine, input, None, clock::now());
         });
-        let until = engine.node().deadline().max(clock::now().saturating_add(READ_MAX));
+        let until = engine.node().deadline().max(clock::now() + READ_MAX);
         inbox.drain(until, |arrival, bytes, now| outputs.receive(engine, arrival, bytes, now))
     }
 

@@ -65,10 +65,10 @@ impl GracefulLeave {
             Self::Waiting { announced: Some(at), .. }
                 if !node.records().is_some_and(Reading::is_delivered) =>
             {
-                believed_from(node).max(at.saturating_add(NOTICE_MAX))
+                believed_from(node).max(at + NOTICE_MAX)
             }
             Self::Waiting { .. } => believed_from(node),
-            Self::Begun { at } => at.saturating_add(LEAVE_MAX),
+            Self::Begun { at } => at + LEAVE_MAX,
         }
     }
 }

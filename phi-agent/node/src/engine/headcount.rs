@@ -69,7 +69,7 @@ impl Headcount {
             // A node that only waits for its seeds has lost nothing, and warns about those.
             Warning::NotNeeded if majority.known > 2 || !self.absent.is_empty() => {
                 let intervals = node.config().identity.interval.get() * LASTING_INTERVALS;
-                Warning::DueAt(now.saturating_add(intervals.max(LASTING_MIN)))
+                Warning::DueAt(now + intervals.max(LASTING_MIN))
             }
             unchanged @ (Warning::NotNeeded | Warning::DueAt(_) | Warning::Given) => unchanged,
         };

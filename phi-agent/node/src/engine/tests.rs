@@ -130,7 +130,7 @@ fn a_member_without_a_record_is_listed_after_three_intervals() {
     let mut roster = Roster::new(addr(1), true);
     let services = Layer::new(crate::services::Registry::default(), net.node(1));
     let steps = [0, 2_999, 3_000].map(|millis| {
-        let now = net.now.saturating_add(Duration::from_millis(millis));
+        let now = net.now + Duration::from_millis(millis);
         let update = roster.update(net.node(1), services.readiness(net.node(1), now), now);
         update.map(|it| (it.events.len(), it.has_joined))
     });

@@ -91,12 +91,12 @@ impl Board {
         // The work grows with the cluster. A starved agent needs its time for heartbeats.
         let per_member = if node.longest_stall() < STARVED { 1 } else { 8 };
         let pause = Duration::from_millis(900 + per_member * node.majority().known as u64);
-        self.next_update = now.saturating_add(pause);
+        self.next_update = now + pause;
         self.flaps.expire(now);
         self.flaps.note_declared_stalls(node, now);
         self.has_news |= self.signs.update(node, now);
         let is_ending = |it: &Entry| !it.found.finding.is_over && now >= it.ends_at();
-        let is_due = now >= self.last_update.saturating_add(STEADY.max(pause));
+        let is_due = now >= self.last_update + STEADY.max(pause);
         if !(self.has_news || is_due || self.entries.iter().any(is_ending)) {
             return Vec::new();
         }
@@ -111,7 +111,7 @@ impl Board {
         }
         self.last_update = now;
         changes.extend(self.close(&current, now));
-        self.entries.retain(|it| now < it.ends_at().saturating_add(WINDOW));
+        self.entries.retain(|it| now < it.ends_at() + WINDOW);
         self.entries.sort_by_key(|it| (it.found.finding.is_over, it.found.finding.kind));
         let event = |finding| self.log.add(|number| FindingEvent { number, at: now, finding });
         changes.into_iter().map(event).collect()
@@ -127,8 +127,7 @@ impl Board {
         // However rare the updates are, one comes after a loss has settled.
         let may_be_lost = majority.is_held()
             && majority.present + 1 < majority.known
-            && (self.last_update < self.changed.saturating_add(NOTICE)
-                || open().any(|it| it.kind == Kind::Lost));
+            && (self.last_update < self.changed + NOTICE || open().any(|it| it.kind == Kind::Lost));
         let has_signs = !link_reports.is_empty() || has_flaps || may_be_lost;
         // A host that is cut off learns nothing new. Its findings stay until their time is up.
         if node.standing().0 != Standing::Connected || !has_signs {
@@ -158,7 +157,7 @@ impl Board {
             let entry = self.entries.get_mut(place).filter(|_| !taken.contains(&place))?;
             let (old, new) = (&entry.found.finding, &mut found.finding);
             new.seen = new.seen.max(old.seen);
-            let pause: Duration = new.seen.saturating_since(old.seen).into();
+            let pause: Duration = new.seen - old.seen;
             new.lasted = old.lasted.saturating_add(pause);
             new.subject.clone_from(&old.subject);
             *entry = Entry { found, pause: entry.pause.max(pause) };
@@ -180,9 +179,10 @@ impl Board {
         // A fault that returns soon may go on like that. Loss says by itself how often it shows.
         let before = self.entries.iter().position(|it| is_it(it, true));
         let is_loss = found.finding.kind == Kind::Lossy;
-        let pause = before.and_then(|it| self.entries.get(it)).filter(|_| !is_loss).map(|it| {
-            it.pause.max(found.finding.seen.saturating_since(it.found.finding.seen).into())
-        });
+        let pause = before
+            .and_then(|it| self.entries.get(it))
+            .filter(|_| !is_loss)
+            .map(|it| it.pause.max(found.finding.seen - it.found.finding.seen));
         let entry = Entry { found, pause: pause.unwrap_or_default() };
         // If there is no room, a finding that is over gives up its place.
         let place = match before {
@@ -226,7 +226,7 @@ impl Entry {
     /// Returns when the finding ends, unless its fault shows again.
     fn ends_at(&self) -> Timestamp {
         let unlikely = self.pause.saturating_sub(UNREPORTED).saturating_mul(PAUSES);
-        self.found.finding.seen.saturating_add(quiet_time(unlikely.max(self.found.unlikely)))
+        self.found.finding.seen + quiet_time(unlikely.max(self.found.unlikely))
     }
 }
 

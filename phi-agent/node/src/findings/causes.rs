@@ -84,7 +84,7 @@ pub(super) fn all(
 impl Found {
     /// Returns whether the fault has shown in the last minute.
     pub(super) fn is_fresh(&self, now: Timestamp) -> bool {
-        now < self.finding.seen.saturating_add(CURRENT)
+        now < self.finding.seen + CURRENT
     }
 
     /// Returns a settled finding with one sign, and without links.
@@ -99,7 +99,7 @@ impl Found {
             is_probed: false,
             bridges: Vec::new(),
             hint: None,
-            seen: now.saturating_sub(ages.seen),
+            seen: now - ages.seen,
             lasted,
             is_over: false,
         };

@@ -161,7 +161,7 @@ impl Evidence {
         down.sort_by_key(|it| it.lasted(now));
         let within = interval(node) * TOGETHER;
         let sign = |it: &Member| {
-            let raised = now.saturating_since(it.since).into();
+            let raised = now - it.since;
             Sign::of_verdicts(0, Ages { began: it.lasted(now), raised, seen: Duration::ZERO })
         };
         let all = down.chunk_by(|a, b| b.lasted(now) <= a.lasted(now).saturating_add(within));

@@ -58,12 +58,12 @@ impl Flaps {
         let is_outvoted =
             matches!(event.change, Change::Majority(it) if is_unplanned_loss(it, node));
         if is_cut_off || is_outvoted {
-            let from = event.at.saturating_sub(DOUBTED);
+            let from = event.at - DOUBTED;
             let others = self.hosts.iter_mut().filter(|(id, _)| **id != own);
             others.for_each(|(_, it)| it.times.retain(|at| *at < from));
         }
         if let Change::Stalled(length) = event.change {
-            self.excuse_stall(own, event.at.saturating_sub(length));
+            self.excuse_stall(own, event.at - length);
         }
         let start = event.incarnation.start;
         let suspected = if event.liveness == Liveness::Suspect {
@@ -74,7 +74,7 @@ impl Flaps {
         let has_crashed =
             event.change == Change::Restarted || suspected.is_some_and(|it| it < start);
         if is_cut_off || is_outvoted || has_majority && (is_down || has_crashed) {
-            self.hosts.entry(event.id).or_default().add(event.at.saturating_sub(event.before));
+            self.hosts.entry(event.id).or_default().add(event.at - event.before);
         }
         let cause = event.cause.as_ref().filter(|_| is_down);
         if cause.is_some_and(|cause| cause.reason == Reason::Silent && cause.host_answers) {
@@ -190,13 +190,13 @@ impl Failures {
 
     /// Drops the old failures. Returns whether any are left.
     fn keep(&mut self, now: Timestamp) -> bool {
-        self.times.retain(|at| at.saturating_add(WINDOW) > now);
+        self.times.retain(|at| at + WINDOW > now);
         !self.times.is_empty()
     }
 
     fn sign(&self, least: usize, now: Timestamp) -> Option<Sign> {
         let times = [self.times.front()?, self.times.get(least - 1)?, self.times.back()?];
-        let [began, raised, seen] = times.map(|at| now.saturating_since(*at).into());
+        let [began, raised, seen] = times.map(|at| now - *at);
         let amount = u32::try_from(self.times.len()).unwrap_or(u32::MAX);
         Some(Sign::of_verdicts(amount, Ages { began, raised, seen }))
     }

@@ -108,7 +108,7 @@ impl State {
                 Self { farewell, ..Self::of(Liveness::Left, incarnation) }
             }
             Finding::Away { left, farewell } => {
-                let back_by = now.saturating_add(left.get().min(AWAY_MAX));
+                let back_by = now + left.get().min(AWAY_MAX);
                 Self { back_by: Some(back_by), farewell, ..Self::of(Liveness::Away, incarnation) }
             }
         }

@@ -33,7 +33,7 @@ impl Permille {
 pub(crate) fn may_again(mark: &mut Timestamp, wait: Duration, now: Timestamp) -> bool {
     let may = now >= *mark;
     if may {
-        *mark = now.saturating_add(wait);
+        *mark = now + wait;
     }
     may
 }

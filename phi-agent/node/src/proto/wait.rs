@@ -20,7 +20,7 @@ impl Wait {
 
     /// Returns a wait of `length` that begins at `from`.
     pub(crate) fn lasting(length: Duration, from: Timestamp, reason: WaitReason) -> Self {
-        Self { until: from.saturating_add(length), reason }
+        Self { until: from + length, reason }
     }
 
     /// Returns the wait that ends later. `other` gives the reason only if it adds time.

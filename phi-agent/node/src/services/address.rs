@@ -110,7 +110,7 @@ impl HostAddresses {
 
 impl Whereabouts {
     pub(super) fn search(&self, freedom: Freedom, now: Timestamp) -> Search {
-        let is_survey = self.surveyed.is_none_or(|at| now >= at.saturating_add(SURVEY_PAUSE));
+        let is_survey = self.surveyed.is_none_or(|at| now >= at + SURVEY_PAUSE);
         Search { known: self.clone(), freedom, is_survey }
     }
 

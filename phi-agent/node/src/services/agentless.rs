@@ -70,7 +70,7 @@ impl Agentless {
         new.evidence = new.evidence.max(own);
         // A witness with a bad link reports before the others can object. And witnesses withdraw
         // their reports when the agent is back, which this reader may learn a moment later.
-        let settles_at = look.now.saturating_add(look.member.interval.get() * 3 / 4);
+        let settles_at = look.now + look.member.interval.get() * 3 / 4;
         let due = before.and_then(|before| before.changes_at).unwrap_or(settles_at);
         if look.is_starting || look.now >= due {
             new.evidence = found;

@@ -92,14 +92,14 @@ impl CatchUp {
     /// Returns why the view of `node` is stale, if it is.
     pub(super) fn cause(&self, node: &Node, now: Timestamp) -> Option<Stale> {
         if self.is_cut_off(node, now) {
-            let is_young = now < node.started().saturating_add(intervals(START_MAX, node));
+            let is_young = now < node.started() + intervals(START_MAX, node);
             let is_starting = self.cause == Some(Stale::Starting) && is_young;
             return Some(if is_starting { Stale::Starting } else { Stale::CutOff });
         }
         if self.awaits_members(node, now) {
             return Some(Stale::Starting);
         }
-        let is_overdue = now >= self.cut_at.saturating_add(intervals(CATCH_UP_MAX, node));
+        let is_overdue = now >= self.cut_at + intervals(CATCH_UP_MAX, node);
         self.cause.filter(|_| !is_overdue && !has_caught_up(node))
     }
 
@@ -124,7 +124,7 @@ impl CatchUp {
             Some(since) => (since, WAIT_IN_MAJORITY),
             None => (self.cut_at, WAIT_IN_MINORITY),
         };
-        now < since.saturating_add(intervals(wait, node))
+        now < since + intervals(wait, node)
     }
 
     fn is_cut_off(&self, node: &Node, now: Timestamp) -> bool {
@@ -134,7 +134,7 @@ impl CatchUp {
             // have then shortened the list, and clients would keep that short one. So the agent
             // answers for one more interval, in which it lists those servers again.
             (Standing::CutOff, since) => {
-                let is_new = self.cause.is_none() && now < since.saturating_add(intervals(1, node));
+                let is_new = self.cause.is_none() && now < since + intervals(1, node);
                 !(is_new && node.reaches_silent_host())
             }
             (Standing::NotHeard, _) => true,

@@ -282,8 +282,8 @@ impl Checker {
             }
         };
         self.state = State::Due(match pause {
-            Some(pause) => now.saturating_add(pause),
-            None => began.saturating_add(self.declared.every),
+            Some(pause) => now + pause,
+            None => began + self.declared.every,
         });
         // One fault of the agent changes nothing. After two, it cannot vouch for the service.
         let is_excused = blame == Blame::Agent && self.last_blame != Blame::Agent;

@@ -126,11 +126,11 @@ mod tests {
         }
 
         fn tick(&mut self) -> bool {
-            let now = self.at.now.saturating_add(TICK);
+            let now = self.at.now + TICK;
             self.at = self.at.advanced_to(now);
             for (beat, due) in self.jobs.iter_mut().filter(|(_, due)| now > *due) {
                 self.registry.beat(beat, |_| true, now).unwrap();
-                *due = now.saturating_add(beat.every.unwrap());
+                *due = now + beat.every.unwrap();
             }
             self.registry.judge(now);
             let has_news = self.registry.take_news(now).is_some();
@@ -169,10 +169,10 @@ mod tests {
             let grace = rng.bool().then(|| rng.u64(1..200));
             let mut host = Host::new(rng.usize(1..4), every, grace, &mut rng);
             host.run(every + rng.u64(1..200));
-            let start = host.at.advanced_to(host.at.now.saturating_add(TICK * rng.u32(..600)));
+            let start = host.at.advanced_to(host.at.now + TICK * rng.u32(..600));
             let exact = alarm_at(host.registry.save(host.at), start);
             let after_crash = alarm_at(host.disk.services.clone(), start);
-            assert!((exact..=exact.saturating_add(MINUTE)).contains(&after_crash));
+            assert!((exact..=exact + MINUTE).contains(&after_crash));
 
             // A second crash adds nothing.
             let restored = Registry::restore(host.disk.services.clone(), start);

@@ -241,9 +241,7 @@ impl Entry {
 
     pub(super) fn service(&self, now: Timestamp) -> Service {
         // Rounded up, so that other members never end the maintenance before this agent does.
-        let left = self
-            .maintenance_ends()
-            .map(|at| Duration::from(at.saturating_since(now)).as_secs() + 1);
+        let left = self.maintenance_ends().map(|at| (at - now).as_secs() + 1);
         let maintenance_s = left.map_or(0, |left| left.try_into().unwrap_or(u32::MAX));
         Service { maintenance_s, ..self.published.clone() }
     }

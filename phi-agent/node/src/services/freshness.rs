@@ -76,8 +76,8 @@ impl Freshness {
             // When a partition heals, the majority is back before the last members are. An old loss
             // shows when the records begin to count, or just after that.
             Basis::LostHost { since, to_settle } => {
-                let shows_by = Self::records_count_from(self.view_since).saturating_add(CATCH_UP);
-                since > shows_by || now >= self.view_since.saturating_add(to_settle)
+                let shows_by = Self::records_count_from(self.view_since) + CATCH_UP;
+                since > shows_by || now >= self.view_since + to_settle
             }
         }
     }
@@ -86,7 +86,7 @@ impl Freshness {
     /// majority may still hold old ones, and equal digests do not rule that out: its neighbour may
     /// have been in the same minority.
     pub(super) fn records_count_from(majority_since: Timestamp) -> Timestamp {
-        majority_since.saturating_add(CATCH_UP)
+        majority_since + CATCH_UP
     }
 
     /// Returns whether verdicts must wait for a moment, but keep their age if they still hold then.
@@ -96,7 +96,7 @@ impl Freshness {
 
     /// Returns whether a reminder of a maintenance is still likely to come.
     pub(super) fn awaits_reminder(&self, now: Timestamp) -> bool {
-        self.joining_since.is_some_and(|since| now < since.saturating_add(REMINDER_WAIT))
+        self.joining_since.is_some_and(|since| now < since + REMINDER_WAIT)
     }
 
     /// Returns the stamp for evidence that is gathered now.
@@ -115,7 +115,7 @@ impl Freshness {
     /// Records that the agent looks at its services `now`, and should have when that was `due`.
     /// Returns the stall that this shows.
     pub(super) fn on_look(&mut self, due: Timestamp, now: Timestamp) -> Option<Stall> {
-        let length = Duration::from(now.saturating_since(due));
+        let length = now - due;
         if length < STALL_SHORT {
             return None;
         }
@@ -127,7 +127,7 @@ impl Freshness {
 
     /// Records that the node runs `now`, and should have when its timer was `due`.
     pub(crate) fn on_wake(&mut self, due: Timestamp, now: Timestamp) {
-        if now > due.saturating_add(STALL_LONG) {
+        if now > due + STALL_LONG {
             self.on_missed_news(now);
         }
     }
@@ -136,7 +136,7 @@ impl Freshness {
     /// some hosts have one every half minute. That must not keep a failover from ever being due.
     pub(super) fn on_resume(&mut self, slept: Duration, now: Timestamp) {
         if slept < SUSPEND_LONG {
-            self.paused_until = now.saturating_add(CATCH_UP);
+            self.paused_until = now + CATCH_UP;
         } else {
             self.on_missed_news(now);
         }
@@ -144,13 +144,13 @@ impl Freshness {
 
     /// Records that the node has not run for a while before `now`.
     fn on_missed_news(&mut self, now: Timestamp) {
-        self.view_since = now.saturating_add(CATCH_UP);
+        self.view_since = now + CATCH_UP;
     }
 
     /// Records that no neighbour can bring the node records `now`. The first sign of a new one
     /// comes before the records that it has.
     pub(super) fn on_cut_from_news(&mut self, now: Timestamp) {
-        self.records_since = now.saturating_add(CATCH_UP);
+        self.records_since = now + CATCH_UP;
     }
 
     /// Records whether the node sees a majority. Returns whether that is a change.

@@ -79,8 +79,7 @@ impl Layer {
             self.start = node.incarnation().start;
             self.registry.reset_changes();
         }
-        let caught_up_for =
-            self.first_current_at.map(|at| Duration::from(now.saturating_since(at)));
+        let caught_up_for = self.first_current_at.map(|at| now - at);
         if let Some(reminder) = node.take_inherited() {
             // A neighbour that comes late has been cut off, and may have missed the end.
             let age = reminder.age.filter(|_| caught_up_for < Some(REMINDERS_WITHIN));
@@ -191,7 +190,7 @@ mod tests {
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
         assert!(layer.readiness(&net.nodes[&1], net.now).for_services());
         layer.registry.freshness.on_cut_from_news(net.now);
-        let after = |millis| net.now.saturating_add(Duration::from_millis(millis));
+        let after = |millis| net.now + Duration::from_millis(millis);
         let is_current =
             [999, 1_000].map(|it| layer.readiness(&net.nodes[&1], after(it)).for_services());
         assert_eq!(is_current, [false, true]);
@@ -235,7 +234,7 @@ mod tests {
             let mut layer = Layer::new(Registry::rejoin(Vec::new(), calendar(start)), node);
             layer.take_events(node, start);
             let awaits = [5, 999, 1_000].map(|millis| {
-                let now = start.saturating_add(Duration::from_millis(millis));
+                let now = start + Duration::from_millis(millis);
                 layer.judge(node, calendar(now));
                 layer.registry.freshness.awaits_reminder(now)
             });
@@ -313,7 +312,7 @@ mod tests {
         layer.registry.beat(&beat, |_| true, net.now).unwrap();
         let time = Duration::from_secs(30);
         for _ in 0..3 {
-            let promised = net.now.saturating_add(time);
+            let promised = net.now + time;
             layer.registry.maintain(&beat.name, 1, time, net.now).unwrap();
             layer.judge(net.nodes.get_mut(&1).unwrap(), calendar(net.now));
             net.run_ms(20_000);

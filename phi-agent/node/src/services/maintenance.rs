@@ -87,12 +87,12 @@ impl Maintenance {
             earlier.stored = stored;
             self.back_by = earlier.ends_at(calendar);
             let end = self.back_by.unwrap_or(earlier.since);
-            self.back_within = end.saturating_since(earlier.since).into();
+            self.back_within = end - earlier.since;
         }
         if let Some(earlier) = self.earlier_reboot {
             self.wait = earlier.ends_at(calendar).map(|back_by| Wait {
                 back_by,
-                announced: back_by.saturating_since(earlier.since).into(),
+                announced: back_by - earlier.since,
                 since: Some(earlier.since),
                 is_ahead: false,
             });
@@ -108,7 +108,7 @@ impl Maintenance {
         };
         if let Some(earlier) = earlier {
             // Each neighbour counts from when it learned of the maintenance, so none is early.
-            let at = now.saturating_add(left.min(TIME_MAX));
+            let at = now + left.min(TIME_MAX);
             earlier.remembered = Some(earlier.remembered.map_or(at, |other| other.min(at)));
         }
     }
@@ -138,13 +138,13 @@ impl Maintenance {
 
     /// Replaces any maintenance with one of this length. A length of zero ends it.
     pub(super) fn begin(&mut self, back_within: Duration, now: Timestamp) {
-        let back_by = (!back_within.is_zero()).then(|| now.saturating_add(back_within));
+        let back_by = (!back_within.is_zero()).then(|| now + back_within);
         *self = Self { back_by, back_within, ..Self::default() };
     }
 
     /// Ends the maintenance with the next check that passes, or when one has had its time.
     pub(super) fn end_after_next_check(&mut self, now: Timestamp) {
-        let back_by = now.saturating_add(NEXT_CHECK);
+        let back_by = now + NEXT_CHECK;
         let wait = Wait { back_by, announced: NEXT_CHECK, since: Some(now), is_ahead: false };
         *self = Self { wait: Some(wait), ..Self::default() };
     }
@@ -153,7 +153,7 @@ impl Maintenance {
     pub(super) fn announce_reboot(&mut self, announced: Duration, now: Timestamp) {
         // A service that is not back from the last reboot stays in maintenance in between.
         let since = self.is_awaited().then_some(now);
-        let back_by = now.saturating_add(announced);
+        let back_by = now + announced;
         self.wait = Some(Wait { back_by, announced, since, is_ahead: true });
         self.earlier_reboot = None;
     }
@@ -213,7 +213,7 @@ impl Wait {
     /// The grace period counts from each start of the agent, because the host may boot again.
     fn ends_at(self, grace: Option<Duration>) -> Timestamp {
         match (self.since, grace) {
-            (Some(since), Some(grace)) => self.back_by.min(since.saturating_add(grace)),
+            (Some(since), Some(grace)) => self.back_by.min(since + grace),
             _ => self.back_by,
         }
     }

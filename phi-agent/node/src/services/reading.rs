@@ -78,7 +78,7 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
     let member = node.member(id)?;
     let is_absent = member.state.liveness.is_absent();
     // The answer that ends such a doubt is no event.
-    let next_look = may_be_gone(member, node).then(|| now.saturating_add(member.interval.get()));
+    let next_look = may_be_gone(member, node).then(|| now + member.interval.get());
     let times = record.body.content.services.iter().flat_map(|service| {
         let maintenance_ends = record.maintenance_ends(service).filter(|_| is_absent);
         [maintenance_ends, Some(Readiness::for_failures_from(node)), next_look]
@@ -90,7 +90,7 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
 fn may_be_gone(member: &Member, node: &Node) -> bool {
     // If all members were cut off, none has a verdict to tell. Only the long silence shows it.
     let last_sign = member.active_watch().and_then(|watch| watch.signs.true_last());
-    let overdue_at = last_sign.map(|last| last.saturating_add(2 * member.interval.get()));
+    let overdue_at = last_sign.map(|last| last + 2 * member.interval.get());
     let is_unheard = overdue_at.is_some() && overdue_at < node.majority_since();
     is_unheard || member.is_said_to_be_down()
 }

@@ -232,7 +232,7 @@ impl Registry {
         self.credit_stall(now);
         let stretch = if now < self.stretch.until { self.stretch.length } else { Duration::ZERO };
         for (name, entry) in &mut self.entries {
-            entry.judge(now.saturating_sub(stretch), now);
+            entry.judge(now - stretch, now);
             self.last_check_number += 1;
             let id = CheckId { service: name.clone(), number: self.last_check_number };
             self.checks.extend(entry.watch.take_check(id, self.freshness.stamp(), now));
@@ -312,7 +312,7 @@ impl Registry {
         }
         // The next look may have been set for a rare check, before a service began to wait.
         let is_waiting = self.entries.values().any(Entry::is_waiting);
-        let soon = is_waiting.then(|| now.saturating_add(LOOK));
+        let soon = is_waiting.then(|| now + LOOK);
         // A check that is overdue because the last one took long must not look like a stall.
         let checks = self.entries.values().filter_map(|it| it.watch.check_at());
         let checks = checks.map(|at| at.max(now));
@@ -323,7 +323,7 @@ impl Registry {
         for entry in self.entries.values_mut() {
             if entry.publish_message() {
                 self.has_news = true;
-                self.messages_from = now.saturating_add(MESSAGE_PAUSE);
+                self.messages_from = now + MESSAGE_PAUSE;
             }
         }
     }
@@ -385,7 +385,7 @@ impl Registry {
         }
         let length = stall.length.saturating_mul(3).min(STRETCH_MAX);
         if length >= self.stretch.length || now >= self.stretch.until {
-            self.stretch = Stretch { length, until: now.saturating_add(STALL_MEMORY) };
+            self.stretch = Stretch { length, until: now + STALL_MEMORY };
         }
     }
 }

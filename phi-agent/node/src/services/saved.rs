@@ -137,7 +137,7 @@ impl Stored {
     }
 
     fn latest(self) -> Timestamp {
-        self.started.saturating_add(self.longest)
+        self.started + self.longest
     }
 }
 
@@ -228,7 +228,7 @@ impl Saved {
 impl Calendar {
     /// Returns what both clocks show at `now`, unless the wall clock is set in between.
     pub(super) fn advanced_to(self, now: Timestamp) -> Self {
-        Self { now, unix: self.unix.saturating_add(now.saturating_since(self.now).into()) }
+        Self { now, unix: self.unix.saturating_add(now - self.now) }
     }
 
     pub(super) fn unix_ms(self, at: Timestamp) -> u64 {
@@ -238,6 +238,6 @@ impl Calendar {
     /// Returns a saved time, but none before now or after `longest`: the clock may have been set.
     pub(super) fn at(self, unix_ms: u64, longest: Duration) -> Timestamp {
         let left = Duration::from_millis(unix_ms).saturating_sub(self.unix);
-        self.now.saturating_add(left.min(longest))
+        self.now + left.min(longest)
     }
 }

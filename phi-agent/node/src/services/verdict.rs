@@ -132,7 +132,7 @@ fn time_to_settle(node: &Node) -> Duration {
 /// host fail even sooner than any member is suspected.
 fn may_be_partition(found: Verdict, node: &Node, now: Timestamp) -> bool {
     found.is_lost_host()
-        && now < found.since.saturating_add(time_to_settle(node))
+        && now < found.since + time_to_settle(node)
         && (node.members().any(|it| it.state.liveness == Liveness::Suspect)
             || node.records().is_some_and(|records| records.misses_neighbour(now)))
 }

@@ -37,8 +37,8 @@ impl Boot {
     pub(super) fn draw(seed: &[u8; 32], now: Timestamp) -> Self {
         let mut rng = SimRng::new(seed.first_chunk().copied().map_or(0, u64::from_le_bytes), 0);
         let origin = rng.between(Duration::ZERO, 2 * ERROR_MAX);
-        let until = now.saturating_add(rng.between(Duration::ZERO, WRONG_MAX));
-        let full_from = now.saturating_add(rng.between(Duration::ZERO, FULL_WITHIN));
+        let until = now + rng.between(Duration::ZERO, WRONG_MAX);
+        let full_from = now + rng.between(Duration::ZERO, FULL_WITHIN);
         Self {
             clock: rng.chance(TROUBLE).then_some(WrongClock { origin, until }),
             full_from: rng.chance(TROUBLE).then_some(full_from),

@@ -158,7 +158,7 @@ impl Host {
     pub(super) fn may_refuse(&mut self, to: HostId, now: Timestamp) -> bool {
         let full = Bucket { tokens: REFUSALS_AT_ONCE, since: now };
         let bucket = self.refusals.entry(to).or_insert(full);
-        let passed = Duration::from(now.saturating_since(bucket.since)).as_secs_f64();
+        let passed = (now - bucket.since).as_secs_f64();
         bucket.tokens = (bucket.tokens + passed).min(REFUSALS_AT_ONCE);
         bucket.since = now;
         let may = bucket.tokens >= 1.0;

@@ -35,7 +35,7 @@ impl Clock {
         let passed = now.saturating_since(from).get();
         let drift = i128::from(passed) * i128::from(self.drift_ppm) / 1_000_000;
         let passed = u64::try_from(i128::from(passed) + drift).unwrap_or(u64::MAX);
-        shown.saturating_add(Duration::from_nanos(passed))
+        shown + Duration::from_nanos(passed)
     }
 
     /// Returns the world's time at which the clock shows at least `shown`, or [`Timestamp::MAX`] if
@@ -49,9 +49,9 @@ impl Clock {
         let rate = 1_000_000 + i128::from(self.drift_ppm);
         let wait = (wait * 1_000_000 + rate - 1) / rate.max(1);
         let wait = u64::try_from(wait).unwrap_or(u64::MAX);
-        let at = from.saturating_add(Duration::from_nanos(wait));
+        let at = from + Duration::from_nanos(wait);
         // Both directions round down, so one step may be missing.
-        if self.shown(at) < shown { at.saturating_add(Duration::from_nanos(1)) } else { at }
+        if self.shown(at) < shown { at + Duration::from_nanos(1) } else { at }
     }
 
     /// Changes the rate from `now` on.
@@ -83,7 +83,7 @@ mod tests {
                 let shown = Timestamp::from_nanos(123_456_789_123 + wait);
                 let at = clock.when(shown);
                 assert!(clock.shown(at) >= shown, "{ppm} {wait}");
-                let before = at.saturating_sub(Duration::from_nanos(2));
+                let before = at - Duration::from_nanos(2);
                 assert!(before < start || clock.shown(before) < shown, "{ppm} {wait}");
             }
         }
@@ -92,7 +92,7 @@ mod tests {
     /// Goal: the clock of a suspended host stops, and later continues from the same time.
     #[test]
     fn a_stopped_clock_goes_on_from_where_it_stood() {
-        let at = |s| Timestamp::ORIGIN.saturating_add(SECOND * s);
+        let at = |s| Timestamp::ORIGIN + SECOND * s;
         let mut clock = Clock::new(at(0), at(100), 0);
         clock.set_stopped(true, at(10));
         assert_eq!((clock.shown(at(50)), clock.when(at(200))), (at(110), Timestamp::MAX));

@@ -132,7 +132,7 @@ impl Tally {
             }
         }
         let place = self.deaths.len();
-        let at_s = Duration::from(at.saturating_since(START)).as_secs_f64();
+        let at_s = (at - START).as_secs_f64();
         self.deaths.push(Death { subject, fault, at_s, observers, noticed_s: Vec::new() });
         self.open.insert(subject, OpenDeath { at, place, noticed: BTreeSet::new() });
     }
@@ -150,7 +150,7 @@ impl Tally {
         // Until it has read its disk, a new process is a majority of one.
         let is_held = majority.is_held() && majority.known > 1;
         if is_held && let Some(at) = self.restarted.remove(&host) {
-            self.majority_after_s.push(Duration::from(now.saturating_since(at)).as_secs_f64());
+            self.majority_after_s.push((now - at).as_secs_f64());
         }
     }
 
@@ -162,7 +162,7 @@ impl Tally {
         if let Some(open) = self.open.get_mut(&change.subject) {
             let first = is_down && open.noticed.insert(change.observer);
             if let Some(death) = self.deaths.get_mut(open.place).filter(|_| first) {
-                let after = Duration::from(change.at.saturating_since(open.at)).as_secs_f64();
+                let after = (change.at - open.at).as_secs_f64();
                 death.noticed_s.push(after);
             }
             return;

@@ -412,7 +412,7 @@ impl Truth {
     }
 
     pub(super) fn has_lasted(&self, since: Timestamp, length: Duration) -> bool {
-        Duration::from(self.now.saturating_since(since)) >= length
+        self.now - since >= length
     }
 
     fn way(&self, from: usize, to: usize) -> Option<&Way> {

@@ -207,7 +207,7 @@ impl Program {
             && rng.chance(TROUBLE)
         {
             // The main process is killed, and a child works on.
-            self.unread = Some((self.beat(ServiceReason::Killed), now.saturating_add(LAST_MAX)));
+            self.unread = Some((self.beat(ServiceReason::Killed), now + LAST_MAX));
             self.token = None;
         } else if self.may_start_by_hand() && rng.chance(REPAIR) {
             self.enter(Life::Works, now);
@@ -292,10 +292,10 @@ impl Program {
         };
         let mut beat = self.beat(reason);
         if self.watch == Watch::Check {
-            beat.check_age = now.saturating_since(self.checked_at).into();
+            beat.check_age = now - self.checked_at;
         }
         self.token.take_if(|_| beat.is_last);
-        self.unread = Some((beat, now.saturating_add(LAST_MAX)));
+        self.unread = Some((beat, now + LAST_MAX));
     }
 
     /// Makes the check of `phi beat --while`, whose result the reports repeat until the next one.
@@ -304,7 +304,7 @@ impl Program {
         self.has_check_failed = self.life != Life::Works || self.fails_check;
         self.failed_checks.record(self.has_check_failed);
         let pause = self.failed_checks.pause(self.every).unwrap_or(self.every);
-        self.check_at = now.saturating_add(pause);
+        self.check_at = now + pause;
     }
 
     fn beat(&self, reason: ServiceReason) -> Beat {

@@ -171,7 +171,7 @@ impl Links {
     }
 
     fn deliver(&mut self, from: SocketAddr, to: SocketAddr, arrival: Arrival) {
-        let at = self.now().saturating_add(DELAY);
+        let at = self.now() + DELAY;
         if let Some(port) = self.ports.get_mut(&to).filter(|it| it.inbox.len() < INBOX_MAX) {
             port.inbox.push_back((at, from, arrival));
             port.wake.notify_one();

@@ -139,7 +139,7 @@ fn crashed(reason: ServiceReason, code: i32) -> Ending {
 }
 
 fn is_within(since: Option<Timestamp>, limit: Duration, now: Timestamp) -> bool {
-    since.is_some_and(|since| now < since.saturating_add(limit))
+    since.is_some_and(|since| now < since + limit)
 }
 
 #[cfg(test)]
@@ -232,7 +232,7 @@ mod tests {
                     "int" => requests.record(SIGINT, is_killed, now),
                     "quit" => requests.record(SIGQUIT, is_killed, now),
                     "hup" => requests.record(SIGHUP, is_killed, now),
-                    _ => now = now.saturating_add(Duration::from_secs(word.parse().unwrap())),
+                    _ => now = now + Duration::from_secs(word.parse().unwrap()),
                 }
             }
             assert_eq!(requests.judge(ExitStatus::from_raw(status), now), expected, "{script}");

@@ -139,7 +139,7 @@ impl Forwarder {
     /// that. After other stops, nobody would continue this process.
     pub(super) fn pause_with_program(&mut self, now: Timestamp) {
         let Some(signal) = self.paused_by else { return };
-        let is_asked = self.pause_asked_at.is_some_and(|at| now < at.saturating_add(PAUSE_WITHIN));
+        let is_asked = self.pause_asked_at.is_some_and(|at| now < at + PAUSE_WITHIN);
         let has_terminal = || system::process(getpid()).is_some_and(|it| it.has_terminal);
         let is_job_control = is_asked || PAUSES.contains(&signal) && has_terminal();
         if let (true, Ok(signal)) = (is_job_control, Signal::try_from(signal)) {
@@ -161,7 +161,7 @@ impl Forwarder {
         }
         let is_terminal = sender.is_none() && TERMINAL.contains(&signal);
         let reach = if is_terminal { Reach::Group } else { Reach::Own };
-        let due = now.saturating_add(DELAY);
+        let due = now + DELAY;
         self.waiting.push_back(Waiting { signal, due, reach });
     }
 

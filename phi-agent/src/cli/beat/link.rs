@@ -46,11 +46,11 @@ impl Link {
 
     /// Sends a report that no other one follows. If it were lost, a job would raise a false alarm.
     pub(super) async fn send_patiently(&mut self, request: &BeatRequest) -> Result<(), Failure> {
-        let end = clock::now().saturating_add(PATIENCE);
+        let end = clock::now() + PATIENCE;
         loop {
             match self.send(request).await {
                 Err(Failure { cause: Cause::Absence, .. }) if clock::now() < end => {
-                    clock::sleep_until(end.min(clock::now().saturating_add(RETRY))).await;
+                    clock::sleep_until(end.min(clock::now() + RETRY)).await;
                 }
                 result => return result,
             }

@@ -110,7 +110,7 @@ impl<'a> Program<'a> {
         loop {
             let is_tick = self.wake(&mut looks).await;
             let now = clock::now();
-            self.pulse.pass(LOOK.min(now.saturating_since(then).into()));
+            self.pulse.pass(LOOK.min(now - then));
             then = now;
             self.listen(now);
             if let Some(status) = self.reap(now) {

@@ -168,7 +168,7 @@ impl Stage {
 
     /// Records events until `done` returns true, for at most `limit`.
     pub(super) async fn watch_until(&mut self, limit: Duration, done: impl Fn(&[Seen]) -> bool) {
-        let end = clock::now().saturating_add(limit);
+        let end = clock::now() + limit;
         while !done(&self.seen) && clock::now() < end {
             tokio::select! {
                 Some(seen) = self.reports.recv() => self.seen.push(seen),
@@ -229,7 +229,7 @@ async fn report(observer: usize, stdout: ChildStdout, reporter: mpsc::Sender<See
 /// Returns the address of an agent when it answers, or `None` if it ends or does not answer in
 /// time.
 async fn first_answer(client: &ApiClient, child: &mut Child) -> Option<String> {
-    let end = clock::now().saturating_add(START_MAX);
+    let end = clock::now() + START_MAX;
     while clock::now() < end && matches!(child.try_wait(), Ok(None)) {
         if let Ok(own) = client.own().await {
             return Some(own.addr.to_string());

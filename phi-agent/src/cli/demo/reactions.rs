@@ -223,7 +223,7 @@ pub(super) fn full_view_s(seen: &[Seen], marks: &Marks) -> Option<f64> {
 }
 
 fn since(mark: Timestamp, at: Timestamp) -> f64 {
-    to_millis(Duration::from(at.saturating_since(mark)).as_secs_f64())
+    to_millis((at - mark).as_secs_f64())
 }
 
 /// Rounds `seconds` to milliseconds, because anything below is noise.

@@ -69,7 +69,7 @@ async fn freeze(
     let frozen = *marks.frozen.insert(stage.pause(FROZEN)?);
     for number in 0..READINGS {
         // Counted from the freeze, so that slow answers do not push the last reading too far.
-        clock::sleep_until(frozen.saturating_add(beat * number / 2)).await;
+        clock::sleep_until(frozen + beat * number / 2).await;
         // A member that is down has no φ. On a busy machine, the verdict may come first.
         let Some(reading) = read_frozen(stage).await? else { break };
         story.reading(reading)?;
@@ -173,7 +173,7 @@ async fn service_reports(
                 reports.add(since, event.mono_ns.0, reason);
             }
         }
-        if reports.is_complete() || clock::now() >= since.saturating_add(WAIT_MAX) {
+        if reports.is_complete() || clock::now() >= since + WAIT_MAX {
             return Ok(reports);
         }
     }

@@ -108,7 +108,7 @@ impl Past {
         let findings = self.findings.events.iter().map(|it| (it.mono_ns, json!(it)));
         let mut all: Vec<(MonoNs, Value)> = members.chain(services).chain(findings).collect();
         all.sort_by_key(|(at, _)| *at);
-        let age = |at: MonoNs| self.members.as_of_ns.0.saturating_since(at.0).into();
+        let age = |at: MonoNs| self.members.as_of_ns.0 - at.0;
         all.into_iter().map(|(at, line)| (age(at), line)).collect()
     }
 
@@ -120,7 +120,7 @@ impl Past {
         // Each stream numbers its events from 1.
         let (at, _, time) =
             service.into_iter().chain(finding).filter(|(_, seq, _)| *seq > 1).max()?;
-        let age = Duration::from(self.members.as_of_ns.0.saturating_since(at.0));
+        let age = self.members.as_of_ns.0 - at.0;
         (age.as_secs_f64() < self.members.complete_since_age_s).then_some((time, age))
     }
 

@@ -58,7 +58,7 @@ impl Dispatcher<'_> {
 
     fn check_age(&mut self, line: &Value) {
         let Some(Ok(MonoNs(at))) = line.get("mono_ns").map(MonoNs::deserialize) else { return };
-        let age = Duration::from(clock::now().saturating_since(at));
+        let age = clock::now() - at;
         if age < LATE / 2 {
             self.late = LATE;
         } else if age >= self.late {

@@ -44,7 +44,7 @@ pub(super) fn run(
             result
         },
     )?;
-    Ok(Swept { outcomes, took: clock::now().saturating_since(started).into() })
+    Ok(Swept { outcomes, took: clock::now() - started })
 }
 
 /// Returns the results of all `seeds`, or the first error.

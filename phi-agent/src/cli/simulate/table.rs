@@ -48,7 +48,7 @@ pub(super) fn run(
         }
         Ok(())
     })?;
-    let took = Duration::from(clock::now().saturating_since(started));
+    let took = clock::now() - started;
     let hours = simulated.as_secs_f64() / 3_600.0;
     writeln!(out, "\n{hours:.0} simulated member-hours in {:.0} s.", took.as_secs_f64())?;
     Ok(if missed == 0 { Exit::Done } else { Exit::Failed(format!("missed goals: {missed}")) })

@@ -144,7 +144,7 @@ fn then(member: &MemberView, events: &[EventView], all: &MembersView) -> Vec<Str
         lines.push((last, line));
     }
     for event in events.iter().skip(skipped) {
-        let age = std::time::Duration::from(now.saturating_since(event.mono_ns.0)).as_secs_f64();
+        let age = (now - event.mono_ns.0).as_secs_f64();
         let time = exact_time(&event.time, age);
         let what = if event.is(EventKind::Renamed) {
             format!("was renamed from {}", event.name)

@@ -225,7 +225,7 @@ impl Snapshot {
     }
 
     fn age_s(&self, then: MonoNs) -> f64 {
-        Duration::from(self.members.as_of_ns.0.saturating_since(then.0)).as_secs_f64()
+        (self.members.as_of_ns.0 - then.0).as_secs_f64()
     }
 }
 

@@ -130,7 +130,7 @@ pub(super) async fn snapshot(
     let (members, own) = (client.members().await?, client.own().await?);
     // The numbers of events start again with each run of the agent.
     let known = known.filter(|it| it.run.0 == own.id && it.run.1 == own.incarnation);
-    let is_new = |(at, _): &(MonoNs, _)| members.as_of_ns.0 < at.0.saturating_add(LINKS_SPACING);
+    let is_new = |(at, _): &(MonoNs, _)| members.as_of_ns.0 < at.0 + LINKS_SPACING;
     let links = match known.as_ref().map(|it| it.links.clone()).filter(is_new) {
         Some(links) => links,
         None => (members.as_of_ns, Arc::new(client.links().await?)),

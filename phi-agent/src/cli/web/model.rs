@@ -57,7 +57,7 @@ impl Model {
 
     pub(super) fn on_snapshot(&mut self, snapshot: Snapshot, now: Timestamp) {
         snapshot.members.members.iter().for_each(|member| self.record(member, now));
-        self.inquiries.retain(|it| it.asked.saturating_add(INQUIRY_LIFETIME) > now);
+        self.inquiries.retain(|it| it.asked + INQUIRY_LIFETIME > now);
         (self.parts, self.snapshot, self.outage) = (parts(&snapshot), snapshot, None);
     }
 
@@ -76,7 +76,7 @@ impl Model {
         }
         let has_room = self.inquiries.len() < INQUIRIES_MAX;
         match self.inquiries.iter_mut().find(|it| it.id == id) {
-            Some(last) if last.asked.saturating_add(INQUIRY_SPACING) <= now => last.asked = now,
+            Some(last) if last.asked + INQUIRY_SPACING <= now => last.asked = now,
             None if has_room => {
                 self.inquiries.push(Inquiry { id: id.to_owned(), asked: now, answer: None });
             }

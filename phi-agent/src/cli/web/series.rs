@@ -46,23 +46,23 @@ impl Sample {
 
 impl Series {
     pub(super) fn record(&mut self, id: &str, mut sample: Sample, now: Timestamp) {
-        let from = now.saturating_sub(LOSS_WINDOW);
+        let from = now - LOSS_WINDOW;
         let first = self.0.iter().find(|(at, of, it)| of == id && *at >= from && it.lost.is_some());
         sample.loss = sample.lost.map(|(lost, interval_s)| {
             let (at, before) =
                 first.and_then(|(at, _, it)| Some((*at, it.lost?.0))).unwrap_or((now, lost));
-            let expected = Duration::from(now.saturating_since(at)).as_secs_f64() / interval_s;
+            let expected = (now - at).as_secs_f64() / interval_s;
             let lost = u32::try_from(lost.saturating_sub(before)).unwrap_or(u32::MAX);
             (f64::from(lost) / expected.max(10.0)).min(1.0)
         });
-        while self.0.front().is_some_and(|(at, ..)| *at < now.saturating_sub(WINDOW)) {
+        while self.0.front().is_some_and(|(at, ..)| *at < now - WINDOW) {
             self.0.pop_front();
         }
         self.0.push_back((now, id.to_owned(), sample));
     }
 
     pub(super) fn of(&self, id: &str, now: Timestamp) -> Vec<Sample> {
-        let age = |at: &Timestamp| Duration::from(now.saturating_since(*at));
+        let age = |at: &Timestamp| now - *at;
         let own = self.0.iter().filter(|(at, of, _)| of == id && age(at) <= WINDOW);
         own.map(|(at, _, sample)| Sample { age_s: age(at).as_secs_f64(), ..*sample }).collect()
     }
@@ -74,7 +74,7 @@ mod tests {
 
     #[test]
     fn loss_is_a_share_of_the_recent_heartbeats() {
-        let at = |second| Timestamp::ORIGIN.saturating_add(Duration::from_secs(second));
+        let at = |second| Timestamp::ORIGIN + Duration::from_secs(second);
         let mut series = Series::default();
         for second in 0..=100 {
             let lost = Some((1_000 + second / 5, 1.0));
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn samples_expire_also_if_their_member_is_gone() {
-        let at = |second| Timestamp::ORIGIN.saturating_add(Duration::from_secs(second));
+        let at = |second| Timestamp::ORIGIN + Duration::from_secs(second);
         let sample = Sample { age_s: 0.0, phi: 1.0, rtt_s: None, loss: None, lost: None };
         let mut series = Series::default();
         series.record("gone", sample, at(0));

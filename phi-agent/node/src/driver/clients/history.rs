@@ -25,7 +25,7 @@ impl Recent {
     /// Returns what `log` has left of the events since the agent `started`.
     pub(crate) fn of(log: &EventLog<Event>, started: Timestamp, now: Timestamp) -> Self {
         // Other events of the same moment as a dropped one may still be there.
-        let after = |dropped: &Event| dropped.at.saturating_add(Duration::from_nanos(1));
+        let after = |dropped: &Event| dropped.at + Duration::from_nanos(1);
         let complete_since = log.last_dropped().map_or(started, after);
         Self { events: log.events().iter().cloned().collect(), complete_since, as_of: now }
     }

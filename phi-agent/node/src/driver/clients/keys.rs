@@ -36,7 +36,7 @@ impl KeyObservation {
             Self {
                 id,
                 seals: id == ring.sealing(),
-                used_ago: last.map(|at| now.saturating_since(at).into()),
+                used_ago: last.map(|at| now - at),
                 used_by: uses.into_iter().map(|(_, name)| name.clone()).collect(),
             }
         };

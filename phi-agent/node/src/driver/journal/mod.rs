@@ -93,7 +93,7 @@ impl Journal {
             self.outages.entry(key).or_insert(event.at);
             (Role::Alarm, None)
         } else if is_over && let Some(began) = self.outages.remove(&key) {
-            (Role::End, Some(event.at.saturating_since(began).into()))
+            (Role::End, Some(event.at - began))
         } else if service.id == own || self.outages.contains_key(&key) {
             (Role::Other, None)
         } else {

@@ -76,7 +76,7 @@ impl<K: Ord, L> Throttle<K, L> {
     }
 
     pub(super) fn take_due(&mut self, now: Timestamp) -> Vec<Due<L>> {
-        self.look_at = now.saturating_add(LOOK);
+        self.look_at = now + LOOK;
         let ready = self.subjects.values_mut().filter(|subject| subject.has_room(now));
         let due = ready.filter_map(|subject| subject.take(now)).collect();
         self.subjects.retain(|_, subject| !subject.lines.time_to_fill(now).is_zero());
@@ -106,7 +106,7 @@ impl<L> Subject<L> {
         if role != Role::Other {
             self.is_alarmed = role == Role::Alarm;
         }
-        Some(Due { line, skipped, delay: now.saturating_since(since).into() })
+        Some(Due { line, skipped, delay: now - since })
     }
 }
 
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn hundreds_that_flap_for_an_hour_stay_bounded_and_end_with_their_true_state() {
-        let at = |second: u64| Timestamp::ORIGIN.saturating_add(Duration::from_secs(second));
+        let at = |second: u64| Timestamp::ORIGIN + Duration::from_secs(second);
         let role_of = |change: u64| if change % 2 == 1 { Role::Alarm } else { Role::End };
         let (mut throttle, mut rng) = (Throttle::default(), fastrand::Rng::with_seed(0));
         let (mut changes, mut log) = ([0; 300], Vec::new());

@@ -53,7 +53,7 @@ impl Overflow {
     /// Handshakes and table sync get half of the budget, so they cannot crowd out detection.
     fn admit(&mut self, bytes: &[u8], now: Timestamp) -> bool {
         if self.period_end.is_none_or(|end| now >= end) {
-            (self.period_end, self.sent) = (Some(now.saturating_add(PERIOD)), 0);
+            (self.period_end, self.sent) = (Some(now + PERIOD), 0);
         }
         let is_repair = Header::parse_any(bytes)
             .is_ok_and(|it| it.kind.is_handshake() || matches!(it.kind, Kind::Pull | Kind::Page));
@@ -92,7 +92,7 @@ mod tests {
             |kind, now| (0..9_999).filter(|_| overflow.admit(&datagram(kind), now)).count();
         let kinds = [Kind::Hello, Kind::Page, Kind::Heartbeat, Kind::Probe];
         assert_eq!(kinds.map(|kind| admitted(kind, Timestamp::ORIGIN)), [2_048, 0, 2_048, 0]);
-        assert_eq!(admitted(Kind::Probe, Timestamp::ORIGIN.saturating_add(PERIOD)), 4_096);
+        assert_eq!(admitted(Kind::Probe, Timestamp::ORIGIN + PERIOD), 4_096);
     }
 
     #[tokio::test]

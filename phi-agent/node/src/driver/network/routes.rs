@@ -37,7 +37,7 @@ impl Routes {
         if self.primary.is_some_and(|(ip, until)| ip == own && arrival.at < until) {
             return false;
         }
-        let until = arrival.at.saturating_add(PRIMARY_FOR);
+        let until = arrival.at + PRIMARY_FOR;
         self.primary = source_for(arrival.from).map(|ip| (ip, until));
         self.primary.is_some_and(|(ip, _)| ip != own)
     }

@@ -109,8 +109,8 @@ impl Health {
 
     /// Credits a stall of this node: what was not heard meanwhile is not the others' fault.
     pub(crate) fn credit(&mut self, stall: Duration, now: Timestamp) {
-        self.heard = self.heard.saturating_add(stall).min(now);
-        self.confirmed = self.confirmed.saturating_add(stall).min(now);
+        self.heard = (self.heard + stall).min(now);
+        self.confirmed = (self.confirmed + stall).min(now);
     }
 
     /// Whether this node should ask members at random if they hear it. Half of its neighbours are
@@ -126,7 +126,7 @@ impl Health {
         patience: Duration,
         now: Timestamp,
     ) -> bool {
-        let unheard = Duration::from(now.saturating_since(self.heard.max(self.refused)));
+        let unheard = now - self.heard.max(self.refused);
         neighbours.unanswering == neighbours.all && unheard > patience / 10 * ISOLATED_TENTHS
     }
 
@@ -142,13 +142,13 @@ impl Health {
 
     /// Whether no member has shown for longer than `patience` that it hears this node.
     pub(crate) fn seems_unheard(&self, patience: Duration, now: Timestamp) -> bool {
-        now >= self.confirmed.saturating_add(patience)
+        now >= self.confirmed + patience
     }
 
     /// Whether members were still heard `for_long` after one last showed that it hears this node.
     /// If not, the link is broken in both directions.
     pub(crate) fn hears_others(&self, for_long: Duration) -> bool {
-        self.heard >= self.confirmed.saturating_add(for_long)
+        self.heard >= self.confirmed + for_long
     }
 
     /// Returns whether this node can reach the others, and since when that is so.
@@ -198,8 +198,8 @@ impl Health {
     pub(crate) fn hold(&mut self, hold: Duration, now: Timestamp) {
         // One `hold` must pass in between. Otherwise a liar could silence this node all the time.
         let before = self.hold_until;
-        if before == Timestamp::ORIGIN || now >= before.saturating_add(hold) {
-            self.hold_until = now.saturating_add(hold);
+        if before == Timestamp::ORIGIN || now >= before + hold {
+            self.hold_until = now + hold;
         }
     }
 

@@ -79,12 +79,12 @@ impl Context {
 
     /// Returns the time that lies `length` ahead, in parts of this node's own interval.
     pub(crate) fn after(&self, length: Permille) -> Timestamp {
-        self.now.saturating_add(length.of(self.me.interval()))
+        self.now + length.of(self.me.interval())
     }
 
     /// Returns how long ago `mark` was.
     pub(crate) fn since(&self, mark: Timestamp) -> Duration {
-        self.now.saturating_since(mark).into()
+        self.now - mark
     }
 
     /// Returns whether a rule of the protocol is on. Only the simulator switches rules off.
@@ -100,7 +100,7 @@ impl Context {
     /// Returns this node's longest stall of the last minute or so.
     pub(crate) fn longest_stall(&self) -> Duration {
         let memory = timing::STALL_MEMORY.of(self.me.interval());
-        self.health.longest_stall(self.now.saturating_sub(memory))
+        self.health.longest_stall(self.now - memory)
     }
 
     /// Returns the time on this node's own clock, for messages that come back.
@@ -110,7 +110,7 @@ impl Context {
 
     /// Returns when this node sent what now comes back. A made-up time may be far in the future.
     pub(crate) fn time_of(&self, SentAt(since_start): SentAt) -> Timestamp {
-        self.started.saturating_add(since_start.get())
+        self.started + since_start.get()
     }
 
     /// Returns how long this process has been running.

@@ -163,7 +163,7 @@ impl Myself {
         if now < self.refute_from {
             return false;
         }
-        self.refute_from = now.saturating_add(timing::REFUTE_SPACING.of(self.interval()));
+        self.refute_from = now + timing::REFUTE_SPACING.of(self.interval());
         log!(
             info,
             incarnation = %higher,
@@ -188,7 +188,7 @@ impl Myself {
         }
         log!(info, %addr, "Other members see this agent at a new address");
         let Some(higher) = self.incarnation().next_refutation() else { return false };
-        self.refute_from = now.saturating_add(timing::REFUTE_SPACING.of(self.interval()));
+        self.refute_from = now + timing::REFUTE_SPACING.of(self.interval());
         let identity = &mut self.config.identity;
         (identity.incarnation, identity.placed) = (higher, higher);
         true

@@ -33,7 +33,7 @@ impl Waits {
         if before == Some(wait) {
             return;
         }
-        let left = Duration::from(wait.until.saturating_since(now));
+        let left = wait.until - now;
         let left_ms = (wait.until < Timestamp::MAX).then_some(left.as_millis());
         log!(debug, name = %member.name, reason = %wait.reason.as_str(), left_ms, "Verdict waits");
         if before.is_none_or(|before| before.reason != wait.reason) {

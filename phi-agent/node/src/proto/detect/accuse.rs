@@ -47,7 +47,7 @@ pub(crate) fn accuse(
     // A silent member is deaf too, and may be accused of that first. Its silence says more.
     let grounds = if is_silent && grounds == Grounds::Deaf { Grounds::Silent } else { grounds };
     let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
-    let flood_at = accusing.since().saturating_add(timing::ACCUSE_FLOOD.of(net.cx.me.interval()));
+    let flood_at = accusing.since() + timing::ACCUSE_FLOOD.of(net.cx.me.interval());
     let accusation = Accusation { subject: id, incarnation, round, grounds };
     if accusing.take_due_send(net.cx.after(timing::ACCUSE_AGAIN), now) {
         if is_new {
@@ -157,7 +157,7 @@ pub(crate) fn on_accusation(
     // The accuser repeats it at its own pace, so a slow accuser's claim must last longer.
     let promised = members.get(accuser).map(|member| member.interval.get());
     let interval = net.cx.me.interval().max(promised.unwrap_or_default());
-    let until = from.arrived.saturating_add(timing::CLAIM.of(interval));
+    let until = from.arrived + timing::CLAIM.of(interval);
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
     if member.votes_mut().accuse(accuser, accusation, until, net.cx.now) {
         let (name, by) = (members.name(subject), members.name(accuser));
@@ -179,7 +179,7 @@ fn is_unmet_and_silent(
 ) -> bool {
     let Accusation { subject, incarnation, .. } = *accusation;
     let is_later = members.last_incarnation(subject).is_none_or(|it| it.start < incarnation.start);
-    let then = net.cx.now.saturating_sub(verdict::UNMET);
+    let then = net.cx.now - verdict::UNMET;
     let place = members.sources().place(subject, from.id, then);
     let is_silent = place.is_some_and(|addr| net.contacts().is_silent(addr));
     !members.is_present(subject) && is_later && is_silent
@@ -257,7 +257,7 @@ pub(crate) fn on_vouch(
     if incarnation < known || incarnation.start != known.start || subject == from.id {
         return Err(DropReason::Stale);
     }
-    let then = |age: Span| from.arrived.saturating_sub(age.get());
+    let then = |age: Span| from.arrived - age.get();
     if !net.cx.has(Safeguard::Vouches) {
         return Ok(());
     }

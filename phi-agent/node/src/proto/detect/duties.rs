@@ -47,7 +47,7 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     }
     let is_any_down = members.count(Liveness::Down) > 0;
     if is_any_down && !net.cx.timers.contains(Timer::Dead) {
-        net.cx.timers.set(Timer::Dead, net.cx.now.saturating_add(net.cx.me.interval()));
+        net.cx.timers.set(Timer::Dead, net.cx.now + net.cx.me.interval());
     }
 }
 
@@ -136,7 +136,7 @@ pub(crate) fn take_over(members: &mut Membership, net: &mut Transport) {
         log!(debug, name = %members.name(id), "Watching a member in place of its lost observers");
         if let Some(watch) = members.watch_mut(id) {
             let length = net.cx.patience(watch).length.saturating_add(net.slack());
-            watch.duty.take_over(net.cx.now.saturating_add(length));
+            watch.duty.take_over(net.cx.now + length);
         }
         net.cx.timers.set(Timer::Judge(id), net.cx.now);
     }

@@ -182,7 +182,7 @@ pub(crate) fn on_ack(
     hear(from, ack.incarnation, true, members, net)?;
     let sent = net.cx.time_of(ack.echo);
     if let Some(mut member) = members.get_mut(id) {
-        let asked = sent.saturating_add(TICK);
+        let asked = sent + TICK;
         member.on_answer(asked, net.cx.now);
         verify::on_answer(&mut member, asked, &mut net.cx);
     }
@@ -249,7 +249,7 @@ pub(crate) fn on_relay(
     if !members.is_present(subject) || !members.is_present(asker) {
         return Err(DropReason::Unknown);
     }
-    let until = net.cx.now.saturating_add(net.cx.me.interval());
+    let until = net.cx.now + net.cx.me.interval();
     let is_first = relays.add(subject, asker, until, net.cx.now)?;
     // One answer serves all askers, so a burst of requests needs only one probe.
     let is_due = net.may(Limit::Relay, subject, timing::RELAY_SPACING);
@@ -279,7 +279,7 @@ mod tests {
             if is_answered {
                 relays.take(id(6));
             }
-            net.cx.now = net.cx.now.saturating_add(Duration::from_millis(spacing_ms));
+            net.cx.now = net.cx.now + Duration::from_millis(spacing_ms);
         }
         drain(&mut net).0.iter().filter(|it| matches!(it, Message::Probe(_))).count()
     }

@@ -19,11 +19,11 @@ pub(crate) fn begin_beat(due: Timestamp, table: &Table, cx: &mut Context) {
     cx.me.next_beat();
     let interval = cx.me.interval();
     // Beats that were missed are not made up for: a burst of heartbeats would tell nothing new.
-    let begun = if due.saturating_add(interval) > cx.now { due } else { cx.now };
-    cx.timers.set(Timer::Beat, begun.saturating_add(interval));
+    let begun = if due + interval > cx.now { due } else { cx.now };
+    cx.timers.set(Timer::Beat, begun + interval);
     for member in table.neighbours() {
         if let Some(watch) = member.active_watch() {
-            cx.timers.set(Timer::Heartbeat(member.id), begun.saturating_add(watch.duty.turn));
+            cx.timers.set(Timer::Heartbeat(member.id), begun + watch.duty.turn);
         }
     }
 }

@@ -128,7 +128,7 @@ mod tests {
     fn a_vouch_draws_a_probe_only_from_a_node_that_seems_unheard() {
         for (unheard_s, probes) in [(0, 0), (1, 0), (4, 1)] {
             let (members, mut net) = layers(4);
-            net.cx.health.record_confirmed(NOW.saturating_sub(Duration::from_secs(unheard_s)));
+            net.cx.health.record_confirmed(NOW - Duration::from_secs(unheard_s));
             on_vouch(id(1), &members, &mut net);
             let (sent, _events) = drain(&mut net);
             assert!(sent.iter().all(|message| matches!(message, Message::Probe(_))));

@@ -39,7 +39,7 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(watch) = members.watch(id) else { return };
     let schedule = Schedule::of(watch, &case, net.cx.now);
     // The rule for deaf members does not wait for φ, so it can be the first to accuse a silent one.
-    let timeout_at = watch.signs.last().saturating_add(case.patience);
+    let timeout_at = watch.signs.last() + case.patience;
     let silent_at = schedule.silent.until.min(schedule.deaf.until.max(timeout_at));
     let Some(watch) = members.watch_mut(id) else { return };
     let mut next = schedule.doubt_at;
@@ -52,7 +52,7 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
         }
         // The answer should be there before the verdict.
         let wait = net.answer_wait(members.watch(id));
-        if silent_at <= net.cx.after(timing::HOST_CHECK).saturating_add(wait) {
+        if silent_at <= net.cx.after(timing::HOST_CHECK) + wait {
             host_check::ask(id, members, &mut net.cx);
         }
         isolation::check_isolation(members, net);
@@ -98,7 +98,7 @@ fn check_link(id: NodeId, case: &Case, members: &mut Membership, cx: &mut Contex
     let mut found = watch.find_fault(case.patience, cx.now);
     // The fault may be that of one of the two hosts. Then all of its links seem to be broken, and
     // for a moment after it has healed.
-    let settled = cx.now.saturating_sub(case.patience);
+    let settled = cx.now - case.patience;
     let is_of_host = || {
         case.is_suspected
             || !cx.health.is_connected_since(settled)
@@ -201,7 +201,7 @@ mod tests {
             let while_seeking = may_be_in_crowd(&members, &net);
             let page = Page { incarnation: FIRST, members: List::default() };
             sync::on_page(id(1), &page, (0, 0), &mut net);
-            net.cx.now = NOW.saturating_add(addresses::WINDOW);
+            net.cx.now = NOW + addresses::WINDOW;
             assert_eq!([while_seeking, may_be_in_crowd(&members, &net)], expected, "{size}");
         }
     }

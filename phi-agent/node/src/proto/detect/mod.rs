@@ -41,7 +41,7 @@ mod tests {
             members.get(id(4)).expect("known").state.liveness
         });
         assert_eq!(states, [Suspect; 4], "this node asks the member first");
-        net.cx.now = NOW.saturating_add(std::time::Duration::from_millis(20));
+        net.cx.now = NOW + std::time::Duration::from_millis(20);
         verify::on_due(id(4), &mut members, &mut net);
         assert_eq!(members.get(id(4)).expect("known").state.liveness, Down);
     }

@@ -35,8 +35,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     // If the member is heard, only its deafness is in doubt.
     let is_heard = net.cx.since(watch.signs.last()) < timing::DOUBT_MIN.of(watch.interval.get());
     let backlog = if is_heard { watch.backlog() } else { Duration::ZERO };
-    let silent_from =
-        watch.signs.last().saturating_add(timing::BUSY_SILENCE.of(watch.interval.get()));
+    let silent_from = watch.signs.last() + timing::BUSY_SILENCE.of(watch.interval.get());
     let probing = watch.doubt(net.cx.now);
     let due_at = probing.due_at(silent_from);
     if net.cx.now < due_at {
@@ -135,7 +134,7 @@ pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
     messages::send_search(id, members, net);
     let spacing = search_spacing(members, &net.cx);
     let wait = net.cx.rng.jittered(spacing);
-    net.cx.timers.set(Timer::Dead, net.cx.now.saturating_add(wait));
+    net.cx.timers.set(Timer::Dead, net.cx.now + wait);
 }
 
 /// Returns the time between two questions to members that are down.

@@ -15,7 +15,7 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
     let late = cx.since(due);
     if late >= timing::STALL.of(cx.me.interval()) {
         let memory = timing::STALL_MEMORY.of(cx.me.interval());
-        cx.health.record_stall(late, cx.now, cx.now.saturating_sub(memory));
+        cx.health.record_stall(late, cx.now, cx.now - memory);
     }
 }
 

@@ -99,7 +99,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
 /// Returns the verdict about `member`. `own` is this node's accusation.
 fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) -> Verdict {
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
-    let then = cx.now.saturating_sub(UNMET.max(timing::UNOPPOSED.of(cx.me.interval())));
+    let then = cx.now - UNMET.max(timing::UNOPPOSED.of(cx.me.interval()));
     // A member that seems deaf may be healthy, and this node mute. That doubt ends when it has been
     // silent for as long, although the accusation keeps its reason.
     let is_silent = member.active_watch().is_some_and(|watch| watch.signs.last() <= then);

@@ -100,7 +100,7 @@ pub(crate) fn on_heard_while_down(from: Sender, members: &mut Membership, cx: &m
     let Some(mut member) = members.get_mut(from.id) else { return };
     let first = *member.heard_again_mut().get_or_insert(from.arrived);
     // After a stall of this node, many datagrams are from before any answer.
-    let is_answered = from.arrived >= first.saturating_add(cx.me.interval() + cx.longest_stall());
+    let is_answered = from.arrived >= first + cx.me.interval() + cx.longest_stall();
     let silent = member.cause_mut().as_mut().filter(|cause| cause.reason == Reason::Silent);
     if let Some(cause) = silent.filter(|_| is_answered) {
         cause.reason = Reason::Deaf;

@@ -32,7 +32,7 @@ impl Questions {
         self.0.retain(|question| question.until > now);
         let is_free = self.0.len() < QUESTIONS_MAX;
         if is_free {
-            let until = now.saturating_add(ANSWER_MAX);
+            let until = now + ANSWER_MAX;
             self.0.push(Question { subject, observer, until, is_open: true });
         }
         is_free
@@ -65,7 +65,7 @@ mod tests {
         assert!(!questions.take(id(1), id(2), at(5)), "it has answered");
         let asked = (0..1_000).filter(|subject| questions.ask(id(*subject), id(2), at(9))).count();
         assert_eq!(asked, QUESTIONS_MAX - 1);
-        let later = at(10).saturating_add(ANSWER_MAX);
+        let later = at(10) + ANSWER_MAX;
         assert!(!questions.take(id(1), id(2), later), "it is too late");
         assert!(questions.ask(id(1), id(2), later), "there is room again");
     }

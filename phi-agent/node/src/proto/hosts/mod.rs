@@ -93,7 +93,7 @@ impl HostChecks {
         let Message::Gossip(gossip) = message else { return };
         for rumor in gossip.rumors.as_slice() {
             let Rumor::Vouch { subject, heard: Some(age), .. } = rumor else { continue };
-            let asked = from.arrived.saturating_sub(age.get());
+            let asked = from.arrived - age.get();
             if self.witness.on_vouch(*subject, asked, records.read(table, &net.cx)) {
                 let (name, by) = (table.name(*subject), table.name(from.id));
                 log!(debug, %name, %by, "Absent member still answers another one");
@@ -113,7 +113,7 @@ impl HostChecks {
         // A host with services is checked in any case.
         has_room
             && records.store().services(id).is_empty()
-            && self.asks.insert(id, cx.now.saturating_add(ASKED_FOR)).is_none()
+            && self.asks.insert(id, cx.now + ASKED_FOR).is_none()
     }
 
     /// Does all that is due. Returns when to call again.

@@ -64,7 +64,7 @@ impl Objections {
         }
         self.open.retain(|id, _| is_on_trial(*id, records, table, net));
         for (id, objection) in self.open.iter_mut().filter(|(_, it)| it.probe_at <= now) {
-            objection.probe_at = net.cx.after(timing::PROBE_SPACING).saturating_add(net.slack());
+            objection.probe_at = net.cx.after(timing::PROBE_SPACING) + net.slack();
             if objection.probes_left > 0 || !results::is_heard(records.read(table, &net.cx), *id) {
                 objection.probes_left = objection.probes_left.saturating_sub(1);
                 messages::send_probe(*id, table, net);
@@ -88,8 +88,8 @@ impl Objections {
         }
         let interval = net.cx.me.interval();
         *objection = Objection {
-            counts_from: net.cx.now.saturating_add(interval / 2),
-            probe_at: net.cx.now.saturating_add(interval),
+            counts_from: net.cx.now + interval / 2,
+            probe_at: net.cx.now + interval,
             probes_left: PROBES,
         };
         let age = Span::of(net.cx.since(sent));
@@ -110,7 +110,7 @@ impl Objection {
         let is_heard = results::is_heard(records.read(table, &net.cx), id);
         Self {
             counts_from: net.cx.now,
-            probe_at: net.cx.now.saturating_add(wait),
+            probe_at: net.cx.now + wait,
             probes_left: if is_heard { PROBES } else { 0 },
         }
     }

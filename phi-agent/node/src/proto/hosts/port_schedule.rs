@@ -34,9 +34,8 @@ impl PortSchedule {
         // A turn that has only just passed is the one that this node has woken up for.
         let phase = (absent_for + PAUSE * 2).saturating_sub(self.offset + TOLERANCE);
         let into_pause = u64::try_from(phase.as_nanos() % PAUSE.as_nanos()).ok()?;
-        let turn =
-            now.saturating_add(PAUSE).saturating_sub(Duration::from_nanos(into_pause) + TOLERANCE);
-        let pause = Duration::from(turn.saturating_since(last));
+        let turn = now + PAUSE - (Duration::from_nanos(into_pause) + TOLERANCE);
+        let pause = turn - last;
         let is_out_of_turn = pause > TOLERANCE && pause + TOLERANCE < PAUSE;
         is_out_of_turn.then_some(turn)
     }

@@ -50,8 +50,7 @@ impl Streak {
 
     /// Returns what to report, or `None` while the latest connects leave that open.
     pub(super) fn reach(self, interval: Duration, now: Timestamp) -> Option<Reach> {
-        let is_lasting =
-            self.began.is_some_and(|began| now >= began.saturating_add(interval * BLIP));
+        let is_lasting = self.began.is_some_and(|began| now >= began + interval * BLIP);
         match self.connects {
             _ if self.is_refused => Some(Reach::Gone),
             0 => Some(Reach::Answers),

@@ -109,7 +109,7 @@ impl Series {
             1..=MISSES => spacing.open,
             _ => spacing.settled,
         };
-        self.last.map_or(Timestamp::ORIGIN, |last| last.saturating_add(pause))
+        self.last.map_or(Timestamp::ORIGIN, |last| last + pause)
     }
 
     /// Returns the outcome. It may be known from others that such connects `can_work`.

@@ -117,7 +117,7 @@ impl Target {
     /// Records a datagram of the agent. Returns whether that is news.
     pub(super) fn on_heard(&mut self, member: &Member, now: Timestamp) -> bool {
         // With a long interval, the next datagram may take longer: allow for three lost ones.
-        let until = now.saturating_add(HEARD_FOR.max(member.interval.get() * 4));
+        let until = now + HEARD_FOR.max(member.interval.get() * 4);
         self.hear_until(until)
     }
 

@@ -161,7 +161,7 @@ impl Witness {
         let (table, now) = (records.table, records.cx.now);
         let id = table.owner(session).or_else(|| table.at(addr));
         let member = id.and_then(|id| table.get(id)).filter(|it| {
-            let is_gone = is_absent(it) && now > it.since.saturating_add(LAST_WORDS);
+            let is_gone = is_absent(it) && now > it.since + LAST_WORDS;
             results::is_wanted(records, it.id)
                 && (is_gone || self.targets.get(&it.id).is_some_and(Target::is_failing))
         });
@@ -175,7 +175,7 @@ impl Witness {
         let Some((member, target)) = member.zip(self.targets.get_mut(&id)) else { return false };
         // If the host dies, the answer has expired by the time of any verdict.
         let patience = records.cx.me.config().detection.patience(member.interval);
-        target.hear_until(asked.saturating_add(patience))
+        target.hear_until(asked + patience)
     }
 
     /// Records that the host at `addr` answers. Returns whether a check of it was open.

@@ -150,7 +150,7 @@ impl LinkReports {
 
     fn note(&mut self, key: (Symptom, NodeId), mut sighting: Sighting, now: Timestamp) {
         // A fault that shows again soon is the same one, and keeps its beginning.
-        let known = self.faults.get(&key).filter(|it| now < it.seen.saturating_add(TOGETHER));
+        let known = self.faults.get(&key).filter(|it| now < it.seen + TOGETHER);
         self.has_news |= known.is_none_or(|it| sighting.is_sure && !it.sighting.is_sure);
         sighting.since = known.map_or(sighting.since, |it| it.sighting.since);
         sighting.is_sure |= known.is_some_and(|it| it.sighting.is_sure);

@@ -112,7 +112,7 @@ pub(super) fn urgency(source: NodeId, table: &Table, cx: &Context) -> Urgency {
         return Urgency::Old;
     }
     // A neighbour that was there before the partition would have told the news earlier.
-    let known_from = cx.now.saturating_sub(timing::KNOWN_FOR.of(cx.me.interval()));
+    let known_from = cx.now - timing::KNOWN_FOR.of(cx.me.interval());
     let is_known = table.watch(source).is_some_and(|watch| watch.signs.since() <= known_from);
     if is_known && !table.is_suspected(source, cx.now) { Urgency::Verdict } else { Urgency::Recent }
 }

@@ -9,7 +9,7 @@ use crate::proto::table::{Member, Table};
 pub(crate) fn hears(id: NodeId, table: &Table, cx: &Context) -> bool {
     table.watch(id).is_some_and(|watch| {
         let patience = cx.patience(watch).length;
-        watch.signs.life().is_some_and(|life| cx.now < life.saturating_add(patience))
+        watch.signs.life().is_some_and(|life| cx.now < life + patience)
     })
 }
 
@@ -18,7 +18,7 @@ pub(crate) fn misses(id: NodeId, table: &Table, cx: &Context) -> bool {
     table.watch(id).is_some_and(|watch| {
         let patience = cx.patience(watch).length;
         let last = watch.signs.life().unwrap_or_else(|| watch.signs.since());
-        cx.now >= last.saturating_add(patience)
+        cx.now >= last + patience
     })
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
     // The majority may have been lost since the last beat.
     footing.majority_for.take_if(|_| !majority::count(members, &net.cx).is_held());
     if !absence::may_expire(member, members, footing, &net.cx) {
-        return net.cx.timers.set(Timer::Gone(id), net.cx.now.saturating_add(LOOK_AGAIN));
+        return net.cx.timers.set(Timer::Gone(id), net.cx.now + LOOK_AGAIN);
     }
     // The order makes all members drop it together, including older agents and those that have
     // just started.

@@ -292,7 +292,7 @@ pub(crate) fn on_inquiry_due(id: NodeId, members: &mut Membership, net: &mut Tra
 /// do not watch it, and the source must find out whether it lives. See the test
 /// `the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree`.
 fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
-    let then = net.cx.now.saturating_sub(timing::RUMOR_AGE.of(net.cx.me.interval()));
+    let then = net.cx.now - timing::RUMOR_AGE.of(net.cx.me.interval());
     let place = members.sources.place(id, source, then);
     let is_silent =
         |addr| net.contacts().is_silent(addr) && net.cx.now >= storm::ends_at(addr, members, net);
@@ -324,7 +324,7 @@ pub(super) fn reported_alive<'a>(
     cx: &Context,
 ) -> impl Iterator<Item = (&'a Presence, NodeId)> + use<'a> {
     // A member that still exists is reported again, because the tables differ.
-    let lately = cx.now.saturating_sub(timing::SETTLED.of(cx.me.interval()));
+    let lately = cx.now - timing::SETTLED.of(cx.me.interval());
     members.sources.living(lately)
 }
 

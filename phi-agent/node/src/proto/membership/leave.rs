@@ -132,7 +132,7 @@ pub(crate) fn on_leave_ack(id: NodeId, ack: LeaveAck, cx: &mut Context) -> Resul
 /// Declares `id` down, which is not back in time, unless it answers. This node may have missed its
 /// return.
 pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    net.cx.timers.set(Timer::Gone(id), net.cx.now.saturating_add(net.cx.me.interval()));
+    net.cx.timers.set(Timer::Gone(id), net.cx.now + net.cx.me.interval());
     if !net.cx.health.may_accuse(net.cx.now) {
         return; // a node that is cut off would get no answer
     }

@@ -141,9 +141,9 @@ mod tests {
         learn::learn(from(1), &replaced, &mut members, &mut net).unwrap();
         assert!(!learn::awaits_reported(&members, &net));
         learn::learn(from(1), &presence(8), &mut members, &mut net).unwrap();
-        net.cx.now = NOW.saturating_add(Duration::from_secs(10));
+        net.cx.now = NOW + Duration::from_secs(10);
         assert!(!learn::awaits_reported(&members, &net));
-        net.cx.now = NOW.saturating_add(Duration::from_secs(600));
+        net.cx.now = NOW + Duration::from_secs(600);
         learn::on_beat(&mut members, &mut net);
         assert_eq!(members.sources().len(), 0);
     }
@@ -152,7 +152,7 @@ mod tests {
     fn the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree() {
         let (mut members, mut net) = layers(3);
         let mut queries = |second, is_silent, agrees| {
-            net.cx.now = NOW.saturating_add(Duration::from_secs(second));
+            net.cx.now = NOW + Duration::from_secs(second);
             for _ in 0..if is_silent { 3 } else { 0 } {
                 net.start_handshake(presence(7).addr);
             }

@@ -108,7 +108,7 @@ impl Sources {
 
     /// Drops the reports that no member has repeated for long.
     pub(super) fn expire(&mut self, now: Timestamp) {
-        self.by_subject.retain(|_, told| now < told.repeated.saturating_add(KEPT_FOR));
+        self.by_subject.retain(|_, told| now < told.repeated + KEPT_FOR);
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -121,7 +121,7 @@ impl Mocks {
     pub fn kill_quarter(&mut self, now: Timestamp) -> Vec<Name> {
         for index in (3..self.all.len()).step_by(4) {
             let later = INTERVAL / 50 * u32::try_from(self.rng.below(50)).unwrap_or(0);
-            self.wake(index, now.saturating_add(FOUND_AFTER + later));
+            self.wake(index, now + FOUND_AFTER + later);
         }
         let dead = self.all.iter_mut().skip(3).step_by(4);
         let kill = |mock: &mut Mock| {
@@ -191,7 +191,7 @@ impl Mocks {
             let wait = (INTERVAL / 5 * (1 << mock.hellos.min(5))).min(BACKOFF_MAX);
             mock.hellos += 1;
             let wait = self.rng.jittered(wait);
-            self.wake(index, now.saturating_add(wait));
+            self.wake(index, now + wait);
             let hello = Hello { cluster: self.cluster.clone(), padding: [0; 16] };
             self.send(index, Message::Hello(hello));
         } else if self.neighbours.contains(&index) {
@@ -201,7 +201,7 @@ impl Mocks {
                 let proof = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
                 heartbeat.rumors = List::first_of(proof.to_rumor());
             }
-            self.wake(index, due.saturating_add(INTERVAL));
+            self.wake(index, due + INTERVAL);
             self.send(index, Message::Heartbeat(heartbeat));
         }
         None
@@ -215,13 +215,13 @@ impl Mocks {
             self.review(now);
             for other in 0..self.all.len() {
                 let wait = self.rng.part_of(INTERVAL);
-                self.wake(other, now.saturating_add(wait));
+                self.wake(other, now + wait);
             }
         }
         if self.all.get_mut(index).is_some_and(|it| !std::mem::replace(&mut it.is_met, true)) {
             self.met += 1;
             let wait = self.rng.part_of(INTERVAL);
-            self.wake(index, now.saturating_add(wait));
+            self.wake(index, now + wait);
         }
     }
 

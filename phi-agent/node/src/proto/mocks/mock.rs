@@ -73,7 +73,7 @@ impl Mock {
     pub(super) fn presence(&self, now: Timestamp) -> Presence {
         let alive = self.identity.presence(self.addr, self.sealer.session());
         let Some(at) = self.down_at else { return Presence { lasted: age(now), ..alive } };
-        let lasted = Span::of(now.saturating_since(at).into());
+        let lasted = Span::of(now - at);
         Presence { finding: Finding::Down, lasted, cause: Some(self.cause()), ..alive }
     }
 
@@ -85,7 +85,7 @@ impl Mock {
 
     pub(super) fn heartbeat(&mut self, table: u32, now: Timestamp) -> Heartbeat {
         self.beats += 1;
-        let echo = |(sent, at)| Echo { sent, held: Span::of(now.saturating_since(at).into()) };
+        let echo = |(sent, at)| Echo { sent, held: Span::of(now - at) };
         Heartbeat {
             incarnation: INCARNATION,
             number: self.beats,
@@ -103,5 +103,5 @@ impl Mock {
 
 /// Returns how long a mock has been running.
 pub(super) fn age(now: Timestamp) -> Span {
-    Span::of(AGE.saturating_add(now.saturating_since(Timestamp::ORIGIN).into()))
+    Span::of(AGE.saturating_add(now - Timestamp::ORIGIN))
 }

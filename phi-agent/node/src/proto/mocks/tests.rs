@@ -64,7 +64,7 @@ impl Stage {
     }
 
     fn step(&mut self) {
-        self.now = self.now.saturating_add(STEP);
+        self.now = self.now + STEP;
         for (from, _, bytes) in self.mocks.poll(self.now).0 {
             self.handle(Input::Datagram { from, arrived: self.now, bytes: &bytes });
         }
@@ -89,7 +89,7 @@ impl Stage {
     }
 
     fn idle_bytes_per_neighbour(&mut self) -> usize {
-        let (before, end) = (self.sent_bytes, self.now.saturating_add(Duration::from_secs(30)));
+        let (before, end) = (self.sent_bytes, self.now + Duration::from_secs(30));
         self.run(|it| it.now >= end);
         (self.sent_bytes - before) / self.mocks.neighbours()
     }

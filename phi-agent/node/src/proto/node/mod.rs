@@ -64,7 +64,7 @@ impl Node {
         let mut cx = Context::new(config, seed, now);
         // Nodes that start together do not send their heartbeats together.
         let first = cx.rng.part_of(cx.me.interval());
-        cx.timers.set(Timer::Beat, now.saturating_add(first));
+        cx.timers.set(Timer::Beat, now + first);
         Self {
             sessions: Sessions::new(seed, now),
             layers: None,
@@ -205,7 +205,7 @@ impl Node {
             Input::Ask(id) => query::ask(id, questions, members, net),
             Input::Forget(id) => forget::order(id, members, net),
             Input::Leave { back_within } => {
-                let lately = net.cx.now.saturating_sub(net.cx.me.interval());
+                let lately = net.cx.now - net.cx.me.interval();
                 let is_joining = sessions.paths.has_joined_since(lately);
                 self.graceful_leave
                     .get_or_insert_with(|| leave::plan(back_within, is_joining, &mut net.cx));

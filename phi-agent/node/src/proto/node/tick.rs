@@ -36,7 +36,7 @@ impl Node {
             if waits_for_input && (due > read_until || is_burst && timer != Timer::Tell) {
                 // A sign of life may be among the datagrams that are not read yet. So may more
                 // news: a node that is behind sends fewer and fuller datagrams.
-                self.net.cx.timers.postpone(timer, due, now.saturating_add(JUDGE_AGAIN));
+                self.net.cx.timers.postpone(timer, due, now + JUDGE_AGAIN);
             } else {
                 self.on_timer(timer, due);
             }

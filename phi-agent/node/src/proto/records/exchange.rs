@@ -139,7 +139,7 @@ impl Exchange {
         let (mut due, now) = (BTreeSet::new(), net.cx.now);
         let is_due = |it: &Record| now >= self.batch_at || it.is_urgent(now);
         if self.unsent.iter().any(|id| store.get(*id).is_none_or(is_due)) {
-            (due, self.batch_at) = (std::mem::take(&mut self.unsent), now.saturating_add(BATCH));
+            (due, self.batch_at) = (std::mem::take(&mut self.unsent), now + BATCH);
         }
         // A node that is deaf or mute gets no acknowledgement, however often it repeats the news.
         let (standing, _since) = net.cx.health.standing();
@@ -153,7 +153,7 @@ impl Exchange {
         if now >= self.sends.1 {
             due.append(&mut self.unacked);
             let sends = self.sends.0 + 1;
-            self.sends = (sends, now.saturating_add((RETRY + net.slack()) * sends));
+            self.sends = (sends, now + (RETRY + net.slack()) * sends);
         }
         for id in news::send((self.id, true), due.iter().copied(), store, table, net) {
             due.remove(&id);
@@ -172,7 +172,7 @@ impl Exchange {
         }
         let (attempts, last) = self.attempts;
         // The pause starts at an eighth of an interval, and doubles with each attempt.
-        last.saturating_add((interval / 8 * (1 << attempts.min(8))).min(interval * BACKOFF_MAX))
+        last + (interval / 8 * (1 << attempts.min(8))).min(interval * BACKOFF_MAX)
     }
 
     /// Returns whether the next attempt at repair is a pull.

@@ -79,7 +79,7 @@ impl MockRecords {
             answers.push(Packet { digests, acks, round_trips, ..summary(&self.store) });
         }
         if !self.agree() && !packet.is_survey && now >= self.pull_at {
-            self.pull_at = now.saturating_add(PULL_SPACING);
+            self.pull_at = now + PULL_SPACING;
             let pull = Some(self.store.filter(Parts::MAX, rng.next()));
             answers.push(Packet { pull, ..summary(&self.store) });
         }

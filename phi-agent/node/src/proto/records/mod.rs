@@ -96,7 +96,7 @@ impl Records {
             has_agreed: false,
             has_member_changed: false,
             generation: 0,
-            audit_at: cx.now.saturating_add(cx.me.interval() * AUDIT),
+            audit_at: cx.now + cx.me.interval() * AUDIT,
             stored: Vec::new(),
             inherited: None,
             reminders: Reminders::default(),
@@ -269,7 +269,7 @@ impl Records {
     /// Now and then, drops what has expired, and compares the digests without a cause.
     pub(crate) fn audit(&mut self, table: &Table, cx: &mut Context) {
         if cx.now >= self.audit_at {
-            self.audit_at = cx.now.saturating_add(cx.me.interval() * AUDIT);
+            self.audit_at = cx.now + cx.me.interval() * AUDIT;
             // A full table drops absent members without an event.
             self.store.retain(|id| id == self.own || table.get(id).is_some());
             self.store.expire_link_reports(cx.now);
@@ -449,7 +449,7 @@ impl Records {
         let (held, incarnation) = (self.store.get(self.own), net.cx.me.incarnation());
         let Some(version) = self.author.write(held, incarnation, net.cx.now) else {
             refute::refute(incarnation, None, members, net); // a forger has used up the counter
-            return net.cx.now.saturating_add(net.cx.me.interval());
+            return net.cx.now + net.cx.me.interval();
         };
         // A bare record can wait for repair, unless it withdraws what an earlier one said.
         if !self.author.draft().is_bare() || held.is_some_and(|it| !it.body.content.is_bare()) {

@@ -63,7 +63,7 @@ impl Overlay {
 
     /// Records that a member has changed.
     pub(super) fn on_change(&mut self, cx: &Context) {
-        (self.is_review_due, self.calm_at) = (true, cx.now.saturating_add(cx.me.interval()));
+        (self.is_review_due, self.calm_at) = (true, cx.now + cx.me.interval());
     }
 
     /// Ends all waiting for calm moments.
@@ -106,7 +106,7 @@ impl Overlay {
             if let Some(exchange) = turn.and_then(|turn| capable.get_mut(turn)) {
                 exchange.force_pull();
             }
-            self.searches = (left.saturating_sub(1), cx.now.saturating_add(cx.me.interval()));
+            self.searches = (left.saturating_sub(1), cx.now + cx.me.interval());
         }
         if self.searches.0 > 0 { self.searches.1 } else { Timestamp::MAX }
     }
@@ -169,10 +169,10 @@ impl Overlay {
         // A pull walks the store, so rounds are rarer in a large cluster: from a quarter of an
         // interval with 250 members to a whole one with 1,000. Their batches are fuller.
         let members = u32::try_from(table.len()).unwrap_or(u32::MAX).clamp(250, 1_000);
-        self.round_at = now.saturating_add((interval * members / 1_000).max(net.slack()));
+        self.round_at = now + (interval * members / 1_000).max(net.slack());
         // While members come and go, bare records wait. They would compete with the handshakes.
         let is_busy = now < self.calm_at;
-        let latest = now.saturating_add(interval * DEFERRED_MAX);
+        let latest = now + interval * DEFERRED_MAX;
         if is_busy && !self.is_urgent && now < *self.deferred_until.get_or_insert(latest) {
             return;
         }
@@ -184,7 +184,7 @@ impl Overlay {
         let pull = pulls.into_iter().min_by_key(|exchange| exchange.repair_at(interval));
         // A large store takes many pulls of one part each, and these walk only their part.
         if pull.as_ref().is_some_and(|exchange| exchange.has_parts()) {
-            self.round_at = now.saturating_add((interval / 3).max(net.slack()));
+            self.round_at = now + (interval / 3).max(net.slack());
         }
         for exchange in others.into_iter().chain(pull) {
             exchange.repair(store, table, net);

@@ -80,7 +80,7 @@ impl Reminders {
         net: &mut Transport,
     ) {
         let Some(earlier) = self.0.get_mut(&owner) else { return };
-        let age = Duration::from(net.cx.now.saturating_since(earlier.received));
+        let age = net.cx.now - earlier.received;
         let reminder_age_ms = age.as_millis().try_into().ok();
         for chunk in chunks::split((owner, earlier.version), &earlier.body.bytes) {
             let packet = Packet { chunks: vec![chunk], reminder_age_ms, ..summary(store) };

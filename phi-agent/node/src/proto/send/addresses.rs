@@ -77,7 +77,7 @@ fn take(
     now: Timestamp,
 ) -> bool {
     if half.len() < HALF && recent.insert(ip) {
-        half.push_back((now.saturating_add(WINDOW), ip));
+        half.push_back((now + WINDOW, ip));
     }
     recent.contains(&ip)
 }
@@ -108,7 +108,7 @@ mod tests {
         assert_eq!(addresses.free_at(now), now, "a flood leaves room for hellos");
         assert_eq!((999..1_999).filter(|n| addresses.take_hello(ip(*n), now)).count(), 256);
         assert!(addresses.take_hello(ip(0), now), "it is not new");
-        let later = now.saturating_add(WINDOW);
+        let later = now + WINDOW;
         assert_eq!(addresses.free_at(now), later);
         assert!(addresses.take_hello(ip(5_000), later));
     }

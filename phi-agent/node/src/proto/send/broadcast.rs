@@ -68,7 +68,7 @@ fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> V
 pub(crate) fn announce(table: &Table, net: &mut Transport) {
     // A node that is behind collects for longer, and so sends fewer datagrams. The test
     // `a_node_that_is_behind_announces_less_often` needs that.
-    let next = net.cx.after(timing::ANNOUNCE_SPACING).saturating_add(net.budget.lag(net.cx.now));
+    let next = net.cx.after(timing::ANNOUNCE_SPACING) + net.budget.lag(net.cx.now);
     for (id, sources) in net.gossip.take_joiners(next) {
         let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
         if is_known_anyway(member, table, net) {
@@ -125,7 +125,7 @@ mod tests {
     fn only_members_that_others_may_miss_are_announced() {
         let is_announced = |size, is_forming: bool, own_age_s, age_s| {
             let (mut members, mut net) = layers(size);
-            net.cx.now = NOW.saturating_add(Duration::from_secs(own_age_s));
+            net.cx.now = NOW + Duration::from_secs(own_age_s);
             if !is_forming {
                 sync::on_agreement(&mut net);
             }
@@ -145,11 +145,11 @@ mod tests {
     #[test]
     fn a_node_that_is_behind_announces_less_often() {
         let (members, mut net) = layers(3);
-        net.on_datagram(NOW.saturating_sub(Duration::from_secs(1)));
+        net.on_datagram(NOW - Duration::from_secs(1));
         net.announce(id(1), None);
         announce(&members, &mut net);
         let next = net.gossip.announce(id(2), None);
-        assert_eq!(next, Some(NOW.saturating_add(Duration::from_millis(1_250))));
+        assert_eq!(next, Some(NOW + Duration::from_millis(1_250)));
     }
 
     #[test]
@@ -181,7 +181,7 @@ mod tests {
         copies(1_000, &mut net);
         let neighbours = members.observers(id(0)).len();
         assert_eq!(copies(100, &mut net), 100 * neighbours);
-        net.cx.now = net.cx.now.saturating_add(Duration::from_secs(1));
+        net.cx.now = net.cx.now + Duration::from_secs(1);
         assert_eq!(copies(100, &mut net), 100 * neighbours + 64);
     }
 

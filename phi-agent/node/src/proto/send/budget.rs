@@ -83,16 +83,16 @@ pub(crate) struct Budget {
 impl Budget {
     /// Records that a datagram is read which has been in the socket since `arrived`.
     pub(crate) fn on_datagram(&mut self, arrived: Timestamp, now: Timestamp) {
-        if now >= arrived.max(self.read_at).saturating_add(PAUSE) {
+        if now >= arrived.max(self.read_at) + PAUSE {
             self.resumed_at = now;
         }
-        let waited = Duration::from(now.saturating_since(arrived.max(self.resumed_at)));
+        let waited = now - arrived.max(self.resumed_at);
         (self.lag, self.read_at) = (waited.min(PAUSE), now);
     }
 
     /// Returns how far this node is behind with its datagrams.
     pub(crate) fn lag(&self, now: Timestamp) -> Duration {
-        if now < self.read_at.saturating_add(self.lag) { self.lag } else { Duration::ZERO }
+        if now < self.read_at + self.lag { self.lag } else { Duration::ZERO }
     }
 
     /// Returns whether this node is behind with its datagrams.
@@ -133,10 +133,10 @@ impl Budget {
             return true;
         }
         let waited = self.lag(now);
-        let may = self.behind_until < now.saturating_add(waited);
+        let may = self.behind_until < now + waited;
         if may {
             let served = if self.is_far_behind(now) { SERVED_FAR_BEHIND } else { SERVED_BEHIND };
-            self.behind_until = self.behind_until.max(now).saturating_add(waited / served);
+            self.behind_until = self.behind_until.max(now) + waited / served;
         }
         may
     }
@@ -198,7 +198,7 @@ mod tests {
     fn a_node_that_is_behind_sheds_requests() {
         let serve = |ms| {
             let mut budget = Budget::default();
-            budget.on_datagram(LATER.saturating_sub(Duration::from_millis(ms)), LATER);
+            budget.on_datagram(LATER - Duration::from_millis(ms), LATER);
             (0..99).filter(|_| budget.take_request(LATER)).count()
         };
         assert_eq!([1_000, 400, 1].map(serve), [2, 8, 99]);
@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn a_node_that_is_behind_has_one_request_in_flight() {
-        let now = Timestamp::ORIGIN.saturating_add(BEHIND);
+        let now = Timestamp::ORIGIN + BEHIND;
         let mut budget = Budget::default();
         budget.begin(Request::Pull(NodeId::from_bits(1)), Timestamp::MAX);
         assert_eq!(budget.free_at(now), now);

@@ -127,12 +127,12 @@ impl Contacts {
                 return false;
             }
             let is_old = |contact: &Contact| {
-                contact.reason != Purpose::Seed && contact.last.saturating_add(SILENT_FOR) < now
+                contact.reason != Purpose::Seed && contact.last + SILENT_FOR < now
             };
             let spare =
                 |(_, contact): &(&SocketAddr, &Contact)| contact.reason < reason || is_old(contact);
             let Some(spare) = self.by_addr.iter().find(spare).map(|(addr, _)| *addr) else {
-                self.full_until = now.saturating_add(BACKOFF_FIRST);
+                self.full_until = now + BACKOFF_FIRST;
                 return false;
             };
             self.by_addr.remove(&spare);
@@ -170,9 +170,8 @@ impl Contacts {
     /// Returns whether no member has named `addr` for a while. If it has got no hello, it is
     /// forgotten.
     pub(crate) fn expire(&mut self, addr: SocketAddr, now: Timestamp) -> bool {
-        let is_old = |it: &&Contact| {
-            it.reason == Purpose::Introduced && now >= it.named.saturating_add(INTRODUCED_FOR)
-        };
+        let is_old =
+            |it: &&Contact| it.reason == Purpose::Introduced && now >= it.named + INTRODUCED_FOR;
         let Some(contact) = self.by_addr.get(&addr).filter(is_old) else { return false };
         if contact.hellos == 0 {
             self.by_addr.remove(&addr);
@@ -312,7 +311,7 @@ impl Contacts {
         let contact = self.by_addr.get(&addr);
         contact.is_none_or(|contact| {
             let wait = if contact.has_answered { spacing } else { spacing.max(contact.wait()) };
-            contact.hellos == 0 || now >= contact.last.saturating_add(wait)
+            contact.hellos == 0 || now >= contact.last + wait
         })
     }
 
@@ -425,7 +424,7 @@ mod tests {
         assert!(!contacts.add(addr(500), Purpose::Seed, NOW), "known, for a better reason now");
         assert_eq!(start_handshake(&mut contacts, addr(500)).len(), 100);
         start_handshake(&mut contacts, addr(1));
-        let later = NOW.saturating_add(SILENT_FOR * 2);
+        let later = NOW + SILENT_FOR * 2;
         assert!(!contacts.add(addr(50_000), Purpose::Introduced, NOW));
         assert!(contacts.add(addr(50_000), Purpose::Introduced, later));
         assert!(!contacts.is_silent(addr(1)), "forgotten");

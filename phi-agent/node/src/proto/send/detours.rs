@@ -42,7 +42,7 @@ impl Detours {
 
     /// Records that this node has vouched to `asker`.
     pub(crate) fn on_helped(&mut self, asker: NodeId, interval: Duration, now: Timestamp) {
-        let until = now.saturating_add(timing::DETOUR.of(interval));
+        let until = now + timing::DETOUR.of(interval);
         if !self.helped.holds(&asker, now) {
             self.new.set(asker, until, now);
         }
@@ -55,11 +55,10 @@ impl Detours {
         let mut watches = table.neighbours().filter_map(Member::active_watch);
         let is_needed = watches.any(|watch| {
             let last = watch.signs.life().unwrap_or_else(|| watch.signs.since());
-            let silent_from =
-                last.saturating_add(timing::ISOLATED_SILENCE.of(watch.interval.get()));
+            let silent_from = last + timing::ISOLATED_SILENCE.of(watch.interval.get());
             now > silent_from || watch.fault.is_some()
         });
-        let is_recent = now < at.saturating_add(timing::BRIDGE.of(own));
+        let is_recent = now < at + timing::BRIDGE.of(own);
         (is_needed && is_recent && table.is_present(helper)).then_some(helper)
     }
 

@@ -95,7 +95,7 @@ pub(crate) fn on_challenge(addr: SocketAddr, net: &mut Transport) -> bool {
     net.cx.timers.extend(Timer::Contact(addr), timeout);
     // After a long silence, the next hello is seconds away, or none is planned.
     if net.contacts.is_silent(addr) {
-        let retry_at = net.cx.now.saturating_add(BACKOFF_LOSSY).max(timeout);
+        let retry_at = (net.cx.now + BACKOFF_LOSSY).max(timeout);
         net.cx.timers.set(Timer::Handshake(addr), retry_at);
     }
     true
@@ -130,7 +130,7 @@ pub(crate) fn on_established(addr: SocketAddr, table: &Table, net: &mut Transpor
 pub(crate) fn on_alias(addr: SocketAddr, table: &Table, net: &mut Transport) {
     on_established(addr, table, net);
     net.refusals.remove(addr);
-    net.cx.timers.reset(Timer::Contact(addr), net.cx.now.saturating_add(BACKOFF_MAX));
+    net.cx.timers.reset(Timer::Contact(addr), net.cx.now + BACKOFF_MAX);
 }
 
 /// Says hello at `addr` if this node has met no member there, and sets when to look again.
@@ -149,7 +149,7 @@ fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
         Some(if is_spread { net.cx.rng.part_of(left.into()).max(backoff) } else { backoff })
     };
     match wait.map(|wait| net.cx.rng.jittered(wait)) {
-        Some(wait) => net.cx.timers.set(Timer::Contact(addr), net.cx.now.saturating_add(wait)),
+        Some(wait) => net.cx.timers.set(Timer::Contact(addr), net.cx.now + wait),
         None => net.cx.timers.cancel(Timer::Contact(addr)),
     }
     report(addr, table, net);

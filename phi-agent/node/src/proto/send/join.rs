@@ -186,7 +186,7 @@ impl Join {
     /// Returns whether a neighbour has had it lately. Tables differ all the time while members
     /// pour in.
     pub(crate) fn has_agreed_lately(&self, cx: &Context) -> bool {
-        self.agreed_at > Some(cx.now.saturating_sub(timing::RUMOR_AGE.of(cx.me.interval())))
+        self.agreed_at > Some(cx.now - timing::RUMOR_AGE.of(cx.me.interval()))
     }
 
     /// Returns whether this node has stopped finding members that were running when it read its
@@ -222,7 +222,7 @@ impl Join {
 pub(super) fn storm_end(table: &Table, cx: &Context) -> Timestamp {
     let members = u32::try_from(table.len()).unwrap_or(u32::MAX);
     let length = STORM_PER_MEMBER.saturating_mul(members);
-    cx.started().saturating_add(length.min(timing::JOIN_STORM_MAX.of(cx.me.interval())))
+    cx.started() + length.min(timing::JOIN_STORM_MAX.of(cx.me.interval()))
 }
 
 /// Returns whether a process that has run for this long is still filling its table.
@@ -274,7 +274,7 @@ mod tests {
         let (mut members, mut net) = layers(1);
         net.join.on_table(id(1), NOW);
         (1..=60).find(|&second: &u16| {
-            net.cx.now = NOW.saturating_add(Duration::from_secs(second.into()));
+            net.cx.now = NOW + Duration::from_secs(second.into());
             if second <= 20 && second.is_multiple_of(2) {
                 let member = Presence { lasted: Span::of(age), ..presence(second) };
                 members.admit(&member, member.addr, None, &mut net).unwrap();
@@ -298,7 +298,7 @@ mod tests {
         let (members, mut net) = layers(100);
         net.join.on_table(id(1), NOW);
         let has_stopped = [4_999, 5_000].map(|millis| {
-            net.cx.now = NOW.saturating_add(Duration::from_millis(millis));
+            net.cx.now = NOW + Duration::from_millis(millis);
             net.join.has_stopped_growing(&members, &net.cx)
         });
         assert_eq!(has_stopped, [false, true]);

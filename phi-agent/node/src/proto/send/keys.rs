@@ -43,7 +43,7 @@ impl UnknownKeys {
     /// Counts a datagram under a key that this node lacks.
     pub(crate) fn note(&mut self, id: KeyId, from: SocketAddr, is_met: bool, now: Timestamp) {
         // In a large cluster, the senders of one key push each other out. So they share the time.
-        let is_in_use = |key: &UnknownKey| now < key.last.saturating_add(UNUSED);
+        let is_in_use = |key: &UnknownKey| now < key.last + UNUSED;
         let last_use = self.0.iter().rfind(|key| key.id == id);
         let since = last_use.copied().filter(is_in_use).map_or(now, |key| key.since);
         let place = self.0.iter().position(|key| key.id == id && key.from == from);
@@ -95,8 +95,7 @@ mod tests {
 
     #[test]
     fn the_age_of_a_key_outlives_its_senders_but_not_a_long_pause() {
-        let at =
-            |seconds: u16| Timestamp::ORIGIN.saturating_add(Duration::from_secs(seconds.into()));
+        let at = |seconds: u16| Timestamp::ORIGIN + Duration::from_secs(seconds.into());
         let mut keys = UnknownKeys::default();
         let mut note = |port, is_met, seconds| {
             keys.note(KeyId::from_bits(1), ([10, 0, 0, 1], port).into(), is_met, at(seconds));

@@ -65,7 +65,7 @@ impl Pulls {
             doublings => timing::PULL_BACKOFF.of(interval) * (1 << doublings),
         };
         let pause = per_entry.saturating_mul(last.known.saturating_add(1));
-        Some(last.end.saturating_add(pause.min(longest)))
+        Some(last.end + pause.min(longest))
     }
 
     /// Removes and returns the next member to ask.

@@ -76,7 +76,7 @@ pub(crate) fn pass_on(
     if !net.budget.take_datagram(false, now) {
         return false;
     }
-    net.introduced.set(from, now.saturating_add(INTRODUCED_FOR), now);
+    net.introduced.set(from, now + INTRODUCED_FOR, now);
     let introduction = extension::introduction(from, net.cx.me.incarnation());
     messages::send(member, introduction, table, net);
     true
@@ -125,7 +125,7 @@ mod tests {
         };
         let hello = extension::hello(cluster.clone(), true);
         assert!(!passes_on(1, &hello, &mut net), "it has time");
-        net.on_datagram(NOW.saturating_sub(Duration::from_millis(500)));
+        net.on_datagram(NOW - Duration::from_millis(500));
         let released = extension::hello(cluster, false);
         let foreign = extension::hello("other".parse().unwrap(), true);
         let passed =
@@ -141,7 +141,7 @@ mod tests {
         let member = members.get(id(1)).unwrap();
         let mut watch = Watch::new(member.interval, &config(0).detection);
         watch.record_handshake(Duration::from_secs(2));
-        let minute = NOW.saturating_add(Duration::from_secs(60));
+        let minute = NOW + Duration::from_secs(60);
         assert_eq!(spared_until(member, &watch, &members, &net).until, minute);
         net.join.on_table(id(2), NOW);
         assert_eq!(spared_until(member, &watch, &members, &net).until, Timestamp::ORIGIN);

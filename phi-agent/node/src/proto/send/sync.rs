@@ -124,7 +124,7 @@ pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut 
 /// Records that a neighbour has the same table.
 pub(crate) fn on_agreement(net: &mut Transport) {
     // A difference that lasts shows in each interval.
-    net.pulls.on_agreement(net.cx.now.saturating_sub(net.cx.me.interval() * 2));
+    net.pulls.on_agreement(net.cx.now - net.cx.me.interval() * 2);
     net.join.on_agreement(net.cx.now);
 }
 

@@ -160,7 +160,7 @@ impl Transport {
 
     /// Returns when a request that is sent now counts as lost.
     pub(crate) fn timeout(&self) -> Timestamp {
-        self.cx.now.saturating_add(self.slack().max(contacts::BACKOFF_FIRST))
+        self.cx.now + self.slack().max(contacts::BACKOFF_FIRST)
     }
 
     /// Returns the rumors that are piggybacked on the next message.
@@ -233,7 +233,7 @@ impl Transport {
         if let Some(earliest) = self.gossip.announce(id, source) {
             // Neighbours that meet a new member at the same time need not both tell each other.
             let wait = self.cx.rng.part_of(timing::COLLECT.of(self.cx.me.interval()) * 2);
-            self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now).saturating_add(wait));
+            self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now) + wait);
         }
     }
 

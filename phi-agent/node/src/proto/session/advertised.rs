@@ -164,7 +164,7 @@ impl AddressTests {
         if !has_room || !net.may(Limit::AddressTest, member.id, timing::CHALLENGE) {
             return None;
         }
-        let until = net.cx.now.saturating_add(TESTED_FOR);
+        let until = net.cx.now + TESTED_FOR;
         self.0.insert(member.session, Test { until, is_reached: false });
         net.probe_address(member.addr, member).then_some(PathNote::Tried)
     }

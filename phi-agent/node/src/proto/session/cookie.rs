@@ -106,7 +106,7 @@ mod tests {
         let (addr, session) = (SocketAddr::from(([10, 0, 0, 1], 7)), SessionId::from_bits(9));
         let now = Timestamp::from_nanos(90_000_000_000);
         let cookie = secret.challenge(addr, session, now);
-        let later = |s| now.saturating_add(Duration::from_secs(s));
+        let later = |s| now + Duration::from_secs(s);
         assert!(secret.accepts(cookie, addr, session, now));
         assert!(secret.accepts(cookie, addr, session, later(60)));
         assert!(!secret.accepts(cookie, addr, session, later(120)), "too old");

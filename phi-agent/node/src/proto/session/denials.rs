@@ -42,14 +42,14 @@ struct Denial {
 
 impl Denial {
     fn lasts(&self, now: Timestamp) -> bool {
-        now >= self.first.saturating_add(ALONE_FOR)
+        now >= self.first + ALONE_FOR
     }
 }
 
 impl Denials {
     /// Returns none, for a node that takes a new identity now.
     pub(crate) fn after_renewal(now: Timestamp) -> Self {
-        Self { counts_from: now.saturating_add(ALONE_FOR), ..Self::default() }
+        Self { counts_from: now + ALONE_FOR, ..Self::default() }
     }
 
     /// Records that the member at `addr` denies this node its identity.
@@ -57,7 +57,7 @@ impl Denials {
         if now < self.counts_from {
             return;
         }
-        self.by.retain(|_, denial| now < denial.last.saturating_add(COUNTS_FOR));
+        self.by.retain(|_, denial| now < denial.last + COUNTS_FOR);
         if self.by.len() < DENIALS_MAX || self.by.contains_key(&addr) {
             let first = self.by.get(&addr).map_or(now, |denial| denial.first);
             self.by.insert(addr, Denial { first, last: now, is_first });
@@ -66,7 +66,7 @@ impl Denials {
 
     /// Returns whether the process with the higher session has had its time to give way.
     pub(crate) fn has_waited(&mut self, now: Timestamp) -> bool {
-        now >= self.waits_since.get_or_insert(now).saturating_add(HEAD_START)
+        now >= self.waits_since.get_or_insert(now) + HEAD_START
     }
 
     /// Records that the member at `addr` accepts this node.

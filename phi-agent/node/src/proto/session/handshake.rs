@@ -220,7 +220,7 @@ fn accept(
     // All that is certain is that it is older than neither of the two processes.
     let their_age = join.runs_for.get().saturating_add(net.cx.waited);
     let cookie_age_max = their_age.min(net.cx.runs_for().get());
-    let challenged_after = net.cx.now.saturating_sub(cookie_age_max);
+    let challenged_after = net.cx.now - cookie_age_max;
     majority::on_answer(join.identity.id, challenged_after, members, &net.cx);
     Ok(is_new)
 }

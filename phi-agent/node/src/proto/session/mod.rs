@@ -28,7 +28,7 @@ mod tests {
         let (mut sessions, peer) = (Sessions::new(&[0; 32], NOW), presence(1));
         hello::visit(peer.addr, &mut net);
         repair::proceed(&members, &mut net);
-        net.cx.now = NOW.saturating_add(std::time::Duration::from_secs(40));
+        net.cx.now = NOW + std::time::Duration::from_secs(40);
         let challenge = Challenge { proof: Proof([7; 16]) };
         let datagram = Datagram {
             session: peer.session,

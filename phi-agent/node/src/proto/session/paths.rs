@@ -103,15 +103,15 @@ impl Paths {
     /// Returns whether this Join is answered by a Hello from this host's primary address. A
     /// secondary one may float to another host. If NAT drops the Hello, a later Join is accepted.
     pub(super) fn calls_back(&mut self, from: UnauthenticatedPeer, now: Timestamp) -> bool {
-        let until = now.saturating_add(CALL_BACK_FOR);
+        let until = now + CALL_BACK_FOR;
         self.is_secondary
             && self.calls.len() < ATTEMPTS_MAX
             && now < *self.calls.entry(from.header.session).or_insert(until)
     }
 
     pub(crate) fn expire(&mut self, now: Timestamp) {
-        self.joins.retain(|_, join| now < join.until.saturating_add(KEPT_FOR));
-        self.calls.retain(|_, until| now < until.saturating_add(KEPT_FOR));
+        self.joins.retain(|_, join| now < join.until + KEPT_FOR);
+        self.calls.retain(|_, until| now < until + KEPT_FOR);
     }
 }
 

@@ -173,8 +173,7 @@ impl Search {
     ) {
         // Beats are not exact, so the round is due half an interval before its beat.
         let interval = net.cx.me.interval();
-        self.next_round =
-            net.cx.now.saturating_add(interval * self.pause).saturating_sub(interval / 2);
+        self.next_round = net.cx.now + interval * self.pause - interval / 2;
         self.pause = PAUSE_MAX.min(2 * self.pause);
         self.tried.clear();
         self.try_at(member.addr, member, net);
@@ -276,7 +275,7 @@ mod tests {
             reroutes.on_beat((1..=LOST).map(id), &records, &members, &mut net);
             let begun = reroutes.searches.values().filter(|search| search.pause > 1);
             assert_eq!(begun.count(), beat * ROUNDS_PER_BEAT);
-            net.cx.now = net.cx.now.saturating_add(net.cx.me.interval());
+            net.cx.now = net.cx.now + net.cx.me.interval();
         }
     }
 }

@@ -176,7 +176,7 @@ pub(crate) fn renew_if_restored(sessions: &mut Sessions, table: &Table, net: &mu
     }
     log!(warn, "No member hears this one: beginning a new session");
     if let Some(start) = net.cx.me.step_over(net.cx.me.incarnation(), net.cx.now) {
-        sessions.renew_from = net.cx.now.saturating_add(RENEW_SPACING);
+        sessions.renew_from = net.cx.now + RENEW_SPACING;
         net.cx.begin_session(sessions.secret.next_session(net.cx.now));
         refute::announce_start(start, net);
     }

@@ -51,7 +51,7 @@ impl Sessions {
 
     /// Returns whether an unauthenticated peer may get one more challenge now, and counts it.
     pub(super) fn take_challenge(&mut self, now: Timestamp) -> bool {
-        if now >= self.challenges.0.saturating_add(Duration::from_secs(1)) {
+        if now >= self.challenges.0 + Duration::from_secs(1) {
             self.challenges = (now, 0);
         }
         self.challenges.1 += 1;

@@ -44,10 +44,10 @@ pub(crate) enum Holder {
 impl Contest {
     /// Begins a contest, or goes on with it. Returns what is known about the holder.
     pub(super) fn proceed(contest: &mut Option<Self>, now: Timestamp) -> Holder {
-        let is_old = |at: Timestamp| now >= at.saturating_add(COUNTS_FOR);
+        let is_old = |at: Timestamp| now >= at + COUNTS_FOR;
         if let Some(at) = contest.and_then(|contest| contest.answered).filter(|at| is_old(*at)) {
             *contest = Some(Self { since: now, questions: 1, answered: None });
-            let is_recent = now < at.saturating_add(COUNTS_ONCE_FOR);
+            let is_recent = now < at + COUNTS_ONCE_FOR;
             return if is_recent { Holder::Recent } else { Holder::Unasked };
         }
         let new = Self { since: now, questions: 0, answered: None };
@@ -57,7 +57,7 @@ impl Contest {
         } else if contest.questions < QUESTIONS {
             contest.questions += 1;
             Holder::Unasked
-        } else if now < contest.since.saturating_add(ANSWER_MAX) {
+        } else if now < contest.since + ANSWER_MAX {
             Holder::Asked
         } else {
             Holder::Gone

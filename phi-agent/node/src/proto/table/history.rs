@@ -50,6 +50,6 @@ pub(super) struct Age {
 
 impl Age {
     pub(super) fn at(self, now: Timestamp) -> Duration {
-        self.was.saturating_add(now.saturating_since(self.then).into())
+        self.was.saturating_add(now - self.then)
     }
 }

@@ -110,13 +110,13 @@ impl Member {
     /// Returns how much longer the member may be away, if it is.
     #[must_use]
     pub fn back_within(&self, now: Timestamp) -> Option<Duration> {
-        self.state.back_by.map(|back_by| back_by.saturating_since(now).into())
+        self.state.back_by.map(|back_by| back_by - now)
     }
 
     /// Returns how long the member has been in its state.
     #[must_use]
     pub fn lasted(&self, now: Timestamp) -> Duration {
-        Duration::from(now.saturating_since(self.since)).saturating_add(self.before)
+        (now - self.since).saturating_add(self.before)
     }
 
     /// Returns how long its process has been running, if it is there and this node knows.

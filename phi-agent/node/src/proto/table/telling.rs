@@ -106,7 +106,7 @@ impl Member {
             }
             return;
         }
-        let known_for = Duration::from(now.saturating_since(self.since));
+        let known_for = now - self.since;
         let before = told.lasted.get().saturating_sub(known_for);
         if self.history.account < Account::Others
             || self.history.account == Account::Others && before > self.before

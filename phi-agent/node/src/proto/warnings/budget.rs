@@ -51,7 +51,7 @@ mod tests {
     fn a_burst_of_64_kb_is_followed_by_2_kb_a_second() {
         let mut budget = Budget::default();
         let mut kilobytes = |seconds| {
-            let now = Timestamp::ORIGIN.saturating_add(Duration::from_secs(seconds));
+            let now = Timestamp::ORIGIN + Duration::from_secs(seconds);
             std::iter::repeat_with(|| budget.take(4, now)).take_while(|it| *it).count() / 5
         };
         assert_eq!([0, 0, 1, 11, 1_000].map(&mut kilobytes), [64, 0, 2, 20, 64]);

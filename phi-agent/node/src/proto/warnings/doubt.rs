@@ -29,7 +29,7 @@ pub(super) fn due_at(watch: &Watch, net: &Transport) -> Option<Timestamp> {
 pub(super) fn is_enough_alone(watch: &Watch, table: &Table, net: &Transport) -> bool {
     let is_unanswered = unanswered_at(PROBES_ALONE, watch, net).is_some_and(|at| at <= net.cx.now);
     // A node that hears nobody would warn of all. But one of a pair has nobody else to hear.
-    let lately = net.cx.now.saturating_sub(watch.interval.get());
+    let lately = net.cx.now - watch.interval.get();
     let hears = net.cx.health.has_heard_since(lately) || table.present_count() < 2;
     is_unanswered && hears
 }
@@ -48,8 +48,8 @@ fn unanswered_at(probes: u32, watch: &Watch, net: &Transport) -> Option<Timestam
     }
     // The usual wait is three round trips, and an answer through a helper takes two.
     let answer_wait = ANSWER_WAIT_MIN.max(net.answer_wait(Some(watch)) * 2 / 3);
-    let answered_by = sent_at.saturating_add(answer_wait);
-    let silent_from = watch.signs.last().saturating_add(normal_silence(watch, net));
+    let answered_by = sent_at + answer_wait;
+    let silent_from = watch.signs.last() + normal_silence(watch, net);
     Some(answered_by.max(silent_from))
 }
 

@@ -62,7 +62,7 @@ impl History {
         warned.last_began = now;
         warned.last_length = None;
         match warned.buckets.back_mut() {
-            Some((began, count)) if now < began.saturating_add(BUCKET) => *count += 1,
+            Some((began, count)) if now < began + BUCKET => *count += 1,
             Some(_) | None => warned.buckets.push_back((now, 1)),
         }
         log!(debug, name = %member.name, own = is_own, "Warning: a member is silent");
@@ -71,7 +71,7 @@ impl History {
     /// Records that the warning about `member` has ended `at` that time, if there was one.
     pub(super) fn end(&mut self, member: &Member, reason: &str, at: Timestamp) {
         let Some(began) = self.standing.remove(&member.id) else { return };
-        let length = Duration::from(at.saturating_since(began));
+        let length = at - began;
         if let Some(warned) = self.recent.get_mut(&member.id) {
             warned.last_length = Some(length);
         }
@@ -104,7 +104,7 @@ impl History {
             return;
         }
         self.recent.retain(|id, warned| {
-            warned.buckets.retain(|(began, _)| now < began.saturating_add(RECENT));
+            warned.buckets.retain(|(began, _)| now < began + RECENT);
             !warned.buckets.is_empty() && table.get(*id).is_some()
         });
     }

@@ -62,7 +62,7 @@ impl Warnings {
             (Liveness::Suspect, _) => Suspicion::SUSPECT,
             (Liveness::Up, None) => Suspicion::NONE,
             (Liveness::Up, Some(warning)) => {
-                let silence = now.saturating_since(warning.silent_from).into();
+                let silence = now - warning.silent_from;
                 let patience = cx.me.config().detection.patience(member.interval);
                 Suspicion::of_silence(silence, member.interval.get(), patience)
             }
@@ -101,7 +101,7 @@ impl Warnings {
         }
         // The notes were on their way for half a round trip, and have then waited in the socket.
         let round_trip = table.watch(from).and_then(|watch| watch.rtt).unwrap_or_default();
-        let sent = net.cx.now.saturating_sub(net.cx.waited + round_trip / 2);
+        let sent = net.cx.now - (net.cx.waited + round_trip / 2);
         for note in notes {
             let Some(member) = table.get(note.subject).filter(|it| it.is_present()) else {
                 continue;
@@ -314,7 +314,7 @@ impl Warnings {
                 self.history.on_drop(member, notice.expires_at(), now);
             }
         }
-        self.queue.collect_until(now.saturating_add(self.budget.spacing(now)));
+        self.queue.collect_until(now + self.budget.spacing(now));
     }
 }
 

@@ -44,7 +44,7 @@ impl Notice {
 
     /// Reads a note about `subject` that was `sent` then.
     pub(super) fn read(note: &Note, subject: &Member, sent: Timestamp) -> Self {
-        let before = |millis: u32| sent.saturating_sub(Duration::from_millis(millis.into()));
+        let before = |millis: u32| sent - Duration::from_millis(millis.into());
         Self {
             start: note.start,
             round: note.round,
@@ -109,12 +109,12 @@ impl Notice {
         let is_later = (self.round, self.kind) > (old.round, old.kind);
         // Only the end of a warning may follow at once. That limits the floods about one member.
         let ends_warning = old.kind == NoteKind::Warning && self.kind == NoteKind::AllClear;
-        let is_spaced = self.issued >= old.issued.saturating_add(old.interval * 3 / 4);
+        let is_spaced = self.issued >= old.issued + old.interval * 3 / 4;
         is_later && (ends_warning || is_spaced)
     }
 
     fn after(&self, intervals: u32) -> Timestamp {
-        self.issued.saturating_add(self.interval * intervals)
+        self.issued + self.interval * intervals
     }
 }
 

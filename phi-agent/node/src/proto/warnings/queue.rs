@@ -51,7 +51,7 @@ impl Queue {
         }
         if is_lossy {
             self.repeated.extend(self.new.keys().map(|subject| (*subject, BTreeSet::new())));
-            self.repeat_at = now.saturating_add(REPEAT);
+            self.repeat_at = now + REPEAT;
         }
         std::mem::take(&mut self.new)
     }

@@ -89,7 +89,7 @@ fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
     let member = net.nodes[&2].member(id(1)).unwrap();
     let mut warnings = Warnings::default();
     let mut is_stored = |kind, round, millis| {
-        let now = net.now.saturating_add(Duration::from_millis(millis));
+        let now = net.now + Duration::from_millis(millis);
         warnings.store(member, Notice::issue(member, kind, round, now, now), None, now)
     };
     assert!(is_stored(NoteKind::Warning, 1, 0));
@@ -113,8 +113,8 @@ fn each_member_remembers_the_warnings_and_the_length_of_the_last() {
         for node in net.nodes.values().skip(1) {
             let recent = node.recent_warnings(id(1)).unwrap();
             assert_eq!((recent.count, node.stats().warnings), (count, count.into()));
-            let ended = recent.last_began.saturating_add(recent.last_length.unwrap());
-            let after = Duration::from(ended.saturating_since(cut_at));
+            let ended = recent.last_began + recent.last_length.unwrap();
+            let after = ended - cut_at;
             assert!(recent.last_began > cut_at && (2_000..2_400).contains(&after.as_millis()));
             assert_eq!((node.recent_warnings(id(2)), node.stats().dropped_warnings), (None, 0));
         }
@@ -129,7 +129,7 @@ fn each_member_remembers_the_warnings_and_the_length_of_the_last() {
 fn warnings_are_recent_for_a_day() {
     let (table, net) = fixture::layers(1);
     let member = table.get(fixture::id(1)).unwrap();
-    let at = |minutes: u64| net.cx.now.saturating_add(Duration::from_secs(60 * minutes));
+    let at = |minutes: u64| net.cx.now + Duration::from_secs(60 * minutes);
     let mut history = History::default();
     for minute in 0..3_000 {
         history.begin(member, true, at(minute));

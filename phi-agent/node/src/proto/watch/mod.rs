@@ -104,7 +104,7 @@ impl Watch {
     /// Starts the watch at `now`, or starts it again. The time before does not count.
     pub(crate) fn resume(&mut self, now: Timestamp) {
         // Only the member can withdraw the stall that it has declared, and it may be dead by now.
-        let memory_from = now.saturating_sub(timing::STALL_MEMORY.of(self.interval.get()));
+        let memory_from = now - timing::STALL_MEMORY.of(self.interval.get());
         if self.signs.last() < memory_from {
             self.stall = Duration::ZERO;
         }
@@ -204,7 +204,7 @@ impl Watch {
         };
         self.signs.record_life(arrived);
         self.note_sign(arrived);
-        let silence = Duration::from(arrived.saturating_since(silent_from));
+        let silence = arrived - silent_from;
         silence >= away.of(self.interval.get())
     }
 
@@ -234,7 +234,7 @@ impl Watch {
             return false;
         }
         // The member may have kept the heartbeat for a while before it answered.
-        let away = Duration::from(arrived.saturating_since(sent));
+        let away = arrived - sent;
         (self.rtt, self.answer_age) = (Some(away.saturating_sub(held)), away);
         if let Some(probing) = &mut self.probing {
             probing.note_answer();
@@ -284,10 +284,7 @@ impl Watch {
 
     /// Returns the newest heartbeat for the member, so that it knows that it is heard.
     pub(crate) fn echo(&self, now: Timestamp) -> Option<Echo> {
-        self.newest.map(|newest| Echo {
-            sent: newest.sent,
-            held: Span::of(now.saturating_since(newest.arrived).into()),
-        })
+        self.newest.map(|newest| Echo { sent: newest.sent, held: Span::of(now - newest.arrived) })
     }
 
     /// Records whether the member's table differs from this node's. Returns whether it differs for
@@ -313,7 +310,7 @@ impl Watch {
             Some((before, since)) if before == fault => (before, since),
             _ => (fault, now),
         });
-        let lasts = now >= since.saturating_add(timing::FAULT_LASTS.of(self.interval.get()));
+        let lasts = now >= since + timing::FAULT_LASTS.of(self.interval.get());
         if lasts {
             (self.fault, self.new_fault) = (found, None);
         }
@@ -322,7 +319,7 @@ impl Watch {
 
     /// Credits a stall of this node to the member: what did not arrive meanwhile is not its fault.
     pub(crate) fn credit(&mut self, stall: Duration, now: Timestamp) {
-        self.detector.resume(self.detector.last().saturating_add(stall).min(now));
+        self.detector.resume((self.detector.last() + stall).min(now));
         self.signs.credit(stall, now);
     }
 

@@ -108,7 +108,7 @@ impl Probing {
     /// Records that the probe that was counted last goes out `now`. Puts the next one off by
     /// `length`.
     pub(crate) fn wait(&mut self, kind: ProbeWait, length: Duration, now: Timestamp) {
-        self.next_at = now.saturating_add(length);
+        self.next_at = now + length;
         self.wait = kind;
         self.last_sent_at = now;
         let place = (self.since_sign as usize).checked_sub(1);

@@ -74,7 +74,7 @@ impl Schedule {
             } else {
                 doubt_at(watch, case.slack).max(case.storm_ends)
             },
-            refused_at: refused_at.map_or(Timestamp::MAX, |at| at.saturating_add(answer)),
+            refused_at: refused_at.map_or(Timestamp::MAX, |at| at + answer),
             silent: silent(watch, case, now),
             deaf: deaf(watch, case, now),
         }
@@ -97,7 +97,7 @@ impl Schedule {
 
     /// Returns the wait for the grounds that are likely to come first.
     pub(crate) fn wait(&self, watch: &Watch, now: Timestamp) -> Wait {
-        let age = |mark| Duration::from(now.saturating_since(mark));
+        let age = |mark| now - mark;
         let interval = watch.interval.get();
         // Each heartbeat of a deaf member puts its silence off again.
         let seems_deaf = age(watch.signs.last()) < timing::DOUBT_MIN.of(interval)
@@ -134,7 +134,7 @@ fn silent(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
         let reason = case.extension.unwrap_or(WaitReason::Timeout);
         let timeout = Wait::lasting(patience, signs.last(), reason);
         // φ may hold an accusation back, but not without end.
-        let latest = signs.last().saturating_add(timing::PHI_WAIT.of(interval));
+        let latest = signs.last() + timing::PHI_WAIT.of(interval);
         let until = watch.detector.deadline(case.threshold).min(latest);
         timeout.or_later(Wait { until, reason: WaitReason::Phi })
     };
@@ -158,7 +158,7 @@ fn deaf(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
 /// Returns when doubt arises about a member that no observer accuses, if nothing more arrives.
 fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
     let interval = watch.interval.get();
-    let after = |mark: Timestamp, part: Permille| mark.saturating_add(part.of(interval));
+    let after = |mark: Timestamp, part: Permille| mark + part.of(interval);
     let beat = watch.detector.last();
     let late = Threshold::new(1.0)
         .map_or(Timestamp::MAX, |one| watch.detector.deadline(one))
@@ -166,7 +166,7 @@ fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
         .max(after(watch.signs.last(), timing::DOUBT_AFTER_SIGN));
     let unheard = after(watch.signs.last_heard_us(), timing::HEARD_MAX);
     // A new neighbour gets a heartbeat at once, and should answer it with a sign soon.
-    let first = after(watch.signs.since(), timing::FIRST_SIGN).saturating_add(slack / 2);
+    let first = after(watch.signs.since(), timing::FIRST_SIGN) + slack / 2;
     let never = if watch.signs.has_no_sign() { first } else { Timestamp::MAX };
     late.min(unheard).min(never)
 }
@@ -254,7 +254,7 @@ mod tests {
             let usual = Schedule::of(&watch, &case(), at(90_000));
             watch.stall = Duration::from_millis(stall_ms);
             let late = Schedule::of(&watch, &case(), at(90_000));
-            Duration::from(late.deaf.until.saturating_since(usual.deaf.until)).as_secs()
+            (late.deaf.until - usual.deaf.until).as_secs()
         };
         assert_eq!([gained(5_000, 5_000), gained(70_000, 70_000)], [15, 60]);
         assert_eq!([gained(900, 5_000), gained(5_000, 1_000)], [0, 0]);

@@ -117,11 +117,9 @@ impl Signs {
         (patience, difference): (Duration, Duration),
         now: Timestamp,
     ) -> Option<Fault> {
-        let is_missing = |mark: Option<Timestamp>| {
-            mark.is_none_or(|mark| Duration::from(now.saturating_since(mark)) >= patience)
-        };
+        let is_missing = |mark: Option<Timestamp>| mark.is_none_or(|mark| now - mark >= patience);
         let is_younger = |one: Option<Timestamp>, other: Option<Timestamp>| {
-            one.unwrap_or(self.since) > other.unwrap_or(self.since).saturating_add(difference)
+            one.unwrap_or(self.since) > other.unwrap_or(self.since) + difference
         };
         match (is_missing(self.life), is_missing(self.heard)) {
             (false, false) => None,
@@ -138,7 +136,7 @@ impl Signs {
     /// Moves this node's own signs later by a stall that ended at `now`.
     pub(super) fn credit(&mut self, stall: Duration, now: Timestamp) {
         // No sign can be later than now.
-        let later = |mark: Timestamp| mark.saturating_add(stall).min(now);
+        let later = |mark: Timestamp| (mark + stall).min(now);
         self.life = self.life.map(later);
         self.heard = self.heard.map(later);
         self.since = later(self.since);

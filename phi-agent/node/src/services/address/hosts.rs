@@ -112,7 +112,7 @@ impl Host {
 
     fn check(&mut self, life: Life) -> Choice {
         self.life = life;
-        self.now = self.now.saturating_add(Duration::from_secs(7));
+        self.now = self.now + Duration::from_secs(7);
         let plan = self.plan();
         self.known.on_agent(self.addresses().agent);
         plan.map_or_else(Choice::OwnError, |plan| {

@@ -38,7 +38,7 @@ impl Host {
 
     /// Checks a port that is open at these addresses. Returns where the check has passed.
     fn check(&mut self, open: &[IpAddr]) -> Option<IpAddr> {
-        self.now = self.now.saturating_add(Duration::from_secs(1));
+        self.now = self.now + Duration::from_secs(1);
         let plan =
             self.known.search(self.freedom, self.now).plan(&self.addresses, &Listeners::default());
         self.known.on_agent(self.addresses.agent);

@@ -76,7 +76,7 @@ impl Host {
     }
 
     fn wait(&mut self, seconds: u64) -> &mut Self {
-        self.now = self.now.saturating_add(Duration::from_secs(seconds));
+        self.now = self.now + Duration::from_secs(seconds);
         while self.registry.due_at() <= self.now || !self.registry.checks.is_empty() {
             let now = self.registry.due_at().min(self.now);
             self.registry.judge(now);
@@ -423,10 +423,9 @@ fn errors_and_stalls_of_the_agent_are_no_evidence_about_a_declared_service() {
     host.wait(1).is(Alive, false).wait(99).is(CheckFailed, false).result = None;
     host.wait(1).is(Alive, false);
     for expected in [Alive, CheckTimeout, CheckTimeout, CheckTimeout, CheckTimeout] {
-        host.registry
-            .judge(host.registry.due_at().max(host.now.saturating_add(Duration::from_secs(1))));
+        host.registry.judge(host.registry.due_at().max(host.now + Duration::from_secs(1)));
         let check = host.registry.take_checks().pop().unwrap();
-        host.now = host.now.saturating_add(Duration::from_secs(9));
+        host.now = host.now + Duration::from_secs(9);
         let checked = Checked { result: CheckResult::TimedOut, ..host.answer(&check) };
         host.registry.on_checked(&checked, host.now);
         host.is(expected, false);

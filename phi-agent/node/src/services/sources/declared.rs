@@ -51,7 +51,7 @@ impl ByCheck {
         Self {
             said,
             whereabouts: same.map(|it| it.whereabouts.clone()).unwrap_or_default(),
-            warms_up: declared.grace.map(|grace| now.saturating_add(grace)),
+            warms_up: declared.grace.map(|grace| now + grace),
             state: State::Checking(Checker::new(declared, same.is_some(), now)),
             checked: None,
             refuses_check: false,

@@ -122,7 +122,7 @@ mod tests {
         fn beat_after(&mut self, ticks: u32) -> Option<u32> {
             let mut down_at = None;
             for tick in 1..=ticks {
-                self.now = self.now.saturating_add(TICK);
+                self.now = self.now + TICK;
                 self.source.judge(self.now, self.now);
                 let is_down = self.source.reason() == Silent;
                 down_at = down_at.or_else(|| is_down.then_some(tick));

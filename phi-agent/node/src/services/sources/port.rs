@@ -173,7 +173,7 @@ impl Port {
             (false, _) if is_found => ELSEWHERE,
             (false, misses) => (QUICK * (1 << misses.min(8))).min(RARE),
         };
-        let is_due = self.last.is_none_or(|last| now >= last.saturating_add(pause));
+        let is_due = self.last.is_none_or(|last| now >= last + pause);
         if is_due {
             self.last = Some(now);
             self.unanswered = self.unanswered.saturating_add(1);

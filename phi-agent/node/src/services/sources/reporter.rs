@@ -59,7 +59,7 @@ impl ByReporter {
         has_been_up: bool,
         now: Timestamp,
     ) -> Self {
-        let held_until = Some(now.saturating_add(RECONNECT));
+        let held_until = Some(now + RECONNECT);
         Self { reports, who, contact: Contact::Alive, held_until, has_been_up }
     }
 
@@ -118,7 +118,7 @@ impl ByReporter {
     fn hold(&mut self, now: Timestamp) {
         let hold = self.reports.silence().saturating_add(2 * self.reports.every());
         let hold = if self.who.pid.is_some() { hold } else { hold.min(HOLD_UNSEEN_MAX) };
-        self.held_until = self.is_followed().then(|| now.saturating_add(hold));
+        self.held_until = self.is_followed().then(|| now + hold);
     }
 
     pub(super) fn holder(&self, now: Timestamp) -> Option<Reporter> {
@@ -132,7 +132,7 @@ impl ByReporter {
     pub(super) fn judge(&mut self, then: Timestamp, now: Timestamp, is_published_silent: bool) {
         let limit = self.limit();
         self.reports.judge(limit, then, now);
-        let is_late = then >= self.reports.heard().saturating_add(limit);
+        let is_late = then >= self.reports.heard() + limit;
         if self.contact == Contact::Alive && is_late && !self.reports.has_extra_time(then) {
             self.contact = Contact::Lost;
             // The port gets a fresh series of connects, unless that would take back an alarm.
@@ -146,7 +146,7 @@ impl ByReporter {
 
     pub(super) fn credit(&mut self, stall: Duration, now: Timestamp) {
         self.reports.credit(stall, now);
-        self.held_until = self.held_until.map(|until| until.saturating_add(stall));
+        self.held_until = self.held_until.map(|until| until + stall);
     }
 
     pub(super) fn reason(&self) -> ServiceReason {

@@ -127,13 +127,13 @@ impl Reports {
         } else {
             it.limit()
         };
-        let soonest = now.saturating_add(RECONNECT);
+        let soonest = now + RECONNECT;
         let job_deadline = deadline.filter(|_| word == Alive);
         let waits_until = match job_deadline {
             _ if it.has_stopped || is_overdue => now,
             Some(at) => at.max(soonest),
             None if saved.lost.is_some() => soonest,
-            None => soonest.saturating_add(wait),
+            None => soonest + wait,
         };
         let is_in_doubt = word != Detached && job_deadline.is_none_or(|at| at <= now);
         it.restored = Some(Restored {
@@ -248,7 +248,7 @@ impl Reports {
         }
         self.schedule.grace = terms.grace;
         if terms.may_warm_up {
-            self.schedule.warms_up = terms.grace.map(|grace| now.saturating_add(grace));
+            self.schedule.warms_up = terms.grace.map(|grace| now + grace);
         }
         if beat.reason == Alive {
             self.schedule.warms_up = None;
@@ -266,7 +266,7 @@ impl Reports {
             }
         }
         self.set_said(Said::of(beat));
-        if now.saturating_sub(beat.check_age) < self.checks_count_from {
+        if now - beat.check_age < self.checks_count_from {
             self.discount_check();
         }
         Ok(self.schedule != before)
@@ -294,9 +294,7 @@ impl Reports {
     fn expect_comeback(&mut self, word: ServiceReason, now: Timestamp) {
         let Schedule { every, grace, .. } = self.schedule;
         self.schedule.comeback = match (word, grace) {
-            (Starting | Ended | Detached, Some(grace)) => {
-                Comeback::Due(now.saturating_add(every + grace))
-            }
+            (Starting | Ended | Detached, Some(grace)) => Comeback::Due(now + every + grace),
             _ => Comeback::NotExpected,
         };
     }
@@ -354,9 +352,9 @@ impl Reports {
     /// Takes a stall of the agent off the silence.
     pub(super) fn credit(&mut self, stall: Duration, now: Timestamp) {
         self.detector.pause(stall, now);
-        self.heard = self.heard.saturating_add(stall).min(now);
+        self.heard = (self.heard + stall).min(now);
         if let Some(restored) = &mut self.restored {
-            restored.waits_until = restored.waits_until.saturating_add(stall);
+            restored.waits_until = restored.waits_until + stall;
         }
     }
 
@@ -484,7 +482,7 @@ impl Reports {
 
     /// Returns when its next heartbeat is overdue, if they are rare.
     pub(super) fn job_deadline(&self) -> Option<Timestamp> {
-        self.is_rare().then(|| self.heard.saturating_add(self.limit()))
+        self.is_rare().then(|| self.heard + self.limit())
     }
 
     /// Returns the shortest silence that φ may count: two lost heartbeats, and a late third one.

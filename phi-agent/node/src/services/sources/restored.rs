@@ -27,7 +27,7 @@ pub(super) struct Restored {
 impl Restored {
     /// Returns the end of the time in which the service may still be looking for its agent.
     pub(super) fn soonest(self) -> Timestamp {
-        self.since.saturating_add(RECONNECT)
+        self.since + RECONNECT
     }
 
     /// Returns whether a lost run could explain the silence until `then`. No run is later than the
@@ -35,7 +35,7 @@ impl Restored {
     pub(super) fn may_have_run(self, limit: Duration, then: Timestamp) -> bool {
         match self.lost {
             None => false,
-            Some(Lost::LastRun) => then < self.since.saturating_add(limit),
+            Some(Lost::LastRun) => then < self.since + limit,
             Some(Lost::Schedule) => true,
         }
     }

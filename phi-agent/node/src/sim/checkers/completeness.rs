@@ -58,7 +58,7 @@ impl Completeness {
     fn overdue<'a>(&self, truth: &'a Truth) -> impl Iterator<Item = (usize, &'a Fact)> + use<'a> {
         let within = self.limit(truth);
         truth.facts().filter(move |(subject, fact)| {
-            let gone_for = Duration::from(truth.now.saturating_since(truth.gone_since(*subject)));
+            let gone_for = truth.now - truth.gone_since(*subject);
             matches!(fact.phase, Phase::Crashed | Phase::Dead | Phase::Left)
                 && !fact.unaccountable
                 && gone_for > within
@@ -89,7 +89,7 @@ impl Checker for Completeness {
             self.stalled_at = Some(truth.now);
         }
         let Observation::Tick = observation else { return };
-        let since = |at| Duration::from(truth.now.saturating_since(at));
+        let since = |at| truth.now - at;
         let gone: Vec<_> = self.overdue(truth).collect();
         if gone.is_empty() {
             return;

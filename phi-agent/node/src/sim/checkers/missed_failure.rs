@@ -44,7 +44,7 @@ impl MissedFailure {
         let (now, calm_for) = (truth.now, self.bounds.calm_for);
         let new =
             Story { fact, since: now, whole_since: None, checked_in: None, is_witnessed: false };
-        let age = now.saturating_since(*self.began.get_or_insert(now)).into();
+        let age = now - *self.began.get_or_insert(now);
         let it = self.programs.entry((fact.host, fact.number)).or_insert(new);
         let before = std::mem::replace(&mut it.fact, fact);
         if (before.works, before.is_dead) != (fact.works, fact.is_dead) {

@@ -36,7 +36,7 @@ impl<C: Checker> Stage<C> {
 
     /// Moves the time forward.
     pub(super) fn wait(&mut self, seconds: u64) -> &mut Self {
-        self.truth.now = self.truth.now.saturating_add(Duration::from_secs(seconds));
+        self.truth.now = self.truth.now + Duration::from_secs(seconds);
         self.show(&Observation::Tick)
     }
 

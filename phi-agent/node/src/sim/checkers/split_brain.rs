@@ -92,7 +92,7 @@ impl SplitBrain {
         }
         let before = is_claim(majority).then(|| self.held.insert(host, (truth.now, None)));
         let Some((held, Some(cut_off))) = before.flatten() else { return false };
-        let length = IN_FLIGHT + truth.now.saturating_since(cut_off).into();
+        let length = IN_FLIGHT + (truth.now - cut_off);
         let reached = sides::side_of(host, length, truth).len();
         // A new process takes its table from others, and cannot know how old that is.
         let is_same_process = truth.fact(host).is_some_and(|fact| fact.since <= held);

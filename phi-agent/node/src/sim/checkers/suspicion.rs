@@ -61,8 +61,8 @@ impl Levels {
         for &(subject, before) in last.raised.iter().filter(|it| it.1 < Suspicion::ABSENT) {
             let raised = look.raised.iter().find(|it| it.0 == subject);
             let level = raised.map_or(Suspicion::NONE, |it| it.1);
-            let was_silent = silent_since(subject, truth)
-                .is_some_and(|since| since.saturating_add(LAST_WORDS) <= last.at);
+            let was_silent =
+                silent_since(subject, truth).is_some_and(|since| since + LAST_WORDS <= last.at);
             if level < before && was_silent && self.is_only_trouble(subject, truth) {
                 report(format!(
                     "n{observer} lowers the level of n{subject} from {before} to {level}, but \

@@ -48,7 +48,7 @@ impl ToleratedPause {
     fn tolerated_length(&self, host: usize, truth: &Truth) -> Option<Duration> {
         let (pause, fact) = (self.pauses.get(&host)?, truth.fact(host)?);
         let end = pause.ended.unwrap_or(truth.now);
-        let length = Duration::from(end.saturating_since(pause.began));
+        let length = end - pause.began;
         let is_same_process = fact.phase == Phase::Running && fact.since < pause.began;
         let is_tolerated = length < self.tolerated?
             && is_same_process

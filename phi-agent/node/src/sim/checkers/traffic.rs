@@ -78,7 +78,7 @@ impl Traffic {
 
     fn end_window(&mut self, truth: &Truth, report: Report<'_>) {
         let since = *self.since.get_or_insert(truth.now);
-        let length = Duration::from(truth.now.saturating_since(since));
+        let length = truth.now - since;
         if length < self.interval.max(Duration::from_secs(1)) * WINDOW {
             return;
         }

@@ -41,7 +41,7 @@ impl WaitLog {
         }
         let runs = truth.fact(news.subject).is_some_and(|fact| fact.phase == Phase::Running);
         waits.retain(|wait| {
-            let is_long = wait.until >= wait.from.saturating_add(LENGTH_MIN);
+            let is_long = wait.until >= wait.from + LENGTH_MIN;
             wait.until == Timestamp::MAX || is_long && !runs
         });
         if waits.len() >= WAITS_MAX
@@ -91,7 +91,7 @@ impl WaitLog {
 
 impl Waited {
     fn describe(&self, origin: Timestamp) -> String {
-        let seconds = |at: Timestamp| Duration::from(at.saturating_since(origin)).as_secs_f64();
+        let seconds = |at: Timestamp| (at - origin).as_secs_f64();
         let (reason, from) = (self.reason.as_str(), seconds(self.from));
         match self.until {
             Timestamp::MAX => format!("{reason} since {from:.1} s"),

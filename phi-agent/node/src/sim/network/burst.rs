@@ -30,11 +30,11 @@ impl Bursts {
         let (mut bad, mut until) = state.0.unwrap_or_else(|| {
             let share = self.bad.as_secs_f64() / (self.good + self.bad).as_secs_f64();
             let bad = rng.chance(share);
-            (bad, now.saturating_add(self.stay(bad, rng)))
+            (bad, now + self.stay(bad, rng))
         });
         while until <= now {
             bad = !bad;
-            until = until.saturating_add(self.stay(bad, rng));
+            until = until + self.stay(bad, rng);
         }
         state.0 = Some((bad, until));
         bad
@@ -58,9 +58,7 @@ mod tests {
         let (mut state, mut rng) = (BurstState::default(), SimRng::new(5, 0));
         let step = Duration::from_millis(100);
         let moments: Vec<bool> = (0..200_000)
-            .map(|n| {
-                bursts.is_bad(&mut state, Timestamp::ORIGIN.saturating_add(step * n), &mut rng)
-            })
+            .map(|n| bursts.is_bad(&mut state, Timestamp::ORIGIN + step * n, &mut rng))
             .collect();
         let bad = moments.iter().filter(|bad| **bad).count();
         assert!((36_000..44_000).contains(&bad), "{bad}");

@@ -27,13 +27,13 @@ impl Narrow {
         bytes: usize,
         now: Timestamp,
     ) -> Option<Duration> {
-        let waiting = Duration::from(queue.free_at.saturating_since(now));
+        let waiting = queue.free_at - now;
         if waiting > self.wait_max {
             return None;
         }
         let nanos = (bytes as u64).saturating_mul(1_000_000_000) / self.rate.max(1);
         let wait = waiting + Duration::from_nanos(nanos);
-        queue.free_at = now.saturating_add(wait);
+        queue.free_at = now + wait;
         Some(wait)
     }
 }
@@ -50,7 +50,7 @@ mod tests {
         let waits: Vec<_> = (0..4).map(|_| link.wait(&mut queue, 100, now)).collect();
         let ms = |ms| Some(Duration::from_millis(ms));
         assert_eq!(waits, [ms(100), ms(200), ms(300), None]);
-        let later = now.saturating_add(Duration::from_millis(290));
+        let later = now + Duration::from_millis(290);
         assert_eq!(link.wait(&mut queue, 100, later), ms(110));
     }
 }

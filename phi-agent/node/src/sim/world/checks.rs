@@ -56,7 +56,7 @@ impl World {
         self.look_at_all();
         let [often, seldom] = TICK;
         let wait = if self.hosts.len() <= PAIRS_OFTEN_MAX { often } else { seldom };
-        self.event_queue.schedule(self.now.saturating_add(wait), Event::Tick);
+        self.event_queue.schedule(self.now + wait, Event::Tick);
     }
 
     /// Shows all tables to the checkers.

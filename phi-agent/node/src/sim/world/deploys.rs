@@ -25,9 +25,9 @@ impl World {
         let ephemeral = Labels::default().ephemeral().unwrap_or_default();
         self.scenario.labels = vec![ephemeral; self.hosts.len()];
         for (at, step) in deploys.steps {
-            self.event_queue.schedule(self.now.saturating_add(at), Event::Deploy(step));
+            self.event_queue.schedule(self.now + at, Event::Deploy(step));
         }
-        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpPods);
+        self.event_queue.schedule(self.now + LOOKUP, Event::LookUpPods);
     }
 
     pub(super) fn deploy(&mut self, step: Step) {
@@ -62,7 +62,7 @@ impl World {
     }
 
     pub(super) fn look_up_pods(&mut self) {
-        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpPods);
+        self.event_queue.schedule(self.now + LOOKUP, Event::LookUpPods);
         let all = self.pod_addrs();
         for id in self.running_pods() {
             let own = self.hosts.get(id.index()).map(|host| host.place.addr());

@@ -68,7 +68,7 @@ impl World {
 
     /// Shows all lists to the checkers. While a fault lasts, one program changes its values.
     pub(super) fn run_embedders(&mut self) {
-        self.event_queue.schedule(self.now.saturating_add(EVERY), Event::RunEmbedders);
+        self.event_queue.schedule(self.now + EVERY, Event::RunEmbedders);
         let runs = |id: &HostId| self.truth.runs(id.index());
         let running: Vec<HostId> = self.embedded.programs.keys().copied().filter(runs).collect();
         for id in &running {

@@ -70,7 +70,7 @@ impl World {
         for id in hosts.clone().iter().map(HostId::new) {
             if lies { self.lie(id) } else { self.restart(id) }
         }
-        self.event_queue.schedule(self.now.saturating_add(every), Event::RepeatFault(number));
+        self.event_queue.schedule(self.now + every, Event::RepeatFault(number));
     }
 
     /// Begins (`true`) or ends (`false`) a fault on one host.
@@ -116,7 +116,7 @@ impl World {
                 self.truth.unaccountable(id.index());
             }
             (HostFault::ChangeKey { change, within }, true) => {
-                let at = self.now.saturating_add(self.rng.between(Duration::ZERO, within));
+                let at = self.now + self.rng.between(Duration::ZERO, within);
                 self.event_queue.schedule(at, Event::ChangeKey(id, change));
             }
             // Nothing reads a wall clock. `repeat_fault` restarts the members of a storm.
@@ -216,7 +216,7 @@ impl World {
         if host.suspended == 0 {
             host.suspended_at = self.now;
         }
-        let slept = self.now.saturating_since(host.suspended_at).into();
+        let slept = self.now - host.suspended_at;
         host.suspended = if begins { host.suspended + 1 } else { host.suspended.saturating_sub(1) };
         self.truth.disturb(id.index(), begins);
         if begins {
@@ -295,7 +295,7 @@ impl World {
             host.place.move_on();
             self.note_move(id.index());
         }
-        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
+        self.event_queue.schedule(self.now + LOOKUP, Event::LookUpSeeds);
     }
 
     fn note_move(&mut self, index: usize) {
@@ -326,7 +326,7 @@ impl World {
             self.truth.close(from, to, true);
             self.truth.close(from, to, false);
         }
-        self.event_queue.schedule(self.now.saturating_add(LOOKUP), Event::LookUpSeeds);
+        self.event_queue.schedule(self.now + LOOKUP, Event::LookUpSeeds);
     }
 
     /// Starts a process that is still in the phase that its fault left it in.

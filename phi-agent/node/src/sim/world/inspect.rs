@@ -74,7 +74,7 @@ mod tests {
         assert_eq!(World::new(&scenario, 0, false).run().0.findings, []);
         let mut world = World::new(&scenario, 0, false).without_checkers();
         while world.now < world.end {
-            world.run_until(world.now.saturating_add(Duration::from_millis(1)));
+            world.run_until(world.now + Duration::from_millis(1));
             if let Some(process) = &mut world.hosts[0].process {
                 process.node_mut().lose_timers_of_suspects();
             }

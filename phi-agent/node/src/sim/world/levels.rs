@@ -29,7 +29,7 @@ pub fn run_with_levels(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Moment>,
     let mut world = World::new(&scenario.sized_by(seed), seed, true).without_checkers();
     let mut changes: Vec<Levels> = Vec::new();
     while world.now < world.end {
-        world.run_until(world.now.saturating_add(STEP).min(world.end));
+        world.run_until((world.now + STEP).min(world.end));
         let Some(levels) = sample(&world) else { continue };
         let before = changes.last().map(|last| (last.lowest, last.highest));
         if before != Some((levels.lowest, levels.highest)) {

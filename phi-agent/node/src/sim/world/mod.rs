@@ -113,7 +113,7 @@ impl World {
         let ids: Vec<NodeId> = hosts.iter().map(|host| host.id).collect();
         let mut world = Self {
             now: START,
-            end: START.saturating_add(scenario.duration),
+            end: START + scenario.duration,
             seed,
             event_queue: EventQueue::default(),
             network: Network::new(scenario.delay, scenario.loss, SimRng::new(seed, 3)),
@@ -163,19 +163,19 @@ impl World {
             let host = HostId::new(index);
             let wait = self.rng.between(Duration::ZERO, STARTS_WITHIN);
             if !later.iter().any(|hosts| hosts.contains(host)) {
-                self.event_queue.schedule(self.now.saturating_add(wait), Event::Start(host));
+                self.event_queue.schedule(self.now + wait, Event::Start(host));
             }
         }
         for (number, fault) in self.faults.iter().enumerate() {
-            let at = self.now.saturating_add(fault.at);
+            let at = self.now + fault.at;
             self.event_queue.schedule(at, Event::BeginFault(number));
             if let Some(lasts) = fault.lasts {
-                self.event_queue.schedule(at.saturating_add(lasts), Event::EndFault(number));
+                self.event_queue.schedule(at + lasts, Event::EndFault(number));
             }
         }
         self.start_programs();
         self.event_queue.schedule(self.now, Event::Tick);
-        let measured = self.now.saturating_add(self.scenario.measure_from);
+        let measured = self.now + self.scenario.measure_from;
         self.event_queue.schedule(measured, Event::CountTraffic);
     }
 
@@ -246,7 +246,7 @@ impl World {
 
     /// Returns the time since the start.
     fn elapsed(&self) -> Duration {
-        self.now.saturating_since(START).into()
+        self.now - START
     }
 
     fn note_fault(&mut self, text: impl FnOnce() -> String) {
@@ -269,6 +269,6 @@ fn host(index: usize, drift_ppm_max: u32, rng: &mut SimRng) -> Host {
     let roll = i32::try_from(rng.below(width)).unwrap_or(0);
     let drift_ppm = roll - i32::try_from(drift_ppm_max).unwrap_or(0);
     let uptime = rng.between(Duration::from_secs(10), Duration::from_secs(31_536_000));
-    let shown = Timestamp::ORIGIN.saturating_add(uptime);
+    let shown = Timestamp::ORIGIN + uptime;
     Host::new(HostId::new(index), id, Clock::new(START, shown, drift_ppm), drift_ppm)
 }

@@ -27,14 +27,14 @@ impl World {
         for host in &mut self.hosts {
             let draw = |number| Program::draw(number, &mut self.rng, self.now);
             host.programs = (0..PROGRAMS).filter_map(draw).collect();
-            let at = self.now.saturating_add(self.rng.between(Duration::ZERO, SECOND));
+            let at = self.now + self.rng.between(Duration::ZERO, SECOND);
             self.event_queue.schedule(at, Event::Work(host.place.host));
         }
     }
 
     /// Lets one second pass for the programs of a host.
     pub(super) fn work(&mut self, id: HostId) {
-        self.event_queue.schedule(self.now.saturating_add(SECOND), Event::Work(id));
+        self.event_queue.schedule(self.now + SECOND, Event::Work(id));
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         let runs = host.powered && host.suspended == 0;
         let (mut news, clock) = (Vec::new(), host.clock.shown(self.now));
@@ -43,7 +43,7 @@ impl World {
             host.programs.iter().map(|program| program.life == Life::Works && runs).collect();
         for program in host.programs.iter_mut().filter(|_| runs) {
             let before = (program.life, program.token);
-            let is_calm = self.now.saturating_add(CALM) >= self.end;
+            let is_calm = self.now + CALM >= self.end;
             let wanted = if is_calm { None } else { program.change(&mut self.rng, self.now) };
             program.report(host.process.is_some(), self.now);
             let is_changed = before != (program.life, program.token);
@@ -55,16 +55,16 @@ impl World {
             };
             if let Some(time) = wanted.filter(|time| begin(*time)) {
                 news.push(format!("n{}/{name} is in maintenance for {time:.0?}", id.index()));
-                program.maintenance = Some((self.now.saturating_add(time), time));
+                program.maintenance = Some((self.now + time, time));
             }
             // The agent has ended this one itself.
-            program.maintenance.take_if(|it| self.now > it.0.saturating_add(SECOND));
+            program.maintenance.take_if(|it| self.now > it.0 + SECOND);
         }
         // The plan must outlast the second until the next fact, also on a clock that drifts.
-        let lasts = |until| self.now.saturating_add(2 * SECOND) < until;
+        let lasts = |until| self.now + 2 * SECOND < until;
         let plan = |it: &Program| match it.maintenance {
             _ if host.maintenance.is_some_and(lasts) => Plan::OfHost,
-            Some((until, _)) if lasts(until) => Plan::Maintenance(until.saturating_sub(SECOND)),
+            Some((until, _)) if lasts(until) => Plan::Maintenance(until - SECOND),
             _ if it.is_end_known => Plan::Ended,
             _ => Plan::None,
         };

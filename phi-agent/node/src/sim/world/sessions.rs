@@ -100,7 +100,7 @@ impl World {
         self.truth.leaves(id.index());
         // `phi leave --back-within` is maintenance, and a stop by SIGTERM is not.
         let maintenance = back_within.filter(|_| !host.programs.is_empty() && self.rng.chance(0.5));
-        host.maintenance = maintenance.map(|time| self.now.saturating_add(time));
+        host.maintenance = maintenance.map(|time| self.now + time);
         host.told_to_leave =
             Some(Input::Leave { back_within, is_maintenance: maintenance.is_some() });
         self.wake(id);
@@ -141,7 +141,7 @@ impl World {
         self.truth.ended(id.index(), Phase::Crashed);
         let [least, most] = RESTART;
         let wait = self.rng.between(least, most);
-        self.event_queue.schedule(self.now.saturating_add(wait), Event::Start(id));
+        self.event_queue.schedule(self.now + wait, Event::Start(id));
     }
 
     /// Lets the first member that can do so forget the member on `id`.

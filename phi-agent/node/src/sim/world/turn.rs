@@ -72,7 +72,7 @@ impl World {
             self.tally.socket_drops += 1;
         }
         if !is_refusal {
-            let age = now.saturating_since(sent).into();
+            let age = now - sent;
             self.truth.heard(from.host.index(), to.host.index(), age);
         }
         self.wake(to.host);
@@ -112,7 +112,7 @@ impl World {
         host.wake.token += 1;
         let token = host.wake.token;
         if runnable_at < Timestamp::MAX {
-            let at = runnable_at.max(host.busy_until).saturating_add(host.latency(&mut self.rng));
+            let at = runnable_at.max(host.busy_until) + host.latency(&mut self.rng);
             self.event_queue.schedule(at, Event::Run(id, token));
         }
     }
@@ -147,7 +147,7 @@ impl World {
             }
         }
         let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);
-        host.busy_until = self.now.saturating_add(cost.saturating_mul(handled));
+        host.busy_until = self.now + cost.saturating_mul(handled);
         self.finish_turn(id);
     }
 
@@ -329,10 +329,10 @@ impl World {
                 damage_packet(&mut packet, damage);
                 if let Some(again) = again_after {
                     let copy = Flight { from, to, sent, packet: packet.clone() };
-                    self.event_queue.schedule(now.saturating_add(again), Event::Arrive(copy));
+                    self.event_queue.schedule(now + again, Event::Arrive(copy));
                 }
                 let flight = Flight { from, to, sent, packet };
-                self.event_queue.schedule(now.saturating_add(after), Event::Arrive(flight));
+                self.event_queue.schedule(now + after, Event::Arrive(flight));
             }
         }
     }

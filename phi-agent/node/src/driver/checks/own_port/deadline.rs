@@ -11,7 +11,7 @@ pub(super) struct Deadline(Timestamp);
 
 impl Deadline {
     pub(super) fn after(time: Duration) -> Self {
-        Self(clock::now().saturating_add(time))
+        Self(clock::now() + time)
     }
 
     #[cfg(all(test, target_os = "linux"))]

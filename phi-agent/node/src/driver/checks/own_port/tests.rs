@@ -234,7 +234,7 @@ async fn a_health_page_does_not_cover_for_a_port_that_has_closed() {
             let checked = check(&registry.take_checks()[0], &HostAddresses::of_one(MEMBER)).await.0;
             assert_eq!(checked.result == CheckResult::Passed, passes, "{checked:?}");
             registry.on_checked(&checked, Timestamp::ORIGIN);
-            registry.judge(Timestamp::ORIGIN.saturating_add(LONG));
+            registry.judge(Timestamp::ORIGIN + LONG);
             drop(service.take());
         }
     }

@@ -142,7 +142,7 @@ impl Expected {
         alive: &BTreeSet<NodeId>,
         now: Timestamp,
     ) -> Vec<Presence> {
-        let is_due = self.met.is_some_and(|met| now >= met.saturating_add(wait));
+        let is_due = self.met.is_some_and(|met| now >= met + wait);
         if !is_due {
             return Vec::new();
         }

@@ -54,7 +54,7 @@ fn expires_at(member: &Member, cx: &Context) -> Timestamp {
         // A minority that forgot each member at once would keep its majority throughout.
         rest = rest.max(settles_in(member, cx));
     }
-    member.since.saturating_add(rest)
+    member.since + rest
 }
 
 /// Returns how long a member that is down or left stays in the list.

@@ -54,7 +54,7 @@ impl Net {
     /// Starts a node on a host whose clock has just begun.
     pub(crate) fn boot(&mut self, number: u16, seeds: &[SocketAddr]) {
         let node = repeatable_node(number, config(number, 1), Timestamp::ORIGIN);
-        let behind = self.now.saturating_since(Timestamp::ORIGIN).into();
+        let behind = self.now - Timestamp::ORIGIN;
         self.spawn(number, node, Process { behind, ..Process::default() });
         self.handle(number, Input::Seeds(seeds));
     }
@@ -81,7 +81,7 @@ impl Net {
             node.handle(entry.input(), *at).expect("drained");
             let _sent_before = process::drain(&mut node);
         }
-        let behind = self.now.saturating_since(then).into();
+        let behind = self.now - then;
         self.spawn(number, node, Process { behind, ..Process::default() });
     }
 
@@ -101,7 +101,7 @@ impl Net {
 
     /// Freezes the process of a host for a while.
     pub(crate) fn pause(&mut self, number: u16, length: Duration) {
-        self.process_mut(number).paused_until = self.now.saturating_add(length);
+        self.process_mut(number).paused_until = self.now + length;
     }
 
     pub(crate) fn leave(&mut self, number: u16) {

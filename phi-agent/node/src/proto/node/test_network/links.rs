@@ -129,7 +129,7 @@ impl Net {
         let is_cut = self.receiver(sender, to).is_some_and(|at| self.cuts.contains(&(sender, at)));
         let is_dead = [from, to].iter().any(|end| self.dead_addresses.contains(end));
         let copies = if self.draw_loss() || is_cut || is_dead { 0 } else { 1 + self.duplicates };
-        let arrived = self.now.saturating_add(self.latency);
+        let arrived = self.now + self.latency;
         for _ in 0..copies {
             self.flight_count += 1;
             let flight = Flight { sender, from, to, arrived, bytes: bytes.clone() };
@@ -225,7 +225,7 @@ impl Net {
         let is_too_soon = self.refusable_at.get(&sender) > Some(&self.now);
         let is_cut = self.cuts.contains(&(receiver, sender));
         if self.refusing.contains(&receiver) && !is_too_soon && !is_cut {
-            self.refusable_at.insert(sender, self.now.saturating_add(self.refusal_spacing));
+            self.refusable_at.insert(sender, self.now + self.refusal_spacing);
             self.give(sender, Input::Unreachable { to: flight.to, quoted: &flight.bytes }, None);
         }
     }

@@ -163,7 +163,7 @@ impl Net {
 
     /// Lets this much time pass.
     pub(crate) fn run(&mut self, length: Duration) {
-        let end = self.now.saturating_add(length);
+        let end = self.now + length;
         let flights_max = self.flight_count + STORM;
         while let Some((at, timer)) = self.next_event().filter(|(at, _)| *at <= end) {
             self.now = self.now.max(at);

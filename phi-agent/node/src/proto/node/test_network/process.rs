@@ -36,7 +36,7 @@ impl Process {
     }
 
     pub(super) fn wakes_at(&self, node: &Node) -> Timestamp {
-        node.deadline().saturating_add(self.behind).max(self.paused_until)
+        (node.deadline() + self.behind).max(self.paused_until)
     }
 
     /// Gives an input to the node, with all times converted to the clock of this process.
@@ -48,7 +48,7 @@ impl Process {
         is_secondary: bool,
         now: Timestamp,
     ) {
-        let own = |time: Timestamp| time.saturating_sub(self.behind);
+        let own = |time: Timestamp| time - self.behind;
         let input = match input {
             Input::Datagram { from, arrived, bytes } => {
                 Input::Datagram { from, arrived: own(arrived), bytes }

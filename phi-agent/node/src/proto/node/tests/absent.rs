@@ -244,7 +244,7 @@ fn joiners_learn_how_long_a_process_runs() {
         let start = net.now;
         net.upgrade(index, Duration::ZERO, &[addr(1), addr(2)]);
         net.run(20 * SECOND);
-        let age = |now: Timestamp| Duration::from(now.saturating_since(began)).as_secs();
+        let age = |now: Timestamp| (now - began).as_secs();
         for observer in [1, 2, 4, 5] {
             let member = net.node(observer).member(id(3)).expect("known");
             let runs_for = member.runs_for(net.now).expect("it has said so").as_secs();
@@ -336,7 +336,7 @@ fn a_host_that_slept_learns_what_happened_meanwhile() {
         for (subject, state, why) in changes.into_iter().filter(|it| is_cut || *it != away) {
             let events = events_about(&net, 1, subject, awake);
             let event = events.into_iter().find(|event| event.liveness == state).expect("gone");
-            let known_for = Duration::from(event.at.saturating_since(death)).as_secs();
+            let known_for = (event.at - death).as_secs();
             assert!(event.before.as_secs().abs_diff(known_for) <= 1, "{is_cut}: {event:?}");
             assert_eq!(event.cause.as_ref().map(|it| it.reason), why, "{is_cut}");
         }

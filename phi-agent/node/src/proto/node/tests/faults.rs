@@ -45,7 +45,7 @@ pub(crate) fn events_about(
 }
 
 fn seconds(from: Timestamp, to: Timestamp) -> f64 {
-    Duration::from(to.saturating_since(from)).as_secs_f64()
+    (to - from).as_secs_f64()
 }
 
 /// Returns how many seconds after `since` the `observer` declared `subject` down.

@@ -334,7 +334,7 @@ fn leaving_is_confirmed_and_not_reported_as_a_failure() {
     net.leave(1);
     net.run(SECOND);
     let stopped = net.process(1).stopped.expect("it must stop without a confirmation");
-    assert_eq!(stopped, asked.saturating_add(500 * MS));
+    assert_eq!(stopped, asked + 500 * MS);
 }
 
 /// Method: four of twelve members leave at the same moment, and their processes end. All others

@@ -107,6 +107,6 @@ fn a_search_delays_no_verdict() {
         net.events.iter().filter(|it| is_verdict(&it.1)).map(|it| it.1.at).collect();
     let node = &net.nodes[&1];
     let patience = node.config().detection.patience(node.config().identity.interval);
-    let latest = died.saturating_add(patience + Duration::from_millis(500));
+    let latest = died + patience + Duration::from_millis(500);
     assert!(times.len() == 3 && times.iter().all(|at| *at <= latest), "{times:?} {latest:?}");
 }

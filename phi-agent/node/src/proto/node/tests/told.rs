@@ -71,7 +71,7 @@ fn all_members_know_since_when() {
         let member = net.node(observer).member(id(subject)).expect("known");
         member.runs_for(now).unwrap_or_else(|| member.lasted(now)).as_secs_f64()
     };
-    let age = Duration::from(now.saturating_since(net.node(4).started())).as_secs_f64();
+    let age = (now - net.node(4).started()).as_secs_f64();
     for (subject, expected, tolerance) in
         [(4, age, 0.1), (6, age, 0.1), (3, 5.0, 0.1), (5, 52.0, 1.5)]
     {

@@ -87,7 +87,6 @@ fn an_agent_can_be_older_than_the_host_that_asks() {
     net.boot(3, &[addr(1)]);
     net.run(SECOND);
     let node = net.node(3);
-    let runs_for =
-        node.member(id(1)).and_then(|it| it.runs_for(node.started().saturating_add(SECOND)));
+    let runs_for = node.member(id(1)).and_then(|it| it.runs_for(node.started() + SECOND));
     assert!(runs_for > Some(10 * SECOND), "{runs_for:?}");
 }

@@ -107,7 +107,7 @@ impl Life {
     /// No member joins or leaves on the side of a minority, so it must never hold a majority.
     pub(super) fn check_minority(&self) -> Checked {
         let Some(minority) = &self.ledger.minority else { return Ok(()) };
-        let verdicts_in = minority.since.saturating_add(self.world.scenario.bounds.agree_within);
+        let verdicts_in = minority.since + self.world.scenario.bounds.agree_within;
         let holds =
             |host: &&HostId| self.node(**host).is_some_and(|node| node.majority().is_held());
         match minority.hosts.iter().find(holds).filter(|_| self.world.now >= verdicts_in) {
@@ -154,7 +154,7 @@ impl Life {
     /// cluster from the `young` one.
     pub(super) fn check_old_age(&mut self, young: Vitals) -> Checked {
         let last = self.ledger.absent.values().map(|absence| absence.gone_by).max();
-        let rest = last.map_or(Duration::ZERO, |last| last.saturating_since(self.world.now).into());
+        let rest = last.map_or(Duration::ZERO, |last| last - self.world.now);
         self.pass(
             rest.max(self.world.scenario.forget_after) + self.world.scenario.bounds.calm_for,
         )?;
@@ -191,7 +191,7 @@ impl Life {
         limit: Duration,
         wrong: impl Fn(&Self) -> Option<String>,
     ) -> Checked {
-        let deadline = self.world.now.saturating_add(limit);
+        let deadline = self.world.now + limit;
         while let Some(text) = wrong(self) {
             if self.world.now >= deadline {
                 return Err(self.violation(checker, text));

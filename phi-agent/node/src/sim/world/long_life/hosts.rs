@@ -106,8 +106,8 @@ impl Life {
         let (now, scenario) = (self.world.now, &self.world.scenario);
         // The age counts from the first verdict, and a minority has declared all others down.
         let first_verdict = self.ledger.minority.as_ref().map_or(now, |minority| minority.since);
-        let counts_until = first_verdict.saturating_add(scenario.forget_after);
-        let gone_by = now.saturating_add(scenario.forget_after + scenario.bounds.down_within);
+        let counts_until = first_verdict + scenario.forget_after;
+        let gone_by = now + scenario.forget_after + scenario.bounds.down_within;
         self.ledger.absent.insert(self.id(host), Absence { counts_until, gone_by, is_missing });
         self.ledger.live.remove(&host);
         self.update_seeds();

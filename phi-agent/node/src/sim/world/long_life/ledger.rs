@@ -76,11 +76,11 @@ impl Ledger {
         for absence in self.absent.values_mut() {
             // One that was due has been forgotten, and must not count again.
             if absence.counts_until > cut_at {
-                absence.counts_until = absence.counts_until.saturating_add(off);
+                absence.counts_until = absence.counts_until + off;
             }
             // Each power cut gives a missing host its time to start again.
             let grace = if absence.is_missing { MISSING_FOR } else { Duration::ZERO };
-            absence.gone_by = absence.gone_by.saturating_add(off + booting + grace);
+            absence.gone_by = absence.gone_by + off + booting + grace;
         }
     }
 }

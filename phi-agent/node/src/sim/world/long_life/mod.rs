@@ -95,9 +95,9 @@ impl Life {
 
     /// Lets time pass, and looks for a split brain in each second.
     fn pass(&mut self, time: Duration) -> Checked {
-        let end = self.world.now.saturating_add(time);
+        let end = self.world.now + time;
         while self.world.now < end {
-            self.world.run_until(end.min(self.world.now.saturating_add(SECOND)));
+            self.world.run_until(end.min(self.world.now + SECOND));
             self.check_minority()?;
         }
         Ok(())

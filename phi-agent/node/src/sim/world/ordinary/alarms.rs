@@ -76,7 +76,7 @@ impl Alarms {
 
     /// Records that half of a pair is absent `until` then. Its return needs a new proof.
     pub(super) fn excuse_majority(&mut self, until: Timestamp) {
-        self.excused_until = until.saturating_add(NEW_PROOF_MAX);
+        self.excused_until = until + NEW_PROOF_MAX;
     }
 
     /// Checks the process on `host`, which has just had a turn.
@@ -104,7 +104,7 @@ impl Alarms {
         self.joined.insert(host, events);
         let majority = node.majority();
         if node.has_agreed() {
-            let latest = world.now.saturating_add(NEW_PROOF_MAX);
+            let latest = world.now + NEW_PROOF_MAX;
             self.majority_from.entry(host).or_insert(latest);
         }
         if let Some(from) = self.majority_from.get_mut(&host).filter(|_| majority.is_held()) {

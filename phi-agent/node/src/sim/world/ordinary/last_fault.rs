@@ -41,7 +41,7 @@ impl Days {
         let Some(expected) = self.break_something(host) else { return };
         self.alarms.victim = Some(expected.victim.clone());
         let bound = self.world.scenario.bounds.down_within + expected.delay;
-        let deadline = self.world.now.saturating_add(bound);
+        let deadline = self.world.now + bound;
         let mut blind = self.fleet.hosts();
         blind.retain(|observer| self.world.process(*observer).is_some());
         while !blind.is_empty() && self.world.now < deadline {

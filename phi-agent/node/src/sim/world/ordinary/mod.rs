@@ -94,7 +94,7 @@ impl Days {
 
     /// Begins work at random times for so long, and finishes all of it.
     fn work_for(&mut self, length: Duration) {
-        let last_begin = self.world.now.saturating_add(length);
+        let last_begin = self.world.now + length;
         let [fastest, slowest] = PACE;
         let pace = self.rng.between(fastest, slowest);
         while self.world.now < last_begin && self.alarms.is_quiet() {
@@ -111,7 +111,7 @@ impl Days {
     /// Waits until each member sees all hosts and services as they are.
     fn settle(&mut self) {
         let from = self.world.now.max(self.settles_from);
-        let deadline = from.saturating_add(self.world.scenario.bounds.agree_within);
+        let deadline = from + self.world.scenario.bounds.agree_within;
         while self.alarms.is_quiet()
             && let Some(text) = self.fleet.wrong_view(&self.world)
         {
@@ -124,12 +124,12 @@ impl Days {
 
     /// Lets time pass for the agents, the programs and the work in progress.
     fn pass(&mut self, time: Duration) {
-        let end = self.world.now.saturating_add(time);
+        let end = self.world.now + time;
         while self.world.now < end {
             let next_step = self.jobs.iter().map(|job| job.due).min();
             self.run_agents(next_step.unwrap_or(end).min(self.next_second).min(end));
             if self.world.now >= self.next_second {
-                self.next_second = self.world.now.saturating_add(SECOND);
+                self.next_second = self.world.now + SECOND;
                 self.report_programs();
                 self.wait_for_failed_hosts();
             }

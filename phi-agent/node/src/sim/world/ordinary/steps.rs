@@ -51,12 +51,12 @@ impl Days {
     /// Tries a step again later, because its condition does not hold yet.
     fn put_off(&mut self, step: Step, job: &mut Job) {
         let now = self.world.now;
-        if now > job.progressed.saturating_add(WAIT_MAX) {
+        if now > job.progressed + WAIT_MAX {
             let text = format!("the work on n{} is stuck at {step:?}", job.host.index());
             self.alarms.raise("progress", text, &self.world);
         }
         job.steps.push_front(step);
-        job.due = now.saturating_add(RETRY);
+        job.due = now + RETRY;
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "most steps wait for nothing")]
@@ -76,7 +76,7 @@ impl Days {
     fn take(&mut self, step: Step, job: &mut Job) {
         let (id, now) = (job.host, self.world.now);
         match step {
-            Step::Wait(time) => job.due = now.saturating_add(time),
+            Step::Wait(time) => job.due = now + time,
             Step::AwaitExit | Step::AwaitAgent | Step::AwaitJoined | Step::AwaitOldKeyUnused => {}
             Step::StopAgent { back_within, is_maintenance } => {
                 job.has_left = back_within.is_none();
@@ -141,7 +141,7 @@ impl Days {
         let member = process.node().config().identity.id;
         let jobs = self.jobs.iter().filter(|job| job.host == restart.host);
         let lost = jobs.filter(|job| job.work == Work::Deploy || restart.has_left);
-        let until = self.world.now.saturating_add(START_MAX + MARGIN);
+        let until = self.world.now + START_MAX + MARGIN;
         // A maintenance that is long over can also begin again, for its whole length.
         self.settles_from = until;
         for service in lost.filter_map(|job| job.service.clone()) {

@@ -245,7 +245,7 @@ mod tests {
         for host in &mut facts.hosts {
             host.agent = Agent::Runs;
         }
-        facts.advance(Timestamp::ORIGIN.saturating_add(IN_WITHIN));
+        facts.advance(Timestamp::ORIGIN + IN_WITHIN);
         for host in &mut facts.hosts[..hung] {
             host.machine = Machine::Hung;
             host.broken_since = Some(facts.now);
@@ -253,7 +253,7 @@ mod tests {
         }
         let mut checker = Checker::default();
         lists.iter().position(|list| {
-            facts.advance(facts.now.saturating_add(Duration::from_secs(8)));
+            facts.advance(facts.now + Duration::from_secs(8));
             checker.check(3, &list.iter().copied().collect(), &facts).is_err()
         })
     }

@@ -80,7 +80,7 @@ impl Facts {
     }
 
     pub(super) fn advance(&mut self, now: Timestamp) {
-        let passed = Duration::from(now.saturating_since(self.now));
+        let passed = now - self.now;
         self.now = now;
         for host in &mut self.hosts {
             if host.agent == Agent::Runs {
@@ -114,7 +114,7 @@ impl Facts {
     }
 
     pub(super) fn since(&self, then: Timestamp) -> Duration {
-        self.now.saturating_since(then).into()
+        self.now - then
     }
 }
 

@@ -110,12 +110,12 @@ impl Site {
     }
 
     fn pass(&mut self, time: Duration) {
-        let end = self.world.now.saturating_add(time);
+        let end = self.world.now + time;
         while self.next_look <= end {
             self.world.run_until(self.next_look);
-            self.next_look = self.next_look.saturating_add(LOOK);
+            self.next_look = self.next_look + LOOK;
             if self.world.now >= self.next_report {
-                self.next_report = self.world.now.saturating_add(SECOND);
+                self.next_report = self.world.now + SECOND;
                 self.report_programs();
             }
             self.look();

@@ -147,14 +147,14 @@ impl Site {
     pub(super) fn take_all(&mut self, steps: &[Step], hosts: &[usize], within: Duration) {
         let mut plan = Vec::new();
         for host in hosts {
-            let draw = |_| self.world.now.saturating_add(self.rng.between(Duration::ZERO, within));
+            let draw = |_| self.world.now + self.rng.between(Duration::ZERO, within);
             let mut times: Vec<_> = steps.iter().map(draw).collect();
             times.sort_unstable();
             plan.extend(times.into_iter().zip(steps).map(|(at, step)| (at, *step, *host)));
         }
         plan.sort_by_key(|(at, ..)| *at);
         for (at, step, host) in plan {
-            self.pass(at.saturating_since(self.world.now).into());
+            self.pass(at - self.world.now);
             self.take(step, host);
         }
     }
@@ -170,7 +170,7 @@ impl Site {
 
     /// Cuts each of `hosts` from all others for a moment.
     pub(super) fn blip(&mut self, hosts: &[usize], length: Duration) {
-        self.facts.blip_until = self.world.now.saturating_add(length + RECOVERY);
+        self.facts.blip_until = self.world.now + length + RECOVERY;
         let all = Hosts::all(self.facts.layout.hosts);
         self.cut(&Ways::Both(Hosts::of(hosts.iter().copied()), all), |site| site.pass(length));
     }
