@@ -82,6 +82,7 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
     for warning in &settings.warnings {
         tracing::warn!("{warning}");
     }
+    systemd::warn_of_short_watchdog(&settings);
 
     let Some((server, mut agent)) = start_until_signal(&settings, &mut signals).await? else {
         return Ok(());

@@ -111,6 +111,16 @@ fn an_agent_without_its_interface_is_ready_for_systemd_and_feeds_the_watchdog() 
     assert_eq!([next(), next()], ["WATCHDOG=1\n"; 2]);
 }
 
+#[test]
+fn an_agent_warns_if_its_watchdog_is_shorter_than_tolerate_pause() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut command = agent("one", dir.path());
+    command.env("WATCHDOG_USEC", "10000000").env_remove("WATCHDOG_PID").env_remove("NOTIFY_SOCKET");
+    let one = Running::spawn(command, dir, &["--tolerate-pause", "30s"]);
+    let warning = one.logged(&["watchdog", "tolerate-pause"]);
+    assert!(warning.contains("WatchdogSec to 35s or more"), "{warning}");
+}
+
 /// Method: one peer has only IPv6. The other has only IPv4, and its seed is a secondary address.
 #[test]
 fn by_default_an_agent_serves_both_families_at_its_own_addresses() {

@@ -73,6 +73,9 @@ spec:
             - { name: metrics, containerPort: {{ $agent.metricsPort }} }
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
+            # A minute, so that the kubelet does not kill an agent that is only slow.
+            periodSeconds: 10
+            failureThreshold: 6
             timeoutSeconds: 5
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
