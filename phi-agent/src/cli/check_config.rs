@@ -75,8 +75,9 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     let lines: String =
         set.iter().map(line).chain(services).chain(unset.iter().map(line)).collect();
     let patience = format!(
-        "# A member with this interval can be accused after {} of silence (tolerate-pause and \
-         1.25 intervals).\n",
+        "# Another member with this interval can be accused after {} of silence (tolerate-pause \
+         and 1.25 intervals).\n\
+         # If this host pauses, set tolerate-pause on all other hosts, because they judge it.\n",
         settings.patience
     );
     let is_addr = settings.values.bind.as_ref().is_none_or(Bind::is_addr);
@@ -96,7 +97,8 @@ fn threshold_cap(settings: &Settings) -> Option<String> {
     let interval = Interval::new(settings.options.interval)?;
     let cap = HumanDuration(settings.options.detection.silence_max(interval));
     Some(format!(
-        "# No threshold delays that beyond {cap}. To tolerate longer pauses, set tolerate-pause.\n"
+        "# No threshold delays that beyond {cap}. To tolerate longer pauses, set tolerate-pause on \
+         all hosts.\n"
     ))
 }
 

@@ -22,6 +22,11 @@ use crate::proto::{
 /// reboots takes less.
 const AWAY_ON_STOP: Duration = Duration::from_secs(300);
 
+// The headings of the help say on which hosts a setting belongs.
+const THIS_HOST: &str = "Settings for this host";
+const ALL_HOSTS: &str = "Settings for all hosts";
+const JUDGING: &str = "How this host judges others (set these on all hosts)";
+
 /// Declares the layer, and how one layer covers another.
 macro_rules! layer {
     (
@@ -56,156 +61,162 @@ layer! {
     pub struct Layer {
         /// Address, network (10.0.0.0/24) or interface (eth0) to listen on, with an optional port
         /// [default: port 16180 on all IPv4 and IPv6 addresses; without a key 127.0.0.1:16180]
-        #[arg(long, value_name = "ADDR[:PORT]")]
+        #[arg(long, value_name = "ADDR[:PORT]", help_heading = THIS_HOST)]
         pub bind: Option<Bind>,
 
         /// Address to advertise to other agents [default: the source of its messages]
-        #[arg(long, value_name = "ADDR[:PORT]")]
+        #[arg(long, value_name = "ADDR[:PORT]", help_heading = THIS_HOST)]
         pub advertise: Option<Advertise>,
 
         /// Address of an agent to join; repeat the flag for more
-        #[arg(long = "seed", value_name = "HOST:PORT", value_delimiter = ',')]
+        #[arg(long = "seed", value_name = "HOST:PORT", value_delimiter = ',',
+              help_heading = THIS_HOST)]
         pub seeds: Option<Vec<Seed>>,
 
         /// Name of this agent, up to 253 characters [default: the host name]
-        #[arg(long, value_parser = agent_name)]
+        #[arg(long, value_parser = agent_name, help_heading = THIS_HOST)]
         #[serde(default, deserialize_with = "host_name")]
         pub name: Option<Name>,
 
         /// Cluster name; agents from other clusters are rejected [default: phi]
-        #[arg(long, value_name = "NAME")]
+        #[arg(long, value_name = "NAME", help_heading = ALL_HOSTS)]
         pub cluster: Option<Name>,
 
         /// Label that is visible to all members; repeat the flag for more, up to 8
-        #[arg(long = "label", value_name = "KEY=VALUE")]
+        #[arg(long = "label", value_name = "KEY=VALUE", help_heading = THIS_HOST)]
         #[serde(default, with = "labels::as_table", skip_serializing_if = "Option::is_none")]
         pub labels: Option<Vec<Label>>,
 
-        /// Directory of encryption keys. The agent accepts all of them, and encrypts with the one
-        /// whose name sorts last [default: /etc/phi/keys.d]
-        #[arg(long, value_name = "DIR")]
+        /// Directory of encryption keys. The agent accepts all of them, and encrypts with the last
+        /// one, by name, that its peer also has [default: /etc/phi/keys.d]
+        #[arg(long, value_name = "DIR", help_heading = THIS_HOST)]
         pub keys: Option<PathBuf>,
 
         /// Directory for the agent's identity and state [default: /var/lib/phi for root, else
         /// ~/.local/state/phi]
-        #[arg(long, value_name = "DIR")]
+        #[arg(long, value_name = "DIR", help_heading = THIS_HOST)]
         pub state_dir: Option<PathBuf>,
 
         /// Unix socket for the API and commands such as `members` [default: /run/phi/phi.sock for
         /// root, else in the user's runtime directory]
-        #[arg(long, value_name = "PATH")]
+        #[arg(long, value_name = "PATH", help_heading = THIS_HOST)]
         pub socket: Option<PathBuf>,
 
         /// Group that may query the agent through the socket, instead of the agent's own group
-        #[arg(long, value_name = "GROUP")]
+        #[arg(long, value_name = "GROUP", help_heading = THIS_HOST)]
         pub socket_group: Option<String>,
 
         /// Address on which to serve Prometheus metrics, such as 0.0.0.0:16181 [default: only on
         /// the socket]
-        #[arg(long, value_name = "ADDR:PORT")]
+        #[arg(long, value_name = "ADDR:PORT", help_heading = THIS_HOST)]
         pub metrics: Option<SocketAddr>,
 
         /// Timing profile for the network: local, lan or wan [default: lan]
-        #[arg(long, value_enum, hide_possible_values = true)]
+        #[arg(long, value_enum, hide_possible_values = true, help_heading = ALL_HOSTS)]
         pub profile: Option<ProfileName>,
 
         /// Heartbeat interval, 10ms to 1h [default: 1s; local 200ms, wan 3s]
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", help_heading = THIS_HOST)]
         pub interval: Option<HumanDuration>,
 
         /// Model that computes φ: calibrated or normal [default: calibrated]
-        #[arg(long, value_enum, hide_possible_values = true)]
+        #[arg(long, value_enum, hide_possible_values = true, help_heading = JUDGING)]
         pub model: Option<ModelName>,
 
         /// φ at which a silent member can be suspected; it waits for 5 intervals at most, so use
         /// tolerate-pause for longer pauses [default: 2; model normal: 8]
-        #[arg(long, value_name = "PHI")]
+        #[arg(long, value_name = "PHI", help_heading = JUDGING)]
         pub threshold: Option<Level>,
 
         /// Maximum false positives per member per day, up to 24; replaces the threshold
-        #[arg(long, value_name = "RATE")]
+        #[arg(long, value_name = "RATE", help_heading = JUDGING)]
         pub false_alarms_per_day: Option<f64>,
 
-        /// How long a member may pause without being suspected [default: 2 intervals; local 5, wan
-        /// 3]
-        #[arg(long, value_name = "TIME")]
+        /// How long other members may pause before this agent suspects them; it does not cover this
+        /// host's own pauses [default: 2 intervals; local 5, wan 3]
+        #[arg(long, value_name = "TIME", help_heading = JUDGING)]
         pub tolerate_pause: Option<HumanDuration>,
 
         /// Model normal: size of the sliding window, 1 to 8192 [default: 1000]
-        #[arg(long, value_name = "N")]
+        #[arg(long, value_name = "N", help_heading = JUDGING)]
         pub window: Option<usize>,
 
         /// Model normal: minimum standard deviation [default: ¼ interval]
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", help_heading = JUDGING)]
         pub min_std_dev: Option<HumanDuration>,
 
         /// Model normal: acceptable heartbeat pause [default: 2 intervals]
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", help_heading = JUDGING)]
         pub acceptable_pause: Option<HumanDuration>,
 
         /// Observers per member, the same on all hosts: an even number from 2 to 16 [default: 4]
-        #[arg(long, value_name = "N")]
+        #[arg(long, value_name = "N", help_heading = ALL_HOSTS)]
         pub observers: Option<usize>,
 
         /// Maximum size of this agent's member list, 1 to 10000 [default: 10000]
-        #[arg(long, value_name = "N")]
+        #[arg(long, value_name = "N", help_heading = ALL_HOSTS)]
         pub members_max: Option<usize>,
 
         /// Maximum number of members behind one IP address, except loopback [default: 8]
-        #[arg(long, value_name = "N")]
+        #[arg(long, value_name = "N", help_heading = ALL_HOSTS)]
         pub members_per_address: Option<usize>,
 
         /// Mark this host as short-lived, as in an autoscaling group. It leaves the cluster on
         /// SIGTERM, and is removed 5m after it is gone [default: false]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
-              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+              require_equals = true, value_name = "BOOL", hide_possible_values = true,
+              help_heading = THIS_HOST)]
         pub ephemeral: Option<bool>,
 
         /// How long the agent may stay away after SIGTERM without an alert, up to 1day; with 0s it
         /// leaves the cluster [default: 5m; ephemeral 0s]
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", help_heading = THIS_HOST)]
         pub away_on_stop: Option<HumanDuration>,
 
         /// How long to keep listing a member that is down or has left. The shortest value of any
         /// member applies to the whole cluster, and ends the alarm for a dead host [default: 3days]
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", help_heading = ALL_HOSTS)]
         pub forget_after: Option<HumanDuration>,
 
         /// Check whether a silent member's host is still up, with a TCP connection to the agent's
         /// port [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
-              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+              require_equals = true, value_name = "BOOL", hide_possible_values = true,
+              help_heading = JUDGING)]
         pub host_check: Option<bool>,
 
         /// Treat ICMP "port unreachable" as a crash. Disable this on all hosts if a firewall can
         /// briefly reject packets [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
-              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+              require_equals = true, value_name = "BOOL", hide_possible_values = true,
+              help_heading = JUDGING)]
         pub trust_refusals: Option<bool>,
 
         /// Expected packet loss on this host's links, which is not reported as a finding; 0.01% to
         /// 10% [default: 0.1%]
-        #[arg(long, value_name = "PERCENT")]
+        #[arg(long, value_name = "PERCENT", help_heading = THIS_HOST)]
         pub normal_loss: Option<Loss>,
 
         /// Probe one non-neighbour every ten intervals, to detect partitions that heartbeats miss
         /// [default: true]
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
-              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+              require_equals = true, value_name = "BOOL", hide_possible_values = true,
+              help_heading = ALL_HOSTS)]
         pub roving_probes: Option<bool>,
 
         /// Allow a non-loopback address without encryption, although messages can then be forged
         #[arg(long, num_args = 0..=1, default_missing_value = "true",
-              require_equals = true, value_name = "BOOL", hide_possible_values = true)]
+              require_equals = true, value_name = "BOOL", hide_possible_values = true,
+              help_heading = ALL_HOSTS)]
         pub insecure_plaintext: Option<bool>,
 
         /// Log level: off, error, warn, info, debug or trace. You can also set it per module:
         /// `info,phi_agent::proto=debug` [default: info]
-        #[arg(long, value_name = "LEVEL")]
+        #[arg(long, value_name = "LEVEL", help_heading = THIS_HOST)]
         pub log: Option<LogLevels>,
 
         /// Log format: text or json [default: text]
-        #[arg(long, value_enum, hide_possible_values = true)]
+        #[arg(long, value_enum, hide_possible_values = true, help_heading = THIS_HOST)]
         pub log_format: Option<LogFormat>,
 
         /// Services with health checks that the agent runs. They have no flag or variable.

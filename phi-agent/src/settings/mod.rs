@@ -9,6 +9,7 @@
 //! 1. In `layer.rs`, add a field to [`Layer`] with its help text. The flag, the variable, the key
 //!    of the file, the precedence and the line of `check-config` follow from this field. If the
 //!    default depends on the watched member, only the help text names it, as `[default: …]`.
+//!    Its `help_heading` says on which hosts the setting belongs.
 //! 2. In the same file, pass the value on. `Layer::complete` fills the options of the agent, and
 //!    `Layer::detection` the parameters of the detector.
 //! 3. Use the value where it takes effect, such as in [`Detection`](crate::proto::Detection).

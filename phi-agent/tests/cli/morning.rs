@@ -101,9 +101,19 @@ fn the_heading_of_the_events_covers_no_outage_that_was_dropped() {
 }
 
 #[test]
+fn check_config_and_the_help_say_where_tolerate_pause_belongs() {
+    let (_, text, _) = outcome(&["check-config", "--tolerate-pause=10s"]);
+    assert!(text.contains("If this host pauses, set tolerate-pause on all other hosts"), "{text}");
+    let (_, help, _) = outcome(&["run", "--help"]);
+    let (_, section) = help.split_once("judges others (set these on all hosts)").expect(&help);
+    assert!(section.contains("--tolerate-pause") && !section.contains("--bind"), "{help}");
+}
+
+#[test]
 fn check_config_names_the_cap_of_a_threshold() {
     let text = |flags: &[&str]| outcome(&[&["check-config"], flags].concat()).1;
-    let cap = "No threshold delays that beyond 5s. To tolerate longer pauses, set tolerate-pause.";
+    let cap = "No threshold delays that beyond 5s. To tolerate longer pauses, set tolerate-pause \
+               on all hosts.";
     assert!(text(&["--threshold=12"]).contains(cap));
     assert!(text(&["--threshold=12", "--tolerate-pause=8750ms"]).contains("beyond 10s."));
     assert!(!text(&[]).contains("No threshold"));
