@@ -42,7 +42,8 @@ Example:
   phi watch db3 --every 1s
 
 The most suspected members come first. The level is 0 while a member is heard, 2 to 8 while it is
-silent, and 10 when it is absent. φ is the raw level of the link, if this host monitors the member.
+silent, and 10 when it is absent. φ says how unusual the silence is on the link to this host, if
+this host observes the member. The level is not computed from φ.
 If you name a member, the command queries its observers. Press q to quit.";
 
 pub(super) async fn run(args: &WatchArgs) -> Exit {

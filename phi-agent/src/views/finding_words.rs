@@ -47,7 +47,7 @@ pub(super) fn what(it: &Finding) -> String {
         Kind::Flapping if it.hint == Some(Hint::IsOwn) => {
             format!("this host has lost contact with the majority {amount} times in ten minutes")
         }
-        Kind::Flapping => format!("{who} has failed {amount} times in ten minutes"),
+        Kind::Flapping => format!("{who} went down {amount} times in ten minutes"),
         Kind::Lossy => format!("{} % of {} is lost{links}", percent(amount), traffic(it)),
         Kind::Cut => format!("{} does not arrive{links}{}", traffic(it), others(it)),
         Kind::Slow if it.direction == Some(Direction::Within) => {
@@ -116,7 +116,7 @@ pub(super) fn advice(it: &Finding) -> String {
     let has_place = matches!(&it.subject, Subject::Label(key, _) if is_place(key));
     let text = match (it.kind, &it.subject, &it.hint) {
         (_, Subject::Service(host, _), _) => {
-            return format!("read its log on {}: it recovers, but fails again", host.name);
+            return format!("read its log on {}: it recovers, but goes down again", host.name);
         }
         (Kind::Stalling, ..) => "look for swapping, a CPU limit, or a busy hypervisor: vmstat 1",
         (_, _, Some(Hint::SharesAddress(other))) => {

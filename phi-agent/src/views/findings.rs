@@ -301,6 +301,14 @@ mod tests {
     }
 
     #[test]
+    fn a_member_that_flaps_is_not_called_failed() {
+        let host = Subject::Host(Who { name: "db7".parse().unwrap(), id: NodeId::from_bits(7) });
+        let flaps = Finding { amount: 3, ..finding(Kind::Flapping, host, None) };
+        let view = FindingView::new(&flaps, flaps.seen);
+        assert_eq!(view.what, "it went down 3 times in ten minutes");
+    }
+
+    #[test]
     fn advice_blames_hardware_only_if_nothing_else_is_known() {
         let name = |text: &str| text.parse::<Name>().unwrap();
         let host = || Subject::Host(Who { name: name("db7"), id: NodeId::from_bits(7) });
