@@ -52,6 +52,22 @@ fn check(document: &str, name: &str, expected: &str) {
     assert_eq!(found, expected, "{document} differs; accept it with PHI_ACCEPT_DOCUMENTS=1");
 }
 
+/// Returns the settings under each heading of the help, which says on which hosts they belong.
+fn settings_by_scope() -> Vec<(String, Vec<Key>)> {
+    let command = cli::command();
+    let run = command.find_subcommand("run").expect("a command");
+    let mut scopes: Vec<(String, Vec<Key>)> = Vec::new();
+    for key in settings() {
+        let flag = run.get_arguments().find(|flag| flag.get_long() == key.flag.strip_prefix("--"));
+        let heading = flag.expect("a flag").get_help_heading().expect("each setting has a scope");
+        match scopes.iter_mut().find(|(known, _)| known.as_str() == heading) {
+            Some((_, group)) => group.push(key),
+            None => scopes.push((heading.to_owned(), vec![key])),
+        }
+    }
+    scopes
+}
+
 #[test]
 fn the_table_of_settings_is_complete() {
     let row = |key: Key| {
@@ -61,12 +77,79 @@ fn the_table_of_settings_is_complete() {
         let default = default.unwrap_or_else(|| "none".to_owned());
         format!("| `{name}`{flag} | {help} | {default} |\n")
     };
-    let rows: String = settings().map(row).collect();
-    check(
-        "docs/reference/settings.md",
-        "settings",
-        &format!("| key | meaning | default |\n|---|---|---|\n{rows}"),
-    );
+    let mut tables = String::new();
+    for (scope, group) in settings_by_scope() {
+        let rows: String = group.into_iter().map(row).collect();
+        writeln!(tables, "### {scope}\n\n| key | meaning | default |\n|---|---|---|\n{rows}")
+            .expect("text");
+    }
+    check("docs/reference/settings.md", "settings", &tables);
+}
+
+/// Checks that the tables under a heading have one row for each of the `names`, and no other.
+fn check_rows(document: &str, heading: &str, mut names: Vec<String>) {
+    let text = fs::read_to_string(path_of(document)).expect("a document");
+    let (_, rest) = text.split_once(&format!("\n## {heading}\n")).expect("the heading");
+    let section = rest.lines().take_while(|line| !line.starts_with("## "));
+    let mut rows: Vec<&str> =
+        section.filter_map(|line| line.strip_prefix("| `")?.split('`').next()).collect();
+    assert!(!rows.is_empty(), "{document} has no table under {heading}");
+    rows.sort_unstable();
+    names.sort_unstable();
+    assert_eq!(rows, names, "{document}: {heading}");
+}
+
+#[test]
+#[cfg_attr(not(feature = "sim"), ignore = "one command needs the simulator")]
+fn the_reference_lists_every_command() {
+    let program = cli::command();
+    let mut names = Vec::new();
+    for command in program.get_subcommands().filter(|command| !command.is_hide_set()) {
+        let name = format!("phi {}", command.get_name());
+        names.extend(command.get_subcommands().map(|inner| format!("{name} {}", inner.get_name())));
+        names.push(name);
+    }
+    check_rows("docs/reference/commands.md", "All commands", names);
+}
+
+#[test]
+fn the_reference_lists_every_route() {
+    let document = include_str!("../../openapi/phi.json");
+    let document: serde_json::Value = serde_json::from_str(document).expect("JSON");
+    let mut routes = Vec::new();
+    for (path, item) in document["paths"].as_object().expect("the paths") {
+        let methods = item.as_object().expect("a path").keys().filter(|key| *key != "parameters");
+        routes.extend(methods.map(|method| format!("{} {path}", method.to_uppercase())));
+    }
+    check_rows("docs/reference/api.md", "All routes", routes);
+}
+
+/// Returns the names of an enum's variants in kebab case, as the API writes them.
+fn variants(file: &str, opening: &str) -> Vec<String> {
+    let source = fs::read_to_string(path_of(file)).expect("a source file");
+    let (_, rest) = source.split_once(opening).expect("the enum");
+    let body = rest.lines().map(str::trim).take_while(|line| *line != "}");
+    let mut names = Vec::new();
+    for line in body.filter(|line| line.starts_with(char::is_uppercase)) {
+        let mut name = String::new();
+        for letter in line.chars().take_while(char::is_ascii_alphabetic) {
+            if letter.is_ascii_uppercase() && !name.is_empty() {
+                name.push('-');
+            }
+            name.push(letter.to_ascii_lowercase());
+        }
+        names.push(name);
+    }
+    names
+}
+
+/// Method: read the enums as text, because a test cannot iterate over their variants.
+#[test]
+fn the_reference_lists_every_reason() {
+    let page = "docs/reference/states.md";
+    check_rows(page, "Reasons of a member", variants("src/views/terms.rs", " Reason {"));
+    let of_services = variants("node/src/wire/service.rs", "pub enum ServiceReason {");
+    check_rows(page, "Reasons of a service", of_services);
 }
 
 /// Method: read the descriptions that a running agent gives to Prometheus.
@@ -165,14 +248,18 @@ const SAMPLE_HEAD: &str = "\
 #[test]
 fn the_sample_of_the_config_file_is_complete() {
     let mut sample = SAMPLE_HEAD.to_owned();
-    for Key { name, help, default, .. } in settings() {
-        let example = EXAMPLES.iter().find(|(known, _)| *known == name);
-        let line = format!("{name} = {}", example.expect("an example").1);
-        let file = tempfile::NamedTempFile::new().expect("a temporary file");
-        fs::write(file.path(), &line).expect("writable");
-        Sources::default().over_file(file.path()).expect("a legal example");
-        let default = default.map(|default| format!("# Default: {default}\n")).unwrap_or_default();
-        write!(sample, "\n# {help}\n{default}#{line}\n").expect("text");
+    for (scope, group) in settings_by_scope() {
+        writeln!(sample, "\n# ---- {scope} ----").expect("text");
+        for Key { name, help, default, .. } in group {
+            let example = EXAMPLES.iter().find(|(known, _)| *known == name);
+            let line = format!("{name} = {}", example.expect("an example").1);
+            let file = tempfile::NamedTempFile::new().expect("a temporary file");
+            fs::write(file.path(), &line).expect("writable");
+            Sources::default().over_file(file.path()).expect("a legal example");
+            let default =
+                default.map(|default| format!("# Default: {default}\n")).unwrap_or_default();
+            write!(sample, "\n# {help}\n{default}#{line}\n").expect("text");
+        }
     }
     sample.push_str(
         "\n# A service that the agent checks itself. Such tables must follow all other settings\n\

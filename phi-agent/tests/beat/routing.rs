@@ -1,4 +1,4 @@
-//! Goal: the list to route by follows real servers, and the README's client follows that list.
+//! Goal: the list to route by follows real servers, and the tutorial's client follows that list.
 
 use std::fs;
 use std::net::TcpListener;
@@ -87,13 +87,13 @@ fn a_closed_port_and_a_maintenance_take_a_running_program_out_with_a_reason() {
 }
 
 #[test]
-fn the_first_block_of_the_readme_runs_as_printed() {
+fn the_client_of_the_tutorial_runs_as_printed() {
     if Need::Python3.is_missing() {
         return;
     }
-    let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md");
-    let readme = fs::read_to_string(readme).expect("text");
-    let block = readme.split("```").nth(1).and_then(|block| block.strip_prefix("python"));
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/start/tutorial.md");
+    let page = fs::read_to_string(page).expect("text");
+    let block = page.split("```").find_map(|block| block.strip_prefix("python"));
     let host = Host::start();
     let programs = Path::new(PHI).parent().expect("a directory").display();
     let path = format!("{programs}:{}", std::env::var("PATH").expect("it is set"));

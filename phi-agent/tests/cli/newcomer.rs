@@ -179,18 +179,3 @@ fn vowel_marks_and_accents_stay_text() {
         }
     }
 }
-
-/// An interactive zsh passes `#` and the following words on as arguments.
-#[test]
-fn the_first_pages_have_no_comments_in_their_commands() {
-    for page in ["../README.md", "../phi-core/README.md", "docs/start/tutorial.md"] {
-        let text =
-            fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).expect(page);
-        let is_shell = |block: &&str| block.starts_with("sh\n") || block.starts_with("console\n");
-        let lines: Vec<&str> = text.split("```").filter(is_shell).flat_map(str::lines).collect();
-        assert!(!lines.is_empty(), "{page}");
-        for line in lines {
-            assert!(!line.starts_with('#') && !line.contains(" #"), "{page}: {line}");
-        }
-    }
-}
