@@ -10,10 +10,8 @@ FROM ${BUILD_IMAGE} AS build
 ARG PROFILE=release
 WORKDIR /src
 COPY . .
-# The caches outlive this layer, so an edit rebuilds only the crates that it affects.
-RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
-    --mount=type=cache,id=phi-target,target=/src/target,sharing=locked \
-    cargo install --locked --path phi-agent --bin phi --profile "$PROFILE" --root /out
+# No cache mounts: they need BuildKit, and Docker without the buildx plugin has only the classic builder.
+RUN cargo install --locked --path phi-agent --bin phi --profile "$PROFILE" --root /out
 
 FROM ${BASE_IMAGE}
 COPY --from=build /out/bin/phi /usr/bin/phi
