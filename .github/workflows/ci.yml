@@ -77,6 +77,11 @@ jobs:
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           command: check advisories
+      - uses: EmbarkStudios/cargo-deny-action@v2
+        if: ${{ !cancelled() }}
+        with:
+          manifest-path: phi-agent/kube/Cargo.toml # the controller is a workspace of its own
+          command: check advisories
 
   library:
     strategy:
