@@ -1,5 +1,5 @@
 # Three agents, a web server that one of them checks, and the web UI: `docker compose up`.
-# The tutorial has the steps: phi-agent/docs/start/tutorial.md. This is a demo, not a deployment.
+# The tutorial has the steps: phi-agent/docs/start/docker.md. This is a demo, not a deployment.
 name: phi
 
 x-agent: &agent
