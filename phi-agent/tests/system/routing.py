@@ -48,7 +48,10 @@ class Proxy:
         self.folder.mkdir()
         upstream = self.folder / "web.conf"
         upstream.write_text("upstream web { server 127.0.0.1:1; }")
-        server = f"listen unix:{self.folder}/sock; location / {{ proxy_pass http://web; }}"
+        (location,) = re.findall(r"```nginx\n([^`]*)", GUIDE.read_text())
+        # Without the guide's timeout, each request that goes to a dead host fails.
+        bare = "location /bare { proxy_pass http://web; }"
+        server = f"listen unix:{self.folder}/sock; {location} {bare}"
         start_nginx(host, self.folder, f"include {upstream}; server {{ {server} }}")
 
         script = textwrap.dedent(re.findall(r"```sh\n([^`]*)", GUIDE.read_text())[0])
@@ -68,20 +71,20 @@ class Proxy:
     def lists_all(self) -> bool:
         return self.sizes()[-1:] == [WEB_SERVERS]
 
-    def fails_request(self) -> bool:
+    def fails_request(self, path: str, limit_s: float) -> bool:
         try:
-            with contextlib.closing(connect(self.folder / "sock", 1)) as connection:
-                connection.request("GET", "/")
+            with contextlib.closing(connect(self.folder / "sock", limit_s)) as connection:
+                connection.request("GET", path)
                 return connection.getresponse().status != http.HTTPStatus.OK
         except (OSError, http.client.HTTPException):
             return True
 
-    def failed_requests(self, seconds: float) -> int:
+    def failed_requests(self, seconds: float, path: str = "/", limit_s: float = 2) -> int:
         """Sends requests at a steady rate, however long each one takes."""
         with ThreadPoolExecutor(REQUESTS_PER_S) as pool:
             requests = []
             for _ in range(round(seconds * REQUESTS_PER_S)):
-                requests.append(pool.submit(self.fails_request))
+                requests.append(pool.submit(self.fails_request, path, limit_s))
                 time.sleep(1 / REQUESTS_PER_S)
             return sum(request.result() for request in requests)
 
@@ -120,7 +123,7 @@ def route(program: Path) -> Figures:
 
         time.sleep(CALM_S)
         with ThreadPoolExecutor() as pool:
-            counts = [pool.submit(proxy.failed_requests, 8) for proxy in (early, plain)]
+            counts = [pool.submit(proxy.failed_requests, 8, "/bare", 1) for proxy in (early, plain)]
             time.sleep(1 + random.random())
             bed.power_off(random.choice(webs))
             failed_early, failed_plain = (count.result() for count in counts)
@@ -130,6 +133,30 @@ def route(program: Path) -> Figures:
         "failed_requests_below_2": (failed_early, 2 * dead_share),
         "failed_requests": (failed_plain, 5 * dead_share),
     }
+
+
+def route_retries(program: Path) -> Figures:
+    """With the guide's `location`, no request fails after a blackout, or when a host dies."""
+    with testbed(program, WEB_SERVERS + 1) as bed, ThreadPoolExecutor() as pool:
+        *webs, proxy_host = bed.hosts
+        for web in webs:
+            start_nginx(web, web.folder, 'server { listen 80; return 200 "served"; }')
+            web.declare('[services.web]\nport = 80\nhttp = "/"\n')
+        proxy = Proxy(proxy_host, is_early=True)
+        until(proxy.lists_all, "the proxy lists all servers")
+        time.sleep(LEARN_S)
+
+        # The agents are spared, because a new list would make nginx forget its failed connects.
+        bed.drop(f'iifname "{proxy_host.name}" tcp dport 80')
+        during = pool.submit(proxy.failed_requests, 1)
+        time.sleep(1)
+        bed.drop()
+        after_blackout = proxy.failed_requests(4)
+        during.result()
+
+        bed.power_off(random.choice(webs))
+        after_power_loss = proxy.failed_requests(6)
+    return {"after_blackout": (after_blackout, 0), "after_power_loss": (after_power_loss, 0)}
 
 
 def route_floor(program: Path) -> Figures:
@@ -181,7 +208,7 @@ def route_handler(program: Path) -> Figures:
         def has_loaded(server: str) -> bool:
             is_valid = "successful" in own.output("nginx -e stderr -p early -c nginx.conf -t")
             upstream = (proxy.folder / "web.conf").read_text()
-            return is_valid and re.findall(r"server (.*?);", upstream) == [server]
+            return is_valid and re.findall(r"server (\S+) max_fails=0;", upstream) == [server]
 
         own.output("phi beat web --every 1h")
         web.output("phi beat web --every 1h --port 81")
@@ -300,4 +327,4 @@ def scheduler(program: Path) -> Figures:
     }
 
 
-ROUTING = (route, route_floor, route_handler, early_warning, scheduler)
+ROUTING = (route, route_retries, route_floor, route_handler, early_warning, scheduler)
