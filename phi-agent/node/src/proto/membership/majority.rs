@@ -89,7 +89,7 @@ pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, c
     if is_known(id, members) {
         let terms = terms(members, cx);
         members.tally.proofs.on_answer(id, sent, terms);
-        members.tally.poll.on_answer(id);
+        members.tally.poll.on_answer(id, terms);
     }
 }
 

@@ -84,6 +84,8 @@ pub(crate) enum Goal {
 pub(crate) struct Poll {
     /// This node's place in line, if it is one of the first.
     turn: Option<usize>,
+    /// Whether it is one of the first, but takes no turn because too many members are silent.
+    reaches_too_few: bool,
     asked: BTreeMap<NodeId, Asked>,
     round: Option<Round>,
     /// The members that get a probe with the next batches.
@@ -117,9 +119,17 @@ impl Poll {
         self.turn.is_some()
     }
 
-    pub(crate) fn on_answer(&mut self, id: NodeId) {
-        if let Some(asked) = self.asked.get_mut(&id) {
-            asked.unanswered = 0;
+    /// Records a direct answer of `id`, such as the echo in a heartbeat.
+    pub(crate) fn on_answer(&mut self, id: NodeId, terms: Terms) {
+        let Some(asked) = self.asked.get_mut(&id) else { return };
+        // If the member is still being asked, packet loss explains its silence.
+        let is_link_back =
+            asked.unanswered >= UNANSWERED_MAX && terms.now > asked.last + terms.interval;
+        asked.unanswered = 0;
+        // The other links may be back too. Then the members behind this node leave the turn to it,
+        // and without a turn it would never ask the silent ones again.
+        if is_link_back && self.reaches_too_few {
+            self.restart();
         }
     }
 
@@ -249,7 +259,9 @@ impl Poll {
             let reached = up(table).filter(|member| !self.is_silent(member));
             reached.take(terms.needed()).count() == terms.needed()
         };
-        let has_turn = ahead.len() < TURNS.len() && reaches_enough();
+        let is_among_first = ahead.len() < TURNS.len();
+        let has_turn = is_among_first && reaches_enough();
+        self.reaches_too_few = is_among_first && !has_turn;
         self.turn = has_turn.then_some(ahead.len());
         ahead
     }
@@ -495,6 +507,27 @@ mod tests {
             run_a_second(&mut fourth, |_| true);
         }
         assert_eq!(fourth.0.tally.poll.turn, None);
+    }
+
+    #[test]
+    fn the_first_in_line_takes_its_turn_again_only_when_a_broken_link_is_back() {
+        let (reached, silent) = (id(5), id(200));
+        for (answering, after_ms, turn) in
+            [(silent, 2_000, Some(0)), (reached, 2_000, None), (silent, 100, None)]
+        {
+            let mut first = member(1, 400);
+            for _ in 0..6 {
+                run_a_second(&mut first, |other| other < 9);
+            }
+            let (members, net) = &mut first;
+            let (tally, table) = members.tally_mut();
+            assert_eq!(tally.poll.turn, None);
+            tally.poll.probe(answering, table, net);
+            net.cx.now = net.cx.now + Duration::from_millis(after_ms);
+            majority::on_answer(answering, net.cx.now, members, &net.cx);
+            majority::on_beat(net.cx.me.config().identity.interval, members, &mut net.cx);
+            assert_eq!(members.tally.poll.turn, turn, "{answering:?} after {after_ms} ms");
+        }
     }
 
     #[test]
