@@ -1,7 +1,6 @@
 //! `phi services` and `phi status HOST/SERVICE`.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use comfy_table::{Table, presets};
 

@@ -190,7 +190,7 @@ impl Failures {
 
     /// Drops the old failures. Returns whether any are left.
     fn keep(&mut self, now: Timestamp) -> bool {
-        self.times.retain(|at| at + WINDOW > now);
+        self.times.retain(|at| *at + WINDOW > now);
         !self.times.is_empty()
     }
 

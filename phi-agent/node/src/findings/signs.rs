@@ -46,7 +46,7 @@ impl Signs {
     /// whether any is new.
     pub(super) fn update(&mut self, node: &Node, now: Timestamp) -> bool {
         let mut has_news = false;
-        self.gone.retain(|_, at| now < at + CURRENT + NOTICE);
+        self.gone.retain(|_, at| now < *at + CURRENT + NOTICE);
         self.kept.retain(|_, kept| {
             let it = aged(*kept, now);
             // With the margin, all signs of one fault outlast its finding, and end with it.
@@ -55,7 +55,7 @@ impl Signs {
         for (owner, mut it) in node.records().into_iter().flat_map(|all| all.link_reports(now)) {
             let gone = self.gone.get(&owner).max(self.gone.get(&it.peer));
             let is_explained = it.symptom != Symptom::Stalls
-                && gone.is_some_and(|at| now - it.ages.seen <= at + NOTICE);
+                && gone.is_some_and(|at| now - it.ages.seen <= *at + NOTICE);
             // `Gaps` is weaker evidence of loss, so both symptoms share one entry.
             let symptom = if it.symptom == Symptom::Gaps { Symptom::Loss } else { it.symptom };
             let known = self.kept.get(&(owner, it.peer, symptom)).map(|kept| aged(*kept, now));

@@ -73,8 +73,8 @@ mod tests {
     #[test]
     fn three_outages_in_a_minute_flap_until_it_has_been_up_for_thirty_seconds() {
         for reason in [CheckFailed, CheckTimeout, Exited, Killed] {
-            assert_eq!(flapping_seconds(reason, &[1, 3, 60]), Vec::from_iter(60..91));
-            assert_eq!(flapping_seconds(reason, &[1, 3, 60, 89]), Vec::from_iter(60..120));
+            assert_eq!(flapping_seconds(reason, &[1, 3, 60]), (60..91).collect::<Vec<_>>());
+            assert_eq!(flapping_seconds(reason, &[1, 3, 60, 89]), (60..120).collect::<Vec<_>>());
             assert!(flapping_seconds(reason, &[1, 3, 61]).is_empty());
             assert!(flapping_seconds(reason, &[1, 2, 3, 4, 5, 9]).is_empty());
         }

@@ -53,11 +53,12 @@
 //!
 //! `routing` checks the list that clients route by, on 2 to 16 hosts with one service. Hosts hang
 //! while their kernel answers, lose power, shut down with agent and server in either order, and
-//! take over addresses. Meanwhile, agents restart alone or all at once, and links break. Some sites
-//! drop ICMP. Ten times a second, the checker reads the list of each agent that is not stale, with
-//! `below=2` and without a floor. A server that cannot serve must leave it within 20 s, and must
-//! not return before it serves again. A healthy one must stay. `docs/guides/route.md` has the
-//! exceptions. The limits are those of the default profile.
+//! take over addresses. Servers fail their checks, flap, and warm up slowly. Meanwhile, agents
+//! restart alone or all at once, and links break. Some sites drop ICMP, lose packets, or limit the
+//! rate of connections. Ten times a second, the checker reads the list of each agent that is not
+//! stale, with `below=2`, and on some sites with a label or a floor. A server that cannot serve
+//! must leave it within 20 s, and must not return before it serves again. A healthy one must stay.
+//! `docs/reference/limits.md` has the exceptions. The limits are those of the default profile.
 //!
 //! # Checkers
 //!
@@ -66,8 +67,8 @@
 //! are more than 1 s old.
 //!
 //! - `completeness`: all members report a dead member as down (`down-within`, and 6 s more after a
-//!   recent pause). A violation names the waits of the late member and of the slowest observers,
-//!   in seconds after the death.
+//!   recent pause; 17 s for an accuser without voters). A violation names the waits of the late
+//!   member and of the slowest observers, in seconds after the death.
 //! - `accuracy`: the majority never declares an undisturbed member down (`calm-for`).
 //! - `tolerated-pause`: on a healthy network, a pause that is shorter than `tolerate-pause` never
 //!   leads to down, even while other hosts die.
@@ -79,13 +80,13 @@
 //! - `majority`: a host that has reached a majority for 10 s holds it, and lists those members.
 //!   Within `agree-within`, it lists each known member that one hub reaches, and has its record.
 //! - `split-brain`: two sides of a partition never both hold a majority, under the assumptions in
-//!   `docs/design/protocol.md` (`down-within`).
+//!   "The majority" of `docs/reference/limits.md` (`down-within`).
 //! - `incarnations`: incarnations never decrease unless a disk was restored. No incarnation or
 //!   member is invented.
 //! - `records`: all members learn each other's services, labels and version (`agree-within`,
 //!   tripled above 250 members).
 //! - `false-failure`: a healthy service or host is not reported as failed, with the exceptions in
-//!   `docs/reference/services.md` (`calm-for`).
+//!   "When failed can be wrong" of `docs/reference/limits.md` (`calm-for`).
 //! - `missed-failure`: all members report a dead service as failed, if there can be evidence. The
 //!   limit is `down-within` without other faults, plus any grace period, check interval and
 //!   maintenance.

@@ -155,8 +155,7 @@ impl Process {
         config: Config,
         seed: &[u8; 32],
         disk: Disk,
-        boot: Boot,
-        boot_id: BootId,
+        (boot_id, boot): (BootId, Boot),
         now: Timestamp,
     ) -> Self {
         // The world is the name server, so seeds are addresses from the start.

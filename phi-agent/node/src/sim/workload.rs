@@ -44,6 +44,14 @@ pub(super) enum Watch {
     Settings,
 }
 
+/// What all servers of a site have in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Monitoring {
+    NoPort,
+    Port,
+    PortAndCheck,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Life {
     /// It has started, and does not work yet. Only programs with a grace period say so.
@@ -89,8 +97,8 @@ pub(super) fn is_open(programs: &[Program], port: u16) -> bool {
 }
 
 /// Returns what an agent finds at a port of its own host, which has the address `ip`. Programs
-/// listen on all addresses.
-pub(super) fn check(programs: &[Program], ip: IpAddr, check: &OwnCheck) -> Checked {
+/// listen on all addresses. Returns `None` if the driver would skip the check.
+pub(super) fn check(programs: &[Program], ip: IpAddr, check: &OwnCheck) -> Option<Checked> {
     let probe = if is_open(programs, check.port.get()) {
         ConnectProbe::Accepted
     } else {
@@ -102,7 +110,7 @@ pub(super) fn check(programs: &[Program], ip: IpAddr, check: &OwnCheck) -> Check
     if declared.any(|program| program.fails_check && program.name == check.id.service) {
         checked.result = CheckResult::Failed("status 503".to_owned());
     }
-    checked
+    check.trigger.fires(|| checked.listeners.clone()).then_some(checked)
 }
 
 impl Program {
@@ -138,13 +146,10 @@ impl Program {
     }
 
     /// Draws how a server with default settings is monitored, and starts it.
-    pub(super) fn server(
-        has_port: bool,
-        has_check: bool,
-        rng: &mut SimRng,
-        now: Timestamp,
-    ) -> Option<Self> {
+    pub(super) fn server(monitoring: Monitoring, rng: &mut SimRng, now: Timestamp) -> Option<Self> {
         let drawn = Self::draw(0, rng, now)?;
+        let has_port = monitoring != Monitoring::NoPort;
+        let has_check = monitoring == Monitoring::PortAndCheck;
         let watch = match drawn.watch {
             Watch::Settings if !has_port => Watch::Parent,
             Watch::Parent if has_check => Watch::Check,

@@ -3,7 +3,6 @@
 //! This code does no IO. It works on the recorded events, and on the times of the failures.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use phi_core::Timestamp;
 use serde::Serialize;

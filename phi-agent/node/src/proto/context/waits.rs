@@ -1,7 +1,6 @@
 //! What each open verdict is waiting for. It is only for explanations: no decision reads it.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use phi_core::Timestamp;
 

@@ -66,7 +66,7 @@ impl Denials {
 
     /// Returns whether the process with the higher session has had its time to give way.
     pub(crate) fn has_waited(&mut self, now: Timestamp) -> bool {
-        now >= self.waits_since.get_or_insert(now) + HEAD_START
+        now >= *self.waits_since.get_or_insert(now) + HEAD_START
     }
 
     /// Records that the member at `addr` accepts this node.

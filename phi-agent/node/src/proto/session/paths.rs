@@ -111,7 +111,7 @@ impl Paths {
 
     pub(crate) fn expire(&mut self, now: Timestamp) {
         self.joins.retain(|_, join| now < join.until + KEPT_FOR);
-        self.calls.retain(|_, until| now < until + KEPT_FOR);
+        self.calls.retain(|_, until| now < *until + KEPT_FOR);
     }
 }
 

@@ -10,6 +10,7 @@ use crate::proto::state::{Liveness, State};
 
 /// All that other members and processes claim about one member.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Claims {
     /// Whether two members have said the same about its process.
     pub(crate) is_confirmed: bool,

@@ -1,7 +1,5 @@
 //! What this node says about a member: to others, and to the users of the agent.
 
-use std::time::Duration;
-
 use phi_core::Timestamp;
 
 use super::history::{Account, Age};

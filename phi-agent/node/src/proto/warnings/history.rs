@@ -62,7 +62,7 @@ impl History {
         warned.last_began = now;
         warned.last_length = None;
         match warned.buckets.back_mut() {
-            Some((began, count)) if now < began + BUCKET => *count += 1,
+            Some((began, count)) if now < *began + BUCKET => *count += 1,
             Some(_) | None => warned.buckets.push_back((now, 1)),
         }
         log!(debug, name = %member.name, own = is_own, "Warning: a member is silent");
@@ -104,7 +104,7 @@ impl History {
             return;
         }
         self.recent.retain(|id, warned| {
-            warned.buckets.retain(|(began, _)| now < began + RECENT);
+            warned.buckets.retain(|(began, _)| now < *began + RECENT);
             !warned.buckets.is_empty() && table.get(*id).is_some()
         });
     }

@@ -81,14 +81,18 @@ impl Host {
             let now = self.registry.due_at().min(self.now);
             self.registry.judge(now);
             for check in self.registry.take_checks() {
-                let checked = self.answer(&check);
-                if check.trigger.fires(|| checked.listeners.clone()) {
-                    self.registry.on_checked(&checked, now);
-                    self.checks += 1;
-                }
+                self.make(&check, now);
             }
         }
         self
+    }
+
+    fn make(&mut self, check: &OwnCheck, now: Timestamp) {
+        let checked = self.answer(check);
+        if check.trigger.fires(|| checked.listeners.clone()) {
+            self.registry.on_checked(&checked, now);
+            self.checks += 1;
+        }
     }
 
     fn answer(&self, check: &OwnCheck) -> Checked {

@@ -16,6 +16,7 @@ use crate::wire::service::ServiceReason::{self, AgentRestarted, Alive};
 use crate::wire::service::{Place, ServiceState};
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(in crate::services) struct ByCheck {
     pub(super) said: Said,
     state: State,

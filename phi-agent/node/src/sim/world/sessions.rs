@@ -47,7 +47,7 @@ impl World {
         let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };
         host.process = config.map(|config| {
             let mut process =
-                Process::start(config, &seed, host.disk.clone(), boot, host.boot_id, now);
+                Process::start(config, &seed, host.disk.clone(), (host.boot_id, boot), now);
             if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {
                 process.keep_replica();
             }

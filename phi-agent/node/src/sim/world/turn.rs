@@ -139,11 +139,9 @@ impl World {
             }
             process.proceed(host.socket.front().map_or(now, |unread| unread.at), now, outputs);
             // A connect on the same host needs no network, and no time.
-            for own in std::mem::take(&mut outputs.own_checks) {
-                let checked = check(&host.programs, host.place.addr().ip(), &own);
-                if own.trigger.fires(|| checked.listeners.clone()) {
-                    process.handle(Input::Answered(&Answer::Own(Box::new(checked))), now, outputs);
-                }
+            let (due, ip) = (std::mem::take(&mut outputs.own_checks), host.place.addr().ip());
+            for checked in due.iter().filter_map(|own| check(&host.programs, ip, own)) {
+                process.handle(Input::Answered(&Answer::Own(Box::new(checked))), now, outputs);
             }
         }
         let handled = u32::try_from(read + outputs.datagrams.len()).unwrap_or(u32::MAX);

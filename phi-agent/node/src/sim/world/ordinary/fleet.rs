@@ -11,7 +11,7 @@ use crate::sim::rng::SimRng;
 use crate::sim::scenario::SEEDS;
 use crate::sim::world::World;
 
-/// The guide to the installation builds a pair.
+/// Each cluster is a pair while it is being installed.
 pub(super) const MEMBERS_MIN: usize = 2;
 
 #[derive(Debug)]

@@ -1,4 +1,5 @@
-//! Compares a list with the truth, in both directions. Each exception is in `docs/guides/route.md`.
+//! Compares a list with the truth, in both directions. Each exception is under "The list to route
+//! by" in `docs/reference/limits.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -276,7 +277,7 @@ mod tests {
             for (number, host) in facts.hosts.iter_mut().enumerate() {
                 host.agent = Agent::Runs;
                 host.sick_for = (number < sick).then_some(Duration::ZERO);
-                host.outages = if number < flapping { 3 } else { 0 };
+                host.outages = 3 * u32::from(number < flapping);
             }
             facts.flapping.extend(0..flapping);
             facts.advance(Timestamp::ORIGIN + IN_WITHIN);

@@ -108,19 +108,7 @@ impl Site {
                 let server = self.rng.below(self.facts.layout.servers);
                 // Without a third host, no other member would reach the server.
                 if running.iter().any(|other| ![first, server].contains(other)) && first != server {
-                    let restarts = self.rng.chance(0.5);
-                    let end = if self.rng.chance(0.5) && running.contains(&server) {
-                        server
-                    } else {
-                        first
-                    };
-                    self.break_link([first, server], |site| {
-                        if restarts {
-                            site.pass_up_to(10 * SECOND);
-                            site.restart_in_turn(&[end]);
-                        }
-                        site.pass(LONG);
-                    });
+                    self.lose_link(first, server);
                 }
             }
             _ => {
@@ -130,6 +118,20 @@ impl Site {
                 }
             }
         }
+    }
+
+    /// Breaks one link. In half of the cases, the agent at one end restarts meanwhile.
+    fn lose_link(&mut self, reader: usize, server: usize) {
+        let restarts = self.rng.chance(0.5);
+        let is_server = self.rng.chance(0.5) && self.facts.running().contains(&server);
+        let end = if is_server { server } else { reader };
+        self.break_link([reader, server], |site| {
+            if restarts {
+                site.pass_up_to(10 * SECOND);
+                site.restart_in_turn(&[end]);
+            }
+            site.pass(LONG);
+        });
     }
 
     pub(super) fn restart_in_turn(&mut self, hosts: &[usize]) {

@@ -2,6 +2,7 @@
 
 use crate::services::Query;
 use crate::sim::rng::SimRng;
+use crate::sim::workload::Monitoring;
 use crate::wire::Labels;
 
 /// The first hosts run the service, and the rest are only clients.
@@ -17,14 +18,6 @@ pub(super) struct Layout {
     /// If clients ask for a label: how many of the first servers have it.
     pub(super) zone: Option<usize>,
     pub(super) floor: Option<usize>,
-}
-
-/// What all servers have in common.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Monitoring {
-    NoPort,
-    Port,
-    PortAndCheck,
 }
 
 impl Layout {

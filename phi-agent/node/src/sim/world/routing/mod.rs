@@ -23,10 +23,10 @@ use crate::sim::place::HostId;
 use crate::sim::rate_limit::RateLimit;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
-use crate::sim::workload::{Program, Watch};
+use crate::sim::workload::{Monitoring, Program, Watch};
 use checker::{Checker, List};
 use facts::Facts;
-use layout::{Layout, Monitoring};
+use layout::Layout;
 
 const CHECKER: &str = "routing";
 /// The time between two looks at all lists.
@@ -85,8 +85,7 @@ impl Site {
         for (index, host) in world.hosts.iter_mut().enumerate() {
             host.drops_icmp = layout.drops_icmp;
             host.rate_limit = layout.has_rate_limit.then(RateLimit::default);
-            let has_check = layout.monitoring == Monitoring::PortAndCheck;
-            let program = Program::server(layout.has_ports(), has_check, &mut rng, world.now);
+            let program = Program::server(layout.monitoring, &mut rng, world.now);
             host.programs.extend(program.filter(|_| index < layout.servers));
         }
         let mut facts = Facts::new(layout, world.now);

@@ -87,7 +87,7 @@ impl Site {
                 }
             }
             Step::FailCheck | Step::PassCheck => {
-                programs.for_each(|program| program.fails_check = step == Step::FailCheck)
+                programs.for_each(|program| program.fails_check = step == Step::FailCheck);
             }
             Step::Hang | Step::Resume => self.world.set_paused(id, step == Step::Hang),
             Step::PowerOff => self.world.kill(id, Phase::Dead, "host-death"),

@@ -85,35 +85,45 @@ fn the_floor_keeps_its_servers_while_their_agents_restart_or_all_fall_silent() {
     });
 }
 
+/// Stops the agents of all servers but the first. Returns each one with a look within 5 s.
+fn stop_agents_and_draw_looks(site: &mut Site) -> Vec<(usize, usize)> {
+    let hit = site.servers().split_off(1);
+    site.take_on(StopAgent, &hit, SECOND);
+    site.pass(2 * SECOND);
+    hit.into_iter().map(|host| (host, site.rng.below(50))).collect()
+}
+
 #[test]
-fn hosts_that_power_off_in_turn_stay_out_and_a_staggered_blip_leaves_half() {
-    for is_blip in [false, true] {
-        on_sites(5..=9, |site| {
-            let hit = site.servers().split_off(1);
-            let (client, all) = (site.client(), Hosts::all(site.facts.layout.hosts));
-            let ways = |host: usize| Ways::Both(Hosts::of([host]), all.clone());
-            site.take_on(StopAgent, &hit, SECOND);
-            site.pass(2 * SECOND);
-            if is_blip {
-                site.facts.blip_until = Timestamp::MAX;
+fn hosts_that_power_off_in_turn_stay_out() {
+    on_sites(5..=9, |site| {
+        let plan = stop_agents_and_draw_looks(site);
+        for look in 0..200 {
+            let before = site.kept[site.client()].clone();
+            for (host, _) in plan.iter().filter(|(_, at)| look == *at) {
+                site.take(PowerOff, *host);
             }
-            let ticks: Vec<_> = hit.iter().map(|host| (site.rng.below(50), *host)).collect();
-            for now in 0..200 {
-                let before = site.kept[client].clone();
-                for &(begins, host) in &ticks {
-                    if is_blip && (now == begins || now == begins + 60) {
-                        site.switch_cut(host, &ways(host), now == begins);
-                    } else if now == begins {
-                        site.take(PowerOff, host);
-                    }
-                }
-                site.pass(LOOK);
-                let list = &site.kept[client];
-                assert!(if is_blip { 2 * list.len() >= client } else { list.is_subset(&before) });
+            site.pass(LOOK);
+            assert!(site.kept[site.client()].is_subset(&before));
+        }
+        site.assert_without(&site.servers()[1..]);
+    });
+}
+
+#[test]
+fn a_staggered_blip_leaves_half_listed() {
+    on_sites(5..=9, |site| {
+        let plan = stop_agents_and_draw_looks(site);
+        site.facts.blip_until = Timestamp::MAX;
+        for look in 0..200 {
+            for &(host, at) in plan.iter().filter(|(_, at)| look == *at || look == at + 60) {
+                let ways = Ways::Both(Hosts::of([host]), Hosts::all(site.facts.layout.hosts));
+                site.switch_cut(host, &ways, look == at);
             }
-            site.assert_without(if is_blip { &[] } else { &hit });
-        });
-    }
+            site.pass(LOOK);
+            assert!(2 * site.kept[site.client()].len() >= site.servers().len());
+        }
+        site.assert_without(&[]);
+    });
 }
 
 #[test]

@@ -49,6 +49,26 @@ fn a_host_that_hangs_just_before_all_other_agents_restart_stays_out() {
 }
 
 #[test]
+fn the_only_server_of_a_missing_member_is_listed_only_if_its_host_answers() {
+    for (fault, expected) in [(Hang, 1), (PowerOff, 0)] {
+        let layout = Layout { servers: 1, ..Layout::plain(3) };
+        let listed_if_missing = |seed| {
+            let mut site = Site::new(&Scenario::named("routing").unwrap(), layout, seed, false);
+            site.take(fault, 0);
+            site.take_all(&[StopAgent, StartAgent], &[1, 2], 2 * SECOND);
+            site.pass(25 * SECOND);
+            // Its service is known only if the restarts have overlapped in the right way.
+            let id = site.world.hosts[0].id;
+            let node = site.world.process(HostId::new(2)).unwrap().node();
+            let is_missing = node.member(id)?.is_missing() && node.records()?.get(id).is_some();
+            is_missing.then(|| site.kept[2].len())
+        };
+        let sizes: Vec<_> = (0..200).filter_map(listed_if_missing).take(3).collect();
+        assert_eq!(sizes, [expected; 3]);
+    }
+}
+
+#[test]
 fn a_reader_that_restarts_after_a_warning_does_not_list_the_silent_host_again() {
     on_sites(3..=10, |site| {
         site.take(PowerOff, 0);
