@@ -67,7 +67,7 @@ pub struct ServiceObservation {
     written_reason: ServiceReason,
     usability: Usability,
     /// Whether it has failed at any time since it was last up or ended.
-    pub(super) has_outage_failed: bool,
+    has_outage_failed: bool,
     /// Whether the members can say if it has failed.
     pub(super) has_evidence: bool,
     /// Since when `failed` is what it is.
@@ -198,7 +198,17 @@ impl Board {
             let is_event = new.follow(skipped_end.as_ref().or(old), now);
             let is_newly_failed = new.failed && !new.has_outage_failed;
             new.has_outage_failed |= new.failed;
-            let seen = Seen { written, instance: new, node, records, is_starting, now };
+            let seen = Seen {
+                id,
+                member: &new.member,
+                written,
+                reason: new.reason,
+                has_outage_failed: new.has_outage_failed,
+                node,
+                records,
+                is_starting,
+                now,
+            };
             new.usability = old.map_or(Usability::UNSEEN, |old| old.usability).after(seen);
             // The level in an event is about this instance alone.
             new.suspicion = new.usability.level(node.suspicion(id, now), Needs::default());

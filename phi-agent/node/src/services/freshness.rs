@@ -1,4 +1,4 @@
-//! Remembers what this agent may have missed, and says whether a piece of evidence is still current.
+//! Remembers what this agent may have missed, and says whether evidence is still current.
 //!
 //! An agent can miss something in three ways: it does not run, it has no majority, or it hears none
 //! of the neighbours that bring it records. What it knew before may then be wrong, and must not

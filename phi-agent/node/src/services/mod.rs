@@ -15,6 +15,7 @@ mod exclusion;
 mod failure;
 mod flapping;
 mod freshness;
+mod ground;
 mod http;
 mod last_record;
 mod layer;

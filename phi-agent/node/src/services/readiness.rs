@@ -7,8 +7,8 @@ use phi_core::Timestamp;
 
 use super::catch_up::{CatchUp, Stale};
 use super::freshness::{Basis, Freshness};
+use super::ground::Ground;
 use super::unheard::Unheard;
-use super::verdict::Ground;
 use crate::ident::NodeId;
 use crate::proto::{Node, Reading};
 

@@ -6,10 +6,10 @@
 use phi_core::Timestamp;
 
 use super::agentless::{Agentless, Look};
-use super::board::ServiceObservation;
 use super::exclusion::Exclusion;
 use super::flapping::Flapping;
 use super::route::{Check, EvidenceAgainst, Facts, Needs};
+use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Member, Node, Reading, Suspicion};
 use crate::wire::service::{Service, ServiceReason};
 
@@ -37,10 +37,14 @@ enum Support {
 /// One reading of an instance.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seen<'a> {
+    pub(super) id: NodeId,
+    pub(super) member: &'a Name,
     /// What its record says, …
     pub(super) written: &'a Service,
     /// … and what this agent concludes from that.
-    pub(super) instance: &'a ServiceObservation,
+    pub(super) reason: ServiceReason,
+    /// Whether it has failed at any time since it was last up.
+    pub(super) has_outage_failed: bool,
     pub(super) node: &'a Node,
     pub(super) records: Reading<'a>,
     pub(super) is_starting: bool,
@@ -88,8 +92,8 @@ impl Usability {
         };
         let facts = Facts { check, evidence, clear_until };
         if facts != self.facts {
-            let ServiceObservation { member, name, reason, .. } = seen.instance;
-            log!(debug, %member, service = %name, ?reason, ?check, ?evidence, "New facts for routing");
+            let (member, service) = (seen.member, &seen.written.name);
+            log!(debug, %member, %service, ?check, ?evidence, "New facts for routing");
         }
         Self { facts, support, agentless, flapping, is_port_closed }
     }
@@ -143,10 +147,10 @@ impl<'a> Seen<'a> {
     fn support(self) -> Option<Support> {
         // After a failure, only a new sign of life counts, because its host may have rebooted. But
         // the floor exists for checks that have failed.
-        let has_failed = self.instance.has_outage_failed && !self.written.is_fallback;
+        let has_failed = self.has_outage_failed && !self.written.is_fallback;
         if has_failed || !self.may_serve() {
             None
-        } else if self.missed().is_some() || self.instance.reason == ServiceReason::CutOff {
+        } else if self.missed().is_some() || self.reason == ServiceReason::CutOff {
             Some(Support::WithoutAgent)
         } else if self.is_unconfirmed() {
             Some(Support::Unconfirmed)
@@ -158,22 +162,22 @@ impl<'a> Seen<'a> {
     /// Returns whether it served at the last news, and no verdict or maintenance has ended that.
     fn may_serve(self) -> bool {
         use ServiceReason::{AgentAbsent, Alive, CutOff, Outdated, Suspect};
-        let Self { written, instance, .. } = self;
+        let Self { written, reason, .. } = self;
         let has_served = written.reason == Alive || written.is_fallback || self.awaits_news();
         // Any other reason is a conclusion about the host or the service.
-        let is_open = instance.reason == written.reason
-            || matches!(instance.reason, AgentAbsent | CutOff | Outdated | Suspect);
-        has_served && is_open && !instance.maintenance
+        let is_open =
+            reason == written.reason || matches!(reason, AgentAbsent | CutOff | Outdated | Suspect);
+        has_served && is_open && !self.records.is_in_maintenance(self.id)
     }
 
     fn is_unconfirmed(self) -> bool {
-        self.may_serve() && (self.awaits_news() || self.instance.reason == ServiceReason::Outdated)
+        self.may_serve() && (self.awaits_news() || self.reason == ServiceReason::Outdated)
     }
 
     /// Returns whether it was up before its agent restarted, which cannot tell yet.
     fn awaits_news(self) -> bool {
         // An older agent does not say what a service was before the restart. Most were up.
-        let record = self.records.get(self.instance.id);
+        let record = self.records.get(self.id);
         let is_old = record.is_some_and(|record| !record.body.content.warns);
         self.written.was_up || is_old && self.written.reason == ServiceReason::AgentRestarted
     }
@@ -181,12 +185,12 @@ impl<'a> Seen<'a> {
     /// To an agent that is cut off, all others are silent. Only an earlier verdict still counts.
     fn is_explained_by_own_cut(self, evidence: EvidenceAgainst) -> bool {
         let is_suspect = self.missed().is_some_and(Member::is_present);
-        self.instance.reason == ServiceReason::CutOff && (evidence.is_weak() || is_suspect)
+        self.reason == ServiceReason::CutOff && (evidence.is_weak() || is_suspect)
     }
 
     /// Returns its member, unless that is up.
     fn missed(self) -> Option<&'a Member> {
-        self.node.member(self.instance.id).filter(|member| member.state.liveness != Liveness::Up)
+        self.node.member(self.id).filter(|member| member.state.liveness != Liveness::Up)
     }
 
     fn look(self) -> Option<Look<'a>> {

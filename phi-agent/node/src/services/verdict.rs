@@ -8,6 +8,8 @@ use phi_core::Timestamp;
 
 use super::board::{Board, ServiceObservation};
 use super::freshness::Basis;
+#[doc(hidden)]
+pub use super::ground::Ground;
 use super::readiness::Readiness;
 use crate::ident::{Name, ParseNameError};
 use crate::proto::{Liveness, Majority, Member, Node};
@@ -46,29 +48,6 @@ pub struct Verdict {
     pub ground: Ground,
     /// The answer has been the same, without any doubt, at least since then.
     pub since: Timestamp,
-}
-
-/// What decided an answer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
-#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
-pub enum Ground {
-    Majority,
-    Minority,
-    CatchingUp,
-    /// The wall clock has stepped ahead a little. The next answer shows whether anything changed.
-    Paused,
-    Unsettled,
-    NeverSeen,
-    /// It is down, but an agent or a reporter cannot say whether it has failed.
-    NoEvidence,
-    /// Some instances have failed, and it is not known which one was up last.
-    NoOrder,
-    /// The witnesses have not settled whether the host of an absent agent lives.
-    Unchecked,
-    HostFailed,
-    Member(Liveness),
-    Service(ServiceReason, Option<u8>),
 }
 
 /// Returns the answer about `who`, or about the majority.

@@ -100,6 +100,7 @@
 //!   most 64 + 4n outputs.
 //! - `traffic`: over 10 s, a member sends at most (50 + n) kB/s, and 2 kB/s once it has recovered
 //!   from the last fault. The three that collect proofs of the majority may then add 30 n B/s.
+//!   During faults, tables and records may also use the burst of the repair budget.
 //! - `events`: each change of the table emits an event, numbered without gaps. A snapshot plus its
 //!   events equals the list: the state, address, port and labels of members and services.
 //! - `invariants`: each node's caches equal its table, and every suspect, watch and open claim has

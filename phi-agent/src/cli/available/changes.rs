@@ -109,8 +109,8 @@ mod tests {
 
     fn list(numbers: Range<u64>) -> AvailableView {
         let target = |number| {
-            json!({"name": format!("w{number}"), "id": format!("\nphi: {number}"), "addr": "[::1]:1",
-                "ip": "::1", "port": 80, "labels": {"a": "\nphi: forged"}})
+            json!({"name": format!("w{number}"), "id": format!("\nphi: {number}"),
+                "addr": "[::1]:1", "ip": "::1", "port": 80, "labels": {"a": "\nphi: forged"}})
         };
         let available: Vec<_> = numbers.map(target).collect();
         let majority = json!({"present": 1, "known": 1, "held": true});

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use phi_node::proto::Profile;
-use phi_node::sim::{Moment, NAMED, Outcome, Scenario, run_with_story, safeguard_names};
+use phi_node::sim::{Moment, NAMED, Outcome, Scenario, State, run_with_story, safeguard_names};
 
 use super::{is_full, is_small, sweep};
 
@@ -76,7 +76,8 @@ fn digest(outcome: &Outcome, story: &[Moment]) -> u64 {
 /// Returns the reports of `down`, the false positives as incidents, the slowest detection of a
 /// death, the mean traffic of a member, and the findings of the checkers.
 fn summary(outcome: &Outcome, story: &[Moment]) -> String {
-    let is_down = |moment: &&Moment| matches!(moment, Moment::Change(change) if change.state.as_str() == "down");
+    let is_down =
+        |moment: &&Moment| matches!(moment, Moment::Change(it) if it.state == State::Down);
     let downs = story.iter().filter(is_down).count();
     let delays = outcome.deaths.iter().flat_map(|death| &death.noticed_s);
     let slowest = delays.copied().fold(0.0, f64::max);

@@ -1,0 +1,27 @@
+//! Why a verdict is what it is, or why there is none.
+
+use crate::proto::Liveness;
+use crate::wire::service::ServiceReason;
+
+/// What decided an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
+pub enum Ground {
+    Majority,
+    Minority,
+    CatchingUp,
+    /// The wall clock has stepped ahead a little. The next answer shows whether anything changed.
+    Paused,
+    Unsettled,
+    NeverSeen,
+    /// It is down, but an agent or a reporter cannot say whether it has failed.
+    NoEvidence,
+    /// Some instances have failed, and it is not known which one was up last.
+    NoOrder,
+    /// The witnesses have not settled whether the host of an absent agent lives.
+    Unchecked,
+    HostFailed,
+    Member(Liveness),
+    Service(ServiceReason, Option<u8>),
+}
