@@ -136,7 +136,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l seed -d 'Address of an a
 complete -c phi -n "__fish_phi_using_subcommand run" -l name -d 'Name of this agent, up to 253 characters [default: the host name]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l cluster -d 'Cluster name; agents from other clusters are rejected [default: phi]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l label -d 'Label that is visible to all members; repeat the flag for more, up to 8' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l keys -d 'Directory of encryption keys. The agent accepts all of them, and encrypts with the one whose name sorts last [default: /etc/phi/keys.d]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand run" -l keys -d 'Directory of encryption keys. The agent accepts all of them, and encrypts with the last one, by name, that its peer also has [default: /etc/phi/keys.d]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l state-dir -d 'Directory for the agent\'s identity and state [default: /var/lib/phi for root, else ~/.local/state/phi]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l socket -d 'Unix socket for the API and commands such as `members` [default: /run/phi/phi.sock for root, else in the user\'s runtime directory]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand run" -l socket-group -d 'Group that may query the agent through the socket, instead of the agent\'s own group' -r
@@ -149,7 +149,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l model -d 'Model that com
 normal\t'The published formula, over a window of intervals'"
 complete -c phi -n "__fish_phi_using_subcommand run" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l false-alarms-per-day -d 'Maximum false positives per member per day, up to 24; replaces the threshold' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l tolerate-pause -d 'How long a member may pause without being suspected [default: 2 intervals; local 5, wan 3]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l tolerate-pause -d 'How long other members may pause before this agent suspects them; it does not cover this host\'s own pauses [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l acceptable-pause -d 'Model normal: acceptable heartbeat pause [default: 2 intervals]' -r
@@ -181,7 +181,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l seed -d 'Addres
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l name -d 'Name of this agent, up to 253 characters [default: the host name]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l cluster -d 'Cluster name; agents from other clusters are rejected [default: phi]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l label -d 'Label that is visible to all members; repeat the flag for more, up to 8' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l keys -d 'Directory of encryption keys. The agent accepts all of them, and encrypts with the one whose name sorts last [default: /etc/phi/keys.d]' -r -F
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l keys -d 'Directory of encryption keys. The agent accepts all of them, and encrypts with the last one, by name, that its peer also has [default: /etc/phi/keys.d]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l state-dir -d 'Directory for the agent\'s identity and state [default: /var/lib/phi for root, else ~/.local/state/phi]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket -d 'Unix socket for the API and commands such as `members` [default: /run/phi/phi.sock for root, else in the user\'s runtime directory]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l socket-group -d 'Group that may query the agent through the socket, instead of the agent\'s own group' -r
@@ -194,7 +194,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l model -d 'Model
 normal\t'The published formula, over a window of intervals'"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l false-alarms-per-day -d 'Maximum false positives per member per day, up to 24; replaces the threshold' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l tolerate-pause -d 'How long a member may pause without being suspected [default: 2 intervals; local 5, wan 3]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l tolerate-pause -d 'How long other members may pause before this agent suspects them; it does not cover this host\'s own pauses [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l acceptable-pause -d 'Model normal: acceptable heartbeat pause [default: 2 intervals]' -r
