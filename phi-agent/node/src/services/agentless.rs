@@ -65,7 +65,7 @@ impl Agentless {
         if new.departure == Some(Departure::Silent) && look.has_host_answered() {
             new.departure = Some(Departure::Hung);
         }
-        let own = new.own_evidence();
+        let own = new.own_evidence(look);
         let found = own.max(look.evidence_of_witnesses());
         new.evidence = new.evidence.max(own);
         // A witness with a bad link reports before the others can object. And witnesses withdraw
@@ -102,12 +102,15 @@ impl Agentless {
         }
     }
 
-    /// Returns the evidence that needs no witness.
-    const fn own_evidence(self) -> EvidenceAgainst {
+    /// Returns the evidence that follows from how the agent went away.
+    fn own_evidence(self, look: Look<'_>) -> EvidenceAgainst {
         match self.departure {
             _ if self.is_replaced => EvidenceAgainst::Strong,
             Some(Departure::Ended) => EvidenceAgainst::None,
             Some(Departure::Hung) => EvidenceAgainst::SilentAgent,
+            Some(Departure::Silent) if look.does_missing_host_answer() => {
+                EvidenceAgainst::SilentAgent
+            }
             Some(Departure::Silent) | None => EvidenceAgainst::Strong,
         }
     }
@@ -132,11 +135,15 @@ impl Look<'_> {
     /// Returns whether the host answered as its agent fell silent. A later refusal may be that of a
     /// dead host that boots, so it counts only where refusals cannot cause the verdict themselves.
     fn has_host_answered(self) -> bool {
-        // No observer has seen a missing member fall silent, so only the witnesses can tell.
-        let answers_witness = || reach::of(self.member, None, self.records) == Some(Reach::Answers);
         self.member.known_cause().is_some_and(|cause| cause.host_answers)
-            || self.member.is_missing() && answers_witness()
             || self.member.has_agent_ended() && !self.node.config().detection.trusts_refusals()
+    }
+
+    /// No observer has seen a missing member fall silent, so only the witnesses can tell. One that
+    /// has just resumed reports an old answer at first, so this counts only while it lasts.
+    fn does_missing_host_answer(self) -> bool {
+        self.member.is_missing()
+            && reach::of(self.member, None, self.records) == Some(Reach::Answers)
     }
 
     fn evidence_of_witnesses(self) -> EvidenceAgainst {

@@ -1,6 +1,7 @@
 //! Agents that restart just as a server falls silent, and those that restart among healthy ones.
 
 use super::*;
+use crate::proto::reach;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::Hosts;
 
@@ -48,23 +49,31 @@ fn a_host_that_hangs_just_before_all_other_agents_restart_stays_out() {
     });
 }
 
+/// Method: host 3 pauses while the other agents restart, and then brings them the last record of
+/// the member that they miss.
 #[test]
-fn the_only_server_of_a_missing_member_is_listed_only_if_its_host_answers() {
-    for (fault, expected) in [(Hang, 1), (PowerOff, 0)] {
-        let layout = Layout { servers: 1, ..Layout::plain(3) };
-        let listed_if_missing = |seed| {
+fn the_server_of_a_missing_member_is_listed_only_if_it_is_needed_and_its_host_answers() {
+    for (servers, fault, expected) in [(2, Hang, false), (1, PowerOff, false), (1, Hang, true)] {
+        let layout = Layout { servers, ..Layout::plain(4) };
+        let is_listed_if_missing = |seed| {
             let mut site = Site::new(&Scenario::named("routing").unwrap(), layout, seed, false);
             site.take(fault, 0);
-            site.take_all(&[StopAgent, StartAgent], &[1, 2], 2 * SECOND);
+            site.take(Hang, 3);
+            site.take_on(KillAgent, &[1, 2], ZERO);
+            site.take_on(StartAgent, &[1, 2], LOOK);
+            site.pass(15 * SECOND);
+            site.take(Resume, 3);
             site.pass(25 * SECOND);
-            // Its service is known only if the restarts have overlapped in the right way.
             let id = site.world.hosts[0].id;
             let node = site.world.process(HostId::new(2)).unwrap().node();
             let is_missing = node.member(id)?.is_missing() && node.records()?.get(id).is_some();
-            is_missing.then(|| site.kept[2].len())
+            // An address from the disk alone is never checked, so there may be no witness.
+            let found = reach::of(node.member(id)?, None, node.records()?);
+            let lacks_witness = fault == Hang && found.is_none();
+            (is_missing && !lacks_witness).then(|| site.kept[2].contains(&0))
         };
-        let sizes: Vec<_> = (0..200).filter_map(listed_if_missing).take(3).collect();
-        assert_eq!(sizes, [expected; 3]);
+        let listed: Vec<_> = (0..50).filter_map(is_listed_if_missing).take(4).collect();
+        assert_eq!(listed, [expected; 4], "{servers} servers, {fault:?}");
     }
 }
 
