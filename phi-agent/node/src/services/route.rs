@@ -21,7 +21,10 @@ pub(crate) fn select<'a, T>(
     candidates.retain(|candidate| query.selects(candidate.labels));
     let all = || candidates.iter().map(|candidate| candidate.facts);
     let needs = Needs::of(all());
-    let needs_if_passing = Needs::of(all().map(Facts::as_if_passing));
+    let needs_if_passing = match query.floor {
+        Some(_) => Needs::of(all().map(Facts::as_if_passing)),
+        None => Needs::default(),
+    };
 
     let is_listed = |candidate: &Candidate<'_, T>, ignores_checks: bool| {
         let is_admitted = needs.admit(candidate.facts)
@@ -34,9 +37,9 @@ pub(crate) fn select<'a, T>(
         100 * usable < percent * serving
     });
     let ignores_checks = below_floor == Some(true);
-    let (listed, left_out) =
-        candidates.into_iter().partition(|candidate| is_listed(candidate, ignores_checks));
-    Selection { listed, left_out, below_floor }
+    let left_out =
+        candidates.extract_if(.., |candidate| !is_listed(candidate, ignores_checks)).collect();
+    Selection { listed: candidates, left_out, below_floor }
 }
 
 /// Which doubtful instances a list needs, because fewer than half would remain without them.
