@@ -1,4 +1,4 @@
-//! Why a verdict is what it is, or why there is none.
+//! The reason for a verdict, or for the answer "unknown".
 
 use crate::proto::Liveness;
 use crate::wire::service::ServiceReason;

@@ -53,7 +53,8 @@ impl Overflow {
     /// Handshakes and table sync get half of the budget, so they cannot crowd out detection.
     fn admit(&mut self, bytes: &[u8], now: Timestamp) -> bool {
         if self.period_end.is_none_or(|end| now >= end) {
-            (self.period_end, self.sent) = (Some(now + PERIOD), 0);
+            self.period_end = Some(now + PERIOD);
+            self.sent = 0;
         }
         let is_repair = Header::parse_any(bytes)
             .is_ok_and(|it| it.kind.is_handshake() || matches!(it.kind, Kind::Pull | Kind::Page));

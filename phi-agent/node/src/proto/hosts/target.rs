@@ -248,6 +248,7 @@ impl Target {
         }
         let mut due =
             self.host.due_at(spacing(&self.host)).min(self.heard_until.unwrap_or(Timestamp::MAX));
+        // A witness's report of a failure counts as one miss, so a lost connect is retried at once.
         let other_misses = self.host_misses().saturating_add(self.is_in_question.into());
         for (port, check) in &mut self.ports {
             let is_due =

@@ -63,7 +63,8 @@ impl Overlay {
 
     /// Records that a member has changed.
     pub(super) fn on_change(&mut self, cx: &Context) {
-        (self.is_review_due, self.calm_at) = (true, cx.now + cx.me.interval());
+        self.is_review_due = true;
+        self.calm_at = cx.now + cx.me.interval();
     }
 
     /// Ends all waiting for calm moments.
