@@ -50,7 +50,7 @@ impl Engine {
         node.set_unresolved_seeds(has_unresolved_seeds);
         node.set_seed_names(seed_names);
         node.set_earlier_setup(setup);
-        node.edit_record(at.now).is_witness = checks_hosts;
+        node.start_records(checks_hosts, at.now);
 
         let is_restart = node.incarnation().start > 1;
         let restore = if is_restart { Registry::rejoin } else { Registry::restore };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::proto::{Node, Reading};
+use crate::proto::Node;
 
 /// The time in which a restarted agent gets its first table, …
 const REJOIN: Duration = Duration::from_millis(250);
@@ -46,12 +46,12 @@ impl GracefulLeave {
             }
             // The graceful leave spreads faster than values. With this mark, others know whether to
             // wait.
-            let has_values = node.records().is_some_and(|it| it.draft().values.is_some());
+            let has_values = node.records().draft().values.is_some();
             if has_values {
                 node.edit_record(now).is_last = true;
             }
             // Without its last record, the others would take a planned end for a crash.
-            let has_services = node.records().is_some_and(|it| !it.draft().services.is_empty());
+            let has_services = !node.records().draft().services.is_empty();
             let announced = (is_maintenance || has_values || has_services).then_some(now);
             *self = Self::Waiting { back_within, announced };
         }
@@ -62,9 +62,7 @@ impl GracefulLeave {
         match self {
             Self::NotOrdered => Timestamp::MAX,
             // A node that leaves sends no more records, so the announcement must be out before.
-            Self::Waiting { announced: Some(at), .. }
-                if !node.records().is_some_and(Reading::is_delivered) =>
-            {
+            Self::Waiting { announced: Some(at), .. } if !node.records().is_delivered() => {
                 believed_from(node).max(at + NOTICE_MAX)
             }
             Self::Waiting { .. } => believed_from(node),

@@ -96,7 +96,7 @@ fn an_agent_without_the_host_check_is_no_witness() {
     for checks_hosts in [false, true] {
         let mut engine = start(checks_hosts);
         turn(&mut engine, None, at(0));
-        let own = engine.node().records().unwrap().current(config(1, 1).identity.id).unwrap();
+        let own = engine.node().records().current(config(1, 1).identity.id).unwrap();
         assert_eq!(own.is_witness, checks_hosts);
     }
 }

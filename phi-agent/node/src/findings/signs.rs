@@ -52,7 +52,7 @@ impl Signs {
             // With the margin, all signs of one fault outlast its finding, and end with it.
             it.ages.seen < quiet_time(ripe(&it, node)) + TOGETHER
         });
-        for (owner, mut it) in node.records().into_iter().flat_map(|all| all.link_reports(now)) {
+        for (owner, mut it) in node.records().link_reports(now) {
             let gone = self.gone.get(&owner).max(self.gone.get(&it.peer));
             let is_explained = it.symptom != Symptom::Stalls
                 && gone.is_some_and(|at| now - it.ages.seen <= *at + NOTICE);

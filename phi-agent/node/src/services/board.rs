@@ -183,7 +183,7 @@ impl Board {
         is_starting: bool,
         now: Timestamp,
     ) -> Vec<Arc<ServiceEvent>> {
-        let Some(records) = node.records() else { return Vec::new() };
+        let records = node.records();
         self.generation += 1;
         self.update_host(id, node, now);
         let before = self.listing.0.remove(&id).unwrap_or_default();
@@ -239,7 +239,8 @@ impl Board {
     /// Notes what only matters while the agent of `id` is absent.
     fn update_host(&mut self, id: NodeId, node: &Node, now: Timestamp) {
         let known = self.hosts.remove(&id);
-        let Some((member, records)) = node.member(id).zip(node.records()) else { return };
+        let Some(member) = node.member(id) else { return };
+        let records = node.records();
         if !member.state.liveness.is_absent() {
             return;
         }
@@ -362,7 +363,7 @@ fn find<'a>(host: &'a [ServiceObservation], name: &Name) -> Option<&'a ServiceOb
 }
 
 fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation> {
-    let (own, Some(records)) = (&node.config().identity, node.records()) else { return Vec::new() };
+    let (own, records) = (&node.config().identity, node.records());
     let (member, addr) = match node.member(id) {
         Some(member) => (&member.name, member.addr),
         None if id == own.id => (&own.name, node.addr().unwrap_or_else(|| ([0; 4], 0).into())),

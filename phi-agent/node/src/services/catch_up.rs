@@ -169,8 +169,7 @@ fn intervals(count: u32, node: &Node) -> Duration {
 /// Returns whether `node` knows the services of a member that it remembers, or that it is gone.
 fn is_accounted_for(id: NodeId, node: &Node) -> bool {
     let Some(member) = node.member(id) else { return !node.has_not_met(id) };
-    member.state.liveness == Liveness::Left
-        || node.records().is_some_and(|all| all.get(id).is_some())
+    member.state.liveness == Liveness::Left || node.records().get(id).is_some()
 }
 
 fn has_caught_up(node: &Node) -> bool {
@@ -179,6 +178,6 @@ fn has_caught_up(node: &Node) -> bool {
         return true;
     }
     // An instance stays usable while its agent is away, so the absent members matter too.
-    let has_records = node.records().is_some_and(|it| it.is_synced() && !it.seeks_absent());
+    let has_records = node.records().is_synced() && !node.records().seeks_absent();
     node.is_steady() && node.has_agreed() && has_records
 }

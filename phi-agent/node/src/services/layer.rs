@@ -13,7 +13,7 @@ use super::registry::Registry;
 use super::saved::Calendar;
 use super::unheard::Unheard;
 use super::verdict::{self, Question, Verdict, Who};
-use crate::proto::{Node, Reading, Safeguard};
+use crate::proto::{Node, Safeguard};
 
 /// How long after catching up an agent still believes a reminder of its maintenance.
 const REMINDERS_WITHIN: Duration = Duration::from_secs(10);
@@ -96,7 +96,7 @@ impl Layer {
         self.registry.judge(now);
         let Some(services) = self.registry.take_news(now) else { return false };
         // Some news is only for the disk, such as the next deadline of a job.
-        let is_changed = node.records().is_none_or(|records| records.draft().services != services);
+        let is_changed = node.records().draft().services != services;
         // The time counts from each record, so an extension can look like the last one.
         let has_maintenance = services.iter().any(|service| service.maintenance_s > 0);
         if is_changed || has_maintenance {
@@ -138,7 +138,7 @@ impl Layer {
         if !self.has_been_current() && self.readiness(node, now).for_services() {
             self.first_current_at = Some(now);
         }
-        if node.records().is_some_and(Reading::is_cut_from_news) {
+        if node.records().is_cut_from_news() {
             self.registry.freshness.on_cut_from_news(now);
         }
         let mut hosts = node.take_changed_hosts();
@@ -316,7 +316,7 @@ mod tests {
             layer.registry.maintain(&beat.name, 1, time, net.now).unwrap();
             layer.judge(net.nodes.get_mut(&1).unwrap(), calendar(net.now));
             net.run_ms(20_000);
-            let record = net.nodes[&2].records().unwrap().get(id(1)).unwrap();
+            let record = net.nodes[&2].records().get(id(1)).unwrap();
             assert!(record.maintenance_ends(&record.body.content.services[0]) >= Some(promised));
         }
     }

@@ -10,7 +10,7 @@ use super::freshness::{Basis, Freshness};
 use super::ground::Ground;
 use super::unheard::Unheard;
 use crate::ident::NodeId;
-use crate::proto::{Node, Reading};
+use crate::proto::Node;
 
 /// An agent at one moment. Some facts take a walk through the table, so each is computed on demand.
 #[derive(Clone, Copy, Debug)]
@@ -94,8 +94,7 @@ impl Readiness<'_> {
     }
 
     fn has_records(self) -> bool {
-        self.node.records().is_some_and(Reading::is_synced)
-            && self.freshness.is_current(Basis::Records, self.now)
+        self.node.records().is_synced() && self.freshness.is_current(Basis::Records, self.now)
     }
 
     /// Returns whether it has just come out of a stall, or out of a long suspend.

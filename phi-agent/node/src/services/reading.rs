@@ -14,9 +14,8 @@ use crate::wire::service::ServiceReason::{
 
 /// Returns the services of the member `id`, sorted by name, as `node` must see them.
 pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Service> {
-    let Some((records, record)) = node.records().and_then(|all| Some((all, all.get(id)?))) else {
-        return Vec::new();
-    };
+    let records = node.records();
+    let Some(record) = records.get(id) else { return Vec::new() };
     let (written, member) = (&record.body.content.services, node.member(id));
     // Why the record cannot be taken at its word. The own one always can.
     let doubt = member.and_then(|member| match member.state.liveness {
@@ -74,7 +73,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
 
 /// Returns when time alone next changes what [`services_of`] says.
 pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Timestamp> {
-    let record = node.records()?.get(id)?;
+    let record = node.records().get(id)?;
     let member = node.member(id)?;
     let is_absent = member.state.liveness.is_absent();
     // The answer that ends such a doubt is no event.

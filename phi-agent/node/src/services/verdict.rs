@@ -113,7 +113,7 @@ fn may_be_partition(found: Verdict, node: &Node, now: Timestamp) -> bool {
     found.is_lost_host()
         && now < found.since + time_to_settle(node)
         && (node.members().any(|it| it.state.liveness == Liveness::Suspect)
-            || node.records().is_some_and(|records| records.misses_neighbour(now)))
+            || node.records().misses_neighbour(now))
 }
 
 /// Returns whether a host has failed within the last lease, and the majority rests on members under

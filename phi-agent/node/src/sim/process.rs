@@ -315,7 +315,7 @@ impl Process {
             // A member without a majority says of no service that it has failed.
             let services = services_of(own.id, it.node(), Timestamp::ORIGIN).into_iter();
             let services: Vec<_> = services.map(|it| Service { failed: None, ..it }).collect();
-            (it.node().records().map(|all| all.agent(own.id)), services)
+            (it.node().records().agent(own.id), services)
         });
         let member = self.node().member(own.id).filter(|it| it.state.liveness == Liveness::Up);
         member.is_none_or(|member| member.labels == own.labels && seen == written)

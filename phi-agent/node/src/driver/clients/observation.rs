@@ -223,8 +223,8 @@ impl MemberObservation {
 
     fn of(member: &Member, node: &Node, now: Timestamp) -> Self {
         let State { liveness, incarnation, .. } = member.state;
-        let record = node.records().and_then(|records| records.current(member.id));
-        let last_record = node.records().and_then(|records| records.get(member.id));
+        let record = node.records().current(member.id);
+        let last_record = node.records().get(member.id);
         let link = member.watch.as_deref();
         let detector = link.map(|link| &link.detector);
         Self {
@@ -234,7 +234,7 @@ impl MemberObservation {
             labels: member.labels.clone(),
             values: record.and_then(|it| it.values.clone()).unwrap_or_default(),
             is_embedded: last_record.is_some_and(|it| it.body.content.values.is_some()),
-            version: node.records().and_then(|records| records.agent(member.id)).cloned(),
+            version: node.records().agent(member.id).cloned(),
             liveness,
             incarnation,
             lasted: member.lasted(now),

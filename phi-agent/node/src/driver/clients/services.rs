@@ -12,7 +12,7 @@ use crate::driver::clock;
 use crate::driver::network::interfaces;
 use crate::engine::{Engine, Stale};
 use crate::ident::{Name, NodeId};
-use crate::proto::{Node, Reading};
+use crate::proto::Node;
 use crate::services::{Listing, ServiceEvent, ServiceObservation};
 use crate::wire::Labels;
 
@@ -102,7 +102,7 @@ impl LiveMembers {
 
     pub(crate) fn update(&mut self, node: &Node, bound: SocketAddr) {
         // A list that no task watches is not worth a walk through the table.
-        let generation = node.records().map(Reading::generation).filter(|_| !self.list.is_closed());
+        let generation = (!self.list.is_closed()).then(|| node.records().generation());
         if std::mem::replace(&mut self.generation, generation) == generation || generation.is_none()
         {
             return;

@@ -35,11 +35,11 @@ fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
         net.run_ms(5_000);
         net.blocked.extend([(2, 1), (3, 1)]);
         net.run_ms(blocked_for);
-        assert_eq!(is_check_blocked(net.nodes[&1].records().unwrap(), id(1)), !is_lost);
+        assert_eq!(is_check_blocked(net.nodes[&1].records(), id(1)), !is_lost);
         net.nodes.remove(&1);
         net.run_ms(20_000);
         for node in net.nodes.values() {
-            let results = CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap());
+            let results = CheckResults::of(node.member(id(1)).unwrap(), node.records());
             assert_eq!((results.is_lost(None), results.has_sign_of_life()), (is_lost, false));
         }
     }
@@ -53,7 +53,7 @@ fn a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
         for (last_blocked, is_blamed) in [(2, false), (size, true)] {
             net.blocked.extend((2..=last_blocked).map(|witness| (witness, 1)));
             net.run_ms(80_000);
-            let records = net.nodes[&1].records().unwrap();
+            let records = net.nodes[&1].records();
             assert!(is_check_blocked(records, id(1)));
             assert_eq!(is_uncheckable(records, id(1)), is_blamed);
         }
@@ -117,7 +117,7 @@ fn idle_witnesses_check_a_new_neighbour_and_notice_a_new_firewall() {
         net.nodes.get_mut(&1).unwrap().ask_for_check(id(4), net.now);
         net.run_ms(5_000);
         let node = &net.nodes[&1];
-        let results = CheckResults::of(node.member(id(4)).unwrap(), node.records().unwrap());
+        let results = CheckResults::of(node.member(id(4)).unwrap(), node.records());
         assert_eq!(results.is_lost(None), is_lost);
     }
 }
@@ -141,9 +141,7 @@ fn an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
         net.blocked.extend((2..=8).filter(|_| does_host_die).map(|witness| (witness, 1)));
         net.run_ms(within);
         let node = &net.nodes[&2];
-        assert!(
-            CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap()).is_lost(port)
-        );
+        assert!(CheckResults::of(node.member(id(1)).unwrap(), node.records()).is_lost(port));
     }
 }
 
@@ -154,15 +152,12 @@ fn good_news_is_out_before_the_other_witnesses_have_given_up() {
     net.run_ms(5_000);
     net.nodes.remove(&1);
     net.run_ms(20_000);
-    let cut_off = outsiders(net.nodes[&2].records().unwrap(), id(1), 2);
+    let cut_off = outsiders(net.nodes[&2].records(), id(1), 2);
     net.blocked
         .extend((2..=11).filter(|number| cut_off.contains(&id(*number))).map(|number| (number, 1)));
     net.run_ms(2_400); // ten tries take longer
     for node in net.nodes.values() {
-        assert!(
-            CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap())
-                .has_sign_of_life()
-        );
+        assert!(CheckResults::of(node.member(id(1)).unwrap(), node.records()).has_sign_of_life());
     }
 }
 
@@ -180,12 +175,10 @@ fn good_news_stays_until_the_witnesses_that_are_cut_off_know_of_a_return() {
     for _ in 0..200 {
         net.run_ms(10);
         let node = &net.nodes[&3];
-        assert!(
-            !CheckResults::of(node.member(id(1)).unwrap(), node.records().unwrap()).is_lost(None)
-        );
+        assert!(!CheckResults::of(node.member(id(1)).unwrap(), node.records()).is_lost(None));
     }
     net.cuts.clear();
     net.blocked.clear();
     net.run_ms(30_000);
-    assert!(net.nodes.values().all(|node| node.records().unwrap().draft().trials.is_empty()));
+    assert!(net.nodes.values().all(|node| node.records().draft().trials.is_empty()));
 }

@@ -23,7 +23,7 @@ fn roving_probes_send_no_records_after_a_rollback() {
 fn a_cut_link_is_reported_by_its_receiver_and_a_healthy_cluster_reports_nothing() {
     let mut net = Net::agents(5, |_| true);
     let link_reports = |net: &Net| {
-        let all = net.nodes[&3].records().unwrap().link_reports(net.now);
+        let all = net.nodes[&3].records().link_reports(net.now);
         all.map(|(owner, it)| (owner, it.peer, it.symptom)).collect::<Vec<_>>()
     };
     net.run_ms(60_000);
@@ -42,7 +42,7 @@ fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
     net.run_ms(15_000);
     net.loss_percent = 5;
     net.run_ms(400_000);
-    let all = net.nodes[&1].records().unwrap().link_reports(net.now);
+    let all = net.nodes[&1].records().link_reports(net.now);
     let links: Vec<_> = all.map(|(owner, it)| [owner, it.peer]).collect();
     assert!(links.len() >= 10 && links.iter().all(|it| !it.contains(&id(3))), "{links:?}");
 }
@@ -57,7 +57,7 @@ fn a_member_probes_one_that_reports_their_link() {
     let others = (2..=30).filter(|it| !net.nodes[&1].member(id(*it)).unwrap().is_observed());
     net.cuts = others.take(6).map(|it| (it, 1)).collect();
     let unanswered = |net: &Net| {
-        let all = net.nodes[&1].records().unwrap().link_reports(net.now);
+        let all = net.nodes[&1].records().link_reports(net.now);
         let all = all.filter(|it| it.1.symptom == Symptom::Unanswered);
         all.map(|(owner, it)| (owner, it.peer)).collect::<Vec<_>>()
     };

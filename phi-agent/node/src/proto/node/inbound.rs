@@ -33,7 +33,7 @@ impl Node {
 
     /// Handles a message: a handshake of any sender, everything else only of a member.
     pub(super) fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
-        let records_peer = opened.member.filter(|_| self.layers.is_some()).map(|sender| sender.id);
+        let records_peer = opened.member.filter(|_| self.layers.is_started).map(|sender| sender.id);
         match Extension::decode(&opened.message, records_peer) {
             Some(extension) => self.on_extension(extension, &opened),
             None => self.on_plain(opened),
@@ -63,16 +63,9 @@ impl Node {
                 sessions.translations.on_note(from.id, note, members, net);
             }
             (Some(from), Extension::AddressDeclined) => sessions.translations.on_declined(from.id),
-            // Only a node with records decodes these two, so it has the layers.
-            (Some(from), Extension::Offer) => {
-                if let Some(layers) = layers {
-                    layers.records.on_offer(from.id, members, net);
-                }
-            }
+            (Some(from), Extension::Offer) => layers.records.on_offer(from.id, members, net),
             (Some(from), Extension::OfferDeclined) => {
-                if let Some(layers) = layers {
-                    layers.records.on_declined(from.id, members, net.cx.now);
-                }
+                layers.records.on_declined(from.id, members, net.cx.now);
             }
         }
         Ok(())

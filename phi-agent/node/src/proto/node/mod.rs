@@ -27,7 +27,6 @@ use crate::proto::detect::{Relays, duties, probe};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
-use crate::proto::records::Reading;
 use crate::proto::send::helpers::{self, Help};
 use crate::proto::send::{Transport, UnknownKey, broadcast, hello, messages, repair};
 use crate::proto::session::{Sessions, sealing};
@@ -44,7 +43,7 @@ const HOST_ANSWER_MIN: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct Node {
     sessions: Sessions,
-    layers: Option<RecordLayers>,
+    layers: RecordLayers,
     relays: Relays,
     questions: Questions,
     /// A graceful leave that waits for the first Welcome.
@@ -67,7 +66,7 @@ impl Node {
         cx.timers.set(Timer::Beat, now + first);
         Self {
             sessions: Sessions::new(seed, now),
-            layers: None,
+            layers: RecordLayers::new(&cx),
             relays: Relays::default(),
             questions: Questions::default(),
             graceful_leave: None,
@@ -96,7 +95,9 @@ impl Node {
         }
         repair::proceed(members, net);
         majority::keep_up(members, &mut net.cx);
-        self.update_records(matches!(input, Input::Timer { .. }));
+        if self.layers.is_started {
+            self.update_records(matches!(input, Input::Timer { .. }));
+        }
         let Self { members, net, .. } = self;
         let is_behind = matches!(input, Input::Timer { .. }) && net.cx.timers.contains(Timer::Tell);
         if is_from_network || is_behind {
@@ -369,7 +370,7 @@ impl Node {
     /// Returns whether a neighbour has shown that it knows the same members. Their records show
     /// that within a round trip, and the heartbeats within an interval.
     pub(crate) fn has_agreed(&self) -> bool {
-        let is_same = self.net.join.has_agreed() || self.records().is_some_and(Reading::is_synced);
+        let is_same = self.net.join.has_agreed() || self.records().is_synced();
         // The neighbour may be a joining node too, which has met the same few members.
         is_same && self.has_pulled_table() && !learn::awaits_reported(&self.members, &self.net)
     }

@@ -14,7 +14,7 @@ impl Node {
     }
 
     pub(super) fn look_at_paths(&mut self) {
-        let Self { layers: Some(layers), sessions, members, net, .. } = self else { return };
+        let Self { layers, sessions, members, net, .. } = self;
         sessions.reroutes.on_beat(layers.links.unanswered(), &layers.records, members, net);
         sessions.own_address.on_beat(&layers.records, members, net);
         let local_addr = net.cx.me.local_addr();
@@ -24,7 +24,7 @@ impl Node {
     }
 
     pub(super) fn on_path_note(&mut self, by: NodeId, note: PathNote) {
-        let Self { layers: Some(layers), sessions, members, net, .. } = self else { return };
+        let Self { layers, sessions, members, net, .. } = self;
         let answer = match note {
             PathNote::Where { member, failed } => {
                 let addr = reroute::other_address(member, failed, members);
@@ -48,7 +48,7 @@ impl Node {
     /// Tells a member that it has answered at its advertised address, if this Challenge shows that.
     /// Returns whether it does.
     pub(super) fn ends_address_test(&mut self, session: SessionId) -> bool {
-        let Self { layers: Some(layers), sessions, members, net, .. } = self else { return false };
+        let Self { layers, sessions, members, net, .. } = self;
         let owner = members.owner(session);
         let Some(id) = owner.filter(|_| sessions.address_tests.on_challenge(session)) else {
             return false;

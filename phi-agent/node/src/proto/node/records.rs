@@ -1,5 +1,5 @@
-//! Connects the layers of records, host checks, link probes and warnings. All are off until the
-//! driver writes this node's record.
+//! Connects the layers of records, host checks, link probes and warnings. A bare node keeps them
+//! idle, and so acts like an agent that knows no records, until its driver first uses one.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -28,6 +28,20 @@ pub(super) struct RecordLayers {
     pub(super) hosts: HostChecks,
     pub(super) links: LinkProbes,
     warnings: Warnings,
+    /// Until then, the layers get no input and send nothing. An agent starts them at once.
+    pub(super) is_started: bool,
+}
+
+impl RecordLayers {
+    pub(super) fn new(cx: &Context) -> Self {
+        Self {
+            records: Records::new(cx),
+            hosts: HostChecks::default(),
+            links: LinkProbes::default(),
+            warnings: Warnings::default(),
+            is_started: false,
+        }
+    }
 }
 
 impl Node {
@@ -40,15 +54,19 @@ impl Node {
         self.edit_record(now).labels = Some(labels);
     }
 
+    /// Starts to exchange records, as an agent does. It is a witness if its driver `checks_hosts`.
+    #[doc(hidden)]
+    pub fn start_records(&mut self, checks_hosts: bool, now: Timestamp) {
+        self.edit_record(now).is_witness = checks_hosts;
+    }
+
     /// Returns how strongly the member `id` is suspected. One that is not known counts as absent.
     ///
     /// A node gets warnings once it exchanges records; see [`set_labels`](Self::set_labels).
     #[must_use]
     pub fn suspicion(&self, id: NodeId, now: Timestamp) -> Suspicion {
-        let none = Warnings::default();
-        let warnings = self.layers.as_ref().map_or(&none, |layers| &layers.warnings);
         match self.members.get(id) {
-            Some(member) => warnings.suspicion(member, &self.net.cx, now),
+            Some(member) => self.layers.warnings.suspicion(member, &self.net.cx, now),
             None if id == self.net.cx.me.id() => Suspicion::NONE,
             None => Suspicion::ABSENT,
         }
@@ -56,41 +74,37 @@ impl Node {
 
     /// Returns the members that are under a warning. Their levels change with time alone.
     pub(crate) fn warned(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
-        let warned =
-            self.layers.iter().flat_map(move |layers| layers.warnings.warned(&self.members, now));
-        warned.filter(|id| self.members.is_up(*id))
+        self.layers.warnings.warned(&self.members, now).filter(|id| self.members.is_up(*id))
     }
 
     /// Returns whether a warning about `member` stands, whatever its state is by now.
     pub(crate) fn is_warned(&self, member: &Member, now: Timestamp) -> bool {
-        self.layers.as_ref().is_some_and(|layers| layers.warnings.is_warned(member, now))
+        self.layers.warnings.is_warned(member, now)
     }
 
     pub(crate) fn recent_warnings(&self, id: NodeId) -> Option<RecentWarnings> {
-        self.layers.as_ref()?.warnings.history().recent(id)
+        self.layers.warnings.history().recent(id)
     }
 
     /// Returns a number that changes when a member, a record or a warning does.
     pub(crate) fn generation(&self) -> u64 {
-        let of_warnings = self.layers.as_ref().map_or(0, |layers| layers.warnings.generation());
-        let of_records = self.records().map_or(0, Reading::generation);
-        of_warnings + of_records + self.members.restarts()
+        self.layers.warnings.generation() + self.records().generation() + self.members.restarts()
     }
 
     /// Returns the own record, to change it. The next timer writes it.
     pub(crate) fn edit_record(&mut self, now: Timestamp) -> &mut Content {
-        let (layers, cx) = self.layers(now);
+        let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.records.edit()
     }
 
-    pub(crate) fn records(&self) -> Option<Reading<'_>> {
-        Some(self.layers.as_ref()?.records.read(&self.members, &self.net.cx))
+    pub(crate) fn records(&self) -> Reading<'_> {
+        self.layers.records.read(&self.members, &self.net.cx)
     }
 
     /// Treats the records as out of date, until a neighbour has the same ones.
     pub(crate) fn doubt_records(&mut self, now: Timestamp) {
-        let (layers, cx) = self.layers(now);
+        let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.records.doubt();
     }
@@ -98,32 +112,32 @@ impl Node {
     /// Returns the addresses of services on other hosts to make a TCP connection to.
     #[doc(hidden)]
     pub fn take_connects(&mut self) -> Vec<SocketAddr> {
-        self.layers.as_mut().map(|it| it.hosts.take_connects()).unwrap_or_default()
+        self.layers.hosts.take_connects()
     }
 
     /// Records that such a connection was made.
     #[doc(hidden)]
     pub fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
-        let (layers, cx) = self.layers(now);
+        let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.hosts.witness.on_connected(addr);
     }
 
     /// Records that such a connection was refused.
     pub(crate) fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp) {
-        let (layers, cx) = self.layers(now);
+        let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.hosts.witness.on_port_closed(addr);
     }
 
     /// Returns whether the host of a neighbour answers, while its agent is silent.
     pub(crate) fn reaches_silent_host(&self) -> bool {
-        self.layers.as_ref().is_some_and(|it| it.hosts.witness.reaches_silent_host(&self.members))
+        self.layers.hosts.witness.reaches_silent_host(&self.members)
     }
 
     /// Asks the witnesses to check the host of the absent member `id`, also without services.
     pub(crate) fn ask_for_check(&mut self, id: NodeId, now: Timestamp) {
-        let (layers, cx) = self.layers(now);
+        let (layers, cx) = self.started_layers(now);
         if layers.hosts.ask_for(id, &layers.records, cx) {
             wake(cx);
         }
@@ -131,37 +145,33 @@ impl Node {
 
     /// Returns what others knew of an earlier process, if they have just said so.
     pub(crate) fn take_inherited(&mut self) -> Option<Reminder> {
-        self.layers.as_mut()?.records.take_inherited()
+        self.layers.records.take_inherited()
     }
 
     /// Returns the members whose services may have changed since the last call.
     pub(crate) fn take_changed_hosts(&mut self) -> BTreeSet<NodeId> {
-        let Some(layers) = &mut self.layers else { return BTreeSet::new() };
-        layers.records.take_changed(&self.members)
+        self.layers.records.take_changed(&self.members)
     }
 
     /// Returns the round trips that this node knows of, each with the member that measured it.
     pub(crate) fn round_trips(&self) -> Vec<(NodeId, RoundTrip)> {
-        let of = |it: &RecordLayers| it.links.round_trips(self.net.cx.me.id(), &self.members);
-        self.layers.as_ref().map(of).unwrap_or_default()
+        self.layers.links.round_trips(self.net.cx.me.id(), &self.members)
     }
 
-    fn layers(&mut self, now: Timestamp) -> (&mut RecordLayers, &mut Context) {
+    fn started_layers(&mut self, now: Timestamp) -> (&mut RecordLayers, &mut Context) {
         let cx = &mut self.net.cx;
         cx.now = cx.now.max(now);
-        let new = || RecordLayers {
-            records: Records::new(cx),
-            hosts: HostChecks::default(),
-            links: LinkProbes::default(),
-            warnings: Warnings::default(),
-        };
-        (self.layers.get_or_insert_with(new), cx)
+        if !self.layers.is_started {
+            // Their timers count from now, and the node may have taken another id since its start.
+            self.layers = RecordLayers { is_started: true, ..RecordLayers::new(cx) };
+        }
+        (&mut self.layers, cx)
     }
 
     /// Passes on the events and the new records of this input. Only a timer lets the layers send.
     pub(super) fn update_records(&mut self, is_timer: bool) {
-        let Self { layers: Some(layers), members, net, .. } = self else { return };
-        let RecordLayers { records, hosts, links, warnings } = layers;
+        let Self { layers, members, net, .. } = self;
+        let RecordLayers { records, hosts, links, warnings, .. } = layers;
         for id in net.cx.outbox.subjects() {
             records.on_event(id, members, &net.cx);
             hosts.on_change(id, records, members);
@@ -190,7 +200,7 @@ impl Node {
 
     /// Does the work of the records and the links in a beat that was due at `due`.
     pub(super) fn beat_layers(&mut self, due: Timestamp) {
-        let Self { layers: Some(layers), members, net, .. } = self else { return };
+        let Self { layers, members, net, .. } = self;
         layers.records.send_to_bridge(members, net);
         layers.records.pull_around_broken_links(members, net);
         layers.warnings.on_beat(members, net.cx.now);
@@ -203,11 +213,12 @@ impl Node {
     pub(super) fn on_opened(&mut self, opened: Opened<Body>) -> Result<(), DropReason> {
         let Opened { from, member, message } = opened;
         let Self { layers, members, net, .. } = self;
-        if let (Body::Message(message), Some(layers), Some(by)) = (&message, &mut *layers, member) {
+        let records_peer = member.filter(|_| layers.is_started);
+        if let (Body::Message(message), Some(by)) = (&message, records_peer) {
             layers.hosts.on_message((by, message), &layers.records, members, net);
         }
-        match (message, layers.as_mut().zip(member)) {
-            (Body::Records(it), Some((layers, by))) => {
+        match (message, records_peer) {
+            (Body::Records(it), Some(by)) => {
                 layers.records.on_packet(by.id, &it, members, net)?;
                 layers.hosts.on_packet(&it);
                 layers.warnings.on_notes(by.id, &it.notes, members, net);
@@ -217,7 +228,7 @@ impl Node {
                 }
             }
             (Body::Records(_), None) => return Err(DropReason::Kind),
-            (Body::Message(message @ Message::Ack(_)), Some((layers, by))) => {
+            (Body::Message(message @ Message::Ack(_)), Some(by)) => {
                 layers.links.on_ack(by.id, net.cx.now);
                 self.on_message(Opened { from, member, message })?;
             }
@@ -234,7 +245,7 @@ impl Node {
 
     /// Shows any datagram to the witness, even a dropped one: it may be an absent agent's.
     pub(super) fn overhear(&mut self, from: SocketAddr, bytes: &[u8]) {
-        let Self { layers: Some(layers), members, net, .. } = self else { return };
+        let Self { layers, members, net, .. } = self;
         let records = layers.records.read(members, &net.cx);
         if records.draft().is_witness && layers.hosts.witness.on_datagram(from, bytes, records) {
             wake(&mut net.cx);
@@ -243,10 +254,10 @@ impl Node {
 
     pub(super) fn on_host_answer(&mut self, addr: SocketAddr) {
         let Self { layers, members, net, .. } = self;
-        let is_repeated = layers.as_mut().is_some_and(|it| {
+        if layers.is_started {
             wake(&mut net.cx);
-            it.hosts.witness.on_answer(addr)
-        });
+        }
+        let is_repeated = layers.hosts.witness.on_answer(addr);
         // The repeated checks for services must not add events about members that are down.
         if !is_repeated || members.on_host(addr).is_some_and(|id| members.is_present(id)) {
             host_check::on_answer(addr, members, net);

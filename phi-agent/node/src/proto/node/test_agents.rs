@@ -43,7 +43,7 @@ impl Net {
         let seed = std::array::from_fn(|_| self.rng.u8(..));
         let mut node = Node::new(config, &seed, self.now);
         if has_records {
-            node.edit_record(self.now).is_witness = true;
+            node.start_records(true, self.now);
         }
         let (memory, setup) = self.disks.get(&number).cloned().unzip();
         node.set_seed_names(seeds.iter().map(SocketAddr::to_string).collect());
@@ -74,7 +74,7 @@ impl Net {
         number: u16,
     ) -> (&mut Records, &mut Membership, &mut Transport) {
         let Node { layers, members, net, .. } = self.node_mut(number);
-        (&mut layers.as_mut().unwrap().records, members, net)
+        (&mut layers.records, members, net)
     }
 
     /// Makes a node refute a claim that no member has made.
@@ -93,8 +93,8 @@ impl Net {
     /// Checks that all nodes have the current record of node 1, with these services.
     #[track_caller]
     pub(crate) fn assert_all_see(&self, count: usize, reason: ServiceReason) {
-        for node in self.nodes.values().filter(|node| node.records().is_some()) {
-            let record = node.records().unwrap().get(id(1)).unwrap();
+        for node in self.nodes.values().filter(|node| node.layers.is_started) {
+            let record = node.records().get(id(1)).unwrap();
             let incarnation =
                 node.member(id(1)).map_or_else(|| node.incarnation(), |it| it.state.incarnation);
             assert_eq!(record.version.incarnation, incarnation);
@@ -104,6 +104,6 @@ impl Net {
     }
 
     pub(crate) fn knowing_version_of(&self, number: u16) -> usize {
-        self.nodes.values().filter_map(|node| node.records()?.agent(id(number))).count()
+        self.nodes.values().filter_map(|node| node.records().agent(id(number))).count()
     }
 }

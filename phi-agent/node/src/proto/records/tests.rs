@@ -165,7 +165,7 @@ fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
     }
     net.run_ms(5_000);
     for node in net.nodes.values() {
-        let records = node.records().unwrap();
+        let records = node.records();
         assert!((1..=24).all(|number| records.current(id(number)).unwrap().values == text(155)));
     }
 }

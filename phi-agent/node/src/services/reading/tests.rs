@@ -119,7 +119,7 @@ fn a_host_in_maintenance_has_failed_only_when_it_is_overdue() {
     let mut net = Net::with_service(5, |_| {});
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).in_maintenance = true;
     net.run_ms(0);
-    assert!(net.nodes[&1].records().unwrap().is_delivered());
+    assert!(net.nodes[&1].records().is_delivered());
     net.handle(1, Input::Leave { back_within: Some(Duration::from_secs(30)) });
     net.lose_host(1);
     net.run_ms(20_000);
@@ -142,7 +142,7 @@ fn a_host_without_services_costs_nothing_until_someone_asks() {
         net.nodes.get_mut(&2).unwrap().ask_for_check(id(1), net.now);
         net.run_ms(4_000);
         let node = &net.nodes[&2];
-        let failed = failure::of_host(node.member(id(1)).unwrap(), node.records().unwrap());
+        let failed = failure::of_host(node.member(id(1)).unwrap(), node.records());
         assert_eq!(failed, Some(is_host_lost));
     }
 }
@@ -162,10 +162,10 @@ fn neighbours_remind_an_agent_of_the_services_that_its_disk_has_lost() {
 #[test]
 fn neighbours_promise_to_keep_an_announced_maintenance_and_count_its_time() {
     let mut net = Net::with_service(8, |_| {});
-    assert!(!net.nodes[&1].records().unwrap().is_remembered());
+    assert!(!net.nodes[&1].records().is_remembered());
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).back_within_s = Some(600);
     net.run_ms(300_000);
-    assert!(net.nodes[&1].records().unwrap().is_remembered());
+    assert!(net.nodes[&1].records().is_remembered());
     net.start_agent(1, 2, true);
     net.report(1, AgentRestarted);
     net.run_ms(10_000);
@@ -201,7 +201,7 @@ fn a_check_that_a_firewall_blocks_proves_nothing() {
         let _bytes = worked_for.map(|millis| net.run_ms(millis));
         net.blocked.extend([(2, 1), (3, 1)]);
         net.run_ms(75_000);
-        assert!(is_uncheckable(net.nodes[&1].records().unwrap(), id(1)));
+        assert!(is_uncheckable(net.nodes[&1].records(), id(1)));
         net.nodes.remove(&1);
         net.run_ms(20_000);
         net.assert_verdict(AgentAbsent, false);

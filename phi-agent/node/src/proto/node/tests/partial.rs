@@ -10,7 +10,7 @@ use crate::wire::service::{Service, ServiceReason};
 
 fn is_lost(net: &Net, reader: u16, subject: u16) -> bool {
     let node = net.node(reader);
-    CheckResults::of(node.member(id(subject)).unwrap(), node.records().unwrap()).is_lost(None)
+    CheckResults::of(node.member(id(subject)).unwrap(), node.records()).is_lost(None)
 }
 
 /// Starts an agent whose seeds are the first hosts.
@@ -100,7 +100,7 @@ fn only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
         net.nodes.remove(&1);
         net.partition(&[1], &(2..=count).collect::<Vec<_>>(), true);
         net.run_ms(15_000);
-        let about = net.node(2).records().unwrap().about(id(1));
+        let about = net.node(2).records().about(id(1));
         let trials = about.flat_map(|content| &content.trials);
         assert_eq!(trials.filter(|trial| trial.is_outsider).count(), 3);
         assert!(is_lost(&net, 2, 1));
@@ -214,7 +214,7 @@ fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bri
         net.refute(owner);
         net.run_ms(10_000);
         for reader in &hosts {
-            let record = net.node(*reader).records().unwrap().get(id(owner)).unwrap();
+            let record = net.node(*reader).records().get(id(owner)).unwrap();
             let has_failed = record.body.content.services.iter().any(|it| it.failed == Some(true));
             assert_eq!(has_failed, !recovers, "n{reader} of {hosts:?}");
         }

@@ -132,7 +132,7 @@ fn hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_failed() 
         // Released agents read only the trials and the checks.
         let node = site.world.process(HostId::new(site.client())).unwrap().node();
         for member in node.members() {
-            let results = crate::proto::CheckResults::of(member, node.records().unwrap());
+            let results = crate::proto::CheckResults::of(member, node.records());
             assert!(!results.is_lost(None) && !results.is_unreachable(None));
         }
     });

@@ -66,9 +66,9 @@ fn the_server_of_a_missing_member_is_listed_only_if_it_is_needed_and_its_host_an
             site.pass(25 * SECOND);
             let id = site.world.hosts[0].id;
             let node = site.world.process(HostId::new(2)).unwrap().node();
-            let is_missing = node.member(id)?.is_missing() && node.records()?.get(id).is_some();
+            let is_missing = node.member(id)?.is_missing() && node.records().get(id).is_some();
             // An address from the disk alone is never checked, so there may be no witness.
-            let found = reach::of(node.member(id)?, None, node.records()?);
+            let found = reach::of(node.member(id)?, None, node.records());
             let lacks_witness = fault == Hang && found.is_none();
             (is_missing && !lacks_witness).then(|| site.kept[2].contains(&0))
         };
