@@ -19,6 +19,7 @@ use arbitrary::{Arbitrary, Result, Unstructured};
 use phi_agent::wire::Kind;
 // The test network looks for these at the root of its crate.
 use phi_node::{ident, proto, seal, wire};
+use test_network::Nodes;
 
 /// A target: the code that runs one input.
 pub type Target = fn(&[u8]);
@@ -38,9 +39,11 @@ pub fn datagram(data: &[u8]) {
     datagram::run(data);
 }
 
-/// Runs one input of the target `fuzz_node`.
+/// Runs one input of the target `fuzz_node`, with and without records.
 pub fn node(data: &[u8]) {
-    run(data, node::run);
+    for nodes in [Nodes::WithRecords, Nodes::Bare] {
+        run(data, |input| node::run(input, nodes));
+    }
 }
 
 /// Runs one input of the target `fuzz_api`.

@@ -36,6 +36,16 @@ const STORM: u64 = 50_000;
 /// Something that a test does before a datagram arrives. It gets sender, receiver and bytes.
 pub(crate) type OnArrival = fn(&mut Net, SocketAddr, SocketAddr, &[u8]);
 
+/// What the nodes of a network are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Nodes {
+    /// They exchange records and act as witnesses, like every agent.
+    #[default]
+    WithRecords,
+    /// They are like those of a driver that never calls `set_labels`.
+    Bare,
+}
+
 /// All hosts, and the datagrams between them. Tests change the public fields to inject faults.
 #[derive(Default)]
 pub(crate) struct Net {
@@ -46,6 +56,8 @@ pub(crate) struct Net {
     processes: BTreeMap<u16, Process>,
     pub(crate) disks: BTreeMap<u16, (Memory, Setup)>,
 
+    /// The kind of node that [`Net::start`] makes.
+    kind: Nodes,
     /// The keys for [`Net::start`]. Without them, nodes use plaintext.
     pub(crate) keys: Option<Ring>,
     /// The settings for `start_from_disk`.
@@ -113,9 +125,17 @@ impl Net {
         Self { now, latency: LATENCY, rng: fastrand::Rng::with_seed(1), ..Self::default() }
     }
 
-    /// Starts `count` nodes with node 1 as their seed, and runs them for ten seconds.
+    pub(crate) fn of(kind: Nodes) -> Self {
+        Self { kind, ..Self::new() }
+    }
+
     pub(crate) fn cluster(count: u16) -> Self {
-        let mut net = Self::new();
+        Self::cluster_of(count, Nodes::WithRecords)
+    }
+
+    /// Starts `count` nodes with node 1 as their seed, and runs them for ten seconds.
+    pub(crate) fn cluster_of(count: u16, kind: Nodes) -> Self {
+        let mut net = Self::of(kind);
         for number in 1..=count {
             net.start(number, config(number, 1), &[addr(1)]);
         }

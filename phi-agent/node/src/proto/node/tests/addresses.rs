@@ -7,7 +7,8 @@ use super::faults::{alarms, assert_all_up};
 use super::identity::assert_all_are_members;
 use super::sealed::ring;
 use crate::proto::test_network::{NOWHERE, Net, addr, config, id, second};
-use crate::wire::{Header, Kind};
+use crate::wire::extension::Extension;
+use crate::wire::{Datagram, Header, Kind};
 
 const SECOND: Duration = Duration::from_secs(1);
 const ALL: [u16; 5] = [1, 2, 3, 4, 5];
@@ -179,5 +180,10 @@ fn a_busy_seed_is_rarely_asked_for_its_address() {
     net.start(1, config(1, 1), &[]);
     net.start(2, config(2, 1), &[addr(1)]);
     net.run(9 * SECOND);
-    assert_eq!(net.transmissions.iter().filter(|it| is(Kind::Query, &it.2)).count(), 2);
+    // An offer of records travels as a query too.
+    let sent = net.transmissions.iter().filter_map(|(_, _, bytes)| Datagram::decode(bytes).ok());
+    let asks = |it: &Datagram| {
+        matches!(Extension::decode(&it.message, None), Some(Extension::Address { .. }))
+    };
+    assert_eq!(sent.filter(asks).count(), 2);
 }

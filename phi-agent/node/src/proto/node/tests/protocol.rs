@@ -70,7 +70,13 @@ fn a_table_of_forty_is_learned_through_one_seed() {
 /// members with the lowest ids send probes for the proof of the majority. Nothing else is sent.
 #[test]
 fn an_idle_cluster_sends_only_heartbeats_and_probes_for_the_proof() {
-    let mut net = Net::cluster(20);
+    let mut net = Net::new();
+    for number in 1..=20 {
+        let mut config = config(number, 1);
+        config.detection = config.detection.with_roving_probes(false); // `links` tests their cost
+        net.start(number, config, &[addr(1)]);
+    }
+    net.run(10 * SECOND);
     net.transmissions.clear();
     net.run(100 * SECOND);
     let mut sent: BTreeMap<SocketAddr, usize> = BTreeMap::new();
