@@ -14,6 +14,7 @@ mod majority_tests;
 pub(super) mod ordinary;
 mod records;
 pub(super) mod routing;
+mod script;
 mod services;
 mod sessions;
 mod turn;

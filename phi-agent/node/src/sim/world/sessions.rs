@@ -97,12 +97,17 @@ impl World {
         if self.truth.fact(id.index()).is_some_and(|fact| fact.phase == Phase::Leaving) {
             return; // only the first order counts
         }
-        self.truth.leaves(id.index());
         // `phi leave --back-within` is maintenance, and a stop by SIGTERM is not.
         let maintenance = back_within.filter(|_| !host.programs.is_empty() && self.rng.chance(0.5));
         host.maintenance = maintenance.map(|time| self.now + time);
-        host.told_to_leave =
-            Some(Input::Leave { back_within, is_maintenance: maintenance.is_some() });
+        self.stop_agent(id, Input::Leave { back_within, is_maintenance: maintenance.is_some() });
+    }
+
+    /// Gives a process this `order` to leave.
+    pub(super) fn stop_agent(&mut self, id: HostId, order: Input<'static>) {
+        let Some(host) = self.hosts.get_mut(id.index()) else { return };
+        host.told_to_leave = Some(order);
+        self.truth.leaves(id.index());
         self.wake(id);
     }
 

@@ -1,22 +1,18 @@
 //! What a history can do to its hosts. Each step keeps the ledger up to date.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use super::ledger::Absence;
 use super::{Checked, Life, SECOND};
 use crate::engine::Input;
 use crate::ident::NodeId;
-use crate::proto::Memory;
 use crate::sim::facts::Phase;
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::scenario::SEEDS;
+use crate::sim::world::script::AWAY_ON_STOP;
 use crate::wire::Labels;
-
-/// The default of `away-on-stop`.
-const AWAY_ON_STOP: Duration = Duration::from_secs(300);
 
 const PARTITION_RULE: usize = 0;
 const LOSS_RULE: usize = 1;
@@ -24,7 +20,6 @@ const LOSS_RULE: usize = 1;
 impl Life {
     /// Gives an unused host a new identity, name and address, and an empty disk.
     pub(super) fn install(&mut self, labels: Labels) -> Checked<HostId> {
-        let id = NodeId::from_bits(u128::from(self.rng.bits()) << 64 | u128::from(self.rng.bits()));
         let seeds = self.seeds();
         let sleeper = self.ledger.sleeper;
         let hosts = self.world.hosts.iter_mut();
@@ -35,15 +30,11 @@ impl Life {
         };
         self.ledger.installed += 1;
         let slot = host.place.host;
-        self.world.truth.renamed(slot.index(), host.id, id);
-        host.id = id;
         host.name = format!("n{}-{}", slot.index(), self.ledger.installed).parse().ok();
         host.place.move_on();
         host.cluster = None;
         host.seeds = Some(seeds);
-        host.starts = 0;
-        host.disk.memory = Memory::default();
-        host.disk.setup = None;
+        self.world.install(slot, &mut self.rng);
         if let Some(own) = self.world.scenario.labels.get_mut(slot.index()) {
             *own = labels;
         }
@@ -124,11 +115,7 @@ impl Life {
 
     pub(super) fn switch_partition(&mut self, minority: &[HostId], begins: bool) {
         let ways = Ways::Between(vec![Hosts::of(minority.iter().map(|host| host.index()))]);
-        self.world.switch_rule(
-            PARTITION_RULE,
-            Rule::new(PARTITION_RULE, ways, Effect::Cut),
-            begins,
-        );
+        self.world.switch_cut(PARTITION_RULE, &ways, begins);
     }
 
     /// Begins or ends a loss of 1 % on all links.

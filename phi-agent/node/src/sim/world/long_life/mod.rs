@@ -10,8 +10,10 @@ mod ledger;
 
 use std::time::Duration;
 
+use phi_core::Timestamp;
+
 use super::World;
-use super::event_queue::EventQueue;
+use super::script::{self, SECOND, Script};
 use crate::sim::history::{Finding, Moment};
 use crate::sim::outcome::Outcome;
 use crate::sim::rng::SimRng;
@@ -23,7 +25,6 @@ use ledger::{Ledger, MEMBERS_MIN};
 const SPARE_HOSTS: usize = 48;
 /// Members go on reporting a light loss for so long after it, which is no idle traffic.
 const LINK_REPORTS_END: Duration = Duration::from_secs(180);
-const SECOND: Duration = Duration::from_secs(1);
 
 /// A world, and its history so far.
 #[derive(Debug)]
@@ -34,6 +35,9 @@ struct Life {
     is_lossy: bool,
     /// The draws of the history. The world has its own.
     rng: SimRng,
+    next_look: Timestamp,
+    /// The first one that a look has found while time passed.
+    split_brain: Option<Finding>,
 }
 
 /// The first broken promise ends a history, because the ledger is of no use after it.
@@ -47,13 +51,7 @@ pub(in crate::sim) fn run(
 ) -> (Outcome, Vec<Moment>) {
     let mut life = Life::new(scenario, seed, with_story);
     let violation = life.live(scenario.duration).err();
-    life.world.scenario.duration = life.world.elapsed();
-    life.world.scenario.nodes = life.ledger.live.len();
-    let (mut outcome, story) = life.world.finish();
-    // The traffic above is for each member that ran. A replay needs the scenario's own number.
-    outcome.nodes = scenario.nodes;
-    outcome.findings.extend(violation);
-    (outcome, story)
+    life.world.finish_script(scenario, life.ledger.live.len(), violation)
 }
 
 impl Life {
@@ -63,13 +61,17 @@ impl Life {
         let mut empty = scenario.clone();
         empty.nodes = 2 * members_max + SPARE_HOSTS;
         empty.labels = vec![Labels::default(); empty.nodes];
-        let mut world = World::new(&empty, seed, with_story).without_checkers();
-        // Here it is the history that switches hosts on.
-        world.event_queue = EventQueue::default();
-        for host in &mut world.hosts {
-            host.powered = false;
+        let mut world = World::for_script(&empty, seed, with_story);
+        world.power_off_all();
+        Self {
+            next_look: world.now,
+            split_brain: None,
+            world,
+            ledger: Ledger::default(),
+            members_max,
+            is_lossy: false,
+            rng,
         }
-        Self { world, ledger: Ledger::default(), members_max, is_lossy: false, rng }
     }
 
     fn live(&mut self, length: Duration) -> Checked {
@@ -95,16 +97,29 @@ impl Life {
 
     /// Lets time pass, and looks for a split brain in each second.
     fn pass(&mut self, time: Duration) -> Checked {
-        let end = self.world.now + time;
-        while self.world.now < end {
-            self.world.run_until(end.min(self.world.now + SECOND));
-            self.check_minority()?;
-        }
-        Ok(())
+        script::pass(self, time);
+        self.split_brain.take().map_or_else(|| self.check_minority(), Err)
     }
 
     fn pass_up_to(&mut self, most: Duration) -> Checked {
         let time = self.rng.between(Duration::ZERO, most);
         self.pass(time)
+    }
+}
+
+impl Script for Life {
+    fn world(&mut self) -> &mut World {
+        &mut self.world
+    }
+
+    fn due_at(&self) -> Timestamp {
+        self.next_look
+    }
+
+    fn on_due(&mut self) {
+        self.next_look = self.world.now + SECOND;
+        if let Err(violation) = self.check_minority() {
+            self.split_brain.get_or_insert(violation);
+        }
     }
 }

@@ -15,9 +15,10 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::World;
-use super::event_queue::{Event, EventQueue};
+use super::script::{self, SECOND, Script};
 use crate::sim::history::Moment;
 use crate::sim::outcome::Outcome;
+use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::{Faults, Scenario};
 use alarms::Alarms;
@@ -32,7 +33,6 @@ const SPARE_HOSTS: usize = 32;
 const PACE: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(20)];
 /// Half of the work follows other work as quickly as the lines of a script.
 const SCRIPT_PACE: Duration = Duration::from_millis(100);
-const SECOND: Duration = Duration::from_secs(1);
 
 /// A world, and the operators who work in it.
 #[derive(Debug)]
@@ -60,7 +60,7 @@ pub(in crate::sim) fn run(
     days.work_for(scenario.duration);
     days.settle();
     days.end_with_a_fault();
-    days.finish(scenario)
+    days.world.finish_script(scenario, days.fleet.members.len(), days.alarms.into_violations())
 }
 
 impl Days {
@@ -72,13 +72,9 @@ impl Days {
         let mut empty = scenario.clone();
         empty.nodes = members + SPARE_HOSTS;
         empty.faults = Faults::Planned(Vec::new());
-        let mut world = World::new(&empty, seed, with_story).without_checkers();
+        let mut world = World::for_script(&empty, seed, with_story);
         world.has_bad_boots = true;
-        // Here it is the operators who switch hosts on and start their agents.
-        world.event_queue = EventQueue::default();
-        for host in &mut world.hosts {
-            host.powered = false;
-        }
+        world.power_off_all();
         let mut days = Self {
             fleet: Fleet::draw(members, members_max, &mut rng),
             jobs: Vec::new(),
@@ -124,41 +120,35 @@ impl Days {
 
     /// Lets time pass for the agents, the programs and the work in progress.
     fn pass(&mut self, time: Duration) {
-        let end = self.world.now + time;
-        while self.world.now < end {
-            let next_step = self.jobs.iter().map(|job| job.due).min();
-            self.run_agents(next_step.unwrap_or(end).min(self.next_second).min(end));
-            if self.world.now >= self.next_second {
-                self.next_second = self.world.now + SECOND;
-                self.report_programs();
-                self.wait_for_failed_hosts();
-            }
-            self.take_due_steps();
-        }
+        script::pass(self, time);
+    }
+}
+
+impl Script for Days {
+    fn world(&mut self) -> &mut World {
+        &mut self.world
     }
 
-    fn run_agents(&mut self, until: Timestamp) {
+    fn due_at(&self) -> Timestamp {
+        self.jobs.iter().map(|job| job.due).fold(self.next_second, Timestamp::min)
+    }
+
+    fn on_due(&mut self) {
+        if self.world.now >= self.next_second {
+            self.next_second = self.world.now + SECOND;
+            self.world.report_programs(self.fleet.hosts());
+            self.wait_for_failed_hosts();
+        }
+        self.take_due_steps();
+    }
+
+    fn before_agents(&mut self, until: Timestamp) {
         if self.is_half_out() {
             self.alarms.excuse_majority(until);
         }
-        while let Some((at, event)) = self.world.event_queue.next(until) {
-            self.world.set_time(at);
-            let host = if let Event::Run(host, _) = event { Some(host) } else { None };
-            self.world.handle(event);
-            if let Some(host) = host {
-                self.alarms.look_at(host, &mut self.world);
-            }
-        }
-        self.world.set_time(until);
     }
 
-    fn finish(mut self, scenario: &Scenario) -> (Outcome, Vec<Moment>) {
-        self.world.scenario.duration = self.world.elapsed();
-        self.world.scenario.nodes = self.fleet.members.len();
-        let (mut outcome, story) = self.world.finish();
-        // The traffic above is for each member that ran. A replay needs the scenario's own number.
-        outcome.nodes = scenario.nodes;
-        outcome.findings.extend(self.alarms.into_violations());
-        (outcome, story)
+    fn after_turn(&mut self, host: HostId) {
+        self.alarms.look_at(host, &mut self.world);
     }
 }

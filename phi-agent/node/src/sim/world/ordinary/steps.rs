@@ -8,8 +8,8 @@ use super::alarms::has_joined;
 use super::job::{Job, Step, Successor, Work};
 use super::work::{MARGIN, START_MAX};
 use crate::engine::Input;
-use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Memory};
+use crate::ident::Name;
+use crate::proto::Liveness;
 use crate::services::verdict::Who;
 use crate::sim::facts::Phase;
 use crate::sim::host::Host;
@@ -81,10 +81,7 @@ impl Days {
             Step::StopAgent { back_within, is_maintenance } => {
                 job.has_left = back_within.is_none();
                 self.excuse_lost_deadlines(job);
-                self.world.truth.leaves(id.index());
-                let order = Input::Leave { back_within, is_maintenance };
-                self.edit(id, |host| host.told_to_leave = Some(order));
-                self.world.wake(id);
+                self.world.stop_agent(id, Input::Leave { back_within, is_maintenance });
             }
             Step::StartAgent => {
                 self.alarms.on_start(id);
@@ -149,19 +146,6 @@ impl Days {
         }
     }
 
-    /// Lets each program, or its reporter, send the report of this second.
-    pub(super) fn report_programs(&mut self) {
-        let now = self.world.now;
-        for id in self.fleet.hosts() {
-            self.edit(id, |host| {
-                let has_agent = host.process.is_some();
-                let running = host.programs.iter_mut().filter(|_| host.powered);
-                running.for_each(|program| program.report(has_agent, now));
-            });
-            self.world.wake(id);
-        }
-    }
-
     /// Lets some member ask `phi wait HOST failed` about each host that is absent. Witnesses check
     /// a host without services only then.
     pub(super) fn wait_for_failed_hosts(&mut self) {
@@ -198,8 +182,7 @@ impl Days {
     }
 
     fn install(&mut self, id: HostId, name: Option<Name>) {
-        let member =
-            NodeId::from_bits(u128::from(self.rng.bits()) << 64 | u128::from(self.rng.bits()));
+        self.world.install(id, &mut self.rng);
         let (count, now) = (self.rng.below(PROGRAMS_MAX + 1), self.world.now);
         let draw = |number| Program::draw(number, &mut self.rng, now);
         let mut programs: Vec<Program> = (0..).take(count).filter_map(draw).collect();
@@ -207,13 +190,8 @@ impl Days {
             program.life = Life::Works; // a service is watched only once it has been set up
             program.report(false, now); // the agent reads this when it starts
         }
-        self.world.truth.renamed(id.index(), member, member);
         let keys = self.fleet.keys.clone();
         self.edit(id, |host| {
-            host.id = member;
-            host.starts = 0;
-            host.disk.memory = Memory::default();
-            host.disk.services = Vec::new();
             host.keys = keys;
             host.programs = programs;
             host.powered = true;

@@ -14,7 +14,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::World;
-use super::event_queue::EventQueue;
+use super::script::{self, SECOND, Script};
 use crate::engine::Route;
 use crate::services::Query;
 use crate::sim::history::{Finding, Moment};
@@ -31,7 +31,6 @@ use layout::Layout;
 const CHECKER: &str = "routing";
 /// The time between two looks at all lists.
 const LOOK: Duration = Duration::from_millis(100);
-const SECOND: Duration = Duration::from_secs(1);
 
 /// A world whose hosts run one service, and the clients that follow its list on each host.
 #[derive(Debug)]
@@ -61,11 +60,7 @@ pub(in crate::sim) fn run(
     while site.world.elapsed() < scenario.duration && site.violation.is_none() {
         site.episode();
     }
-    site.world.scenario.duration = site.world.elapsed();
-    let (mut outcome, story) = site.world.finish();
-    // The traffic above is for each member that ran. A replay needs the scenario's own number.
-    outcome.nodes = scenario.nodes;
-    outcome.findings.extend(site.violation);
+    let (mut outcome, story) = site.world.finish_script(scenario, layout.hosts, site.violation);
     outcome.in_force_s.insert(CHECKER, site.checker.in_force().as_secs_f64());
     (outcome, story)
 }
@@ -77,9 +72,7 @@ impl Site {
         sized.nodes = layout.hosts;
         sized.labels = layout.labels();
         sized.loss = sized.loss.max(layout.loss);
-        let mut world = World::new(&sized, seed, with_story).without_checkers();
-        // Here it is the episodes that start agents.
-        world.event_queue = EventQueue::default();
+        let mut world = World::for_script(&sized, seed, with_story);
         world.note_fault(|| format!("{layout:?}"));
         let mut rng = SimRng::new(seed, 1);
         for (index, host) in world.hosts.iter_mut().enumerate() {
@@ -109,33 +102,12 @@ impl Site {
     }
 
     fn pass(&mut self, time: Duration) {
-        let end = self.world.now + time;
-        while self.next_look <= end {
-            self.world.run_until(self.next_look);
-            self.next_look = self.next_look + LOOK;
-            if self.world.now >= self.next_report {
-                self.next_report = self.world.now + SECOND;
-                self.report_programs();
-            }
-            self.look();
-        }
-        self.world.run_until(end);
+        script::pass(self, time);
     }
 
     fn pass_up_to(&mut self, most: Duration) {
         let time = self.rng.between(Duration::ZERO, most);
         self.pass(time);
-    }
-
-    fn report_programs(&mut self) {
-        for host in self.world.hosts.iter_mut().filter(|host| host.powered && host.paused == 0) {
-            for program in &mut host.programs {
-                program.report(host.process.is_some(), self.world.now);
-            }
-        }
-        for server in 0..self.facts.layout.servers {
-            self.world.wake(HostId::new(server));
-        }
     }
 
     /// Shows the checker the list of each agent that is not stale.
@@ -169,6 +141,25 @@ impl Site {
             self.world.wake(HostId::new(reader));
         }
         route.ok()
+    }
+}
+
+impl Script for Site {
+    fn world(&mut self) -> &mut World {
+        &mut self.world
+    }
+
+    fn due_at(&self) -> Timestamp {
+        self.next_look
+    }
+
+    fn on_due(&mut self) {
+        self.next_look = self.world.now + LOOK;
+        if self.world.now >= self.next_report {
+            self.next_report = self.world.now + SECOND;
+            self.world.report_programs((0..self.facts.layout.servers).map(HostId::new));
+        }
+        self.look();
     }
 }
 

@@ -6,12 +6,10 @@ use super::facts::{Agent, Machine};
 use super::{LOOK, SECOND, Site};
 use crate::engine::Input;
 use crate::sim::facts::Phase;
-use crate::sim::network::effect::Effect;
-use crate::sim::network::rule::{Rule, Ways};
+use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
+use crate::sim::world::script::AWAY_ON_STOP;
 
-/// The default of `away-on-stop`.
-const AWAY_ON_STOP: Duration = Duration::from_secs(300);
 /// How long a fault of the network may show in the lists after its end.
 const RECOVERY: Duration = Duration::from_secs(5);
 
@@ -70,9 +68,7 @@ impl Site {
         match step {
             Step::StopAgent => {
                 let back_within = Some(AWAY_ON_STOP);
-                host.told_to_leave = Some(Input::Leave { back_within, is_maintenance: false });
-                self.world.truth.leaves(number);
-                self.world.wake(id);
+                self.world.stop_agent(id, Input::Leave { back_within, is_maintenance: false });
             }
             Step::KillAgent => self.world.kill(id, Phase::Crashed, "crash"),
             Step::StartAgent => self.world.start(id),
@@ -183,14 +179,9 @@ impl Site {
     }
 
     pub(super) fn cut(&mut self, ways: &Ways, meanwhile: impl FnOnce(&mut Self)) {
-        self.switch_cut(0, ways, true);
+        self.world.switch_cut(0, ways, true);
         meanwhile(self);
-        self.switch_cut(0, ways, false);
+        self.world.switch_cut(0, ways, false);
         self.pass(RECOVERY);
-    }
-
-    pub(super) fn switch_cut(&mut self, number: usize, ways: &Ways, begins: bool) {
-        self.world.note_fault(|| format!("{} {ways}", if begins { "cut" } else { "heal" }));
-        self.world.switch_rule(number, Rule::new(number, ways.clone(), Effect::Cut), begins);
     }
 }

@@ -117,7 +117,7 @@ fn a_staggered_blip_leaves_half_listed() {
         for look in 0..200 {
             for &(host, at) in plan.iter().filter(|(_, at)| look == *at || look == at + 60) {
                 let ways = Ways::Both(Hosts::of([host]), Hosts::all(site.facts.layout.hosts));
-                site.switch_cut(host, &ways, look == at);
+                site.world.switch_cut(host, &ways, look == at);
             }
             site.pass(LOOK);
             assert!(2 * site.kept[site.client()].len() >= site.servers().len());
