@@ -3,7 +3,7 @@
 //!
 //! Members never see it. Checkers compare it with what members report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -31,6 +31,8 @@ pub(super) struct Truth {
     /// When a way was last cut, or a cut last ended.
     pub(super) cuts_changed: Timestamp,
     by_id: BTreeMap<NodeId, usize>,
+    /// The members whose host has gone to another one. The facts of that host are no longer theirs.
+    replaced: BTreeSet<NodeId>,
     ways: Vec<Way>,
     views: Vec<Option<View>>,
 }
@@ -91,6 +93,7 @@ impl Truth {
             unimpaired_since: now,
             cuts_changed: now,
             by_id,
+            replaced: BTreeSet::new(),
             ways: vec![Way { open_since: now, ..Way::default() }; count * count],
             views: vec![None; count * count],
         }
@@ -280,6 +283,26 @@ impl Truth {
         for host in [Some(host), self.home(old)].into_iter().flatten() {
             self.fact_mut(host, |fact| (fact.unaccountable, fact.own_since) = (false, now));
         }
+    }
+
+    /// Records that `host` was installed again, so that it now has another member.
+    pub(super) fn replaced(&mut self, host: usize, old: NodeId, new: NodeId) {
+        self.renamed(host, old, new);
+        self.replaced.insert(old);
+        self.turnover += 1;
+        self.fact_mut(host, |fact| {
+            fact.own = Incarnation::default();
+            fact.highest = Incarnation::default();
+            fact.has_joined = false;
+            fact.forgot = fact.sessions > 0; // its starts count from 1 again
+        });
+        for view in self.views.iter_mut().skip(host).step_by(self.facts.len()) {
+            *view = None;
+        }
+    }
+
+    pub(super) fn is_replaced(&self, id: NodeId) -> bool {
+        self.replaced.contains(&id)
     }
 
     /// Records a state that an observer reports.

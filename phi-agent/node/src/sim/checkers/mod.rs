@@ -96,6 +96,12 @@ impl Checkers {
         Self { all, in_force, ..Self::default() }
     }
 
+    /// Keeps only the checkers that apply to this run.
+    pub(super) fn retain(&mut self, applies: impl Fn(&str) -> bool) {
+        self.all.retain(|(name, _)| applies(name));
+        self.in_force.retain(|name, _| applies(name));
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.all.is_empty()
     }

@@ -22,16 +22,20 @@ impl World {
         self.checkers.check(&observation, &self.truth, at);
     }
 
-    /// Records that an observer reports a new state.
-    pub(super) fn on_change(&mut self, change: Change) {
+    /// Records that an observer reports a new state of the member `id`.
+    pub(super) fn on_change(&mut self, id: NodeId, change: Change) {
         let Change { at, observer, subject, number, .. } = change;
         for number in [at.as_nanos(), observer as u64, subject as u64, number] {
             self.trace.number(number);
         }
         self.trace.number(change.state as u64);
-        self.check(Observation::Change(change));
         self.tally.on_change(&change, &self.truth);
-        self.truth.on_change(&change);
+        if self.truth.is_replaced(id) {
+            self.check(Observation::OtherEvent { observer, number });
+        } else {
+            self.check(Observation::Change(change));
+            self.truth.on_change(&change);
+        }
         if let Some(story) = &mut self.story {
             story.push(Moment::Change(Change { at: since_start(change.at), ..change }));
         }
@@ -75,7 +79,7 @@ impl World {
                 raised.filter_map(|(id, level)| Some((self.truth.home(id)?, level))).collect();
             rows.clear();
             rows.extend(node.members().map(|row| Entry {
-                subject: self.truth.home(row.id),
+                subject: self.truth.home(row.id).filter(|_| !self.truth.is_replaced(row.id)),
                 state: row.state.liveness.into(),
                 incarnation: row.state.incarnation,
             }));

@@ -5,15 +5,16 @@ use std::time::Duration;
 use super::World;
 use crate::sim::history::{Observation, State};
 use crate::sim::place::HostId;
-use crate::sim::scenario::Faults;
+use crate::sim::scenario::{Draw, Faults};
 
 impl World {
     /// Lets one host change its record now and then, while a random fault lasts.
     pub(super) fn change_a_record(&mut self) {
-        let is_random =
-            matches!(self.scenario.faults, Faults::Random(_)) && !self.scenario.has_programs();
-        // New labels would replace the one that makes a pod ephemeral.
-        let is_random = is_random && !self.scenario.has_deploys();
+        // In the other scenarios, services and labels belong to programs, pods or a script.
+        let is_random = matches!(
+            self.scenario.faults,
+            Faults::Random(Draw::Mixed | Draw::Embedded | Draw::Handover | Draw::Partitions)
+        );
         if !is_random || self.truth.is_quiet(Duration::ZERO) || !self.rng.chance(0.2) {
             return;
         }
@@ -29,7 +30,7 @@ impl World {
 
     /// Shows the checkers each member that is wrong about another one's record.
     pub(super) fn compare_records(&mut self) {
-        if self.scenario.has_programs() {
+        if self.hosts.iter().any(|host| !host.programs.is_empty()) {
             return; // they change their records at any time
         }
         let (truth, within) = (&self.truth, self.scenario.bounds.agree_within);

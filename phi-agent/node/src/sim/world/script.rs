@@ -23,6 +23,21 @@ use crate::sim::scenario::Scenario;
 pub(super) const AWAY_ON_STOP: Duration = Duration::from_secs(300);
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
+/// The general checkers that apply to a script. The others need a time without faults, or the facts
+/// of programs and deploys that only their own scenarios have.
+const GENERAL_CHECKERS: [&str; 10] = [
+    "completeness",
+    "accuracy",
+    "resurrection",
+    "agreement",
+    "split-brain",
+    "majority",
+    "incarnations",
+    "sizes",
+    "traffic",
+    "events",
+];
+
 /// What a script does while time passes.
 pub(super) trait Script {
     fn world(&mut self) -> &mut World;
@@ -65,8 +80,12 @@ fn run_agents(script: &mut impl Script, until: Timestamp) {
 impl World {
     /// Creates a world in which no agent runs until the script starts it.
     pub(super) fn for_script(scenario: &Scenario, seed: u64, with_story: bool) -> Self {
-        let mut world = Self::new(scenario, seed, with_story).without_checkers();
+        let mut world = Self::new(scenario, seed, with_story);
         world.event_queue = EventQueue::default();
+        world.event_queue.schedule(world.now, Event::Tick);
+        world.checkers.retain(|name| GENERAL_CHECKERS.contains(&name));
+        // A script may act at any moment, so there is no time "after the faults".
+        world.truth.fault(true);
         world
     }
 
@@ -97,7 +116,7 @@ impl World {
     pub(super) fn install(&mut self, id: HostId, rng: &mut SimRng) {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         let member = NodeId::from_bits(u128::from(rng.bits()) << 64 | u128::from(rng.bits()));
-        self.truth.renamed(id.index(), host.id, member);
+        self.truth.replaced(id.index(), host.id, member);
         host.id = member;
         host.starts = 0;
         host.disk.memory = Memory::default();

@@ -260,7 +260,7 @@ impl World {
             };
             let (state, incarnation) = (event.liveness.into(), event.incarnation);
             let at = self.now;
-            self.on_change(Change { at, observer: index, subject, number, state, incarnation });
+            self.on_change(id, Change { at, observer: index, subject, number, state, incarnation });
         }
     }
 

@@ -229,6 +229,7 @@ impl Life {
             host.disk.memory = backup.memory;
             host.disk.setup = backup.setup;
         }
+        self.world.truth.forgot(backup.host.index());
         self.pass_up_to(10 * SECOND)?;
         self.world.start(backup.host);
         self.await_join(backup.host)
