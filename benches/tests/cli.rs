@@ -9,6 +9,7 @@ use needs::Need;
 use phi_bench::results::Results;
 
 #[path = "../../phi-agent/tests/needs/mod.rs"]
+#[expect(dead_code, reason = "the benchmark has only one of these needs")]
 mod needs;
 
 fn phi_bench(folder: &Path, arguments: &[&str]) -> io::Result<Output> {

@@ -14,8 +14,9 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::UnixStream;
 use tokio::process::Command;
 
-use crate::agents::{LIMIT, options, serve, start, until_up};
-use crate::openapi::{ask, check, until};
+use super::agents::{LIMIT, options, serve, start, until_up};
+use super::openapi::{ask, check, until};
+use crate::launcher;
 
 struct Stream(Lines<BufReader<UnixStream>>);
 
@@ -168,7 +169,7 @@ async fn an_agent_that_has_met_nobody_has_no_list_and_says_why() {
     };
     check("KeepAlive", &lines.until(is_cut_off).await);
     assert_eq!(ask(&socket, "GET", "/v1/members", 1).await[0]["stale"], "cut-off");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+    let mut command = Command::from(launcher::program(&[]));
     let output = command.args(["available", "--socket"]).arg(&socket).output().await;
     assert_eq!(output.expect("it runs").status.code(), Some(75));
 }

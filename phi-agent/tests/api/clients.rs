@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use crate::agents::{LIMIT, options, serve, start, until_up};
+use super::agents::{LIMIT, options, serve, start, until_up};
 use crate::needs::Need;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
@@ -255,12 +255,14 @@ async fn as_root_one_user_cannot_take_all_connections() {
     let (path, _stop) = serve(&one, dir.path());
     // The other user needs access to the socket and to a copy of this program.
     let program = dir.path().join("program");
-    fs::copy(std::env::current_exe().expect("Linux"), &program).expect("writable");
+    // If this process wrote the copy, a child of another test could keep it open, and so busy.
+    let own = std::env::current_exe().expect("Linux");
+    assert!(Command::new("cp").arg(own).arg(&program).status().await.expect("cp").success());
     for path in [dir.path(), &program, &path] {
         fs::set_permissions(path, fs::Permissions::from_mode(0o777)).expect("its own");
     }
     let mut greedy = Command::new(program)
-        .args(["--ignored", "--exact", "--nocapture", "clients::open_300_connections"])
+        .args(["--ignored", "--exact", "--nocapture", "api::clients::open_300_connections"])
         .env("SOCKET", &path)
         .uid(OTHER_USER)
         .stdin(Stdio::piped())

@@ -14,7 +14,7 @@ use phi_agent::settings::{Key, Sources, keys};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
-use crate::agents;
+use super::agents;
 
 /// Returns all settings, with help for readers of a document, who see no flags.
 fn settings() -> impl Iterator<Item = Key> {

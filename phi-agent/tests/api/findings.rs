@@ -6,35 +6,30 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 use phi_agent::driver::{Agent, Options};
 use phi_agent::proto::Liveness;
 use phi_agent::wire::Labels;
 use serde_json::{Value, json};
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 
-use crate::agents::{LIMIT, options, serve, until_up};
-use crate::openapi::{ask, check, until};
+use super::agents::{LIMIT, options, serve, until_up};
+use super::openapi::{ask, check, until};
+use crate::launcher::{self, Running};
 
 const ZONE: &str = "b\"} <i>";
 
 async fn phi(socket: &Path, words: &[&str]) -> std::io::Result<Output> {
-    Command::new(env!("CARGO_BIN_EXE_phi")).args(words).arg("--socket").arg(socket).output().await
+    Command::from(launcher::program(&[])).args(words).arg("--socket").arg(socket).output().await
 }
 
 /// Starts an agent in [`ZONE`] as a process, which can be stopped without closing its port.
-fn process(name: &str, seed: SocketAddr, dir: &Path) -> Child {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
-    command.args(["run", "--bind=127.0.0.1:0", "--cluster=test", "--interval=100ms", "--log=off"]);
-    command.args(["--config=/dev/null", "--host-check=false", "--name", name]);
+fn process(name: &str, seed: SocketAddr) -> Running {
+    let dir = tempfile::tempdir().unwrap();
+    let mut command = launcher::agent(name, dir.path());
+    command.args(["--cluster=test", "--interval=100ms", "--host-check=false"]);
     command.args([format!("--seed={seed}"), format!("--label=zone={ZONE}")]);
-    command
-        .arg("--state-dir")
-        .arg(dir.join(name))
-        .arg("--socket")
-        .arg(dir.join(format!("{name}.sock")));
-    command.kill_on_drop(true).spawn().unwrap()
+    Running::of(&mut command, dir)
 }
 
 /// Method: both hosts of one zone fall silent. The host check is off, because on loopback each
@@ -49,7 +44,7 @@ async fn a_lost_zone_is_one_problem() {
             Agent::start(Options { labels, host_check: false, ..options(name, seed) }).unwrap(),
         );
     }
-    let zone = ["b1", "b2"].map(|name| process(name, agents[0].handle().local_addr(), dir.path()));
+    let zone = ["b1", "b2"].map(|name| process(name, agents[0].handle().local_addr()));
     for agent in &agents {
         until_up(&agent.handle(), 4).await;
     }
@@ -60,8 +55,8 @@ async fn a_lost_zone_is_one_problem() {
     assert_eq!(links["matrices"][0]["groups"][1], json!({ "value": ZONE, "members": 2 }));
 
     let lose = async {
-        for child in &zone {
-            kill(Pid::from_raw(child.id().unwrap().try_into().unwrap()), Signal::SIGSTOP).unwrap();
+        for agent in &zone {
+            launcher::send(&agent.child, Signal::SIGSTOP);
         }
         for name in ["b1", "b2"] {
             until(&agents[0].handle(), name, Liveness::Down).await;

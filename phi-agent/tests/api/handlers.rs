@@ -20,7 +20,8 @@ use tokio::process::{Child, ChildStderr, ChildStdout, Command};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use crate::agents::{LIMIT, serve, start, until_up};
+use super::agents::{LIMIT, serve, start, until_up};
+use crate::launcher;
 
 const ECHO: &str = "echo $PHI_EVENT:$PHI_EVENT_SERVICE";
 /// Reports its start, and finishes when the file `go` exists, or the test has removed its
@@ -64,7 +65,7 @@ impl Host {
     }
 
     fn follow(&self, words: &str) -> Follower {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+        let mut command = Command::from(launcher::program(&[]));
         command.args(["events", "-f", "--exec", "./handler"]).args(words.split(' '));
         command.env("PHI_SOCKET", self.path("phi.sock")).current_dir(&self.dir);
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);

@@ -7,7 +7,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::agents::{LIMIT, serve, start, until_up};
+use super::agents::{LIMIT, serve, start, until_up};
+use crate::launcher;
 use phi_agent::driver::Handle;
 use phi_agent::proto::Liveness;
 use serde_json::{Value, json};
@@ -68,7 +69,7 @@ async fn one(socket: &Path, target: &str) -> Value {
 
 /// Runs the program, and returns the JSON that it prints.
 async fn program(socket: &Path, args: &[&str]) -> Value {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+    let mut command = Command::from(launcher::program(&[]));
     let output = command.args(args).arg("--socket").arg(socket).output().await.expect("it runs");
     serde_json::from_slice(&output.stdout).expect("JSON")
 }

@@ -9,7 +9,8 @@ use std::process::Command;
 
 use phi_agent::driver::{Agent, Options};
 
-use crate::agents::{options, start, until_up};
+use super::agents::{options, start, until_up};
+use crate::launcher;
 
 #[test]
 fn settings_and_key_of_b5d95de_are_accepted() {
@@ -80,7 +81,7 @@ fn assert_accepted(text: &str, sample: &str, settings: usize) {
             ["window", "min-std", "acceptable"].iter().any(|key| line.starts_with(key));
         let model = if is_of_normal { "model = \"normal\"" } else { "" };
         fs::write(&file, format!("{line}\n{model}")).expect("writable");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+        let mut command = Command::new(launcher::PHI);
         // This address is refused without a key. The seed spares a look-up of the sample's names.
         command.env_clear().args(["check-config", "--bind", "0.0.0.0", "--seed", "127.0.0.1"]);
         command.arg(&file).arg("--keys").arg(dir.path());

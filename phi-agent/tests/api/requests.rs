@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 
-use crate::agents::{LIMIT, serve, start};
-use crate::openapi::DOCUMENT;
+use super::agents::{LIMIT, serve, start};
+use super::openapi::DOCUMENT;
 
 async fn is_accepted(socket: &Path, method_and_target: &str, body: &str) -> bool {
     let mut stream = UnixStream::connect(socket).await.expect("it is served");

@@ -20,13 +20,14 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use crate::agents::{LIMIT, options, serve, start, until_up};
-use crate::openapi::{ask, check, until};
+use super::agents::{LIMIT, options, serve, start, until_up};
+use super::openapi::{ask, check, until};
+use crate::launcher;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
 fn phi(socket: &Path, words: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+    let mut command = Command::from(launcher::program(&[]));
     command.env("PHI_SOCKET", socket).args(words.split(' ')).kill_on_drop(true);
     command
 }
@@ -76,7 +77,7 @@ async fn each_source_reports_its_reason() {
         until_service(&db, "job", reason).await;
     }
     let mut nohup = Command::new("nohup");
-    nohup.args([env!("CARGO_BIN_EXE_phi"), "beat", "job", "--", "sh", "-c", "kill -HUP $$"]);
+    nohup.args([launcher::PHI, "beat", "job", "--", "sh", "-c", "kill -HUP $$"]);
     assert_eq!(code(nohup.env("PHI_SOCKET", &socket)).await, 0);
     for (words, script, reason) in [
         ("beat a --while", "true", Reason::Alive),

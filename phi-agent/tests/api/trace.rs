@@ -1,7 +1,8 @@
 //! Goal: the heartbeats of a member can be recorded at its observers, and only there.
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
-use crate::agents::{LIMIT, serve, start, until_up};
+use super::agents::{LIMIT, serve, start, until_up};
+use crate::launcher;
 use phi_agent::api::arrivals::ArrivalView;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
@@ -18,7 +19,7 @@ async fn the_program_writes_a_trace() {
     let (socket, _stop) = serve(&one, dir.path());
     let out = dir.path().join("two.txt");
     let record = async |more: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
+        let mut command = Command::from(launcher::program(&[]));
         command.args(["trace", "two", "--count", "5", "--socket"]).arg(&socket).arg("--out");
         let output = command.arg(&out).args(more).output();
         tokio::time::timeout(LIMIT, output).await.expect("in time").expect("it runs")

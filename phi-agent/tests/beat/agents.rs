@@ -11,7 +11,8 @@ use std::sync::{Arc, mpsc};
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
 use serde_json::{Map, Value, json};
 
-use crate::host::{Host, LIMIT, PHI, Run, SEES_ALL, send};
+use super::host::{Host, Run, SEES_ALL, send};
+use crate::launcher::{LIMIT, PHI};
 use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";

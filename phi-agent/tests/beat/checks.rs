@@ -7,7 +7,8 @@ use std::os::unix::process::CommandExt;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 
-use crate::host::{Host, PHI, Run, send, until};
+use super::host::{Host, Run, send, until};
+use crate::launcher::PHI;
 use crate::needs::Need;
 
 #[test]

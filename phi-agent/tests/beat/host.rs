@@ -1,10 +1,10 @@
 //! An agent in its own process, and the commands of its host.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{self, Receiver};
+use std::sync::mpsc::Receiver;
 use std::thread;
 use std::time::Duration;
 
@@ -13,9 +13,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use tempfile::TempDir;
 
-pub(crate) const PHI: &str = env!("CARGO_BIN_EXE_phi");
-/// The maximum wait for anything. No test needs nearly as long.
-pub(crate) const LIMIT: Duration = Duration::from_secs(30);
+use crate::launcher::{self, LIMIT, PHI, lines_of};
 
 /// Waits until `is_so`.
 #[track_caller]
@@ -48,10 +46,8 @@ pub(crate) struct Host {
 impl Host {
     pub(crate) fn start() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
-        let mut agent = Command::new(PHI);
-        agent.args(["run", "--name=db", "--bind=127.0.0.1:0", "--interval=100ms", "--state-dir"]);
-        agent.arg(dir.path()).arg("--socket").arg(dir.path().join("phi.sock"));
-        agent.env("PHI_CONFIG", "/dev/null").env("PHI_KEYS", "/nonexistent");
+        let mut agent = launcher::agent("db", dir.path());
+        agent.arg("--interval=100ms");
         let host = Self { agent: Run::start(&mut agent), dir };
         until("the agent answers", || host.code("wait --majority --timeout 0s") == 0);
         host
@@ -138,15 +134,6 @@ pub(crate) struct Run {
     stderr: Receiver<String>,
     /// Processes of the program that may have left the group.
     others: Vec<Pid>,
-}
-
-fn lines_of(pipe: impl Read + Send + 'static) -> Receiver<String> {
-    let (sender, receiver) = mpsc::channel();
-    thread::spawn(move || {
-        let lines = BufReader::new(pipe).lines().map_while(Result::ok);
-        lines.for_each(|line| drop(sender.send(line)));
-    });
-    receiver
 }
 
 impl Run {

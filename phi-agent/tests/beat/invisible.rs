@@ -1,6 +1,7 @@
 //! Goal: a program and its caller see the same with and without `phi beat`.
 
-use crate::host::{Host, PHI};
+use super::host::Host;
+use crate::launcher::PHI;
 use crate::needs::Need;
 
 const SCENES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/beat/scenes.py");

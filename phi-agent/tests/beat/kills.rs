@@ -5,7 +5,8 @@ use std::fs;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGINT, SIGKILL, SIGQUIT, SIGSTOP, SIGTERM};
 
-use crate::host::{Host, PHI, Run, is_running, send, until};
+use super::host::{Host, Run, is_running, send, until};
+use crate::launcher::PHI;
 use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";

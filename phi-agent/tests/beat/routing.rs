@@ -6,7 +6,8 @@ use std::path::Path;
 
 use nix::sys::signal::Signal::SIGTERM;
 
-use crate::host::{Host, PHI, Run, send, until};
+use super::host::{Host, Run, send, until};
+use crate::launcher::PHI;
 use crate::needs::Need;
 
 /// Feeds its watchdog, if it has one, and goes on after SIGTERM until it reads a line.

@@ -4,7 +4,8 @@ use std::os::unix::process::ExitStatusExt;
 
 use nix::sys::signal::Signal::{SIGCONT, SIGINT, SIGIO, SIGKILL, SIGSTOP, SIGTERM, SIGURG};
 
-use crate::host::{Host, PHI, Run, SEES_ALL, is_running, send, until};
+use super::host::{Host, Run, SEES_ALL, is_running, send, until};
+use crate::launcher::PHI;
 use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";

@@ -7,7 +7,7 @@ use std::os::unix::net::UnixDatagram;
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 use nix::sys::signal::killpg;
 
-use crate::host::{Host, Run, send};
+use super::host::{Host, Run, send};
 use crate::needs::Need;
 
 /// Runs each line of its input as Python, and feeds the watchdog in between.

@@ -7,8 +7,8 @@ use std::{env, fs, thread};
 
 use nix::sys::signal::Signal;
 
-use super::needs::Need;
 use super::{LIMIT, Running, agent, outcome, program, send};
+use crate::needs::Need;
 
 /// Runs this test again in network and mount namespaces of its own, if the host allows that.
 /// Returns true only in there.
@@ -141,7 +141,7 @@ fn by_default_an_agent_serves_both_families_at_its_own_addresses() {
         drop(peer);
         assert_eq!(
             both.until("down", "reason"),
-            if crate::HAS_REFUSALS { "refused" } else { "silent" }
+            if super::HAS_REFUSALS { "refused" } else { "silent" }
         );
     }
 }

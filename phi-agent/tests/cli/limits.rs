@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::hosts::is_in_namespace;
-use super::{LIMIT, Running, agent, lines_of, outcome, program};
+use super::{LIMIT, Running, agent, outcome, program};
 
 const STATE: [(&str, &str); 2] = [
     ("state.json", include_str!("../released/4bf7314/state.json")),
@@ -123,10 +123,7 @@ fn idle_clients_do_not_delay_the_page() {
     let one = Running::start("one", &[]);
     one.addr();
     let mut command = with_ulimit("-S -n 256", &program(&["web", "--socket", &one.socket()]));
-    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
-    let events = lines_of(child.stdout.take().expect("piped"));
-    let log = lines_of(child.stderr.take().expect("piped"));
-    let web = Running { child, dir: tempfile::tempdir().expect("a directory"), events, log };
+    let web = Running::of(&mut command, tempfile::tempdir().expect("a directory"));
     let url = web.events.recv_timeout(LIMIT).expect("its address");
     let (addr, path) = url.trim_start_matches("http://").split_once('/').expect("a path");
     assert_idle_clients_yield(|| TcpStream::connect(addr).expect("open"), 256, &format!("/{path}"));

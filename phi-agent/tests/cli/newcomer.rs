@@ -1,10 +1,8 @@
 //! Goal: what a new user types first either works, or shows what to type instead.
 
 use super::hosts::is_in_namespace;
-use super::needs::Need;
 use super::*;
-
-const PHI: &str = env!("CARGO_BIN_EXE_phi");
+use crate::needs::Need;
 
 fn words(line: &str) -> Vec<&str> {
     line.split_whitespace().collect()

@@ -1,13 +1,11 @@
 //! Goal: `phi simulate` reports errors and findings, and explains how to replay a run.
 
 use std::fs;
-use std::process::Command;
+
+use crate::launcher::outcome;
 
 fn simulate(args: &[&str]) -> (i32, String, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_phi"));
-    let output = command.arg("simulate").args(args).output().expect("it runs");
-    let text = |bytes| String::from_utf8(bytes).expect("text");
-    (output.status.code().expect("it exits"), text(output.stdout), text(output.stderr))
+    outcome(&[&["simulate"], args].concat())
 }
 
 /// Method: run a scenario file with an error, then one with a limit that no member can meet.

@@ -8,7 +8,6 @@ use std::{env, thread};
 use nix::unistd::geteuid;
 
 #[derive(Clone, Copy, Debug)]
-#[expect(dead_code, reason = "each test binary has only some of these needs")]
 pub(crate) enum Need {
     Iproute2,
     Ipv6,

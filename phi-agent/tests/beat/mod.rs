@@ -8,8 +8,6 @@ mod checks;
 mod host;
 mod invisible;
 mod kills;
-#[path = "../needs/mod.rs"]
-mod needs;
 mod routing;
 mod trees;
 mod watchdog;

@@ -1,4 +1,4 @@
-//! Tests with agents inside the test process. They share one binary, which saves build time.
+//! Tests with agents inside the test process.
 
 mod agents;
 mod available;
@@ -6,8 +6,6 @@ mod clients;
 mod documents;
 mod findings;
 mod handlers;
-#[path = "../needs/mod.rs"]
-mod needs;
 mod openapi;
 mod released;
 mod requests;
