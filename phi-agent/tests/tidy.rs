@@ -1,4 +1,4 @@
-//! Goal: the source keeps its shape. Functions are small, each file states its purpose, and imports
+//! Goal: the source keeps its shape. Lines are short, each file states its purpose, and imports
 //! form no cycle.
 //!
 //! Method: read the source as plain text, with the standard library only. The compiler and clippy
@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const FUNCTION_LINES_MAX: usize = 70;
 const LINE_COLUMNS_MAX: usize = 100;
 
 /// Text that no file may contain. Each entry is split in two, so that this file does not contain it
@@ -84,34 +83,6 @@ fn production(text: &str) -> &str {
     text.split("\n#[cfg(test)]\nmod ").next().unwrap_or(text)
 }
 
-/// Returns the first line and the length of each function. A function ends at the closing brace
-/// with the same indentation as its `fn`.
-fn function_lengths(text: &str) -> Vec<(String, usize)> {
-    let lines: Vec<&str> = text.lines().collect();
-    let starts = lines.iter().enumerate().filter(|(_, line)| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let place = words.iter().position(|word| *word == "fn");
-        place.is_some_and(|place| {
-            words.iter().take(place).all(|word| {
-                ["pub", "const", "async", "extern"].iter().any(|known| word.starts_with(known))
-            })
-        })
-    });
-    starts
-        .filter_map(|(start, line)| {
-            let indent = line.len() - line.trim_start().len();
-            let close = format!("{}}}", " ".repeat(indent));
-            let mut rest = lines.iter().skip(start);
-            let head = rest.clone().find(|line| line.ends_with(['{', ';', '}']))?;
-            if head.ends_with(';') {
-                return None; // a declaration in a trait has no body
-            }
-            let length = rest.position(|line| *line == close)?;
-            Some((line.trim().to_owned(), length + 1))
-        })
-        .collect()
-}
-
 fn floor(floors: &[&[&str]], name: &str) -> Option<usize> {
     floors.iter().position(|floor| floor.contains(&name))
 }
@@ -150,17 +121,12 @@ fn upward_imports(
     found
 }
 
-/// Method: compare every file of the workspace with the limits on functions and columns.
+/// Method: compare every file of the workspace with the limit on columns. Clippy limits functions.
 #[test]
-fn functions_and_lines_are_short() {
+fn lines_are_short() {
     let mut wrong = Vec::new();
     for (path, text) in sources(&root()) {
         let name = path.display().to_string();
-        for (function, lines) in function_lengths(&text) {
-            if lines > FUNCTION_LINES_MAX {
-                wrong.push(format!("{name}: {lines} lines in {function}"));
-            }
-        }
         for (number, line) in text.lines().enumerate() {
             if line.chars().count() > LINE_COLUMNS_MAX && !line.contains("://") {
                 wrong.push(format!("{name}:{}: {} columns", number + 1, line.chars().count()));
@@ -353,8 +319,5 @@ fn log_lines_keep_their_targets() {
 fn the_checks_find_violations() {
     let low = (PathBuf::from("src/wire/x.rs"), "use crate::proto::Node;".to_owned());
     assert_eq!(upward_imports(&[low], "src", "crate::", NODE).len(), 1);
-    let long = format!("    pub(crate) async fn f() {{\n{}    }}\n", "        g();\n".repeat(70));
-    assert_eq!(function_lengths(&long).first().map(|(_, lines)| *lines), Some(72));
-    assert_eq!(function_lengths(&format!("    fn declared();\n{long}")).len(), 1);
     assert_eq!(production("a\n#[cfg(test)]\nmod tests {}").lines().count(), 1);
 }

@@ -1,6 +1,7 @@
 """Runs each trial three times, and fails if a run misses a goal. Needs root.
 
 python3 phi-agent/tests/system/main.py PROGRAM TRIAL…
+python3 phi-agent/tests/system/main.py --list GROUP
 """
 
 import os
@@ -46,12 +47,21 @@ HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_names
 LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
 GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
-TRIALS = {it.__name__: it for it in (*SERVICES, *FAILOVER, *RECIPES, *GRAY, *GUIDES, *PARTIAL)}
+GROUPS = {
+    "services": (*SERVICES, *FAILOVER),
+    "guides": (*GUIDES, *PARTIAL),
+    "findings": GRAY,
+    "recipes": RECIPES,
+}
+TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}
 RUNS = 3
 LARGE = ("speed", "declared", "real_servers", "early_warning")
 
 
 def main() -> None:
+    if len(sys.argv) == 3 and sys.argv[1] == "--list" and sys.argv[2] in GROUPS:
+        print(*(trial.__name__ for trial in GROUPS[sys.argv[2]]))
+        return
     if len(sys.argv) < 3 or not set(sys.argv[2:]) <= set(TRIALS):
         sys.exit(f"usage: main.py PROGRAM TRIAL…, where TRIAL is one of {', '.join(TRIALS)}")
     missed = []
