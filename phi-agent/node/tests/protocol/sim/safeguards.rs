@@ -50,15 +50,17 @@ cases! {
     inherited_age: keeps_long_lives_right("count"),
     lookups: keeps_long_lives_right("count"),
     resumed_pages: keeps_long_lives_right("newcomer"),
-    one_way_verdicts: prevents_two_majorities(),
+    one_way_verdicts: reports_deaf_members(),
     same_name: prevents_two_majorities(),
     roll_call: prevents_two_majorities(),
     shared_proofs: keeps_quiet("traffic", MANY_IDLE),
-    objections: prevents_two_primaries(),
     relayed_answers: keeps_quiet("majority", SPOKE_PAUSES),
     verified_addresses: keeps_quiet("majority", LATE_SWITCH),
     helper_pulls: keeps_quiet("majority", SPOKES_JOIN),
 }
+
+/// Scenario files have no services. So this one is tested in `proto/node/tests/partial.rs`.
+const TESTED_WITH_SERVICES: &str = "objections";
 
 /// The seeds of each scenario below.
 const SEEDS: u64 = 12;
@@ -118,6 +120,12 @@ const MANY_IDLE: &str = "
     title = 'many members, and nothing happens'
     nodes = 120
     duration = '60s'";
+
+const TWO_UNHEARD: &str = "
+    title = 'two hosts hear all others, but are heard only by each other'
+    nodes = 7
+    duration = '30s'
+    fault = [{ at = '15s', fault = 'cut', from = '0..2', to = '2..7' }]";
 
 const SPOKE_PAUSES: &str = "
     title = 'six hosts reach only the three seeds, and one of them pauses'
@@ -233,8 +241,13 @@ fn prevents_two_majorities(safeguard: &str) {
     prevents_finding_in("partitions", safeguard, "split-brain", 200);
 }
 
-fn prevents_two_primaries(safeguard: &str) {
-    prevents_finding_in("partitions", safeguard, "false-failure", 200);
+/// The two would lose their majority anyway when its lease ends, but go on listing all as up.
+fn reports_deaf_members(safeguard: &str) {
+    prevents(safeguard, TWO_UNHEARD, |scenario, seed| {
+        let is_down = |it: &Change| (it.observer, it.state) == (0, State::Down);
+        let story = run_with_story(scenario, seed).1;
+        !story.iter().any(|moment| matches!(moment, Moment::Change(it) if is_down(it)))
+    });
 }
 
 fn keeps_long_lives_right(safeguard: &str, checker: &str) {
@@ -262,6 +275,7 @@ fn starved_members_are_rarely_down() {
 #[test]
 fn every_safeguard_has_a_test() {
     let mut shown: Vec<_> = TESTS.iter().map(|test| test.replace('_', "-")).collect();
+    shown.push(TESTED_WITH_SERVICES.to_owned());
     let mut all: Vec<_> = safeguard_names().collect();
     shown.sort_unstable();
     all.sort_unstable();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::proto::hosts::results::CheckResults;
 use crate::proto::test_network::{Net, addr, config, id};
-use crate::proto::{Change, Event, Input, Liveness, Standing};
+use crate::proto::{Change, Event, Input, Liveness, Safeguard, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
 
@@ -64,6 +64,40 @@ fn a_host_that_answers_the_tie_breaker_is_not_lost_until_it_dies() {
 #[ignore = "long: .ci/run"]
 fn long_a_tie_breaker_objects_for_more_hosts_than_its_record_could_name() {
     assert_only_dead_hosts_are_lost(20);
+}
+
+/// Goal: objections are needed, although one hub is believed about a known member.
+///
+/// Method: the primary restarts at a new address. The other site needs two sources for that, so it
+/// goes on listing the primary as down.
+#[test]
+fn only_an_objection_saves_a_host_that_the_other_site_cannot_take_back() {
+    for objects in [true, false] {
+        let mut net = Net::new();
+        for host in 1..=5 {
+            let mut config = config(host, 1);
+            if !objects {
+                config.safeguards = config.safeguards.without(Safeguard::Objections);
+            }
+            net.start(host, config, &[addr(3)]);
+        }
+        add_service(&mut net, 1);
+        net.run_ms(15_000);
+        net.partition(&[1, 2, 3, 9], &[4, 5], true);
+        net.run_ms(15_000);
+        net.power_off(1);
+        net.start(9, config(1, 2), &[addr(3)]);
+        add_service(&mut net, 9);
+        net.run_ms(5_000);
+        net.partition(&[3], &[4, 5], false);
+        let mut was_lost = false;
+        for _ in 0..300 {
+            net.run_ms(100);
+            was_lost |= is_lost(&net, 5, 1);
+        }
+        assert_eq!(net.holds(5, 1), Some(Liveness::Down));
+        assert_eq!(was_lost, !objects);
+    }
 }
 
 /// The dead host's own site has no majority, and abstains. The ids decide who is a witness.
