@@ -75,3 +75,40 @@ impl PortCheck {
         older.min(self.pause_ends)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::trial::Outcome;
+
+    const QUICK: Duration = Duration::from_millis(250);
+    const SPACING: Spacing =
+        Spacing { open: QUICK, answered: PAUSE, settled: QUICK, is_heard: true };
+
+    /// Returns the check of a port that has stopped answering this witness, and its connects.
+    fn after_two_minutes(answers_another: bool) -> (PortCheck, Vec<Timestamp>) {
+        let mut check = PortCheck { answers_another, ..PortCheck::default() };
+        check.series.on_answer();
+        let times = (0..480).map(|step| Timestamp::ORIGIN + QUICK * step);
+        let connects = times.filter(|now| check.take_turn(SPACING, 0, false, *now)).collect();
+        (check, connects)
+    }
+
+    #[test]
+    fn while_another_witness_gets_answers_retries_keep_to_the_budget_and_prove_nothing() {
+        let (check, connects) = after_two_minutes(true);
+        assert!(connects.len() > 12);
+        assert!(connects.windows(6).all(|six| six[5] - six[0] > Duration::from_secs(30)));
+        assert!(check.is_held_back(*connects.last().unwrap()));
+        assert!(!check.is_held_back(check.rested_at()));
+        assert_ne!(check.series.outcome(false), Outcome::Lost);
+    }
+
+    #[test]
+    fn a_port_that_answers_no_witness_is_retried_at_once() {
+        let (check, connects) = after_two_minutes(false);
+        assert_eq!(connects[5] - connects[0], 5 * QUICK);
+        assert!(!check.is_held_back(*connects.last().unwrap()));
+        assert_eq!(check.series.outcome(false), Outcome::Lost);
+    }
+}

@@ -337,3 +337,29 @@ fn can_host_check_work(member: &Member, records: Reading<'_>) -> bool {
         && records.current(member.id).is_some_and(|theirs| theirs.is_reached)
         && !results::is_check_blocked(records, member.id)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns how many misses count after five failed host checks, if an earlier run of `lost`
+    /// ones has ended with an answer.
+    fn counted_misses(lost: u8) -> u8 {
+        let mut target = Target::new(([10, 0, 0, 1], 1).into(), Role::Neighbour);
+        let spacing = Spacing { open: QUICK, answered: QUICK, settled: QUICK, is_heard: true };
+        let mut now = Timestamp::ORIGIN;
+        for connects in [lost + 1, 6] {
+            target.on_answer();
+            for _ in 0..connects {
+                now = now + QUICK;
+                assert!(target.host.take_turn(spacing, false, now));
+            }
+        }
+        target.host_misses()
+    }
+
+    #[test]
+    fn only_a_link_that_has_lost_checks_excuses_misses_and_only_a_few() {
+        assert_eq!([0, 1, 8].map(counted_misses), [5, 4, 5 - USUAL_MISSES_MAX]);
+    }
+}
