@@ -182,6 +182,12 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
         if !is_taken && let Err(reason) = members.admit(&member, member.addr, None, net) {
             net.cx.outbox.count_drop(reason);
         }
+        // Witnesses may check its host where an earlier process has met it. Any other saved address
+        // may have come from a liar.
+        let was_met = members.sought.contains(&(member.id, member.addr));
+        if let Some(mut entered) = members.get_mut(member.id).filter(|_| was_met && !is_taken) {
+            *entered.is_confirmed_mut() = true;
+        }
     }
 }
 

@@ -1,7 +1,6 @@
 //! Agents that restart just as a server falls silent, and those that restart among healthy ones.
 
 use super::*;
-use crate::proto::reach;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::Hosts;
 
@@ -67,10 +66,7 @@ fn the_server_of_a_missing_member_is_listed_only_if_it_is_needed_and_its_host_an
             let id = site.world.hosts[0].id;
             let node = site.world.process(HostId::new(2)).unwrap().node();
             let is_missing = node.member(id)?.is_missing() && node.records().get(id).is_some();
-            // An address from the disk alone is never checked, so there may be no witness.
-            let found = reach::of(node.member(id)?, None, node.records());
-            let lacks_witness = fault == Hang && found.is_none();
-            (is_missing && !lacks_witness).then(|| site.kept[2].contains(&0))
+            is_missing.then(|| site.kept[2].contains(&0))
         };
         let listed: Vec<_> = (0..50).filter_map(is_listed_if_missing).take(4).collect();
         assert_eq!(listed, [expected; 4], "{servers} servers, {fault:?}");
@@ -97,6 +93,21 @@ fn a_list_without_the_silent_host_does_not_wait_for_it() {
         site.take(PowerOff, 1);
         assert_eq!(site.extra_wait(), ZERO);
     });
+}
+
+#[test]
+fn an_agent_that_waits_for_missing_members_never_calls_its_services_current() {
+    let mut site = Site::new(&Scenario::named("routing").unwrap(), Layout::plain(5), 0, false);
+    site.take_on(KillAgent, &[0, 1, 2, 3, 4], ZERO);
+    site.take_on(StartAgent, &[0, 1, 2], SECOND);
+    let wait = site.time_until(|site| {
+        let host = &site.world.hosts[0];
+        let engine = host.process.as_ref().unwrap().engine();
+        let readiness = engine.readiness(host.clock.shown(site.world.now));
+        assert!(!readiness.for_clients() || readiness.for_lists().is_ok());
+        readiness.for_clients()
+    });
+    assert!(wait > 3 * SECOND, "{wait:?}");
 }
 
 #[test]
