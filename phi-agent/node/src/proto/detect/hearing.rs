@@ -42,6 +42,7 @@ pub(crate) fn hear(
         net.stand(Standing::Connected);
     }
     let member = members.get(id).ok_or(DropReason::Unknown)?;
+    net.detours.on_heard(id);
     // It could not send this without accepting this process.
     net.refusals.remove(member.path.source);
     let State { incarnation: known, liveness, .. } = member.state;

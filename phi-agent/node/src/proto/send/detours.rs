@@ -20,6 +20,7 @@ const HELPERS_MAX: usize = 3;
 pub(crate) struct Detours {
     /// The members that last vouched for a silent one, and when. The newest comes first.
     helpers: Vec<(NodeId, Timestamp)>,
+    last_heard: Option<NodeId>,
     /// Members that got a vouch just now, …
     helped: Deadlines<NodeId>,
     /// … and those among them that got the first one only a moment ago. Loss explains that.
@@ -38,6 +39,22 @@ impl Detours {
     pub(super) fn helpers(&self, own: Duration, now: Timestamp) -> impl Iterator<Item = NodeId> {
         let from = now - timing::HELPER_MEMORY.of(own);
         self.helpers.iter().filter(move |(_, at)| *at > from).map(|(id, _)| *id)
+    }
+
+    pub(crate) const fn on_heard(&mut self, id: NodeId) {
+        self.last_heard = Some(id);
+    }
+
+    /// Returns the member that was heard last, if no neighbour is heard. A random draw would need
+    /// many seconds to find one hub among 1,000. But the hub asks this node before it believes the
+    /// verdict of the others, and so shows itself.
+    pub(super) fn likely_hub(&self, table: &Table, now: Timestamp) -> Option<NodeId> {
+        let hears_neighbour = table.neighbours().filter_map(Member::active_watch).any(|watch| {
+            let silence_max = timing::ISOLATED_SILENCE.of(watch.interval.get());
+            watch.signs.life().is_some_and(|last| now <= last + silence_max)
+        });
+        // A silent neighbour may be the last one that was heard.
+        self.last_heard.filter(|id| !hears_neighbour && table.watch(*id).is_none())
     }
 
     /// Records that this node has vouched to `asker`.

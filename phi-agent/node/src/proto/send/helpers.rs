@@ -48,7 +48,8 @@ pub(crate) fn choose(
     // The first vouch makes its sender the bridge. So these come last: the bridge must change now
     // and then, because a new member needs the word of two hubs.
     let remembered = net.detours.helpers(net.cx.me.interval(), net.cx.now);
-    for id in bridge.into_iter().chain(remembered.filter(|_| help.is_retry)) {
+    let hub = bridge.or_else(|| net.detours.likely_hub(table, net.cx.now));
+    for id in hub.into_iter().chain(remembered.filter(|_| help.is_retry)) {
         if is_other(id) && !chosen.contains(&id) && table.is_present(id) {
             chosen.push(id);
         }
@@ -62,6 +63,7 @@ mod tests {
 
     use super::*;
     use crate::proto::fixture::{NOW, id, layers};
+    use crate::proto::test_network::Net;
 
     #[test]
     fn only_a_retry_goes_to_the_last_few_helpers_and_only_for_a_while() {
@@ -78,6 +80,24 @@ mod tests {
         assert_eq!(chosen(2, true, 1), [5, 4].map(id));
         assert_eq!(chosen(9, false, 1), []);
         assert_eq!(chosen(9, true, 60), []);
+    }
+
+    #[test]
+    fn the_member_that_was_heard_last_helps_only_while_no_neighbour_is_heard() {
+        let mut cluster = Net::cluster(12);
+        let (_, members, net) = cluster.parts(1);
+        let (neighbours, others): (Vec<_>, Vec<_>) =
+            members.iter().map(|member| member.id).partition(|id| members.watch(*id).is_some());
+        let began = net.cx.now;
+        let mut chosen = |last_heard, silent_s| {
+            net.cx.now = began + Duration::from_secs(silent_s);
+            net.detours.on_heard(last_heard);
+            let help = Help { observers: 0, random: 0, is_retry: false };
+            choose(neighbours[0], help, |_| true, members, net)
+        };
+        assert_eq!(chosen(others[0], 0), []);
+        assert_eq!(chosen(others[0], 2), [others[0]]);
+        assert_eq!(chosen(neighbours[1], 2), []);
     }
 
     #[test]
