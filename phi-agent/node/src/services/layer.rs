@@ -282,7 +282,8 @@ mod tests {
     }
 
     #[test]
-    fn a_new_minority_gives_no_verdict_about_a_host_whose_agent_was_absent_before() {
+    #[ignore = "long: .ci/run"]
+    fn long_a_new_minority_gives_no_verdict_about_a_host_whose_agent_was_absent_before() {
         for phase in (0..1_000).step_by(100) {
             let mut net = Net::agents(5, |_| true);
             net.report(1, ServiceReason::Alive);

@@ -465,7 +465,8 @@ fn wrong_entry(
 /// - No incarnation goes back, and none is invented.
 /// - All present members can agree again.
 #[test]
-fn three_members_keep_the_rules() {
+#[ignore = "long: .ci/run"]
+fn long_three_members_keep_the_rules() {
     let rules = Rules { incidents_max: 2, ..REAL };
     let states = explore(&rules).unwrap_or_else(|story| panic!("{story}"));
     println!("{states} states");
@@ -474,7 +475,8 @@ fn three_members_keep_the_rules() {
 
 /// Goal: the same rules hold after three incidents that all happen to one member.
 #[test]
-fn three_incidents_of_one_member_keep_the_rules() {
+#[ignore = "long: .ci/run"]
+fn long_three_incidents_of_one_member_keep_the_rules() {
     let rules = Rules { one_subject: true, incidents_max: 3, ..REAL };
     let states = explore(&rules).unwrap_or_else(|story| panic!("{story}"));
     println!("{states} states");

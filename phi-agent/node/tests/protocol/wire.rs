@@ -503,7 +503,8 @@ proptest! {
     /// Goal: real datagrams with some wrong bytes are safe as well. They reach more of the decoder
     /// than random bytes.
     #[test]
-    fn damaged_datagrams_are_safe(
+    #[ignore = "long: .ci/run"]
+    fn long_damaged_datagrams_are_safe(
         which in any::<prop::sample::Index>(),
         damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),
         cut in any::<prop::sample::Index>(),

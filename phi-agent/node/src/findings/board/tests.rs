@@ -89,7 +89,8 @@ fn a_lost_zone_is_named_however_late_the_next_update_comes() {
 }
 
 #[test]
-fn an_earlier_death_counts_neither_for_nor_against_a_loss() {
+#[ignore = "long: .ci/run"]
+fn long_an_earlier_death_counts_neither_for_nor_against_a_loss() {
     for (count, right) in [(9, &[][..]), (10, &["+lost zone=b"])] {
         let mut it = Watched::new(count, 7, &[("zone", "b")]);
         it.power_off(&[8]);
@@ -116,7 +117,8 @@ fn ephemeral_hosts_are_lost_only_as_a_place() {
 }
 
 #[test]
-fn a_fault_that_has_returned_must_stay_away_for_longer() {
+#[ignore = "long: .ci/run"]
+fn long_a_fault_that_has_returned_must_stay_away_for_longer() {
     let mut it = Watched::new(5, 5, &[]);
     let mut round = |seconds| {
         it.net.cuts = BTreeSet::from([(3, 4)]);
@@ -129,7 +131,8 @@ fn a_fault_that_has_returned_must_stay_away_for_longer() {
 }
 
 #[test]
-fn light_loss_ends_after_about_five_missing_gaps() {
+#[ignore = "long: .ci/run"]
+fn long_light_loss_ends_after_about_five_missing_gaps() {
     let mut it = Watched::new(5, 5, &[]);
     assert_eq!(it.lose(&FROM_3, 60, 12), ["+lossy n3"]);
     // The pause is five gaps at the estimated rate, which is a little below the true one.
@@ -138,7 +141,8 @@ fn light_loss_ends_after_about_five_missing_gaps() {
 }
 
 #[test]
-fn light_loss_lasts_while_one_of_a_few_links_shows_it() {
+#[ignore = "long: .ci/run"]
+fn long_light_loss_lasts_while_one_of_a_few_links_shows_it() {
     let mut it = Watched::new(5, 5, &[]);
     assert_eq!(it.lose(&FROM_3, 60, 12), ["+lossy n3"]);
     assert_eq!(it.lose(&FROM_3[..1], 60, 9), [""; 0]);
@@ -155,7 +159,8 @@ fn links_that_are_cut_do_not_speak_for_a_lossy_host() {
 
 /// Method: the clients cannot reach each other, and all neighbours of member 1 are clients.
 #[test]
-fn a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
     let mut it = Watched::new(12, 12, &[]);
     it.net.detection = it.net.detection.with_roving_probes(true);
     (1..=12).for_each(|number| it.net.start_agent(number, 2, true));

@@ -83,7 +83,7 @@ pub(crate) fn compare(
     let differs = heartbeat.table != digest::whole(&members.digest(net.cx.me.incarnation()));
     let Some(watch) = members.watch_mut(id) else { return };
     // One difference may be news that is still on its way. Members that have just met do not wait,
-    // which the test `a_death_during_a_pause_is_known_soon` needs.
+    // which the test `long_a_death_during_a_pause_is_known_soon` needs.
     let differs_again = watch.note_table(differs);
     let has_just_met = heartbeat.hello
         && !join::is_starting(heartbeat.sent.0.get(), &net.cx)

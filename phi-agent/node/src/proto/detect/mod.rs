@@ -47,7 +47,8 @@ mod tests {
     }
 
     #[test]
-    fn a_hung_agent_a_dead_host_and_a_deaf_one_are_told_apart_at_any_threshold() {
+    #[ignore = "long: .ci/run"]
+    fn long_a_hung_agent_a_dead_host_and_a_deaf_one_are_told_apart_at_any_threshold() {
         let mut rng = fastrand::Rng::with_seed(0);
         let faults = [(Reason::Silent, true), (Reason::Silent, false), (Reason::Deaf, false)];
         let thresholds = [2.0, 4.0, 8.0, 12.0, 16.0, 1e6].into_iter();

@@ -61,7 +61,8 @@ fn a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
 }
 
 #[test]
-fn no_witness_trips_a_rate_limit_while_another_one_loses_its_link_again_and_again() {
+#[ignore = "long: .ci/run"]
+fn long_no_witness_trips_a_rate_limit_while_another_one_loses_its_link_again_and_again() {
     let mut rng = fastrand::Rng::with_seed(1);
     for size in [3, 6, 9] {
         let mut net = Net::agents(size, |_| true);
@@ -123,7 +124,8 @@ fn idle_witnesses_check_a_new_neighbour_and_notice_a_new_firewall() {
 }
 
 #[test]
-fn an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
+#[ignore = "long: .ci/run"]
+fn long_an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
     let mut rng = fastrand::Rng::with_seed(1);
     for (does_host_die, within) in [(false, 13_500), (true, 5_000)].repeat(4) {
         let (mut net, port) = (Net::agents(8, |_| true), 22.try_into().ok());

@@ -5,7 +5,8 @@ use crate::proto::test_network::{Net, id};
 use crate::wire::link_report::Symptom;
 
 #[test]
-fn roving_probes_send_no_records_after_a_rollback() {
+#[ignore = "long: .ci/run"]
+fn long_roving_probes_send_no_records_after_a_rollback() {
     let mut net = Net::agents(12, |_| true);
     net.detection = net.detection.with_roving_probes(true);
     (1..=12).for_each(|number| net.start_agent(number, 2, true));
@@ -49,7 +50,8 @@ fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
 
 /// Method: in a cluster of 30, a member draws a given other one only once in four minutes.
 #[test]
-fn a_member_probes_one_that_reports_their_link() {
+#[ignore = "long: .ci/run"]
+fn long_a_member_probes_one_that_reports_their_link() {
     let mut net = Net::agents(30, |_| true);
     net.detection = net.detection.with_roving_probes(true);
     (1..=30).for_each(|number| net.start_agent(number, 2, true));

@@ -141,7 +141,7 @@ fn ask_for_incarnation(id: NodeId, table: &Table, net: &mut Transport) {
 /// Handles the news that there is a member, or a later process of one. One member alone is not
 /// believed about a new one: it could invent hundreds, and all would seem to watch the real ones.
 ///
-/// The test `invented_members_hide_no_death` needs the rule, and
+/// The test `long_invented_members_hide_no_death` needs the rule, and
 /// `many_dead_members_take_few_addresses_and_a_forgotten_one_stays_away` its exception at a start.
 fn on_new_process(
     from: Sender,
@@ -194,7 +194,8 @@ fn on_new_process(
         return Ok(());
     }
     // A running process can take a later start. The visit confirms that, except for a seed, which
-    // gets no hello once it is met. See `all_learn_a_later_start_of_a_process_that_they_have_met`.
+    // gets no hello once it is met.
+    // See `long_all_learn_a_later_start_of_a_process_that_they_have_met`.
     let is_met = |known: &Member| known.is_met() && known.session == presence.session;
     if is_alive && net.contacts().is_seed(addr) && members.get(id).is_some_and(is_met) {
         ask_for_incarnation(id, members, net);

@@ -44,7 +44,8 @@ fn calm_records_go_together_and_a_failure_does_not_wait() {
 }
 
 #[test]
-fn versions_cost_nothing_when_idle_and_little_at_a_restart() {
+#[ignore = "long: .ci/run"]
+fn long_versions_cost_nothing_when_idle_and_little_at_a_restart() {
     let mut net = Net::agents(32, |_| true);
     assert!((1..=32).all(|number| net.knowing_version_of(number) == 32));
     assert_eq!(net.run_ms(10_000), 0);
@@ -84,7 +85,8 @@ fn a_member_that_was_cut_off_gets_the_last_record_of_one_that_is_absent() {
 }
 
 #[test]
-fn a_member_that_is_cut_from_its_neighbours_sends_its_record_around_them() {
+#[ignore = "long: .ci/run"]
+fn long_a_member_that_is_cut_from_its_neighbours_sends_its_record_around_them() {
     for size in [12, 20, 33] {
         let mut net = Net::agents(size, |_| true);
         net.report(1, Reason::Failed);
@@ -130,7 +132,8 @@ fn the_owner_overwrites_a_wrong_record_of_any_version() {
 }
 
 #[test]
-fn a_refutation_that_nobody_waits_for_reaches_all_members() {
+#[ignore = "long: .ci/run"]
+fn long_a_refutation_that_nobody_waits_for_reaches_all_members() {
     let mut net = Net::agents(60, |_| true);
     net.report(1, Reason::Alive);
     let (_, members, transport) = net.parts(1);
@@ -144,7 +147,8 @@ fn a_refutation_that_nobody_waits_for_reaches_all_members() {
 }
 
 #[test]
-fn an_alarm_does_not_wait_for_values_that_change_all_the_time() {
+#[ignore = "long: .ci/run"]
+fn long_an_alarm_does_not_wait_for_values_that_change_all_the_time() {
     let mut net = Net::agents(24, |_| true);
     let text = |round: usize| Values::new([("k", &*format!("{round:02047}"))]).ok();
     let change_all = |net: &mut Net, round| {
@@ -204,7 +208,8 @@ fn the_record_of_a_later_incarnation_crosses_a_single_hub() {
 }
 
 #[test]
-fn spokes_learn_the_versions_of_each_other() {
+#[ignore = "long: .ci/run"]
+fn long_spokes_learn_the_versions_of_each_other() {
     let mut net = Net::agents(3, |_| true);
     let spokes: Vec<u16> = (4..=20).collect();
     net.partition(&spokes, &spokes, true);

@@ -160,7 +160,8 @@ fn neighbours_remind_an_agent_of_the_services_that_its_disk_has_lost() {
 }
 
 #[test]
-fn neighbours_promise_to_keep_an_announced_maintenance_and_count_its_time() {
+#[ignore = "long: .ci/run"]
+fn long_neighbours_promise_to_keep_an_announced_maintenance_and_count_its_time() {
     let mut net = Net::with_service(8, |_| {});
     assert!(!net.nodes[&1].records().is_remembered());
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).back_within_s = Some(600);

@@ -112,7 +112,8 @@ async fn a_member_whose_seeds_are_gone_before_it_met_one_starts_a_cluster() {
 
 /// Method: a host vanishes. The others must notice about when the profile's patience is over.
 #[tokio::test(start_paused = true)]
-async fn a_profile_sets_the_patience_and_leaves_a_chosen_interval_alone() {
+#[ignore = "long: .ci/run"]
+async fn long_a_profile_sets_the_patience_and_leaves_a_chosen_interval_alone() {
     let second = Duration::from_secs(1);
     for (builder, least_ms, most_ms) in [
         (member("m0").profile(Profile::Local), 1_000, 2_000),

@@ -44,7 +44,8 @@ async fn a_silent_member_leaves_the_list_before_it_is_down() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_list_is_never_short_because_of_the_own_start_or_cut() {
+#[ignore = "long: .ci/run"]
+async fn long_the_list_is_never_short_because_of_the_own_start_or_cut() {
     for (seed, count) in (0..).zip([2, 3, 4, 7, 12, 20]) {
         let network = Network::new(seed);
         let _others = start(&network, count).await;

@@ -32,7 +32,8 @@ async fn deploy_by_kill(network: &Network, all: &mut Vec<Cluster>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_majority_gives_one_warning_and_forgetting_the_dead_restores_it() {
+#[ignore = "long: .ci/run"]
+async fn long_a_lost_majority_gives_one_warning_and_forgetting_the_dead_restores_it() {
     let (network, log) = (Network::new(1), Log::start());
     let mut all = start(&network, 3).await;
     deploy_by_kill(&network, &mut all).await;
@@ -59,7 +60,8 @@ async fn a_lost_majority_gives_one_warning_and_forgetting_the_dead_restores_it()
 
 /// Method: the hosts of all but some members vanish. A last survivor thinks that it is cut off.
 #[tokio::test(start_paused = true)]
-async fn the_survivors_of_any_shrinking_can_forget_the_rest() {
+#[ignore = "long: .ci/run"]
+async fn long_the_survivors_of_any_shrinking_can_forget_the_rest() {
     for (count, kept) in [(6, 3), (2, 1), (3, 1), (9, 1), (9, 2), (12, 5)] {
         let network = Network::new(1);
         let mut all = start(&network, count).await;
@@ -159,7 +161,8 @@ async fn a_member_that_moves_to_another_cluster_forgets_the_old_members() {
 
 /// Method: kill one member with a state directory and one without, and see when they expire.
 #[tokio::test(start_paused = true)]
-async fn forget_after_shortens_the_time_of_ephemeral_members_only() {
+#[ignore = "long: .ci/run"]
+async fn long_forget_after_shortens_the_time_of_ephemeral_members_only() {
     for (wanted_s, kept_s) in [(None, 300), (Some(60), 60), (Some(20), 20), (Some(0), 13)] {
         let network = Network::new(1);
         let mut all = start(&network, 4).await;
@@ -181,7 +184,8 @@ async fn forget_after_shortens_the_time_of_ephemeral_members_only() {
 
 /// Method: split five members in each way. At most one side may count three.
 #[tokio::test(start_paused = true)]
-async fn a_fixed_quorum_holds_on_one_side_and_needs_no_forgetting() {
+#[ignore = "long: .ci/run"]
+async fn long_a_fixed_quorum_holds_on_one_side_and_needs_no_forgetting() {
     for cut in 1..5 {
         let network = Network::new(1);
         let mut all = start(&network, 5).await;

@@ -34,7 +34,8 @@ async fn churn(network: &Network, all: &mut Vec<Cluster>, rng: &mut fastrand::Rn
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_events_of_a_slow_reader_are_few_and_add_up_to_the_list() {
+#[ignore = "long: .ci/run"]
+async fn long_the_events_of_a_slow_reader_are_few_and_add_up_to_the_list() {
     let (network, mut rng) = (Network::new(1), fastrand::Rng::with_seed(1));
     let mut all = start(&network, 6).await;
     let mut readers = [1, 7, 50].map(|every| (every, all[0].events(), BTreeMap::new()));
@@ -87,7 +88,8 @@ async fn a_handle_after_the_end_is_empty_and_does_not_panic() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+#[ignore = "long: .ci/run"]
+fn long_the_same_seed_gives_the_same_run() {
     let run = async |seed| {
         let (network, mut rng) = (Network::new(seed), fastrand::Rng::with_seed(1));
         let (mut all, mut story) = (start(&network, 6).await, Vec::new());

@@ -49,7 +49,8 @@ async fn a_member_with_a_state_directory_is_never_replaced_and_replaces_none() {
 /// Method: three of five members are cut off, and are started again next to the other two. Then the
 /// new ones leave. If they had made the old ones forgotten, two would be a majority.
 #[tokio::test(start_paused = true)]
-async fn a_minority_forgets_no_namesake_and_all_meet_after_the_partition() {
+#[ignore = "long: .ci/run"]
+async fn long_a_minority_forgets_no_namesake_and_all_meet_after_the_partition() {
     for seed in 0..6 {
         let (network, mut rng) = (Network::new(seed), fastrand::Rng::with_seed(seed));
         let all = start(&network, 5).await;
@@ -69,7 +70,8 @@ async fn a_minority_forgets_no_namesake_and_all_meet_after_the_partition() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_living_namesakes_both_stay_even_if_one_was_replaced_in_a_partition() {
+#[ignore = "long: .ci/run"]
+async fn long_two_living_namesakes_both_stay_even_if_one_was_replaced_in_a_partition() {
     for seed in 0..4 {
         let network = Network::new(seed);
         let mut all = start(&network, 4).await;

@@ -17,7 +17,7 @@ use std::time::Duration;
 use phi_node::proto::Profile;
 use phi_node::sim::{Moment, NAMED, Outcome, Scenario, State, run_with_story, safeguard_names};
 
-use super::{is_full, is_small, sweep};
+use super::{is_full, sweep};
 
 /// Compares text with a committed file, or writes the file if `PHI_ACCEPT_BEHAVIOUR` is set.
 fn compare(file: &str, now: &str) {
@@ -140,9 +140,9 @@ fn digests(cases: &[Case]) -> String {
     cases.iter().map(|case| done.get(case.label.as_str()).expect("each has run").as_str()).collect()
 }
 
-/// The first seed of each small scenario shows most changes of behaviour.
+/// Random faults among a few members show most changes of behaviour.
 fn is_quick(case: &Case) -> bool {
-    case.seed == 0 && is_small(&case.scenario) && !case.label.contains(" without ")
+    ["mixed 3 seed 0", "mixed 5 seed 0"].contains(&case.label.as_str())
 }
 
 fn assert_recorded(is_chosen: fn(&Case) -> bool) {

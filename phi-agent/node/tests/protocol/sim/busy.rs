@@ -36,7 +36,8 @@ fn long_busy_seeds_are_not_declared_down() {
 /// Method: member 1 pauses for a random time, so that it declares a stall. When it has caught up,
 /// it becomes deaf or its host dies. It may gain only the patience for that stall.
 #[test]
-fn a_pause_of_the_past_is_no_backlog() {
+#[ignore = "long: .ci/run"]
+fn long_a_pause_of_the_past_is_no_backlog() {
     for seed in 0..16 {
         let stall_ms = fastrand::Rng::with_seed(seed).u32(1_100..2_500);
         let fault = if seed % 2 == 0 { "deaf" } else { "host-death" };
@@ -74,7 +75,8 @@ fn a_member_that_dies_with_a_backlog_is_found_when_the_patience_ends() {
 
 /// Method: the host of a seed dies at a random moment while the cluster forms.
 #[test]
-fn a_seed_that_dies_in_a_join_storm_is_found_when_that_ends() {
+#[ignore = "long: .ci/run"]
+fn long_a_seed_that_dies_in_a_join_storm_is_found_when_that_ends() {
     for seed in 0..8 {
         let at_ms = fastrand::Rng::with_seed(seed).u32(1_000..3_000);
         let death = format!("{{ at = '{at_ms}ms', fault = 'host-death', nodes = [1] }}");

@@ -109,7 +109,8 @@ fn share(outcome: &Outcome, count: u64) -> f64 {
 
 /// Method: run each fault alone, and compare with the same seed without faults.
 #[test]
-fn every_fault_has_an_effect() {
+#[ignore = "long: .ci/run"]
+fn long_every_fault_has_an_effect() {
     let (calm, story) = with("");
     assert!(calm.findings.is_empty(), "{:?}", calm.findings);
     assert_eq!(story.len(), 20, "five members meet, and nothing else happens");
@@ -146,7 +147,8 @@ fn a_step_of_the_wall_clock_changes_nothing() {
 /// Method: after a power cut, the five hosts that are back must report the missing one down. The
 /// one that was forgotten is never down, and is known again when it returns.
 #[test]
-fn saved_members_are_missed_until_they_are_forgotten() {
+#[ignore = "long: .ci/run"]
+fn long_saved_members_are_missed_until_they_are_forgotten() {
     let scenario = Scenario::named("power-cut").expect("shipped");
     for seed in 0..5 {
         let (outcome, story) = run_with_story(&scenario, seed);

@@ -4,7 +4,8 @@ use phi_node::sim::{GRAY_CASES, Trouble, false_findings};
 
 /// Method: with this seed, all neighbours of one host are in the other zone.
 #[test]
-fn a_host_that_a_split_cuts_from_its_neighbours_is_not_blamed() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_a_split_cuts_from_its_neighbours_is_not_blamed() {
     let split = GRAY_CASES.iter().find(|it| it.name == "zones-split").unwrap();
     let grade = split.run(12, 32).unwrap();
     assert!(grade.wrong.is_empty(), "{grade:?}");
@@ -23,7 +24,8 @@ fn long_each_fault_is_named() {
 
 /// The short form of `phi simulate --findings --row worlds`, in small clusters.
 #[test]
-fn no_healthy_host_or_group_is_blamed_in_random_clusters() {
+#[ignore = "long: .ci/run"]
+fn long_no_healthy_host_or_group_is_blamed_in_random_clusters() {
     for (trouble, seed) in (0..6).map(|it| (Trouble::One, it)).chain([(Trouble::Two, 0)]) {
         let run = trouble.run(Some(3 + usize::try_from(seed).unwrap()), seed).unwrap();
         assert!(run.blamed_hosts.is_empty() && run.blamed_groups.is_empty(), "{run:?}");
@@ -32,7 +34,8 @@ fn no_healthy_host_or_group_is_blamed_in_random_clusters() {
 
 /// Goal: the generated heartbeats can show a false finding at all.
 #[test]
-fn generated_heartbeats_cause_findings_only_above_the_normal_loss() {
+#[ignore = "long: .ci/run"]
+fn long_generated_heartbeats_cause_findings_only_above_the_normal_loss() {
     assert_eq!(false_findings(0.001, 0), 0);
     assert!(false_findings(0.004, 0) > 0);
 }

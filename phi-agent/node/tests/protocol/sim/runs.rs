@@ -11,7 +11,8 @@ use super::{is_small, sweep};
 
 /// Method: run a seed twice, once more with its story, and then another seed.
 #[test]
-fn the_same_seed_gives_the_same_run() {
+#[ignore = "long: .ci/run"]
+fn long_the_same_seed_gives_the_same_run() {
     let scenario = Scenario::mixed(5, Duration::from_secs(120));
     let mut first = run(&scenario, 11);
     assert_eq!(first, run(&scenario, 11));
@@ -25,7 +26,8 @@ fn the_same_seed_gives_the_same_run() {
 }
 
 #[test]
-fn small_shipped_scenarios_run() {
+#[ignore = "long: .ci/run"]
+fn long_small_shipped_scenarios_run() {
     assert_shipped_scenarios_run(is_small);
 }
 
@@ -33,6 +35,22 @@ fn small_shipped_scenarios_run() {
 #[ignore = "long: .ci/run"]
 fn long_shipped_scenarios_run() {
     assert_shipped_scenarios_run(|scenario| !is_small(scenario));
+}
+
+/// Method: give each scenario as few members as it can have, and end it soon after its first fault.
+/// A large one only forms its cluster.
+#[test]
+fn each_shipped_scenario_has_a_short_run() {
+    for named in NAMED {
+        let full = Scenario::named(named.name).expect("shipped");
+        let shorten = |nodes| {
+            let seconds = if nodes <= 12 { 40 } else { 2 };
+            full.clone().resized(Some(nodes), Some(Duration::from_secs(seconds))).ok()
+        };
+        let outcome = run(&(3..=full.nodes).find_map(shorten).expect(named.name), 1);
+        assert!(outcome.simulated_s >= 2.0, "{}", named.name);
+        assert_eq!(outcome.findings, [], "{}", named.name);
+    }
 }
 
 /// Method: run each chosen scenario to its end, and look for its faults.
@@ -78,7 +96,8 @@ fn long_random_scenarios_cover_most_faults() {
 /// Method: a host dies in each profile. All members must notice when the patience is over. The
 /// limits of the checkers must grow with the patience.
 #[test]
-fn a_profile_sets_when_a_death_is_noticed() {
+#[ignore = "long: .ci/run"]
+fn long_a_profile_sets_when_a_death_is_noticed() {
     let text = "title = \"x\"\nnodes = 6\nduration = \"4m\"\n[[fault]]\nat = \"1m\"\n\
                 fault = \"host-death\"\nnodes = [2]";
     let lan = Scenario::parse("x", text).expect("legal");
@@ -96,7 +115,8 @@ fn a_profile_sets_when_a_death_is_noticed() {
 }
 
 #[test]
-fn a_liar_breaks_no_promise_among_8() {
+#[ignore = "long: .ci/run"]
+fn long_a_liar_breaks_no_promise_among_8() {
     assert_a_liar_breaks_no_promise(8);
 }
 
@@ -144,7 +164,8 @@ fn long_keys_change_without_a_suspicion() {
 
 /// Method: run random faults with sealed datagrams. All promises must hold, as in plaintext.
 #[test]
-fn sealed_members_keep_all_promises() {
+#[ignore = "long: .ci/run"]
+fn long_sealed_members_keep_all_promises() {
     let scenario = Scenario::mixed(5, Duration::from_secs(360)).sealed();
     for seed in sweep(20) {
         let outcome = run(&scenario, seed);
@@ -176,7 +197,8 @@ fn long_a_partition_ends_without_false_verdicts() {
 /// Method: a third returns over a network that reorders datagrams. Each member must refute its
 /// verdict, but not each of its own datagrams that the refutation has overtaken.
 #[test]
-fn reordering_causes_no_storm_of_refutations() {
+#[ignore = "long: .ci/run"]
+fn long_reordering_causes_no_storm_of_refutations() {
     let text = "title = 'x'\nnodes = 24\nduration = '45s'\nfault = [\n\
         { at = '15s', for = '15s', fault = 'partition', nodes = '0..8' },\n\
         { at = '30s', for = '12s', fault = 'reorder', share = 0.25, by = '700ms' }]";
@@ -188,7 +210,8 @@ fn reordering_causes_no_storm_of_refutations() {
 
 /// Method: members expire at once, or soon, while a partition lasts.
 #[test]
-fn expiry_gives_no_minority_a_majority() {
+#[ignore = "long: .ci/run"]
+fn long_expiry_gives_no_minority_a_majority() {
     for (nodes, side, after) in
         [(5, "3, 4", "0s"), (4, "2, 3", "0s"), (9, "0, 1, 2, 3", "0s"), (5, "0, 4", "20s")]
     {
@@ -206,7 +229,8 @@ fn expiry_gives_no_minority_a_majority() {
 /// Method: the network holds datagrams back for up to a minute, and then member 0 is cut off. They
 /// still arrive, but must not give it the majority back.
 #[test]
-fn datagrams_from_before_a_cut_give_no_majority() {
+#[ignore = "long: .ci/run"]
+fn long_datagrams_from_before_a_cut_give_no_majority() {
     let text = "title = 'x'\nnodes = 3\nduration = '50s'\nfault = [
         { at = '5s', for = '10s', fault = 'heavy-tail', median = '200ms', alpha = 0.5 },
         { at = '15s', fault = 'partition', nodes = [0] }]";

@@ -52,7 +52,8 @@ fn halves_that_boot_with_swapped_addresses_hold_no_majority() {
 /// Method: all hosts lose power, and boot in a partition. Each agent of the larger side restarts
 /// again at a random moment, before it misses the other side. Later, host 0 changes sides.
 #[test]
-fn hosts_that_restart_again_after_a_power_cut_keep_counting_the_other_side() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_that_restart_again_after_a_power_cut_keep_counting_the_other_side() {
     for seed in sweep(100) {
         let mut rng = fastrand::Rng::with_seed(seed);
         let majority = rng.usize(2..=5);
@@ -76,7 +77,8 @@ fn hosts_that_restart_again_after_a_power_cut_keep_counting_the_other_side() {
 
 /// Method: member 11 is so late that it checks the verdict for longer than accusations last.
 #[test]
-fn an_overloaded_member_does_not_list_a_dead_host_as_up_again() {
+#[ignore = "long: .ci/run"]
+fn long_an_overloaded_member_does_not_list_a_dead_host_as_up_again() {
     let text = "nodes = 12\nduration = '60s'\nfault = [
         { at = '20s', fault = 'slow', nodes = [11], late = '1500ms' },
         { at = '30s', fault = 'host-death', nodes = [5] }]";
@@ -99,7 +101,8 @@ fn long_new_observers_tolerate_a_pause() {
 }
 
 #[test]
-fn a_deaf_host_blames_no_healthy_member() {
+#[ignore = "long: .ci/run"]
+fn long_a_deaf_host_blames_no_healthy_member() {
     let text = "nodes = 16\nduration = '35s'
         fault = [{ at = '20s', for = '10s', fault = 'deaf', nodes = [9] }]";
     for (outcome, changes) in runs(text, 60, 20) {

@@ -259,7 +259,8 @@ fn joiners_learn_how_long_a_process_runs() {
 /// Method: a host is cut off while another one is retired. When it is back, it must forget that
 /// one, too. In the larger group, it does not watch it.
 #[test]
-fn a_host_that_was_cut_off_forgets_who_was_retired_meanwhile() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_was_cut_off_forgets_who_was_retired_meanwhile() {
     for count in [5, 16] {
         let mut net = Net::cluster(count);
         let others: Vec<u16> = (2..=count).collect();
@@ -346,7 +347,8 @@ fn a_host_that_slept_learns_what_happened_meanwhile() {
 /// Method: an agent hangs for a while. Meanwhile, another host loses power. The agent must know it
 /// soon after it runs again, and must say since when that is so.
 #[test]
-fn a_death_during_a_pause_is_known_soon() {
+#[ignore = "long: .ci/run"]
+fn long_a_death_during_a_pause_is_known_soon() {
     for (pause, death) in [(13_000, 1_000), (11_900, 1_750), (12_300, 2_050), (7_700, 2_200)] {
         let mut net = Net::cluster(5);
         net.run(60 * SECOND);
@@ -365,7 +367,8 @@ fn a_death_during_a_pause_is_known_soon() {
 
 /// Method: as above, but the paused agent does not watch the host that dies.
 #[test]
-fn a_pause_does_not_delay_the_verdicts_of_others() {
+#[ignore = "long: .ci/run"]
+fn long_a_pause_does_not_delay_the_verdicts_of_others() {
     let mut net = Net::cluster(12);
     net.run(60 * SECOND);
     let observers = net.node(2).observers(id(2));
@@ -423,7 +426,8 @@ fn old_notes_do_not_bring_back_a_forgotten_member() {
 /// Method: a member is off while another one leaves, and perhaps is forgotten. Then all others
 /// start again at the same time as the first one. None may miss the one that left.
 #[test]
-fn a_retired_member_is_not_missed_after_a_restart_of_all() {
+#[ignore = "long: .ci/run"]
+fn long_a_retired_member_is_not_missed_after_a_restart_of_all() {
     for is_forgotten in [true, false] {
         let mut net = Net::cluster(5);
         let mut memories = vec![net.saved(4)];
@@ -455,7 +459,8 @@ fn a_retired_member_is_not_missed_after_a_restart_of_all() {
 /// Method: all members announce a restart, one of them a long one. All others start again. They
 /// must wait for it as long as it has said.
 #[test]
-fn a_long_absence_is_remembered_after_a_restart_of_all() {
+#[ignore = "long: .ci/run"]
+fn long_a_long_absence_is_remembered_after_a_restart_of_all() {
     let mut net = Net::cluster(3);
     net.restart(3, 7_200 * SECOND);
     net.run(5 * SECOND);

@@ -36,7 +36,8 @@ fn assert_calm(net: &Net, case: &str) {
 /// Method: the second addresses are in another network, or in the same one. Hosts start at once,
 /// so that handshakes cross, or in turn.
 #[test]
-fn two_addresses_of_one_host_are_no_move() {
+#[ignore = "long: .ci/run"]
+fn long_two_addresses_of_one_host_are_no_move() {
     for case in 0..16 {
         let [is_sealed, is_same_network, is_in_turn, all_are_seeds] =
             [1, 2, 4, 8].map(|bit| case & bit != 0);
@@ -93,13 +94,13 @@ fn a_secondary_address_serves_if_no_other_does() {
 
 #[test]
 fn members_behind_a_service_address_are_listed_under_their_own() {
-    assert_listed_under_their_own(0..20);
+    assert_listed_under_their_own(0..2);
 }
 
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_members_behind_a_service_address_are_listed_under_their_own() {
-    assert_listed_under_their_own(20..200);
+    assert_listed_under_their_own(2..200);
 }
 
 /// Method: each host translates the seed to a random member that has started before it. Datagrams

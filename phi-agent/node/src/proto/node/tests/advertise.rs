@@ -24,7 +24,8 @@ fn is_wrong(net: &Net) -> bool {
 }
 
 #[test]
-fn a_mistyped_or_copied_address_is_found() {
+#[ignore = "long: .ci/run"]
+fn long_a_mistyped_or_copied_address_is_found() {
     for (others, advertise) in [(1, NOWHERE), (1, addr(1)), (4, addr(3)), (12, NOWHERE)] {
         let mut net = Net::agents(others, |_| true);
         join(&mut net, advertise);
@@ -54,7 +55,8 @@ fn a_port_that_is_mapped_later_ends_the_alarm_and_the_test() {
 /// Method: like NAT without hairpinning, the mapped port works for only one member. That one may
 /// be too old to say so, and datagrams may be lost.
 #[test]
-fn an_address_that_one_member_reaches_is_never_named() {
+#[ignore = "long: .ci/run"]
+fn long_an_address_that_one_member_reaches_is_never_named() {
     let all_new: fn(u16) -> bool = |_| true;
     for (outside, is_new, loss_percent) in
         [(1, all_new, 0), (12, all_new, 0), (7, all_new, 5), (5, |number| number != 5, 0)]

@@ -109,7 +109,8 @@ fn a_host_without_power_is_first_suspect_then_down() {
 /// Method: 10,000 pauses of 1 to 500 ms, spread over eight members. Each one is paused for a sixth
 /// of the time.
 #[test]
-fn thousands_of_short_pauses_are_not_reported() {
+#[ignore = "long: .ci/run"]
+fn long_thousands_of_short_pauses_are_not_reported() {
     let mut net = Net::cluster(8);
     let members: Vec<u16> = (1..=8).collect();
     let before: Vec<usize> = members.iter().map(|index| alarms(&net, *index).len()).collect();
@@ -127,7 +128,8 @@ fn thousands_of_short_pauses_are_not_reported() {
 /// Method: pause one member for 2 s, at ten different moments within an interval, in clusters of
 /// three and six.
 #[test]
-fn a_pause_of_two_seconds_is_not_reported() {
+#[ignore = "long: .ci/run"]
+fn long_a_pause_of_two_seconds_is_not_reported() {
     for (count, offset) in [3, 6].into_iter().flat_map(|count| (0..10).map(move |k| (count, k))) {
         let mut net = Net::cluster(count);
         net.run(offset * 100 * MS);
@@ -326,7 +328,8 @@ fn a_member_that_is_not_heard_says_so_and_raises_no_alarm() {
 /// Method: nothing that one of five members sends arrives for a while. When it is heard again, it
 /// must not say that the others do not hear it.
 #[test]
-fn a_member_that_is_heard_again_accuses_no_other() {
+#[ignore = "long: .ci/run"]
+fn long_a_member_that_is_heard_again_accuses_no_other() {
     for tenths in 0..10 {
         let mut net = Net::cluster(5);
         (2..=5).for_each(|other| net.cut(1, other));
@@ -405,7 +408,8 @@ fn only_more_than_half_of_the_members_are_a_majority() {
 /// down, and none of its own members. One second after the split ends, all members are up
 /// everywhere.
 #[test]
-fn a_partition_heals_by_itself_within_a_second() {
+#[ignore = "long: .ci/run"]
+fn long_a_partition_heals_by_itself_within_a_second() {
     for count in [6, 20] {
         let all: Vec<u16> = (1..=count).collect();
         let (left, right) = all.split_at(usize::from(count) / 2);

@@ -143,7 +143,8 @@ fn assert_no_retired_member_has_spread(net: &Net) {
 }
 
 #[test]
-fn a_host_that_was_off_or_cut_off_counts_as_the_others_do() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_was_off_or_cut_off_counts_as_the_others_do() {
     let mut rng = fastrand::Rng::with_seed(1);
     for (is_off, is_deployed) in [(true, false), (false, false), (true, true), (false, true)] {
         let mut net = history_without_10(is_off, rng.u16(40..90));
@@ -162,7 +163,8 @@ fn a_host_that_was_off_or_cut_off_counts_as_the_others_do() {
 }
 
 #[test]
-fn without_tombstones_a_stale_host_costs_only_itself_the_majority() {
+#[ignore = "long: .ci/run"]
+fn long_without_tombstones_a_stale_host_costs_only_itself_the_majority() {
     for is_off in [true, false] {
         let mut net = history_without_10(is_off, 0);
         net.nodes.retain(|number, _| *number == 10);
@@ -189,7 +191,8 @@ fn without_tombstones_a_stale_host_costs_only_itself_the_majority() {
 /// Method: the others lose their tombstones, as they do after 1,024 later departures. Unlike above,
 /// the stale host has a majority although it counts the retired members.
 #[test]
-fn a_stale_host_with_a_majority_lets_retired_members_expire_and_spreads_none() {
+#[ignore = "long: .ci/run"]
+fn long_a_stale_host_with_a_majority_lets_retired_members_expire_and_spreads_none() {
     let mut net = cluster(10);
     (11..=16).for_each(|number| start(&mut net, number, 1));
     net.run_ms(5_000);
@@ -214,7 +217,8 @@ fn a_stale_host_with_a_majority_lets_retired_members_expire_and_spreads_none() {
 /// Method: the old disks are from a time when the cluster had so many members. Those of four
 /// members never heard of the others, so only the host with the current disk can count ten.
 #[test]
-fn after_a_power_cut_four_of_ten_drop_no_member_although_three_have_old_disks() {
+#[ignore = "long: .ci/run"]
+fn long_after_a_power_cut_four_of_ten_drop_no_member_although_three_have_old_disks() {
     for (size_then, order) in
         [(4, [1, 2, 3, 4]), (4, [4, 3, 2, 1]), (8, [1, 4, 2, 3]), (10, [2, 3, 1, 4])]
     {
@@ -310,7 +314,8 @@ fn a_host_whose_starts_have_jumped_learns_why_it_is_refused() {
 
 /// Members 1 to 3 are seeds, which are not contacted again once they are met.
 #[test]
-fn all_learn_a_later_start_of_a_process_that_they_have_met() {
+#[ignore = "long: .ci/run"]
+fn long_all_learn_a_later_start_of_a_process_that_they_have_met() {
     let mut net = cluster(40);
     for number in 1..=5 {
         net.step_over(number);

@@ -387,7 +387,8 @@ pub(crate) fn send_rumor(net: &mut Net, liar: u16, to: u16, rumor: Rumor) {
 /// members must agree again that node 1 is up, and in which incarnation. They must also still
 /// detect its death.
 #[test]
-fn one_lie_about_an_incarnation_does_not_last() {
+#[ignore = "long: .ci/run"]
+fn long_one_lie_about_an_incarnation_does_not_last() {
     both_ways(|nodes| {
         let far = |refutation| Incarnation { start: 1, refutation };
         let later = |start| Presence {
@@ -471,10 +472,10 @@ fn no_member_can_announce_a_leave_for_a_dead_one() {
         let liar = non_observers_of_1(&net, 10)[0];
         net.power_off(1);
         for round in 0..100 {
+            let left = Finding::Left { farewell: FORGED };
+            let away = Finding::Away { left: Span::MAX, farewell: FORGED };
+            let finding = if round % 2 == 0 { left } else { away };
             for to in (2..=10).filter(|to| *to != liar) {
-                let left = Finding::Left { farewell: FORGED };
-                let away = Finding::Away { left: Span::MAX, farewell: FORGED };
-                let finding = if round % 2 == 0 { left } else { away };
                 send_rumor(
                     &mut net,
                     liar,
@@ -498,7 +499,8 @@ fn no_member_can_announce_a_leave_for_a_dead_one() {
 /// So it must ask node 1 itself before it believes the claim. This must also work if the member
 /// stalls and asks late.
 #[test]
-fn a_member_asks_before_it_believes_a_notice() {
+#[ignore = "long: .ci/run"]
+fn long_a_member_asks_before_it_believes_a_notice() {
     both_ways(|nodes| {
         for stall in [Duration::ZERO, Duration::from_millis(1_600)] {
             assert_asks_before_believing(stall, nodes);
@@ -529,7 +531,8 @@ fn assert_asks_before_believing(stall: Duration, nodes: Nodes) {
 /// members on the far side, but have never heard them. When the partition ends, such a member tells
 /// a joining node that node 1 is down. The joining node must not believe this old verdict.
 #[test]
-fn verdicts_from_the_far_side_of_a_partition_are_not_believed() {
+#[ignore = "long: .ci/run"]
+fn long_verdicts_from_the_far_side_of_a_partition_are_not_believed() {
     both_ways(|nodes| {
         let mut net = Net::cluster_of(40, nodes);
         let far: Vec<u16> = (3..=40).collect();
@@ -582,7 +585,8 @@ fn false_notices_do_not_stop_a_node_from_accusing() {
 /// them are against member 3, and half against node 1. The number of answers must depend on the
 /// time, not on the size of the flood. No member may be declared down.
 #[test]
-fn a_flood_of_accusations_is_not_amplified() {
+#[ignore = "long: .ci/run"]
+fn long_a_flood_of_accusations_is_not_amplified() {
     both_ways(|nodes| {
         let mut net = Net::cluster_of(10, nodes);
         net.run(SECOND);
@@ -604,7 +608,8 @@ fn a_flood_of_accusations_is_not_amplified() {
         }
         let sent_by_1 = net.transmissions.iter().filter(|(from, _, _)| *from == addr(1));
         let idle_1 = idle.get(&addr(1)).copied().unwrap_or(0);
-        // For 10 s, at most ten refutations per second to each of nine members, and as many vouches.
+        // For 10 s, at most ten refutations per second to each of nine members, and as many
+        // vouches.
         let answers = sent_by_1.clone().filter(|(_, to, _)| *to != addr(2)).count();
         assert!(answers <= idle_1 + 10 * 10 * 9 * 2, "{answers} datagrams, and {idle_1} when idle");
         assert!(
@@ -643,8 +648,8 @@ fn accusations_and_retractions_are_not_passed_on() {
         let headers = idle.transmissions.iter().filter_map(|it| Header::parse(&it.2).ok());
         let link_probes = headers.filter(|it| matches!(it.kind, Kind::Probe | Kind::Ack)).count();
         let sent = net.transmissions.len() - link_probes;
-        // In this second, ten idle members send 50 heartbeats, one to each of five neighbours. Node 1
-        // also vouches every 0.2 s, to the accuser and the voters.
+        // In this second, ten idle members send 50 heartbeats, one to each of five neighbours.
+        // Node 1 also vouches every 0.2 s, to the accuser and the voters.
         assert!(sent <= 50 + 5 * 5 + 20, "{sent} datagrams after 100 lies");
     });
 }
@@ -831,7 +836,8 @@ fn one_address_has_few_members() {
 /// member may list them. Each of their addresses gets at most ten datagrams from each node. A
 /// joining node gets in at once, and the death of a real member is known within 5 s.
 #[test]
-fn invented_members_hide_no_death() {
+#[ignore = "long: .ci/run"]
+fn long_invented_members_hide_no_death() {
     both_ways(|nodes| {
         for (real, invented) in [(8, 500), (8, 2_000), (32, 500), (32, 2_000)] {
             let mut net = Net::cluster_of(real, nodes);
@@ -865,7 +871,8 @@ fn invented_members_hide_no_death() {
 /// Method: two members invent the same members at one address, again and again, so that they
 /// confirm each other. Even then, no node may flood that address.
 #[test]
-fn two_liars_cannot_make_nodes_flood_an_address() {
+#[ignore = "long: .ci/run"]
+fn long_two_liars_cannot_make_nodes_flood_an_address() {
     both_ways(|nodes| {
         let mut net = Net::cluster_of(8, nodes);
         net.transmissions.clear();
@@ -933,7 +940,8 @@ proptest! {
 
     /// Goal: a node survives any bytes that a member with a proven session sends.
     #[test]
-    fn random_bytes_from_a_member_are_harmless(
+    #[ignore = "long: .ci/run"]
+    fn long_random_bytes_from_a_member_are_harmless(
         nodes in prop::sample::select(&BOTH[..]),
         bodies in prop::collection::vec(
             (1..15_u8, prop::collection::vec(any::<u8>(), 0..60), 0..2_000_u64), 1..60),

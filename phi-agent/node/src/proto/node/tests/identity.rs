@@ -111,7 +111,8 @@ fn a_paused_member_gives_way_to_its_successor() {
 /// Method: start a copy of member 1 on the other side of a partition, and connect the sides. Some
 /// members accept the one process, and some the other one. The lower session must stay.
 #[test]
-fn after_a_partition_the_lower_session_stays() {
+#[ignore = "long: .ci/run"]
+fn long_after_a_partition_the_lower_session_stays() {
     for copy in 20..28 {
         let mut net = Net::cluster(8);
         net.partition(&[1, 2, 3, 4], &[5, 6, 7, 8, copy], true);

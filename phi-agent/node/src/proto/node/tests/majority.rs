@@ -31,7 +31,8 @@ fn assert_holders_stay(net: &mut Net, expected: &[u16]) {
 }
 
 #[test]
-fn hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf() {
     for (count, heard) in [(5, 3), (7, 4), (7, 5), (12, 7)] {
         let mut net = Net::agents(count, |_| true);
         cut(&mut net, heard + 1..=count, &(1..=heard));
@@ -75,7 +76,8 @@ fn a_node_that_boots_takes_no_majority_from_the_table_of_one_that_was_cut_off() 
 /// Method: a majority boots just as a partition begins. Its one running member still lists the
 /// other side as up, and in half of the cases dies before its verdict.
 #[test]
-fn nodes_that_boot_into_a_new_partition_keep_counting_the_other_side() {
+#[ignore = "long: .ci/run"]
+fn long_nodes_that_boot_into_a_new_partition_keep_counting_the_other_side() {
     for (count, side, is_source_lost) in [(5, 3, false), (7, 5, true), (7, 4, false), (9, 6, true)]
     {
         let mut net = Net::agents(count, |_| true);
@@ -114,7 +116,8 @@ fn a_node_that_resumes_counts_only_the_members_that_answer() {
 }
 
 #[test]
-fn a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
+#[ignore = "long: .ci/run"]
+fn long_a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
     let mut net = Net::agents(40, |_| true);
     let config = config(7, 2);
     net.start_from_disk(config, &Ring::plaintext(), &[addr(2)], true);
@@ -155,7 +158,8 @@ fn a_handshake_that_has_waited_through_a_pause_is_no_answer() {
 
 /// Method: two hosts are cut off. One refutes a claim, and dies just as the partition heals.
 #[test]
-fn a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
+#[ignore = "long: .ci/run"]
+fn long_a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
     for reader in 2..=16 {
         let mut net = Net::agents(16, |_| true);
         let rest: Vec<u16> = (2..=16).filter(|number| *number != reader).collect();
@@ -223,7 +227,8 @@ fn only_members_that_have_offered_it_get_proofs() {
 
 /// A fixed quorum relies on this.
 #[test]
-fn without_a_majority_all_members_count_that_a_node_reaches() {
+#[ignore = "long: .ci/run"]
+fn long_without_a_majority_all_members_count_that_a_node_reaches() {
     let mut net = Net::agents(41, |_| true);
     net.nodes.retain(|number, _| *number <= 20);
     let mut assert_counts = |cut_off: bool, expected: [usize; 2]| {
@@ -279,7 +284,8 @@ fn a_down_member_expires_only_with_a_proof_that_is_newer_than_its_verdict() {
 
 /// Method: the two ends of the link know each other, and only their hubs reach both.
 #[test]
-fn a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
+#[ignore = "long: .ci/run"]
+fn long_a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
     let mut rng = fastrand::Rng::with_seed(0);
     for round in 0..24 {
         let (near, far) = (rng.u16(1..4), rng.u16(1..4));

@@ -86,7 +86,8 @@ fn a_restart_with_new_seeds_forgets_no_member() {
 }
 
 #[test]
-fn hosts_that_move_without_a_departure_forget_the_old_members_in_the_new_majority() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_that_move_without_a_departure_forget_the_old_members_in_the_new_majority() {
     let mut rng = fastrand::Rng::with_seed(1);
     for settings in [OTHER_KEY, OTHER_NAME].repeat(3) {
         let production = rng.u16(2..=6);
@@ -123,7 +124,8 @@ fn a_host_that_founds_its_new_cluster_is_refused_by_none() {
 }
 
 #[test]
-fn the_old_members_count_until_the_new_cluster_has_a_majority() {
+#[ignore = "long: .ci/run"]
+fn long_the_old_members_count_until_the_new_cluster_has_a_majority() {
     (0..3).for_each(move_to_a_minority);
 }
 
@@ -154,7 +156,8 @@ fn move_to_a_minority(step: u64) {
 /// Method: two of seven hosts have a key that the others lack, and two new hosts come to one of
 /// them. Either the two have got another key, or they have missed a change.
 #[test]
-fn a_host_with_a_wrong_key_gets_no_majority_by_forgetting() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_with_a_wrong_key_gets_no_majority_by_forgetting() {
     for (key, key_of_others, pair) in [(2, 1, &[6, 7][..]), (1, 2, &[6, 7]), (2, 1, &[7])] {
         let mut net = two_clusters(7, 0, STAGING);
         for number in pair {

@@ -19,7 +19,8 @@ fn network() -> Net {
 }
 
 #[test]
-fn hosts_whose_nats_choose_a_port_for_each_destination_list_each_other() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_whose_nats_choose_a_port_for_each_destination_list_each_other() {
     for servers in [2, 3, 9] {
         let mut net = network();
         let seeds: Vec<_> = (1..=servers).map(addr).collect();
@@ -68,7 +69,8 @@ fn a_seed_at_which_others_reach_a_node_is_that_node() {
 }
 
 #[test]
-fn hosts_behind_one_router_meet_on_their_lan_and_outlast_the_seed() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_behind_one_router_meet_on_their_lan_and_outlast_the_seed() {
     let sealed = Ring::new(vec![Key::from_bytes([1; 32].into()).unwrap()], false).unwrap();
     for (last, keys, pause_ms) in
         [(4, &sealed, 0), (4, &Ring::plaintext(), 20_000), (9, &sealed, 700)]

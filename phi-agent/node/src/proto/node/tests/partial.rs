@@ -56,7 +56,8 @@ fn assert_only_dead_hosts_are_lost(site: u16) {
 }
 
 #[test]
-fn a_host_that_answers_the_tie_breaker_is_not_lost_until_it_dies() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_answers_the_tie_breaker_is_not_lost_until_it_dies() {
     (2..=5).for_each(assert_only_dead_hosts_are_lost);
 }
 
@@ -102,7 +103,8 @@ fn only_an_objection_saves_a_host_that_the_other_site_cannot_take_back() {
 
 /// The dead host's own site has no majority, and abstains. The ids decide who is a witness.
 #[test]
-fn the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
+#[ignore = "long: .ci/run"]
+fn long_the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
     let mut rng = fastrand::Rng::with_seed(7);
     for round in 0..16 {
         let mut hosts: Vec<u16> = (1..=11).collect();
@@ -126,7 +128,8 @@ fn the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
 }
 
 #[test]
-fn only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
+#[ignore = "long: .ci/run"]
+fn long_only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
     for count in [14, 17] {
         let mut net = Net::agents(count, |_| true);
         add_service(&mut net, 1);
@@ -143,7 +146,8 @@ fn only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
 
 /// In a small cluster, the neighbours alone are half of the witnesses.
 #[test]
-fn a_host_in_a_small_cluster_is_lost_only_if_it_dies_with_its_agent() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_in_a_small_cluster_is_lost_only_if_it_dies_with_its_agent() {
     for count in 9..=12 {
         for host_dies in [false, true] {
             let mut net = Net::agents(count, |_| true);
@@ -161,7 +165,8 @@ fn a_host_in_a_small_cluster_is_lost_only_if_it_dies_with_its_agent() {
 }
 
 #[test]
-fn a_planned_stop_outranks_the_verdict_of_the_other_side_until_it_is_overdue() {
+#[ignore = "long: .ci/run"]
+fn long_a_planned_stop_outranks_the_verdict_of_the_other_side_until_it_is_overdue() {
     let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..8 {
         let count = rng.u16(5..12);
@@ -185,7 +190,8 @@ fn a_planned_stop_outranks_the_verdict_of_the_other_side_until_it_is_overdue() {
 }
 
 #[test]
-fn a_spoke_has_its_majority_back_within_3_s_unless_it_has_lost_the_hubs() {
+#[ignore = "long: .ci/run"]
+fn long_a_spoke_has_its_majority_back_within_3_s_unless_it_has_lost_the_hubs() {
     let mut rng = fastrand::Rng::with_seed(1);
     for (is_restart, has_hubs) in [(true, true), (false, true), (true, false), (false, false)] {
         for hubs in 1..=3 {
@@ -211,7 +217,8 @@ fn a_spoke_has_its_majority_back_within_3_s_unless_it_has_lost_the_hubs() {
 }
 
 #[test]
-fn a_recovery_reaches_all_members_across_a_bridge() {
+#[ignore = "long: .ci/run"]
+fn long_a_recovery_reaches_all_members_across_a_bridge() {
     let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..4 {
         let mut net = Net::agents(15, |_| true);
@@ -229,7 +236,8 @@ fn a_recovery_reaches_all_members_across_a_bridge() {
 
 /// Behind a bridge, the other site has only one source for the new incarnation.
 #[test]
-fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bridge() {
+#[ignore = "long: .ci/run"]
+fn long_a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bridge() {
     let mut rng = fastrand::Rng::with_seed(1);
     for recovers in [true, true, true, false].repeat(2) {
         let mut net = Net::agents(15, |_| true);
@@ -256,7 +264,8 @@ fn a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bri
 }
 
 #[test]
-fn only_verified_addresses_are_tried_until_the_network_is_back() {
+#[ignore = "long: .ci/run"]
+fn long_only_verified_addresses_are_tried_until_the_network_is_back() {
     let mut rng = fastrand::Rng::with_seed(1);
     for is_verified in [true, true, false] {
         let count = rng.u16(3..12);
@@ -282,7 +291,8 @@ fn only_verified_addresses_are_tried_until_the_network_is_back() {
 }
 
 #[test]
-fn spokes_list_each_other_within_30_s_whenever_they_join() {
+#[ignore = "long: .ci/run"]
+fn long_spokes_list_each_other_within_30_s_whenever_they_join() {
     let mut rng = fastrand::Rng::with_seed(1);
     for pause_ms in [1, 200, 3_000].repeat(2) {
         let (hubs, count) = (rng.u16(2..4), rng.u16(8..12));
@@ -301,7 +311,8 @@ fn spokes_list_each_other_within_30_s_whenever_they_join() {
 }
 
 #[test]
-fn a_minority_finds_a_single_healed_link_within_10_s_and_the_majority_does_not_hurry() {
+#[ignore = "long: .ci/run"]
+fn long_a_minority_finds_a_single_healed_link_within_10_s_and_the_majority_does_not_hurry() {
     let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..3 {
         let (few, count) = (rng.u16(6..11), rng.u16(26..32));
@@ -342,7 +353,8 @@ fn a_remembered_member_goes_missing_only_if_no_hub_reports_it_alive() {
 }
 
 #[test]
-fn a_spoke_on_a_lossy_link_knows_that_its_hubs_hear_it_unless_they_do_not() {
+#[ignore = "long: .ci/run"]
+fn long_a_spoke_on_a_lossy_link_knows_that_its_hubs_hear_it_unless_they_do_not() {
     let mut net = Net::agents(12, |_| false);
     let spokes: Vec<u16> = (3..=12).collect();
     net.partition(&spokes, &spokes, true);

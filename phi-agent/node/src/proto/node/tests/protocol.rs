@@ -46,7 +46,8 @@ fn joiners_meet_all_members_through_one_seed_at_once() {
 /// learn it, and each has four to eight observers. The next 50 s pass without an alarm, and no
 /// datagram is too long.
 #[test]
-fn a_table_of_forty_is_learned_through_one_seed() {
+#[ignore = "long: .ci/run"]
+fn long_a_table_of_forty_is_learned_through_one_seed() {
     let mut net = Net::cluster(40);
     let all: Vec<u16> = (1..=40).collect();
     assert_all_up(&net, &all);
@@ -69,11 +70,12 @@ fn a_table_of_forty_is_learned_through_one_seed() {
 /// each neighbour on the rings. Node 1 is its own seed, so it also says hello to itself. The
 /// members with the lowest ids send probes for the proof of the majority. Nothing else is sent.
 #[test]
-fn an_idle_cluster_sends_only_heartbeats_and_probes_for_the_proof() {
+#[ignore = "long: .ci/run"]
+fn long_an_idle_cluster_sends_only_heartbeats_and_probes_for_the_proof() {
     let mut net = Net::new();
     for number in 1..=20 {
         let mut config = config(number, 1);
-        config.detection = config.detection.with_roving_probes(false); // `links` tests their cost
+        config.detection = config.detection.with_roving_probes(false); // they go to any member
         net.start(number, config, &[addr(1)]);
     }
     net.run(10 * SECOND);
@@ -214,7 +216,8 @@ fn a_member_steps_over_a_start_counter_that_went_back() {
 ///
 /// Each of the six other members is the one that remembers, in turn. It need not be a neighbour.
 #[test]
-fn one_member_that_remembers_a_start_corrects_its_reuse() {
+#[ignore = "long: .ci/run"]
+fn long_one_member_that_remembers_a_start_corrects_its_reuse() {
     let (rest, moved) = ([1, 2, 3, 4, 5, 6], 8);
     for remembers in rest {
         let mut net = Net::cluster(7);
@@ -564,7 +567,8 @@ fn a_forgotten_member_returns_only_by_itself() {
 /// Method: the cable of host 2 is out, and an operator forgets it. With its cable back, it must be
 /// a member again, and must not believe that others refuse it. The cable is back at ten moments.
 #[test]
-fn a_living_member_that_was_forgotten_comes_back() {
+#[ignore = "long: .ci/run"]
+fn long_a_living_member_that_was_forgotten_comes_back() {
     for tenths in 21..=30 {
         let mut net = Net::cluster(5);
         net.partition(&[2], &[1, 3, 4, 5], true);
@@ -608,7 +612,8 @@ fn members_that_are_gone_are_forgotten_in_the_end() {
 /// changed the setting host by host. A minute must pass without an alarm. Then two hosts die, and
 /// all members must detect it.
 #[test]
-fn the_number_of_observers_can_be_changed_host_by_host() {
+#[ignore = "long: .ci/run"]
+fn long_the_number_of_observers_can_be_changed_host_by_host() {
     let mut net = Net::new();
     let all: Vec<u16> = (1..=12).collect();
     for index in &all {

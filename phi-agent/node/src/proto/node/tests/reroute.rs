@@ -35,7 +35,8 @@ fn verdicts(net: &Net) -> usize {
 }
 
 #[test]
-fn a_pair_moves_to_the_path_that_others_use() {
+#[ignore = "long: .ci/run"]
+fn long_a_pair_moves_to_the_path_that_others_use() {
     let sealed = Ring::new(vec![Key::from_bytes([1; 32].into()).unwrap()], false).unwrap();
     let mut were_neighbours = Vec::new();
     for (count, keys) in [(3, &sealed), (4, &Ring::plaintext()), (9, &sealed), (12, &sealed)] {
@@ -73,7 +74,8 @@ fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
 
 /// Method: for both ends, the LAN address of the other one refuses, or leads to another cluster.
 #[test]
-fn another_agent_or_a_refusal_at_the_other_address_changes_nothing() {
+#[ignore = "long: .ci/run"]
+fn long_another_agent_or_a_refusal_at_the_other_address_changes_nothing() {
     for peer in [addr(50), addr(51)] {
         let mut net = cluster(3, &Ring::plaintext());
         net.start_from_disk(config(50, 1), &Ring::plaintext(), &[], true);

@@ -93,7 +93,8 @@ fn make_trouble(net: &mut Net) {
 
 /// Method: while a cluster runs, give each receiver every datagram with every single bit changed.
 #[test]
-fn a_changed_bit_has_no_effect() {
+#[ignore = "long: .ci/run"]
+fn long_a_changed_bit_has_no_effect() {
     let mut net = cluster(Some(change_every_bit));
     make_trouble(&mut net);
     let kinds: BTreeSet<Kind> = net.transmissions.iter().map(|(.., sent)| kind(sent)).collect();
@@ -181,7 +182,8 @@ fn members_with_different_keys_keep_in_touch() {
 /// Method: all members get the new key, one after the other. Meanwhile, two halves lose each other
 /// and meet again under the old key. In the end, no member uses it for any other one.
 #[test]
-fn an_old_key_goes_out_of_use() {
+#[ignore = "long: .ci/run"]
+fn long_an_old_key_goes_out_of_use() {
     let mut net = Net::new();
     net.keys = Some(ring(&[1]));
     for index in 1..=12 {
@@ -247,7 +249,8 @@ fn a_member_without_a_common_key_is_told_why() {
 /// Method: put one process back by 10 s, and by 10 minutes, with its memory and its clock. This is
 /// what a virtual machine does when a snapshot is restored.
 #[test]
-fn a_process_that_was_restored_returns_and_blames_no_member() {
+#[ignore = "long: .ci/run"]
+fn long_a_process_that_was_restored_returns_and_blames_no_member() {
     for age in [10, 600] {
         let mut net = Net::new();
         (net.keys, net.journal) = (Some(ring(&[1])), Some((2, Vec::new())));

@@ -52,7 +52,8 @@ fn link_faults(net: &Net) -> Vec<(u16, &Event)> {
 /// Method: for half a minute, member 3 cannot send, cannot receive, or neither. It must say so
 /// once, and later once that it is connected again. No member may report a broken link.
 #[test]
-fn a_fault_of_one_host_has_one_name() {
+#[ignore = "long: .ci/run"]
+fn long_a_fault_of_one_host_has_one_name() {
     let faults = [(true, false, "not-heard"), (false, true, "cut-off"), (true, true, "cut-off")];
     for (outgoing, incoming, name) in faults {
         for tenths in [0, 3, 6, 9] {
@@ -72,7 +73,8 @@ fn a_fault_of_one_host_has_one_name() {
 
 /// Method: the same for three to six seconds. That may be too short for an alarm.
 #[test]
-fn a_short_fault_of_one_host_is_no_fault_of_its_links() {
+#[ignore = "long: .ci/run"]
+fn long_a_short_fault_of_one_host_is_no_fault_of_its_links() {
     for (outgoing, incoming) in [(true, false), (false, true), (true, true)] {
         for tenths in (30..60).step_by(3) {
             let mut net = sealed_cluster(SECOND * tenths / 70);

@@ -18,7 +18,8 @@ fn namesake(index: u16, like: u16) -> Config {
 
 /// Method: of three hosts, one is replaced every two minutes. Each third one dies without a word.
 #[test]
-fn ten_turnovers_of_ephemeral_members_keep_the_majority() {
+#[ignore = "long: .ci/run"]
+fn long_ten_turnovers_of_ephemeral_members_keep_the_majority() {
     let mut net = Net::new();
     let labels = Labels::default().ephemeral().expect("room");
     for new in 1..=33 {
@@ -41,7 +42,8 @@ fn ten_turnovers_of_ephemeral_members_keep_the_majority() {
 }
 
 #[test]
-fn only_ephemeral_members_expire_early_and_only_with_a_majority() {
+#[ignore = "long: .ci/run"]
+fn long_only_ephemeral_members_expire_early_and_only_with_a_majority() {
     let mut net = Net::cluster(5);
     let labels = Labels::default().ephemeral().expect("room");
     for index in [6, 7, 8] {
@@ -114,7 +116,8 @@ fn clones_part(clones: u16, boot: u16) -> bool {
 }
 
 #[test]
-fn six_hosts_from_one_image_become_six_members() {
+#[ignore = "long: .ci/run"]
+fn long_six_hosts_from_one_image_become_six_members() {
     assert_eq!((0..100).filter(|boot| !clones_part(6, *boot)).collect::<Vec<_>>(), [0; 0]);
     assert!(clones_part(2, 133), "a clone that has backed off is still refused");
 }
@@ -150,7 +153,8 @@ fn a_member_that_stops_while_it_joins_is_not_reported_down() {
 
 /// Method: only member 1 has met the victim. While it accuses it, joining nodes change the rings.
 #[test]
-fn an_accusation_outlasts_a_change_of_the_rings() {
+#[ignore = "long: .ci/run"]
+fn long_an_accusation_outlasts_a_change_of_the_rings() {
     for victim in 2..8 {
         let mut net = Net::cluster(1);
         net.start(victim, config(victim, 1), &[addr(1)]);

@@ -22,7 +22,8 @@ fn cluster(intervals: &[u64], detection: Detection) -> Net {
 }
 
 #[test]
-fn no_mix_of_intervals_raises_an_alarm() {
+#[ignore = "long: .ci/run"]
+fn long_no_mix_of_intervals_raises_an_alarm() {
     let mixes: [&[u64]; 6] = [
         &[200, 3_000],
         &[200, 3_000, 3_000],

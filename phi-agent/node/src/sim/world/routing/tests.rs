@@ -97,7 +97,8 @@ impl Site {
 }
 
 #[test]
-fn a_hung_host_stays_out_even_if_a_watchdog_kills_its_agent() {
+#[ignore = "long: .ci/run"]
+fn long_a_hung_host_stays_out_even_if_a_watchdog_kills_its_agent() {
     on_sites(3..=10, |site| {
         site.take(Hang, 0);
         site.pass(2 * SECOND);
@@ -110,7 +111,8 @@ fn a_hung_host_stays_out_even_if_a_watchdog_kills_its_agent() {
 }
 
 #[test]
-fn a_server_that_stops_just_after_its_agent_is_out_within_four_seconds() {
+#[ignore = "long: .ci/run"]
+fn long_a_server_that_stops_just_after_its_agent_is_out_within_four_seconds() {
     on_sites(6..=16, |site| {
         site.take(StopAgent, 0);
         site.take_on(StopServer, &[0], 3 * SECOND);
@@ -123,7 +125,8 @@ fn a_server_that_stops_just_after_its_agent_is_out_within_four_seconds() {
 }
 
 #[test]
-fn hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_failed() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_failed() {
     on_sites(2..=12, |site| {
         let half: Vec<_> = (0..site.facts.layout.hosts.div_ceil(2)).collect();
         site.take_all(&[StopAgent, StopServer, PowerOff], &half, SECOND);
@@ -139,7 +142,8 @@ fn hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_failed() 
 }
 
 #[test]
-fn dead_hosts_do_not_return_while_they_boot_however_few_servers_remain() {
+#[ignore = "long: .ci/run"]
+fn long_dead_hosts_do_not_return_while_they_boot_however_few_servers_remain() {
     on_sites(4..=10, |site| {
         let dead = site.servers().split_off(1);
         site.take_on(PowerOff, &dead, SECOND);
@@ -150,7 +154,8 @@ fn dead_hosts_do_not_return_while_they_boot_however_few_servers_remain() {
 }
 
 #[test]
-fn the_evidence_outlasts_a_restart_of_each_witness() {
+#[ignore = "long: .ci/run"]
+fn long_the_evidence_outlasts_a_restart_of_each_witness() {
     on_sites(3..=9, |site| {
         site.take_all(&[StopAgent, StopServer], &[0], SECOND);
         site.pass(12 * SECOND);
@@ -160,7 +165,8 @@ fn the_evidence_outlasts_a_restart_of_each_witness() {
 }
 
 #[test]
-fn a_server_that_no_member_can_check_stays_listed() {
+#[ignore = "long: .ci/run"]
+fn long_a_server_that_no_member_can_check_stays_listed() {
     on_layouts(
         2..=6,
         |layout| Layout { monitoring: Monitoring::NoPort, ..layout },
@@ -172,7 +178,8 @@ fn a_server_that_no_member_can_check_stays_listed() {
 }
 
 #[test]
-fn a_dead_host_stays_out_if_its_address_is_reused_and_the_reader_restarts() {
+#[ignore = "long: .ci/run"]
+fn long_a_dead_host_stays_out_if_its_address_is_reused_and_the_reader_restarts() {
     on_sites(4..=8, |site| {
         let last_words = if site.rng.chance(0.5) { StopAgent } else { KillAgent };
         site.take_all(&[last_words, PowerOff], &[0], SECOND);
@@ -207,7 +214,8 @@ fn long_a_reader_that_pauses_as_a_verdict_arrives_has_it_a_second_later() {
 }
 
 #[test]
-fn a_stall_delays_the_next_warning_to_three_intervals_at_most() {
+#[ignore = "long: .ci/run"]
+fn long_a_stall_delays_the_next_warning_to_three_intervals_at_most() {
     on_sites(3..=10, |site| {
         let length = site.rng.between(2 * SECOND, 8 * SECOND);
         site.pause(0, length);
@@ -219,7 +227,8 @@ fn a_stall_delays_the_next_warning_to_three_intervals_at_most() {
 }
 
 #[test]
-fn no_list_gets_shorter_while_agents_restart() {
+#[ignore = "long: .ci/run"]
+fn long_no_list_gets_shorter_while_agents_restart() {
     on_sites(4..=12, |site| {
         let all = site.facts.running();
         let (prompt, late) = all.split_at(2);
@@ -233,7 +242,8 @@ fn no_list_gets_shorter_while_agents_restart() {
 }
 
 #[test]
-fn the_wait_for_missing_members_ends_sooner_with_a_majority() {
+#[ignore = "long: .ci/run"]
+fn long_the_wait_for_missing_members_ends_sooner_with_a_majority() {
     on_sites(5..=9, |site| {
         let all = site.facts.running();
         for (back, expected) in [(all.len() - 1, 5..7), (2, 30..32)] {
@@ -249,7 +259,8 @@ fn the_wait_for_missing_members_ends_sooner_with_a_majority() {
 }
 
 #[test]
-fn a_restarted_reader_does_not_wait_for_a_host_that_is_known_to_be_dead() {
+#[ignore = "long: .ci/run"]
+fn long_a_restarted_reader_does_not_wait_for_a_host_that_is_known_to_be_dead() {
     on_sites(3..=10, |site| {
         site.take(PowerOff, 0);
         site.pass(15 * SECOND);
@@ -260,7 +271,8 @@ fn a_restarted_reader_does_not_wait_for_a_host_that_is_known_to_be_dead() {
 }
 
 #[test]
-fn the_last_agent_answers_and_keeps_all_servers_if_the_others_have_ended() {
+#[ignore = "long: .ci/run"]
+fn long_the_last_agent_answers_and_keeps_all_servers_if_the_others_have_ended() {
     on_sites(2..=16, |site| {
         let end = if site.rng.chance(0.7) { KillAgent } else { StopAgent };
         let within = if site.rng.chance(0.5) { ZERO } else { 10 * SECOND };
@@ -274,7 +286,8 @@ fn the_last_agent_answers_and_keeps_all_servers_if_the_others_have_ended() {
 }
 
 #[test]
-fn the_last_agent_is_stale_if_it_may_be_cut_off() {
+#[ignore = "long: .ci/run"]
+fn long_the_last_agent_is_stale_if_it_may_be_cut_off() {
     on_sites(3..=6, |site| {
         site.take_on(StopAgent, &site.servers()[1..], SECOND);
         site.pass(10 * SECOND);
@@ -285,7 +298,8 @@ fn the_last_agent_is_stale_if_it_may_be_cut_off() {
 }
 
 #[test]
-fn without_icmp_the_servers_of_crashed_agents_are_back_within_ten_seconds() {
+#[ignore = "long: .ci/run"]
+fn long_without_icmp_the_servers_of_crashed_agents_are_back_within_ten_seconds() {
     let one_client = |layout| Layout { drops_icmp: true, ..layout };
     let many_clients =
         |layout: Layout| Layout { servers: layout.hosts / 2, drops_icmp: true, ..layout };
@@ -328,7 +342,8 @@ fn the_only_server_stays_listed_after_a_hang_of_its_agent_and_a_bad_link() {
 }
 
 #[test]
-fn one_witness_with_a_bad_link_takes_out_no_server() {
+#[ignore = "long: .ci/run"]
+fn long_one_witness_with_a_bad_link_takes_out_no_server() {
     on_sites(3..=8, |site| {
         site.take(KillAgent, 0);
         site.pass_up_to(20 * SECOND);

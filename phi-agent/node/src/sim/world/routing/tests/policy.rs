@@ -30,7 +30,8 @@ impl Site {
 }
 
 #[test]
-fn too_few_are_counted_among_the_servers_with_the_label() {
+#[ignore = "long: .ci/run"]
+fn long_too_few_are_counted_among_the_servers_with_the_label() {
     let small_zone = |layout: Layout| Layout { zone: Some(layout.hosts / 3), ..layout };
     on_layouts(6..=12, small_zone, |site| {
         site.take_on(Hang, &site.servers(), SECOND);
@@ -46,7 +47,8 @@ fn too_few_are_counted_among_the_servers_with_the_label() {
 }
 
 #[test]
-fn the_floor_lists_no_server_that_warms_up() {
+#[ignore = "long: .ci/run"]
+fn long_the_floor_lists_no_server_that_warms_up() {
     // The agents start together. A new one takes a host that still boots for one whose agent has
     // crashed, which is a limit of restarted readers and not of the floor.
     let reboot = |site: &mut Site, hosts: &[usize]| {
@@ -66,7 +68,8 @@ fn the_floor_lists_no_server_that_warms_up() {
 }
 
 #[test]
-fn the_floor_keeps_its_servers_while_their_agents_restart_or_all_fall_silent() {
+#[ignore = "long: .ci/run"]
+fn long_the_floor_keeps_its_servers_while_their_agents_restart_or_all_fall_silent() {
     let clients = |layout: Layout| Layout { servers: layout.hosts - 2, ..with_floor(layout) };
     on_layouts(4..=8, clients, |site| {
         let all = site.servers();
@@ -94,7 +97,8 @@ fn stop_agents_and_draw_looks(site: &mut Site) -> Vec<(usize, usize)> {
 }
 
 #[test]
-fn hosts_that_power_off_in_turn_stay_out() {
+#[ignore = "long: .ci/run"]
+fn long_hosts_that_power_off_in_turn_stay_out() {
     on_sites(5..=9, |site| {
         let plan = stop_agents_and_draw_looks(site);
         for look in 0..200 {
@@ -110,7 +114,8 @@ fn hosts_that_power_off_in_turn_stay_out() {
 }
 
 #[test]
-fn a_staggered_blip_leaves_half_listed() {
+#[ignore = "long: .ci/run"]
+fn long_a_staggered_blip_leaves_half_listed() {
     on_sites(5..=9, |site| {
         let plan = stop_agents_and_draw_looks(site);
         site.facts.blip_until = Timestamp::MAX;
@@ -127,7 +132,8 @@ fn a_staggered_blip_leaves_half_listed() {
 }
 
 #[test]
-fn a_server_that_flaps_stays_out_unless_all_do() {
+#[ignore = "long: .ci/run"]
+fn long_a_server_that_flaps_stays_out_unless_all_do() {
     on_layouts(3..=7, with_checks, |site| {
         site.flap(&[0]);
         assert_eq!(site.reasons(), [Exclusion::Flapping]);
@@ -157,7 +163,8 @@ fn stalls_have_a_reason_and_are_no_flapping() {
 }
 
 #[test]
-fn under_loss_the_checks_of_a_port_with_a_rate_limit_fail_only_a_server_that_has_ended() {
+#[ignore = "long: .ci/run"]
+fn long_under_loss_the_checks_of_a_port_with_a_rate_limit_fail_only_a_server_that_has_ended() {
     let lossy = |layout| Layout { has_rate_limit: true, loss: 0.05, ..layout };
     on_layouts(3..=7, lossy, |site| {
         site.take(StopAgent, 0);

@@ -35,7 +35,8 @@ impl Site {
 }
 
 #[test]
-fn a_host_that_hangs_just_before_all_other_agents_restart_stays_out() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_hangs_just_before_all_other_agents_restart_stays_out() {
     on_sites(3..=5, |site| {
         for _ in 0..4 {
             site.take(Hang, 0);
@@ -51,7 +52,8 @@ fn a_host_that_hangs_just_before_all_other_agents_restart_stays_out() {
 /// Method: host 3 pauses while the other agents restart, and then brings them the last record of
 /// the member that they miss.
 #[test]
-fn the_server_of_a_missing_member_is_listed_only_if_it_is_needed_and_its_host_answers() {
+#[ignore = "long: .ci/run"]
+fn long_the_server_of_a_missing_member_is_listed_only_if_it_is_needed_and_its_host_answers() {
     for (servers, fault, expected) in [(2, Hang, false), (1, PowerOff, false), (1, Hang, true)] {
         let layout = Layout { servers, ..Layout::plain(4) };
         let is_listed_if_missing = |seed| {
@@ -74,7 +76,8 @@ fn the_server_of_a_missing_member_is_listed_only_if_it_is_needed_and_its_host_an
 }
 
 #[test]
-fn a_reader_that_restarts_after_a_warning_does_not_list_the_silent_host_again() {
+#[ignore = "long: .ci/run"]
+fn long_a_reader_that_restarts_after_a_warning_does_not_list_the_silent_host_again() {
     on_sites(3..=10, |site| {
         site.take(PowerOff, 0);
         site.time_until(|site| !site.kept[site.client()].contains(&0));
@@ -111,7 +114,8 @@ fn an_agent_that_waits_for_missing_members_never_calls_its_services_current() {
 }
 
 #[test]
-fn among_healthy_members_a_list_hardly_waits() {
+#[ignore = "long: .ci/run"]
+fn long_among_healthy_members_a_list_hardly_waits() {
     on_sites(3..=16, Site::assert_prompt_with_and_without_a_hub);
 }
 
