@@ -22,6 +22,8 @@ pub(super) struct Truth {
     /// How often a member has joined, left or was forgotten by force.
     pub(super) turnover: u64,
     facts: Vec<Fact>,
+    /// The seeds of each host that a script has given its own.
+    pub(super) own_seeds: BTreeMap<usize, Vec<usize>>,
     /// The number of faults at work.
     faults: u32,
     quiet_since: Timestamp,
@@ -86,6 +88,7 @@ impl Truth {
         Self {
             now,
             turnover: 0,
+            own_seeds: BTreeMap::new(),
             facts: vec![fact; count],
             faults: 0,
             quiet_since: now,
@@ -308,6 +311,11 @@ impl Truth {
     /// Records a state that an observer reports.
     pub(super) fn on_change(&mut self, change: &Change) {
         if change.state.is_present() {
+            // Its own seeds may all have been off, so its time to meet the others begins only now.
+            let joins = self.fact(change.subject).is_some_and(|fact| !fact.has_joined);
+            if joins && self.own_seeds.contains_key(&change.subject) {
+                self.fact_mut(change.subject, |fact| fact.calm_since = change.at);
+            }
             self.fact_mut(change.subject, |fact| {
                 (fact.known, fact.has_joined) = (Some(change.at), true);
             });

@@ -27,7 +27,7 @@ const BEHIND_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(super) struct Agreement {
     within: Duration,
-    /// So many of the first hosts are the seeds.
+    /// So many of the first hosts are the seeds, unless a host has its own.
     seeds: usize,
     /// Pairs that already have a finding.
     reported: BTreeSet<(usize, usize)>,
@@ -120,7 +120,11 @@ impl Agreement {
         let is_new = |it: &Fact| it.phase == Phase::Running && !it.has_joined;
         let is_usable =
             |seed| truth.is_calm(seed, self.within) && truth.is_connected(host, seed, self.within);
-        !truth.fact(host).is_some_and(is_new) || (0..self.seeds).any(is_usable)
+        let has_usable_seed = || match truth.own_seeds.get(&host) {
+            Some(seeds) => seeds.iter().copied().any(is_usable),
+            None => (0..self.seeds).any(is_usable),
+        };
+        !truth.fact(host).is_some_and(is_new) || has_usable_seed()
     }
 
     fn is_reported_alive(

@@ -94,6 +94,11 @@ impl World {
             known.extend(&located);
             known.sort_unstable();
             self.truth.set_known(observer, &known);
+            if let Some(seeds) = &host.seeds {
+                let host_at = |addr| self.hosts.iter().position(|it| it.place.addr() == addr);
+                let seeds = seeds.iter().copied().filter_map(host_at).collect();
+                self.truth.own_seeds.insert(observer, seeds);
+            }
             for home in located {
                 self.truth.located(home, observer);
             }
