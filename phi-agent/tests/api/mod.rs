@@ -8,6 +8,7 @@ mod findings;
 mod handlers;
 mod openapi;
 mod released;
+#[cfg(feature = "schema-tests")]
 mod requests;
 mod services;
 mod trace;

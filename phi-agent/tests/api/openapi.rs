@@ -19,6 +19,7 @@ use tokio::process::Command;
 pub(crate) const DOCUMENT: &str = include_str!("../../openapi/phi.json");
 
 /// Forbids fields that a schema does not name. The published schemas must allow them.
+#[cfg(feature = "schema-tests")]
 fn close(schema: &mut Value) {
     if let Some(items) = schema.as_array_mut() {
         items.iter_mut().for_each(close);
@@ -32,6 +33,7 @@ fn close(schema: &mut Value) {
 }
 
 /// Checks `answer` against the schema `name` of the document.
+#[cfg(feature = "schema-tests")]
 pub(crate) fn check(name: &str, answer: &Value) {
     let mut document: Value = serde_json::from_str(DOCUMENT).expect("JSON");
     let schemas = document.pointer_mut("/components/schemas").and_then(Value::as_object_mut);
@@ -45,6 +47,16 @@ pub(crate) fn check(name: &str, answer: &Value) {
         .map(|error| format!("{}: {error}", error.instance_path()))
         .collect();
     assert!(errors.is_empty(), "{name}: {errors:#?}\n{answer:#}");
+}
+
+/// Without a validator, checks only that `answer` has the fields that the schema `name` requires.
+#[cfg(not(feature = "schema-tests"))]
+pub(crate) fn check(name: &str, answer: &Value) {
+    let document: Value = serde_json::from_str(DOCUMENT).expect("JSON");
+    let schema = document.pointer(&format!("/components/schemas/{name}")).expect(name);
+    for field in schema.get("required").and_then(Value::as_array).into_iter().flatten() {
+        assert!(answer.get(field.as_str().expect("text")).is_some(), "{name} lacks {field}");
+    }
 }
 
 /// Sends a request. Returns the documents in the lines of the answer, as they come.

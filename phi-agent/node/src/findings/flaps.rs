@@ -242,7 +242,8 @@ mod tests {
     }
 
     #[test]
-    fn ten_short_outages_flap_unless_they_were_planned() {
+    #[ignore = "long: .ci/run"]
+    fn long_ten_short_outages_flap_unless_they_were_planned() {
         use ServiceReason::{CheckFailed, CheckTimeout, Ended, Maintenance, Starting};
         assert!(flaps_after(10, &[(CheckFailed, false)]));
         assert!(!flaps_after(9, &[(CheckFailed, false), (CheckTimeout, false)]));

@@ -162,7 +162,8 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_makes_no_alarm_earlier_and_none_later_by_more_than_a_minute() {
+    #[ignore = "long: .ci/run"]
+    fn long_a_crash_makes_no_alarm_earlier_and_none_later_by_more_than_a_minute() {
         let mut rng = fastrand::Rng::with_seed(2);
         for _ in 0..200 {
             let every = rng.u64(10..80);

@@ -345,7 +345,8 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_was_deaf_takes_no_old_failure_from_a_member_that_others_have_lost() {
+    #[ignore = "long: .ci/run"]
+    fn long_a_node_that_was_deaf_takes_no_old_failure_from_a_member_that_others_have_lost() {
         for phase in (0..1_000).step_by(200) {
             let mut net = Net::agents(5, |_| true);
             let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);

@@ -149,7 +149,8 @@ fn long_light_loss_lasts_while_one_of_a_few_links_shows_it() {
 }
 
 #[test]
-fn links_that_are_cut_do_not_speak_for_a_lossy_host() {
+#[ignore = "long: .ci/run"]
+fn long_links_that_are_cut_do_not_speak_for_a_lossy_host() {
     let mut it = Watched::new(5, 5, &[]);
     let (lossy, cut) = FROM_3.split_at(2);
     it.net.cuts.extend(cut);
@@ -200,7 +201,8 @@ fn a_pair_flaps_only_if_the_absences_were_not_announced() {
 
 /// Method: the outages are too far apart for the finding `stalling`.
 #[test]
-fn a_host_that_flaps_is_said_to_stall_only_if_it_does() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_flaps_is_said_to_stall_only_if_it_does() {
     for (stalls, host_answers) in [(true, true), (true, false), (false, false)] {
         let mut cluster = Watched::new(3, 3, &[]);
         if !host_answers {

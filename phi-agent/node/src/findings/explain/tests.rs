@@ -66,7 +66,8 @@ fn the_smallest_cause_is_named() {
 
 /// Method: any two hosts, in clusters in which all others share a label.
 #[test]
-fn two_bad_hosts_get_neither_their_zone_nor_the_healthy_ones_blamed() {
+#[ignore = "long: .ci/run"]
+fn long_two_bad_hosts_get_neither_their_zone_nor_the_healthy_ones_blamed() {
     for (hosts, other) in (4..=10).flat_map(|hosts| (1..hosts).map(move |it| (hosts, it))) {
         let bad = [0, other];
         let labels = |it| if bad.contains(&it) { String::new() } else { "os=debian".to_owned() };

@@ -46,7 +46,8 @@ fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
 }
 
 #[test]
-fn a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
     for size in [3, 5] {
         let mut net = Net::agents(size, |_| true);
         net.report(1, Alive);

@@ -18,7 +18,8 @@ fn cut_off_member_1(net: &mut Net) {
 }
 
 #[test]
-fn all_members_learn_of_a_silence_early_and_the_level_never_falls() {
+#[ignore = "long: .ci/run"]
+fn long_all_members_learn_of_a_silence_early_and_the_level_never_falls() {
     for (size, phase) in [(3, 0), (5, 300), (12, 600), (20, 900)] {
         let mut net = Net::agents(size, |_| true);
         net.run_ms(phase);

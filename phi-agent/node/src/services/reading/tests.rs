@@ -54,7 +54,8 @@ fn a_host_that_only_its_neighbours_cannot_reach_is_never_down() {
 }
 
 #[test]
-fn a_host_has_failed_also_if_all_its_neighbours_are_lost_or_restart() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_has_failed_also_if_all_its_neighbours_are_lost_or_restart() {
     let mut net = Net::with_service(14, |_| {});
     for host in net.neighbours().into_iter().chain([1]) {
         net.lose_host(host);
@@ -129,7 +130,8 @@ fn a_host_in_maintenance_has_failed_only_when_it_is_overdue() {
 }
 
 #[test]
-fn a_host_without_services_costs_nothing_until_someone_asks() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_without_services_costs_nothing_until_someone_asks() {
     for is_host_lost in [false, true] {
         let mut net = Net::agents(9, |_| true);
         if is_host_lost {

@@ -251,7 +251,8 @@ fn the_port_decides_about_a_lost_reporter_and_is_evidence_only_if_it_worked() {
 }
 
 #[test]
-fn a_job_keeps_its_state_and_deadline_over_a_reboot() {
+#[ignore = "long: .ci/run"]
+fn long_a_job_keeps_its_state_and_deadline_over_a_reboot() {
     let mut host = Host::default();
     host.beat(daily(own("a", 1, Alive))).wait(600).reboot(DAY - 600).is(Alive, false);
     host.wait(1_800).reboot(0).wait(1_799).is(Alive, false).wait(2).is(Silent, false);

@@ -13,7 +13,8 @@ use super::{find, join, member, names, pass, start, unread};
 const LIMIT: Duration = Duration::from_secs(60);
 
 #[tokio::test(start_paused = true)]
-async fn a_member_that_is_cut_off_can_await_the_loss_and_the_return_of_the_majority() {
+#[ignore = "long: .ci/run"]
+async fn long_a_member_that_is_cut_off_can_await_the_loss_and_the_return_of_the_majority() {
     let network = Network::new(1);
     let all = start(&network, 5).await;
     let (cluster, mut events) = (&all[4], all[4].events());
@@ -134,7 +135,8 @@ async fn long_a_profile_sets_the_patience_and_leaves_a_chosen_interval_alone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_member_sees_half_of_an_update() {
+#[ignore = "long: .ci/run"]
+async fn long_no_member_sees_half_of_an_update() {
     let (network, mut rng) = (Network::new(1), fastrand::Rng::with_seed(1));
     let all = start(&network, 8).await;
     all[0].set("kept", "yes").unwrap();

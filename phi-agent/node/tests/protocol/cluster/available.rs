@@ -21,7 +21,8 @@ async fn lengths(cluster: &Cluster, seconds: u64) -> Vec<Option<usize>> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_member_leaves_the_list_before_it_is_down() {
+#[ignore = "long: .ci/run"]
+async fn long_a_silent_member_leaves_the_list_before_it_is_down() {
     let network = Network::new(1);
     let all = start(&network, 12).await;
     let (silent, whole) = (all[5].local_member().id(), all[0].available(2.0).unwrap());

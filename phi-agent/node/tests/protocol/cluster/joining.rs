@@ -114,7 +114,8 @@ async fn joined_returns_when_the_seed_starts_later() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn twelve_members_on_one_address_get_a_remedy_that_works() {
+#[ignore = "long: .ci/run"]
+async fn long_twelve_members_on_one_address_get_a_remedy_that_works() {
     for limit in [None, Some(12)] {
         let network = Network::new(1);
         let start = |number| {

@@ -9,7 +9,8 @@ use super::{member, names, pass, start};
 
 /// Method: the last member dies and starts again on another host, six times.
 #[tokio::test(start_paused = true)]
-async fn crashes_leave_no_dead_members_behind() {
+#[ignore = "long: .ci/run"]
+async fn long_crashes_leave_no_dead_members_behind() {
     // Without a majority of its own, the survivor of two needs the refusal of the port.
     for (count, loses_power, wait) in [(2, false, 8_000), (3, false, 8_000), (3, true, 25_000)] {
         let (network, mut rng) = (Network::new(wait), fastrand::Rng::with_seed(wait));

@@ -99,7 +99,8 @@ async fn long_all_see_the_last_value_before_the_graceful_leave() {
 
 /// Method: a member with a state directory restarts with another value, before it is missed.
 #[tokio::test(start_paused = true)]
-async fn a_restarted_member_is_never_listed_with_old_values_or_services() {
+#[ignore = "long: .ci/run"]
+async fn long_a_restarted_member_is_never_listed_with_old_values_or_services() {
     let network = Network::new(1);
     let all = start(&network, 12).await;
     let builder =

@@ -114,7 +114,8 @@ fn long_a_deaf_host_blames_no_healthy_member() {
 /// Method: host 0 is cut off while all others die. A new host then believes its old table, and may
 /// take its time to find the dead.
 #[test]
-fn a_joiner_with_old_news_breaks_no_promise() {
+#[ignore = "long: .ci/run"]
+fn long_a_joiner_with_old_news_breaks_no_promise() {
     let text = "nodes = 5\nduration = '140s'\nfault = [
         { at = '20s', for = '80s', fault = 'partition', nodes = [0] },
         { at = '30s', fault = 'host-death', nodes = [2, 3, 4] },

@@ -25,7 +25,8 @@ fn upgrade(net: &mut Net, indices: &[u16]) {
 
 /// Method: one member dies, and all others restart one after the other. Or only one of them does.
 #[test]
-fn a_dead_member_is_missed_after_an_upgrade_of_the_others() {
+#[ignore = "long: .ci/run"]
+fn long_a_dead_member_is_missed_after_an_upgrade_of_the_others() {
     for upgraded in [&[1, 2, 4, 5][..], &[1], &[5]] {
         let mut net = Net::cluster(5);
         net.kill(3);
@@ -89,7 +90,8 @@ fn a_joiner_forgets_a_dead_member_with_the_others() {
 /// Method: behind a partition, a process starts that only member 3 meets, and its host dies. Then
 /// the partition ends. The process is a new member, or the next one of a member that was down.
 #[test]
-fn a_process_that_one_member_has_met_does_not_stay_suspect() {
+#[ignore = "long: .ci/run"]
+fn long_a_process_that_one_member_has_met_does_not_stay_suspect() {
     for index in [1, 9] {
         let mut net = Net::cluster(5);
         net.power_off(1);
@@ -110,7 +112,8 @@ fn a_process_that_one_member_has_met_does_not_stay_suspect() {
 /// Method: all five hosts lose power. Three start again at once, one later, and one never. All must
 /// miss that one. Then one of them starts once more. It must know for how long the other is gone.
 #[test]
-fn after_a_power_cut_of_all_a_missing_host_is_missed() {
+#[ignore = "long: .ci/run"]
+fn long_after_a_power_cut_of_all_a_missing_host_is_missed() {
     let mut net = Net::cluster(5);
     let remembered = [1, 2, 3, 4].map(|index| net.saved(index));
     (1..=5).for_each(|index| net.power_off(index));
@@ -232,7 +235,8 @@ fn a_second_absence_has_its_own_time() {
 /// Method: a host is cut off for a while, although its process continues. Later, all others start
 /// again, one by one. All must know how long its process runs, and say so from the beginning.
 #[test]
-fn joiners_learn_how_long_a_process_runs() {
+#[ignore = "long: .ci/run"]
+fn long_joiners_learn_how_long_a_process_runs() {
     let mut net = Net::cluster(5);
     net.run(60 * SECOND);
     net.partition(&[3], &[1, 2, 4, 5], true);
@@ -282,7 +286,8 @@ fn long_a_host_that_was_cut_off_forgets_who_was_retired_meanwhile() {
 
 /// Method: a host is cut off when the others forget one that was down before. It must do so, too.
 #[test]
-fn an_order_to_forget_reaches_a_host_that_is_back() {
+#[ignore = "long: .ci/run"]
+fn long_an_order_to_forget_reaches_a_host_that_is_back() {
     for cut_for in [1, 2, 4, 7, 20] {
         let mut net = Net::cluster(5);
         net.power_off(3);
@@ -300,7 +305,8 @@ fn an_order_to_forget_reaches_a_host_that_is_back() {
 /// Method: a host is cut off, and forgets one that is alive. That one dies. Then the host is back.
 /// It must hear of the death.
 #[test]
-fn a_host_that_is_back_learns_who_is_down() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_is_back_learns_who_is_down() {
     for cut_for in [2, 5, 9] {
         let mut net = Net::cluster(5);
         net.partition(&[4], &[1, 2, 3, 5], true);
@@ -382,7 +388,8 @@ fn long_a_pause_does_not_delay_the_verdicts_of_others() {
 
 /// Method: a member is back in time, while an agent is paused. That one wakes after the time.
 #[test]
-fn a_return_during_a_pause_is_no_death() {
+#[ignore = "long: .ci/run"]
+fn long_a_return_during_a_pause_is_no_death() {
     for keys in [None, Some(ring(&[1]))] {
         let mut net = Net::new();
         net.keys = keys;
@@ -403,7 +410,8 @@ fn a_return_during_a_pause_is_no_death() {
 /// Method: a member is off while the others forget one of them and start again, one by one. When it
 /// is back, it must not miss the forgotten one.
 #[test]
-fn old_notes_do_not_bring_back_a_forgotten_member() {
+#[ignore = "long: .ci/run"]
+fn long_old_notes_do_not_bring_back_a_forgotten_member() {
     let mut net = Net::cluster(5);
     let memory = net.saved(4);
     net.power_off(4);

@@ -87,7 +87,8 @@ fn a_killed_process_is_down_everywhere_within_a_second() {
 /// first suspect the member. A majority declares it down when the patience after its last heartbeat
 /// is over.
 #[test]
-fn a_host_without_power_is_first_suspect_then_down() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_without_power_is_first_suspect_then_down() {
     for offset in 0..10 {
         let mut net = Net::cluster(5);
         net.run(offset * 100 * MS);

@@ -271,7 +271,8 @@ fn assert_sync_finishes(down: u16, left: u16, within_ms: u64) {
 }
 
 #[test]
-fn a_sync_finishes_with_hundreds_of_members_that_are_gone() {
+#[ignore = "long: .ci/run"]
+fn long_a_sync_finishes_with_hundreds_of_members_that_are_gone() {
     assert_sync_finishes(2, 500, 20_000);
     assert_sync_finishes(400, 100, 30_000);
 }

@@ -284,7 +284,8 @@ fn forged_challenges_draw_few_answers() {
 /// Method: tell each observer of a healthy member twice that its host refuses datagrams, as two
 /// forged ICMP messages would. No member may accuse it. Its real death must still be known at once.
 #[test]
-fn forged_refusals_bring_no_member_down() {
+#[ignore = "long: .ci/run"]
+fn long_forged_refusals_bring_no_member_down() {
     both_ways(|nodes| {
         let mut net = Net::cluster_of(8, nodes);
         for round in 0..200 {

@@ -126,7 +126,8 @@ fn long_a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
 
 /// Method: one host connects two sites, and a member that reaches only its own site resumes.
 #[test]
-fn members_behind_broken_links_count_once_the_table_has_settled() {
+#[ignore = "long: .ci/run"]
+fn long_members_behind_broken_links_count_once_the_table_has_settled() {
     let mut net = Net::agents(7, |_| true);
     partition(&mut net, 1..=2, 4..=7);
     net.run_ms(15_000);
@@ -175,7 +176,8 @@ fn long_a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
 }
 
 #[test]
-fn the_majority_ends_with_the_lease_even_without_a_verdict() {
+#[ignore = "long: .ci/run"]
+fn long_the_majority_ends_with_the_lease_even_without_a_verdict() {
     for (count, dead, is_held) in
         [(5, 5..=5, true), (5, 3..=5, false), (12, 7..=12, false), (12, 8..=12, true)]
     {

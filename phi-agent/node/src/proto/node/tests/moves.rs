@@ -107,7 +107,8 @@ fn long_hosts_that_move_without_a_departure_forget_the_old_members_in_the_new_ma
 }
 
 #[test]
-fn a_host_that_founds_its_new_cluster_is_refused_by_none() {
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_founds_its_new_cluster_is_refused_by_none() {
     for (staging, settings) in [(3, OTHER_NAME), (9, OTHER_NAME), (3, OTHER_KEY), (8, OTHER_KEY)] {
         let settings = Settings { seed: 3, ..settings };
         let mut net = two_clusters(staging, 0, STAGING);

@@ -133,7 +133,8 @@ fn replay(net: &mut Net, captured: &[(SocketAddr, SocketAddr, Vec<u8>)]) -> BTre
 /// Method: capture everything that members say, and repeat it in reverse order to all of them. Do
 /// it again after a restart of one member, which is sender and receiver.
 #[test]
-fn a_copy_has_no_effect() {
+#[ignore = "long: .ci/run"]
+fn long_a_copy_has_no_effect() {
     let mut net = cluster(None);
     make_trouble(&mut net);
     for round in 2..4 {
@@ -278,7 +279,8 @@ fn long_a_process_that_was_restored_returns_and_blames_no_member() {
 
 /// Method: one member gets a new key, and leaves at once or around each of its next heartbeats.
 #[test]
-fn a_graceful_leave_right_after_a_new_key_is_heard() {
+#[ignore = "long: .ci/run"]
+fn long_a_graceful_leave_right_after_a_new_key_is_heard() {
     for pause_ms in (0..1_200).step_by(100) {
         let mut net = cluster(None);
         net.handle(5, Input::Keys(&ring(&[1, 2])));

@@ -216,7 +216,8 @@ fn long_hosts_that_meet_again_are_no_majority() {
 /// Method: cut one member of a larger cluster off, and connect it again. Most members are not its
 /// neighbours, so it must ask them.
 #[test]
-fn a_member_that_is_connected_again_soon_holds_the_majority() {
+#[ignore = "long: .ci/run"]
+fn long_a_member_that_is_connected_again_soon_holds_the_majority() {
     let (mut net, others) = (Net::cluster(24), (2..=24).collect::<Vec<_>>());
     net.partition(&[1], &others, true);
     net.run(10 * SECOND);
@@ -242,7 +243,8 @@ fn a_suspicion_has_a_reason() {
 /// Method: member 3 is gone for a while, returns, and can send nothing a minute later. All reasons
 /// must be about the present fault, however the first one ended.
 #[test]
-fn a_reason_belongs_to_the_present_fault() {
+#[ignore = "long: .ci/run"]
+fn long_a_reason_belongs_to_the_present_fault() {
     for (is_planned, pause) in [(false, 2 * SECOND), (false, 20 * SECOND), (true, 20 * SECOND)] {
         let mut net = Net::cluster(5);
         if is_planned {

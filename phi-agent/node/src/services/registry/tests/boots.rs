@@ -55,7 +55,8 @@ fn jobs() -> [(Beat, ServiceReason, ServiceReason); 2] {
 }
 
 #[test]
-fn a_job_is_overdue_on_time_after_the_clock_is_corrected() {
+#[ignore = "long: .ci/run"]
+fn long_a_job_is_overdue_on_time_after_the_clock_is_corrected() {
     for (seed, (job, before, after)) in SEEDS.zip(jobs().into_iter().cycle()) {
         let mut random = fastrand::Rng::with_seed(seed);
         let (mut host, age) = (Host::in_2020(), random.u64(..3_000));
