@@ -54,7 +54,7 @@ cases! {
     same_name: prevents_two_majorities(),
     roll_call: prevents_two_majorities(),
     shared_proofs: keeps_quiet("traffic", MANY_IDLE),
-    relayed_answers: keeps_quiet("majority", SPOKE_PAUSES),
+    relayed_answers: keeps_quiet("majority", RING),
     verified_addresses: keeps_quiet("majority", LATE_SWITCH),
     helper_pulls: keeps_quiet("majority", SPOKES_JOIN),
 }
@@ -126,6 +126,21 @@ const TWO_UNHEARD: &str = "
     nodes = 7
     duration = '30s'
     fault = [{ at = '15s', fault = 'cut', from = '0..2', to = '2..7' }]";
+
+/// No member reaches a majority directly, so none has a proof to pass on without relayed answers.
+const RING: &str = "
+    title = 'each host reaches only the two next to it'
+    nodes = 7
+    duration = '50s'
+    fault = [
+        { at = '15s', fault = 'cut', from = [0], to = [2, 3, 4, 5] },
+        { at = '15s', fault = 'cut', from = [1], to = [3, 4, 5, 6] },
+        { at = '15s', fault = 'cut', from = [2], to = [0, 4, 5, 6] },
+        { at = '15s', fault = 'cut', from = [3], to = [0, 1, 5, 6] },
+        { at = '15s', fault = 'cut', from = [4], to = [0, 1, 2, 6] },
+        { at = '15s', fault = 'cut', from = [5], to = [0, 1, 2, 3] },
+        { at = '15s', fault = 'cut', from = [6], to = [1, 2, 3, 4] },
+    ]";
 
 const SPOKE_PAUSES: &str = "
     title = 'six hosts reach only the three seeds, and one of them pauses'
@@ -270,6 +285,16 @@ fn keeps_ordinary_days_quiet(safeguard: &str) {
 #[ignore = "takes minutes: .ci/full safeguards"]
 fn starved_members_are_rarely_down() {
     assert!(is_met(&row("starved-3"), 2_000));
+}
+
+/// Goal: shared proofs and relayed answers together bring a spoke back after its pause.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_spoke_that_pauses_breaks_no_promise() {
+    let scenario = Scenario::parse("spoke", SPOKE_PAUSES).expect("legal");
+    for seed in 0..SEEDS {
+        assert_eq!(run(&scenario, seed).findings, [], "seed {seed}");
+    }
 }
 
 #[test]
