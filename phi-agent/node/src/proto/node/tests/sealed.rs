@@ -40,6 +40,11 @@ fn kind(bytes: &[u8]) -> Kind {
     Envelope::parse(bytes).expect("a node sent it").header.kind
 }
 
+/// Unlike [`kind`], this works for records too.
+const fn kind_number(bytes: &[u8]) -> u8 {
+    bytes[1]
+}
+
 /// What no attacker without the key may change: the members, their sessions and incarnations, the
 /// events, and the node's own incarnation.
 type Facts = (Vec<(SocketAddr, Liveness, Incarnation, SessionId)>, u64, Incarnation);
@@ -60,7 +65,8 @@ fn index(addr: SocketAddr) -> u16 {
 /// Gives a node each datagram with one changed bit, before it gets the real one.
 fn change_every_bit(net: &mut Net, from: SocketAddr, to: SocketAddr, bytes: &[u8]) {
     // The first ones of each kind are enough. Their number is kept as that of the copies.
-    let count = net.transmissions.iter().filter(|(.., sent)| kind(sent) == kind(bytes)).count();
+    let all = net.transmissions.iter();
+    let count = all.filter(|(.., sent)| kind_number(sent) == kind_number(bytes)).count();
     if count > 12 || !net.nodes.contains_key(&index(to)) {
         return;
     }
@@ -73,9 +79,9 @@ fn change_every_bit(net: &mut Net, from: SocketAddr, to: SocketAddr, bytes: &[u8
         let answers: Vec<Kind> =
             net.transmissions.iter().skip(sent).map(|(.., answer)| kind(answer)).collect();
         let is_legal = answers.is_empty() || answers == [Kind::Refused] && (16..48).contains(&bit);
-        assert!(is_legal, "bit {bit} of {:?} drew {answers:?}", kind(bytes));
+        assert!(is_legal, "bit {bit} of {:?} drew {answers:?}", kind_number(bytes));
     }
-    assert_eq!(facts(net, index(to)), before, "{:?}", kind(bytes));
+    assert_eq!(facts(net, index(to)), before, "{:?}", kind_number(bytes));
 }
 
 /// Lets everything happen that makes members send all kinds of message.
@@ -97,8 +103,9 @@ fn make_trouble(net: &mut Net) {
 fn long_a_changed_bit_has_no_effect() {
     let mut net = cluster(Some(change_every_bit));
     make_trouble(&mut net);
-    let kinds: BTreeSet<Kind> = net.transmissions.iter().map(|(.., sent)| kind(sent)).collect();
-    assert_eq!(kinds.len(), 14, "{kinds:?}");
+    let kinds: BTreeSet<u8> =
+        net.transmissions.iter().map(|(.., sent)| kind_number(sent)).collect();
+    assert_eq!(kinds, (1..=15).chain([17]).collect(), "no member asks for a report");
     let dropped = &net.node(1).stats().dropped;
     assert!(dropped.get(&DropReason::Unopened) > Some(&1_000), "{dropped:?}");
     assert_eq!(net.holds(1, 2), Some(Liveness::Up));
@@ -120,7 +127,7 @@ fn replay(net: &mut Net, captured: &[(SocketAddr, SocketAddr, Vec<u8>)]) -> BTre
             let answers = net.transmissions.iter().skip(sent).map(|(.., answer)| kind(answer));
             let answers: Vec<Kind> = answers.collect();
             let is_legal = answers.len() <= 1 && answers.iter().all(|kind| ALLOWED.contains(kind));
-            assert!(is_legal, "{:?} from {from} drew {answers:?} of {to}", kind(bytes));
+            assert!(is_legal, "{:?} from {from} drew {answers:?} of {to}", kind_number(bytes));
             for kind in answers {
                 *kinds.entry(kind).or_default() += 1;
             }
