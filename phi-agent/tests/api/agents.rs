@@ -1,6 +1,7 @@
 //! Starts agents inside a test process, for the tests of the local API.
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use phi_agent::api::listener::ApiListener;
 use phi_agent::api::server;
 use phi_agent::driver::{Agent, Handle, Options};
-use phi_agent::proto::Liveness;
+use phi_agent::proto::{Change, Liveness};
 use tokio::sync::oneshot;
 
 /// The time limit of every wait. No test comes near it.
@@ -32,11 +33,14 @@ pub(crate) fn start(name: &str, seed: Option<SocketAddr>) -> Agent {
 pub(crate) async fn until_up(agent: &Handle, count: usize) {
     let mut subscription = agent.subscribe().await.expect("it runs");
     let members = subscription.snapshot.members.iter();
-    let mut up = members.filter(|member| member.liveness == Liveness::Up).count();
+    let mut up: BTreeSet<_> =
+        members.filter(|it| it.liveness == Liveness::Up).map(|it| it.id).collect();
     let all_up = async {
-        while up < count {
+        while up.len() < count {
             let event = subscription.events.recv().await.expect("an event");
-            up += usize::from(event.liveness == Liveness::Up);
+            // Other events, such as that of the agent's own majority, also say "up".
+            let is_up = event.change == Change::State && event.liveness == Liveness::Up;
+            up.extend(is_up.then_some(event.id));
         }
     };
     tokio::time::timeout(LIMIT, all_up).await.expect("in time");

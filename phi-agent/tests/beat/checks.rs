@@ -48,8 +48,9 @@ fn a_failure_holds_only_while_checks_confirm_it_also_in_maintenance() {
 #[test]
 fn two_failures_are_only_an_alarm() {
     let host = Host::start();
-    // The third check waits for the test.
-    let check = "echo >>runs; [ $(wc -l <runs) -gt 2 ] && until [ -e go ]; do sleep 0.1; done";
+    // The third check waits for the test. A later one must not outlive the directory.
+    let check = "echo >>runs; [ $(wc -l <runs) -gt 2 ] &&
+        until [ -e go ] || [ ! -e runs ]; do sleep 0.1; done";
     let _beat = host.beat("--every 100ms --limit 1m --while", check);
     until("three runs", || fs::read(host.dir.path().join("runs")).is_ok_and(|it| it.len() == 3));
     host.stays("down");
