@@ -164,13 +164,7 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     let split = watch(&mut world, 35, "split", all);
     assert!(smaller.iter().all(|host| split.lacking.contains(host)), "{split:?}");
     assert!(split.turns_max <= 3 * TURNS_MAX, "{split:?}");
-    // A host that has lost its majority needs a proof from after it noticed that, and gets none
-    // while it is frozen. So each one is judged from the end of the stalls: see "The majority" in
-    // docs/reference/limits.md.
-    let stalling: BTreeSet<_> = line.iter().skip(1).step_by(3).collect();
-    let has_lost = |host| split.lacking.contains(&host);
-    let must_hold = |host| larger.contains(&host) && !(has_lost(host) && stalling.contains(&host));
-    assert_undisturbed(&watch(&mut world, 40, "larger side", |host, _| must_hold(host)));
+    assert_undisturbed(&watch(&mut world, 40, "larger side", |host, _| larger.contains(&host)));
     let healed = watch(&mut world, 60, "heal", all);
     assert!(healed.last_lack < 50.0 && healed.turns_max <= 3 * TURNS_MAX, "{healed:?}");
     assert!(healed.lacking.iter().all(|host| smaller.contains(host)), "{healed:?}");
