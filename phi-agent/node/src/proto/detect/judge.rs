@@ -178,7 +178,7 @@ fn grounds(
 /// Returns whether no member at all hears this node. It is then about to be `not-heard`.
 ///
 /// It is not enough that most neighbours are deaf. A few hosts that only hear each other would
-/// neither accuse the rest nor be `not-heard`, and so list them as up for ever.
+/// neither accuse the rest nor be `not-heard`, and would keep listing the rest as up.
 fn is_unheard(watch: &Watch, table: &Table, cx: &Context) -> bool {
     if !cx.has(Safeguard::OneWayVerdicts) {
         return isolation::is_mute(table, cx);

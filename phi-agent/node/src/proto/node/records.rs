@@ -28,7 +28,7 @@ pub(super) struct RecordLayers {
     pub(super) hosts: HostChecks,
     pub(super) links: LinkProbes,
     warnings: Warnings,
-    /// Until then, the layers get no input and send nothing. An agent starts them at once.
+    /// The layers send nothing until they are started. An agent starts them at once.
     pub(super) is_started: bool,
 }
 

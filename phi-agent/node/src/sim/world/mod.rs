@@ -263,9 +263,13 @@ fn since_start(at: Timestamp) -> Timestamp {
     Timestamp::from_nanos(at.saturating_since(START).get())
 }
 
+fn draw_id(rng: &mut SimRng) -> NodeId {
+    NodeId::from_bits(u128::from(rng.bits()) << 64 | u128::from(rng.bits()))
+}
+
 /// Creates a host. Its clock shows any time below a year, and drifts a little.
 fn host(index: usize, drift_ppm_max: u32, rng: &mut SimRng) -> Host {
-    let id = NodeId::from_bits(u128::from(rng.bits()) << 64 | u128::from(rng.bits()));
+    let id = draw_id(rng);
     let width = usize::try_from(drift_ppm_max).unwrap_or(0) * 2 + 1;
     let roll = i32::try_from(rng.below(width)).unwrap_or(0);
     let drift_ppm = roll - i32::try_from(drift_ppm_max).unwrap_or(0);

@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::World;
 use super::event_queue::{Event, EventQueue};
-use crate::ident::NodeId;
+use super::{World, draw_id};
 use crate::proto::Memory;
 use crate::sim::history::{Finding, Moment};
 use crate::sim::network::effect::Effect;
@@ -115,7 +114,7 @@ impl World {
     /// Gives a host a new identity and an empty disk.
     pub(super) fn install(&mut self, id: HostId, rng: &mut SimRng) {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
-        let member = NodeId::from_bits(u128::from(rng.bits()) << 64 | u128::from(rng.bits()));
+        let member = draw_id(rng);
         self.truth.replaced(id.index(), host.id, member);
         host.id = member;
         host.starts = 0;
@@ -127,10 +126,11 @@ impl World {
     /// Lets each program on these hosts, or its reporter, send the report of this second.
     pub(super) fn report_programs(&mut self, hosts: impl IntoIterator<Item = HostId>) {
         for id in hosts {
-            let host = self.hosts.get_mut(id.index());
-            if let Some(host) = host.filter(|host| host.powered && host.paused == 0) {
-                let has_agent = host.process.is_some();
-                host.programs.iter_mut().for_each(|program| program.report(has_agent, self.now));
+            let Some(host) = self.hosts.get_mut(id.index()) else { continue };
+            let is_running = host.powered && host.paused == 0;
+            let has_agent = host.process.is_some();
+            for program in host.programs.iter_mut().filter(|_| is_running) {
+                program.report(has_agent, self.now);
             }
             self.wake(id);
         }
