@@ -56,8 +56,10 @@ pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
     }
     let config = net.cx.me.config();
     let patience = config.detection.patience(config.identity.interval);
+    // After a stall, the present datagram is old, and newer ones may still be unread.
+    let read_until = net.cx.now - net.cx.waited;
     if net.cx.has(Safeguard::Isolation)
-        && net.cx.health.seems_isolated(neighbours, patience, net.cx.now)
+        && net.cx.health.seems_isolated(neighbours, patience, read_until)
     {
         net.stand(Standing::CutOff);
     }
@@ -123,6 +125,18 @@ mod tests {
     use super::*;
     use crate::proto::fixture::*;
     use crate::wire::Message;
+
+    #[test]
+    fn silence_counts_only_until_the_arrival_of_the_datagram_that_is_being_read() {
+        for (waited_ms, standing) in [(2_400, Standing::Connected), (0, Standing::CutOff)] {
+            let (members, mut net) = layers(4);
+            net.cx.health.record_heard(NOW);
+            net.cx.now = NOW + Duration::from_millis(2_500);
+            net.cx.waited = Duration::from_millis(waited_ms);
+            check_isolation(&members, &mut net);
+            assert_eq!(net.cx.health.standing().0, standing, "waited for {waited_ms} ms");
+        }
+    }
 
     #[test]
     fn a_vouch_draws_a_probe_only_from_a_node_that_seems_unheard() {
