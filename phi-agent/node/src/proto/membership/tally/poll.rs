@@ -14,6 +14,9 @@
 //!
 //! Each node works out its own place. It passes over members that are not up, pass no proofs on, or
 //! do not answer it. And it takes no turn if it cannot reach a majority without helpers.
+//!
+//! Passing over many members takes longer than a proof lasts. So a few members of a large cluster
+//! are drawn by [`Lot`] in each interval, and collect one proof if those ahead do not answer.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -69,6 +72,21 @@ const HELPERS: usize = 2;
 /// After so many passes without success, they come only once in an interval.
 const FAST_PASSES: u32 = 20;
 
+/// So many members are drawn in each interval, on average. That bounds their questions in the whole
+/// cluster, whichever links are broken.
+const DRAWN: usize = 6;
+
+/// Whether a node acts ahead of its place in line.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Lot {
+    #[default]
+    NotDrawn,
+    /// Until the next beat, it probes those ahead as soon as a new proof is due.
+    Drawn,
+    /// None of them has answered. It acts as the first, until it has a new proof or gives up.
+    StandsIn,
+}
+
 /// What a node asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
@@ -86,6 +104,7 @@ pub(crate) struct Poll {
     turn: Option<usize>,
     /// Whether it is one of the first, but takes no turn because too many members are silent.
     reaches_too_few: bool,
+    lot: Lot,
     asked: BTreeMap<NodeId, Asked>,
     round: Option<Round>,
     /// The members that get a probe with the next batches.
@@ -151,8 +170,12 @@ impl Poll {
         *self = Self { spent: self.spent, ..Self::default() };
     }
 
-    pub(crate) fn on_beat(&mut self, goal: Goal, terms: Terms, table: &Table, cx: &Context) {
+    pub(crate) fn on_beat(&mut self, goal: Goal, terms: Terms, table: &Table, cx: &mut Context) {
         self.spent = 0;
+        let is_collecting = self.lot == Lot::StandsIn && self.turn.is_some();
+        if !is_collecting {
+            self.lot = draw(terms, cx);
+        }
         self.turn = None;
         if goal == Goal::Proof {
             self.find_place(terms, table, cx);
@@ -180,6 +203,10 @@ impl Poll {
         };
         if wanted_at > terms.now {
             self.round = None;
+            if self.lot == Lot::StandsIn {
+                self.lot = Lot::NotDrawn;
+                self.turn = None;
+            }
         }
         // The rest of the queue brings the spare answers.
         if self.queue.is_empty() { wanted_at.max(self.next_at) } else { self.next_at }
@@ -248,21 +275,32 @@ impl Poll {
     }
 
     fn ages(&self) -> Ages {
-        self.turn.and_then(|place| TURNS.get(place).copied()).unwrap_or(OTHERS)
+        match self.turn.and_then(|place| TURNS.get(place)) {
+            Some(ages) => *ages,
+            None if self.lot == Lot::Drawn => Ages { probe_ahead: TURNS[0].probe_ahead, ..OTHERS },
+            None => OTHERS,
+        }
     }
 
     /// Works out this node's place in line. Returns the first members that are ahead of it.
     fn find_place(&mut self, terms: Terms, table: &Table, cx: &Context) -> Vec<NodeId> {
         let answering = in_line_before(cx.me.id(), table).filter(|it| !self.is_silent(it));
         let ahead: Vec<NodeId> = answering.take(TURNS.len()).map(|member| member.id).collect();
+        // After one more question, they would be passed over for the next three.
+        let is_unanswered = |id: &NodeId| self.asked(*id).unanswered + 1 >= UNANSWERED_MAX;
+        let is_far_back = ahead.len() == TURNS.len();
+        if self.lot == Lot::Drawn && is_far_back && ahead.iter().all(is_unanswered) {
+            self.lot = Lot::StandsIn;
+        }
+        let place = if self.lot == Lot::StandsIn { 0 } else { ahead.len() };
         let reaches_enough = || {
             let reached = up(table).filter(|member| !self.is_silent(member));
             reached.take(terms.needed()).count() == terms.needed()
         };
-        let is_among_first = ahead.len() < TURNS.len();
+        let is_among_first = place < TURNS.len();
         let has_turn = is_among_first && reaches_enough();
         self.reaches_too_few = is_among_first && !has_turn;
-        self.turn = has_turn.then_some(ahead.len());
+        self.turn = has_turn.then_some(place);
         ahead
     }
 
@@ -401,6 +439,13 @@ struct Wanted {
     since: Timestamp,
 }
 
+/// Draws this node's lot for one interval.
+fn draw(terms: Terms, cx: &mut Context) -> Lot {
+    // In a smaller cluster, any member can collect a proof in time, without a turn.
+    let needs_turn = terms.wanted() > 2 * QUESTIONS_MAX;
+    if needs_turn && cx.rng.below(terms.known) < DRAWN { Lot::Drawn } else { Lot::NotDrawn }
+}
+
 /// Returns when the newest proof has this `age`. Without a proof, that has passed.
 fn reaches_age(age: Permille, proofs: &Proofs, terms: Terms) -> Timestamp {
     proofs.newest().map_or(Timestamp::ORIGIN, |proof| proof.since + age.of(terms.interval))
@@ -421,124 +466,4 @@ fn in_line_before(own: NodeId, table: &Table) -> impl Iterator<Item = &Member> {
 }
 
 #[cfg(test)]
-mod tests {
-    //! Goal: only the first members in line ask many others, and they ask the same ones each time.
-    //!
-    //! Method: one node has met all others, and the test decides which of them answer.
-
-    use std::collections::BTreeSet;
-
-    use super::*;
-    use crate::proto::fixture::{NOW, config, drain, id, layers};
-    use crate::proto::membership::{Membership, majority};
-    use crate::wire::Message;
-
-    /// Returns member `own` of `size`, which has a new proof.
-    fn member(own: u16, size: u16) -> (Membership, Transport) {
-        let (mut members, mut net) = layers(size);
-        members.release(id(own), crate::proto::io::Change::Forgotten, &mut net.cx);
-        net.cx = Context::new(config(own), &[0; 32], NOW);
-        for other in (1..=size).filter(|other| *other != own) {
-            *members.get_mut(id(other)).unwrap().offers_proofs_mut() = true;
-            majority::on_answer(id(other), NOW, &mut members, &net.cx);
-        }
-        (members, net)
-    }
-
-    fn probed_member(message: &Message) -> Option<NodeId> {
-        if let Message::Probe(probe) = message { Some(probe.subject) } else { None }
-    }
-
-    /// Runs for a second. Returns the members that were probed, and the number of all questions.
-    fn run_a_second(
-        (members, net): &mut (Membership, Transport),
-        answers: fn(u128) -> bool,
-    ) -> (BTreeSet<u128>, usize) {
-        majority::on_beat(net.cx.me.config().identity.interval, members, &mut net.cx);
-        let (mut probed, mut questions) = (BTreeSet::new(), 0);
-        for _ in 0..100 {
-            net.cx.now = net.cx.now + Duration::from_millis(10);
-            majority::on_due(members, net);
-            let sent = drain(net).0;
-            questions += sent.len();
-            let subjects: Vec<NodeId> = sent.iter().filter_map(probed_member).collect();
-            probed.extend(subjects.iter().map(|id| id.to_bits()));
-            for id in subjects.into_iter().filter(|id| answers(id.to_bits())) {
-                majority::on_answer(id, net.cx.now, members, &net.cx);
-            }
-        }
-        (probed, questions)
-    }
-
-    #[test]
-    fn the_first_in_line_asks_a_tenth_more_than_it_needs_and_always_the_same_members() {
-        let mut first = member(1, 400);
-        first.1.cx.now = NOW + Duration::from_millis(500); // so that no round spans two seconds
-        let rounds = (0..13).map(|_| run_a_second(&mut first, |_| true));
-        let rounds: Vec<_> = rounds.filter(|(_, questions)| *questions > 0).collect();
-        assert_eq!(rounds.len(), 4);
-        assert!(rounds.iter().all(|round| *round == rounds[0] && round.1 == 220));
-    }
-
-    #[test]
-    fn any_other_member_probes_those_ahead_first_and_never_asks_much() {
-        let situations: [fn(u128) -> bool; 3] =
-            [|_| true, |other| other < 50, |other| other % 2 == 0];
-        for answers in situations {
-            let mut last = member(400, 400);
-            let seconds: Vec<_> = (0..30).map(|_| run_a_second(&mut last, answers)).collect();
-            assert!(seconds[..6].iter().all(|(_, questions)| *questions == 0));
-            assert_eq!(seconds[6].0, BTreeSet::from([1, 2, 3]));
-            // The helpers for the last silent member of a beat can exceed the budget.
-            let most = seconds.iter().map(|(_, questions)| *questions).max();
-            assert!((QUESTIONS_MAX..=QUESTIONS_MAX + HELPERS).contains(&most.unwrap()), "{most:?}");
-        }
-    }
-
-    #[test]
-    fn a_member_takes_the_turn_only_while_those_ahead_do_not_answer() {
-        let mut fourth = member(4, 400);
-        for _ in 0..30 {
-            run_a_second(&mut fourth, |other| other > 3);
-            assert!(majority::count(&fourth.0, &fourth.1.cx).is_held());
-        }
-        assert_eq!(fourth.0.tally.poll.turn, Some(0));
-        for _ in 0..20 {
-            run_a_second(&mut fourth, |_| true);
-        }
-        assert_eq!(fourth.0.tally.poll.turn, None);
-    }
-
-    #[test]
-    fn the_first_in_line_takes_its_turn_again_only_when_a_broken_link_is_back() {
-        let (reached, silent) = (id(5), id(200));
-        for (answering, after_ms, turn) in
-            [(silent, 2_000, Some(0)), (reached, 2_000, None), (silent, 100, None)]
-        {
-            let mut first = member(1, 400);
-            for _ in 0..6 {
-                run_a_second(&mut first, |other| other < 9);
-            }
-            let (members, net) = &mut first;
-            let (tally, table) = members.tally_mut();
-            assert_eq!(tally.poll.turn, None);
-            tally.poll.probe(answering, table, net);
-            net.cx.now = net.cx.now + Duration::from_millis(after_ms);
-            majority::on_answer(answering, net.cx.now, members, &net.cx);
-            majority::on_beat(net.cx.me.config().identity.interval, members, &mut net.cx);
-            assert_eq!(members.tally.poll.turn, turn, "{answering:?} after {after_ms} ms");
-        }
-    }
-
-    #[test]
-    fn the_first_in_line_gives_up_its_turn_if_it_reaches_only_a_few() {
-        let mut first = member(1, 400);
-        let questions: Vec<_> =
-            (0..45).map(|_| run_a_second(&mut first, |other| other < 9).1).collect();
-        // It tries once more when it has lost the majority, because the fault may be over.
-        assert!(
-            questions[15..].iter().all(|count| *count <= QUESTIONS_MAX + HELPERS),
-            "{questions:?}"
-        );
-    }
-}
+mod tests;
