@@ -82,7 +82,7 @@
 //! - `split-brain`: two sides of a partition never both hold a majority, under the assumptions in
 //!   "The majority" of `docs/reference/limits.md` (`down-within`).
 //! - `incarnations`: incarnations never decrease unless a disk was restored. No incarnation or
-//!   member is invented.
+//!   member is invented, except for the refutations of a liar that `SECURITY.md` names.
 //! - `records`: all members learn each other's services, labels and version (`agree-within`,
 //!   tripled above 250 members).
 //! - `false-failure`: a healthy service or host is not reported as failed, with the exceptions in

@@ -24,6 +24,8 @@ pub(super) struct Truth {
     facts: Vec<Fact>,
     /// The seeds of each host that a script has given its own.
     pub(super) own_seeds: BTreeMap<usize, Vec<usize>>,
+    /// Each observer and subject that it has reported without watching it, in a run with a liar.
+    pub(super) exposed_to_lies: BTreeSet<(usize, usize)>,
     /// The number of faults at work.
     faults: u32,
     quiet_since: Timestamp,
@@ -89,6 +91,7 @@ impl Truth {
             now,
             turnover: 0,
             own_seeds: BTreeMap::new(),
+            exposed_to_lies: BTreeSet::new(),
             facts: vec![fact; count],
             faults: 0,
             quiet_since: now,

@@ -1,4 +1,8 @@
 //! Incarnations: they never go back, and no member is reported with one that it never had.
+//!
+//! The exception is a refutation that a liar invents, of a member that the observer does not watch.
+//! A node must believe a single hub about that, and the lie is the same message. `SECURITY.md`
+//! names this limit.
 
 use super::{Checker, Report};
 use crate::ident::Incarnation;
@@ -38,7 +42,10 @@ impl Checker for Incarnations {
                     ));
                 }
                 let fact = truth.fact(subject).filter(|fact| !fact.unaccountable);
-                if let Some(highest) = fact.map(|fact| fact.highest).filter(|fact| new > *fact) {
+                let Some(highest) = fact.map(|fact| fact.highest) else { return };
+                let may_be_lie = new.start == highest.start
+                    && truth.exposed_to_lies.contains(&(observer, subject));
+                if new > highest && !may_be_lie {
                     report(format!(
                         "n{observer} reports n{subject} with incarnation {new}, but its highest \
                          was {highest}"
@@ -59,6 +66,19 @@ mod tests {
     use crate::ident::NodeId;
     use crate::sim::checkers::settled::{FIRST, Stage, refuted};
     use crate::sim::history::State;
+
+    #[test]
+    fn a_liar_excuses_only_a_refutation_of_a_member_that_is_not_watched() {
+        let later_start = Incarnation::of_start(FIRST.start + 1);
+        for (observer, told, found) in [(0, refuted(5), 0), (2, refuted(5), 1), (0, later_start, 1)]
+        {
+            let mut stage = Stage::new(3, Incarnations::new(3));
+            stage.truth.in_incarnation(1, FIRST);
+            stage.truth.exposed_to_lies.insert((0, 1));
+            stage.says(observer, 1, State::Alive, told);
+            assert_eq!(stage.found.len(), found, "{:?}", stage.found);
+        }
+    }
 
     /// Goal: an incarnation that goes back or is invented is a violation, and so is an invented
     /// member. A disk that went back excuses the first.

@@ -7,7 +7,7 @@ use super::event_queue::{Event, Flight};
 use super::{PAIRS_OFTEN_MAX, World, since_start};
 use crate::engine::Input;
 use crate::ident::NodeId;
-use crate::proto::{Node, Suspicion};
+use crate::proto::{Member, Node, Suspicion};
 use crate::sim::history::{Change, Entry, Moment, Observation};
 use crate::sim::place::{HostId, Place};
 use crate::sim::process::Process;
@@ -30,6 +30,9 @@ impl World {
         }
         self.trace.number(change.state as u64);
         self.tally.on_change(&change, &self.truth);
+        if !self.liars.is_empty() && !self.watches(observer, id) {
+            self.truth.exposed_to_lies.insert((observer, subject));
+        }
         if self.truth.is_replaced(id) {
             self.check(Observation::OtherEvent { observer, number });
         } else {
@@ -39,6 +42,12 @@ impl World {
         if let Some(story) = &mut self.story {
             story.push(Moment::Change(Change { at: since_start(change.at), ..change }));
         }
+    }
+
+    fn watches(&self, observer: usize, id: NodeId) -> bool {
+        let process = self.hosts.get(observer).and_then(|host| host.process.as_ref());
+        let member = process.and_then(|process| process.node().member(id));
+        member.is_some_and(Member::is_observed)
     }
 
     /// Records the warnings that the member on the host `observer` holds.
