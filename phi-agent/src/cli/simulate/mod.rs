@@ -184,7 +184,7 @@ fn finish(
         });
     }
     if !args.json {
-        let replay = |outcome: &Outcome| replay(args, outcome);
+        let replay = |outcome: &Outcome| replay(args, outcome.seed);
         out.write_all(report::findings(&failed, replay).as_bytes())?;
     }
     let count = failed.len();
@@ -192,14 +192,16 @@ fn finish(
 }
 
 /// Returns the command that repeats a run.
-fn replay(args: &SimulateArgs, outcome: &Outcome) -> String {
+fn replay(args: &SimulateArgs, seed: u64) -> String {
     let is_random = args.scenario.is_none();
     let scenario = args.scenario.as_ref().map(|scenario| format!("--scenario {scenario}"));
-    let nodes = (is_random || args.nodes.is_some()).then(|| format!("--nodes {}", outcome.nodes));
+    // This is not the size of the run: some scenarios draw that, with `--nodes` as the maximum.
+    let nodes = args.nodes.or_else(|| is_random.then_some(NODES));
+    let nodes = nodes.map(|nodes| format!("--nodes {nodes}"));
     let duration = args.duration.or_else(|| is_random.then_some(HumanDuration(DURATION)));
     let duration = duration.map(|duration| format!("--duration \"{duration}\""));
     let profile = args.profile.map(|name| format!("--profile {}", Profile::from(name).as_str()));
-    let first = format!("phi simulate --seed {}", outcome.seed);
+    let first = format!("phi simulate --seed {seed}");
     let without = args.without.iter().map(|name| format!("--without {name}"));
     let sealed = args.sealed.then(|| "--sealed".to_owned());
     let words = [Some(first), sealed, profile, scenario, nodes, duration]
@@ -240,4 +242,25 @@ fn read(path: &Path) -> Result<Scenario, Exit> {
     let name = path.display().to_string();
     let (text, _is_lossy) = read_text(path)?;
     Scenario::parse(&name, &text).map_err(|error| Exit::BadSettings(error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Command {
+        #[command(flatten)]
+        args: SimulateArgs,
+    }
+
+    #[test]
+    fn a_replay_repeats_the_size_that_was_asked_for() {
+        for flags in ["--scenario partitions --nodes 16", "--scenario partitions"] {
+            let Command { args } = Command::parse_from(format!("simulate {flags}").split(' '));
+            assert_eq!(replay(&args, 7), format!("phi simulate --seed 7 {flags} --story"));
+        }
+    }
 }
