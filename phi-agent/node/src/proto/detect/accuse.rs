@@ -264,7 +264,8 @@ pub(crate) fn on_vouch(
     if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
         *member.is_vouched_mut() |= then(age) >= net.cx.started();
         verify::on_answer(&mut member, then(heard), &mut net.cx);
-        majority::on_vouch(from.id, (subject, then(heard)), members, net);
+        let vouch = majority::Vouch { subject, arrived: from.arrived, age: heard.get() };
+        majority::on_vouch(from.id, vouch, members, net);
     }
     if members.watch(subject).is_some_and(|watch| then(age) > watch.signs.last()) {
         let (name, by) = (members.name(subject), members.name(from.id));

@@ -11,6 +11,7 @@ use phi_core::Timestamp;
 use super::commit::Membership;
 use super::tally::Tally;
 use super::tally::poll::Goal;
+pub(crate) use super::tally::proof::Vouch;
 use super::tally::proof::{Relayed, Terms};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
@@ -93,19 +94,19 @@ pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, c
     }
 }
 
-/// Records that `id` has answered what `helper` sent at `sent`.
+/// Records that a member has answered `helper`.
 pub(crate) fn on_vouch(
     helper: NodeId,
-    (id, sent): (NodeId, Timestamp),
+    vouch: Vouch,
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    if !is_known(id, members) || !net.cx.has(Safeguard::RelayedAnswers) {
+    if !is_known(vouch.subject, members) || !net.cx.has(Safeguard::RelayedAnswers) {
         return;
     }
     let terms = terms(members, &net.cx);
-    members.tally.proofs.on_vouch(helper, id, sent, terms);
-    if members.tally.poll.on_vouch(id) {
+    members.tally.proofs.on_vouch(helper, vouch, terms);
+    if members.tally.poll.on_vouch(vouch.subject) {
         net.detours.on_vouch(helper, net.cx.now);
     }
 }

@@ -16,7 +16,8 @@
 //!
 //! Each date is a time on this node's clock, and never later than the truth. There are two
 //! exceptions. A vouch has no echo, so its time on the way extends the lease. So does a sender's
-//! clock that has stood still, by at most [`CLOCK_STOP_MAX`].
+//! clock that has stood still, by at most [`CLOCK_STOP_MAX`]. A longer stop shows in the clock that
+//! comes with a proof. A vouch has none, but the stop leaves a gap in the answers of its helper.
 //!
 //! Nothing here depends on a verdict, a stall or a watch. Dropping an answer is always safe.
 
@@ -57,6 +58,10 @@ impl Terms {
         self.known / 2
     }
 
+    fn clock_stop_max(self) -> Duration {
+        CLOCK_STOP_MAX.of(self.interval)
+    }
+
     /// Returns a tenth more than that, because the receivers of a proof may know more members.
     pub(crate) const fn wanted(self) -> usize {
         self.needed() + self.needed().div_ceil(10)
@@ -75,12 +80,31 @@ pub(crate) struct Relayed {
     pub(crate) members: usize,
 }
 
+/// A helper's report that `subject` has answered it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Vouch {
+    pub(crate) subject: NodeId,
+    /// When the vouch arrived at this node.
+    pub(crate) arrived: Timestamp,
+    /// How old the helper's question was, on the helper's clock.
+    pub(crate) age: Duration,
+}
+
+/// What the answers of one member show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Link {
+    /// It is linked since then.
+    since: Timestamp,
+    /// The end of the last gap in its answers. During a gap, its clock may have stood still.
+    gap_end: Timestamp,
+}
+
 /// The newest proof, and the answers that can become part of a newer one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Proofs {
     newest: Option<Proof>,
     /// Since when each member is linked, …
-    answers: BTreeMap<NodeId, Timestamp>,
+    answers: BTreeMap<NodeId, Link>,
     /// … and the same with the oldest first.
     by_date: BTreeSet<(Timestamp, NodeId)>,
     /// The clocks of the members that pass proofs on.
@@ -104,7 +128,7 @@ impl Proofs {
     }
 
     pub(crate) fn linked_since(&self, id: NodeId) -> Option<Timestamp> {
-        self.answers.get(&id).copied()
+        self.answers.get(&id).map(|link| link.since)
     }
 
     pub(crate) fn answer_count(&self) -> usize {
@@ -123,18 +147,27 @@ impl Proofs {
         if !is_news || !(self.void_before..=terms.now).contains(&asked) {
             return;
         }
-        if let Some(before) = self.answers.insert(id, asked) {
-            self.by_date.remove(&(before, id));
+        let gap_end = match self.answers.get(&id) {
+            Some(link) if terms.now <= link.since + terms.clock_stop_max() => link.gap_end,
+            Some(_) | None => terms.now,
+        };
+        if let Some(before) = self.answers.insert(id, Link { since: asked, gap_end }) {
+            self.by_date.remove(&(before.since, id));
         }
         self.by_date.insert((asked, id));
         self.conclude(terms);
     }
 
-    /// Records that the known member `id` has answered a question that `helper` `asked` then.
-    pub(crate) fn on_vouch(&mut self, helper: NodeId, id: NodeId, asked: Timestamp, terms: Terms) {
+    /// Records the vouch of `helper` for a known member.
+    pub(crate) fn on_vouch(&mut self, helper: NodeId, vouch: Vouch, terms: Terms) {
         // A vouch can also arrive across a cut in one direction, from the other side.
-        if let Some(helper_since) = self.linked_since(helper) {
-            self.on_answer(id, asked.min(helper_since), terms);
+        let Some(&link) = self.answers.get(&helper) else { return };
+        // A host that resumes from a suspend takes its old answers for new ones. So the whole age
+        // must lie after the helper's last gap, and before the one that may have begun since.
+        let sent = vouch.arrived.min(link.since + terms.clock_stop_max());
+        let asked = sent - vouch.age;
+        if asked > link.gap_end {
+            self.on_answer(vouch.subject, asked.min(link.since), terms);
         }
     }
 
@@ -146,7 +179,7 @@ impl Proofs {
         }
         let reading = Clock::read(asked, arrived);
         let clock = self.clocks.entry(id).or_insert(reading);
-        clock.update(reading, CLOCK_STOP_MAX.of(terms.interval));
+        clock.update(reading, terms.clock_stop_max());
         // A host that resumes from a suspend takes its old proof for a new one. So its clock must
         // have been seen running since before the proof.
         let is_age_true = arrived.checked_sub(age) > Some(clock.running_since);
@@ -188,8 +221,8 @@ impl Proofs {
 
     /// Drops the answer of `id`.
     pub(crate) fn drop_answer(&mut self, id: NodeId) {
-        if let Some(since) = self.answers.remove(&id) {
-            self.by_date.remove(&(since, id));
+        if let Some(link) = self.answers.remove(&id) {
+            self.by_date.remove(&(link.since, id));
         }
     }
 
