@@ -202,14 +202,19 @@ impl Poll {
             Goal::Headcount | Goal::Nothing => Timestamp::MAX,
         };
         if wanted_at > terms.now {
-            self.round = None;
-            if self.lot == Lot::StandsIn {
-                self.lot = Lot::NotDrawn;
-                self.turn = None;
-            }
+            self.finish_round();
         }
         // The rest of the queue brings the spare answers.
         if self.queue.is_empty() { wanted_at.max(self.next_at) } else { self.next_at }
+    }
+
+    /// Stops asking. A node that has stood in for those ahead returns to its place in line.
+    fn finish_round(&mut self) {
+        self.round = None;
+        if self.lot == Lot::StandsIn {
+            self.lot = Lot::NotDrawn;
+            self.turn = None;
+        }
     }
 
     /// Sends the questions that are due.
@@ -286,12 +291,7 @@ impl Poll {
     fn find_place(&mut self, terms: Terms, table: &Table, cx: &Context) -> Vec<NodeId> {
         let answering = in_line_before(cx.me.id(), table).filter(|it| !self.is_silent(it));
         let ahead: Vec<NodeId> = answering.take(TURNS.len()).map(|member| member.id).collect();
-        // After one more question, they would be passed over for the next three.
-        let is_unanswered = |id: &NodeId| self.asked(*id).unanswered + 1 >= UNANSWERED_MAX;
-        let is_far_back = ahead.len() == TURNS.len();
-        if self.lot == Lot::Drawn && is_far_back && ahead.iter().all(is_unanswered) {
-            self.lot = Lot::StandsIn;
-        }
+        self.stand_in_if_unanswered(&ahead);
         let place = if self.lot == Lot::StandsIn { 0 } else { ahead.len() };
         let reaches_enough = || {
             let reached = up(table).filter(|member| !self.is_silent(member));
@@ -302,6 +302,16 @@ impl Poll {
         self.reaches_too_few = is_among_first && !has_turn;
         self.turn = has_turn.then_some(place);
         ahead
+    }
+
+    /// Lets a drawn node act as the first, if none of the members `ahead` has answered it.
+    fn stand_in_if_unanswered(&mut self, ahead: &[NodeId]) {
+        // After one more question, they would be passed over for the next three.
+        let is_unanswered = |id: &NodeId| self.asked(*id).unanswered + 1 >= UNANSWERED_MAX;
+        let is_far_back = ahead.len() == TURNS.len();
+        if self.lot == Lot::Drawn && is_far_back && ahead.iter().all(is_unanswered) {
+            self.lot = Lot::StandsIn;
+        }
     }
 
     /// Probes the members that should have a newer proof.
