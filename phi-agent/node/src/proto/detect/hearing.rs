@@ -198,7 +198,7 @@ pub(crate) fn on_ack(
     }
     // Its answer shows both: it is alive, and it heard the probe.
     let ages = [arrived, sent].map(|mark| Span::of(net.cx.since(mark)));
-    let askers = relays.take(id);
+    let askers = with_regular_askers(id, relays.take(id), members, net);
     for asker in &askers {
         net.detours.on_helped(*asker, net.cx.me.interval(), net.cx.now);
     }
@@ -217,6 +217,22 @@ pub(crate) fn on_ack(
 /// ahead, the driver dates a datagram too early, even before its question.
 fn answered_at(sent: Timestamp, arrived: Timestamp, cx: &Context) -> Timestamp {
     arrived.max(sent.min(cx.now))
+}
+
+/// Adds the observers of `subject` that keep asking this node for help. Each of them would ask in a
+/// moment, and a hub would have to probe the same member once for each.
+fn with_regular_askers(
+    subject: NodeId,
+    mut askers: Vec<NodeId>,
+    table: &Table,
+    net: &Transport,
+) -> Vec<NodeId> {
+    let is_regular = |id: &NodeId| net.detours.is_dependant(*id, net.cx.now);
+    // A single request is more likely due to packet loss, which the other observers do not share.
+    if askers.iter().any(is_regular) {
+        askers.extend(table.observers(subject).into_iter().filter(is_regular));
+    }
+    askers
 }
 
 /// Returns who is told that `subject` has answered: the `askers`, and all its observers if any

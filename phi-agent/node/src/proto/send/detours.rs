@@ -81,7 +81,11 @@ impl Detours {
 
     /// Returns the members that keep asking this node for help.
     pub(crate) fn dependants(&self, now: Timestamp) -> impl Iterator<Item = NodeId> {
-        self.helped.keys(now).filter(move |id| !self.new.holds(id, now))
+        self.helped.keys(now).filter(move |id| self.is_dependant(*id, now))
+    }
+
+    pub(crate) fn is_dependant(&self, id: NodeId, now: Timestamp) -> bool {
+        self.helped.holds(&id, now) && !self.new.holds(&id, now)
     }
 }
 

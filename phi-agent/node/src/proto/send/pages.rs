@@ -31,7 +31,7 @@ pub(super) fn ends_absent(page: &Page) -> bool {
     page.members.as_slice().last().is_none_or(|last| last.finding == Finding::Alive)
 }
 
-/// Answers a pull. The caller has taken the first page from the budget.
+/// Answers a pull. The caller has checked the budget for the first page.
 pub(super) fn answer(to: NodeId, wanted: Wanted, table: &Table, net: &mut Transport) {
     let Some(session) = table.get(to).map(|asker| asker.session) else { return };
     let new = Transfer { to, session, wanted, section: Section::Counted, cursor: None };

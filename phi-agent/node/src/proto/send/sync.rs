@@ -19,24 +19,43 @@ use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
 use crate::wire::{Digest, Message, Page, Pull};
 
+/// The pulls that a bridge should get in one beat. That is half of its budget for answers, which
+/// records need too.
+const BRIDGE_PULLS: u64 = 16;
+/// The most beats between two such pulls. A node may be the only one that needs its bridge.
+const BRIDGE_PULL_BEATS_MAX: u64 = 8;
+
 /// Goes on with this node's initial sync, and with those of others.
 pub(crate) fn on_beat(table: &Table, net: &mut Transport) {
     net.join.review(table, &net.cx);
     read_another(table, net);
-    compare_without_neighbours(table, net);
+    compare_without_heartbeats(table, net);
     pages::resume(table, net);
 }
 
-/// Heartbeats show whether tables differ, but this node may get none: its neighbours are behind
-/// broken links, or it knows so few members that it expects them from the wrong ones.
-fn compare_without_neighbours(table: &Table, net: &mut Transport) {
-    if net.join.has_agreed_lately(&net.cx) || !net.cx.has(Safeguard::HelperPulls) {
+/// Heartbeats show whether tables differ, but this node may lack some: neighbours are behind broken
+/// links, or it knows so few members that it expects them from the wrong ones.
+fn compare_without_heartbeats(table: &Table, net: &mut Transport) {
+    if !net.cx.has(Safeguard::HelperPulls) {
         return;
     }
-    let helper = net.bridge(table).or_else(|| table.draw(1, &mut net.cx.rng, Member::is_met).pop());
+    let helper = match net.bridge(table) {
+        // Neighbours on this side of the broken links may agree because they lack the same news.
+        Some(bridge) => {
+            is_bridge_pull_due(table.present_count(), net.cx.me.beat()).then_some(bridge)
+        }
+        None if net.join.has_agreed_lately(&net.cx) => None,
+        None => table.draw(1, &mut net.cx.rng, Member::is_met).pop(),
+    };
     if let Some(helper) = helper {
         pull(helper, net);
     }
+}
+
+/// All `members` may have the same bridge, so each pulls less often in a larger cluster.
+fn is_bridge_pull_due(members: usize, beat: u64) -> bool {
+    let beats = (members as u64).div_ceil(BRIDGE_PULLS);
+    beat.is_multiple_of(beats.clamp(1, BRIDGE_PULL_BEATS_MAX))
 }
 
 /// Asks one more member for its whole table, until a few have answered since the start.
@@ -95,10 +114,15 @@ pub(crate) fn on_pull(
     if !net.may(Limit::Pages, asker, timing::PAGES_SPACING) {
         return Err(DropReason::Overtaken);
     }
-    if !net.budget.take_request(net.cx.now) || !net.budget.take_datagram(true, net.cx.now) {
+    if !net.budget.take_request(net.cx.now) {
         return Err(DropReason::Busy);
     }
     let own = table.digest(net.cx.me.incarnation());
+    // An equal table gets an empty page. If that counted, the spokes of a hub would use up its
+    // budget, and it could pass on no records.
+    if pull.table != own && !net.budget.take_datagram(true, net.cx.now) {
+        return Err(DropReason::Busy);
+    }
     net.join.review(table, &net.cx);
     pages::answer(asker, Wanted::new(&pull.table, &own), table, net);
     let is_same = [own, Digest(own.0.map(|hash| !hash))].contains(&pull.table);
@@ -161,13 +185,19 @@ mod tests {
     }
 
     #[test]
-    fn a_helper_is_asked_for_its_table_only_while_no_neighbour_agrees() {
+    fn without_broken_links_a_member_is_asked_for_its_table_only_while_no_neighbour_agrees() {
         let (members, mut net) = layers(3);
-        compare_without_neighbours(&members, &mut net);
+        compare_without_heartbeats(&members, &mut net);
         assert!(net.pulls.pop().is_some());
         on_agreement(&mut net);
-        compare_without_neighbours(&members, &mut net);
+        compare_without_heartbeats(&members, &mut net);
         assert!(net.pulls.pop().is_none());
+    }
+
+    #[test]
+    fn a_bridge_is_asked_less_often_in_a_larger_cluster() {
+        let pulls = |members| (0..24).filter(|beat| is_bridge_pull_due(members, *beat)).count();
+        assert_eq!([0, 16, 17, 40, 10_000].map(pulls), [24, 24, 12, 8, 3]);
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Change, Event, Input, Liveness, Safeguard, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
+use crate::wire::{Header, Kind};
 
 fn is_lost(net: &Net, reader: u16, subject: u16) -> bool {
     let node = net.node(reader);
@@ -234,6 +235,44 @@ fn long_a_recovery_reaches_all_members_across_a_bridge() {
     }
 }
 
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_one_probe_of_a_hub_serves_all_observers_until_the_links_are_back() {
+    let mut net = Net::agents(16, |_| false);
+    let spokes: Vec<u16> = (2..=16).collect();
+    let sent_in_10_s = |net: &mut Net, kind| {
+        net.run_ms(10_000);
+        net.transmissions.clear();
+        net.run_ms(10_000);
+        let sent = net.transmissions.iter().filter(|(from, ..)| *from == addr(1));
+        sent.filter(|(.., bytes)| Header::parse(bytes).is_ok_and(|it| it.kind == kind)).count()
+    };
+    net.partition(&spokes, &spokes, true);
+    // Each spoke has four observers, and each of them needs a sign more than once a second.
+    let probes = sent_in_10_s(&mut net, Kind::Probe);
+    assert!(probes < 30 * spokes.len(), "{probes}");
+    assert!(spokes.iter().all(|spoke| net.counted(*spoke) == (16, 16)));
+    net.heal();
+    assert_eq!(sent_in_10_s(&mut net, Kind::Gossip), 0);
+}
+
+/// All members keep comparing their tables with that of the hub.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_hub_passes_on_a_recovery_to_more_members_than_it_has_answers_in_a_second() {
+    let others: Vec<u16> = (1..=50).collect();
+    for (left, right) in [others.split_at(25), (&others[..], &others[..])] {
+        let mut net = Net::agents(51, |_| true);
+        net.report(1, ServiceReason::Killed);
+        net.run_ms(1_000);
+        net.partition(left, right, true);
+        net.run_ms(35_000);
+        net.report(1, ServiceReason::Alive);
+        net.run_ms(5_000);
+        net.assert_all_see(1, ServiceReason::Alive);
+    }
+}
+
 /// Behind a bridge, the other site has only one source for the new incarnation.
 #[test]
 #[ignore = "long: .ci/run"]
@@ -367,4 +406,31 @@ fn long_a_spoke_on_a_lossy_link_knows_that_its_hubs_hear_it_unless_they_do_not()
     net.cuts.extend([(12, 1), (12, 2)]);
     net.run_ms(12_000);
     assert!(!net.node(12).majority().is_held());
+}
+
+/// Two sites reach each other only through the hubs. A member of the far site comes back on another
+/// host, while the near site reaches only one hub.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_member_that_restarts_at_a_new_address_is_listed_only_if_a_second_hub_knows_it() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for has_second_hub in [true, true, true, false].repeat(3) {
+        let mut net = Net::agents(16, |_| false);
+        let mut hosts: Vec<u16> = (1..=16).collect();
+        rng.shuffle(&mut hosts);
+        let (near, far) = hosts.split_at(rng.usize(4..8));
+        let (first, second, moved) = (far[0], far[1], far[2]);
+        net.partition(near, &far[1..], true);
+        net.partition(near, &[100], true);
+        net.nodes.remove(&moved);
+        net.run_ms(10_000);
+        net.start(100, config(moved, 2), &[addr(first)]);
+        net.run_ms(rng.u64(10_000..15_000));
+        net.partition(near, &[second], !has_second_hub);
+        net.run_ms(30_000);
+        for reader in near {
+            let is_up = net.holds(*reader, moved) == Some(Liveness::Up);
+            assert_eq!(is_up, has_second_hub, "n{reader} of {hosts:?}");
+        }
+    }
 }
