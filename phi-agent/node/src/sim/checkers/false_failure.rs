@@ -22,6 +22,8 @@ pub(super) struct FalseFailure {
     sessions: BTreeMap<(usize, usize), u32>,
     /// The end of the last maintenance that all members must know, while any plan holds.
     known_until: BTreeMap<(usize, usize), Timestamp>,
+    /// When each program was last reported as failed while its agent ran.
+    failed_at: BTreeMap<(usize, usize), Timestamp>,
     /// The address of each host that its agent has had time to announce, and since when it has
     /// another one.
     addresses: BTreeMap<usize, (u8, Timestamp)>,
@@ -35,6 +37,7 @@ impl FalseFailure {
             plans: BTreeMap::new(),
             sessions: BTreeMap::new(),
             known_until: BTreeMap::new(),
+            failed_at: BTreeMap::new(),
             addresses: BTreeMap::new(),
         }
     }
@@ -92,7 +95,17 @@ impl FalseFailure {
         let is_away = truth.fact(answer.host).is_some_and(|it| it.phase != Phase::Running);
         let program = (answer.host, answer.number);
         match self.plans.get(&program) {
-            Some((Plan::OfHost, _, true)) => is_away && (answer.failed || answer.host_failed),
+            Some((Plan::OfHost, _, true)) => {
+                // The service may have failed before the work began, and no news arrives at once.
+                // See "When failed can be wrong" in docs/reference/limits.md.
+                let view = truth.view(answer.observer, answer.host);
+                let awaits_news = view.is_some_and(|view| view.state.is_present())
+                    && self
+                        .failed_at
+                        .get(&program)
+                        .is_some_and(|at| !truth.has_lasted(*at, self.calm_for));
+                is_away && (answer.failed && !awaits_news || answer.host_failed)
+            }
             Some((_, _, true)) => answer.failed,
             _ => answer.failed && self.known_until.get(&program).is_some_and(|it| truth.now < *it),
         }
@@ -141,6 +154,9 @@ impl Checker for FalseFailure {
             self.on_program(fact, truth);
         } else if let Observation::Failure(answer) = *observation {
             let Answer { observer, host, number, failed, .. } = answer;
+            if failed && truth.runs(host) {
+                self.failed_at.insert((host, number), truth.now);
+            }
             let state = match (self.is_wrong(answer, truth), self.is_against_plan(answer, truth)) {
                 (true, _) => "works",
                 (false, true) => "is off as planned",
@@ -164,7 +180,8 @@ impl Checker for FalseFailure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::checkers::settled::Stage;
+    use crate::sim::checkers::settled::{FIRST, Stage};
+    use crate::sim::history::State;
 
     const FAILED: Answer = Answer {
         observer: 1,
@@ -188,6 +205,21 @@ mod tests {
             }
             stage.wait(1).show(&Observation::Program(away)).show(&Observation::Failure(FAILED));
             assert_eq!(stage.found.len(), findings);
+        }
+    }
+
+    #[test]
+    fn an_earlier_failure_may_outlast_a_planned_stop_only_while_that_news_is_on_its_way() {
+        for (view, seconds, findings) in
+            [(State::Alive, 2, 0), (State::Alive, 10, 1), (State::Away, 2, 1)]
+        {
+            let mut stage = Stage::new(3, FalseFailure::new(Duration::from_secs(10)));
+            let away = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
+            stage.all_meet().wait(20).show(&Observation::Failure(FAILED));
+            stage.truth.ended(0, Phase::Left);
+            stage.show(&Observation::Program(away)).says(1, 0, view, FIRST);
+            stage.wait(seconds).show(&Observation::Failure(FAILED));
+            assert_eq!(stage.found.len(), findings, "{view:?} after {seconds} s");
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The exception is a refutation that a liar invents, of a member that the observer does not watch.
 //! A node must believe a single hub about that, and the lie is the same message. `SECURITY.md`
-//! names this limit.
+//! names this limit. The exception lasts for the run, because the observer keeps that incarnation.
 
 use super::{Checker, Report};
 use crate::ident::Incarnation;

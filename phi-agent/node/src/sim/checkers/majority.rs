@@ -4,9 +4,15 @@
 //! A host also reaches the members behind a hub. They count for it once it lists them as up. It
 //! must list a member that it knows at its address, and have its record. Any other member needs two
 //! hubs, because one source could have invented it.
+//!
+//! A host whose links have just broken may need some time to find its hub. Until then, it hears the
+//! same as a host that is cut off, which must give up its majority. Only a probe of every member
+//! could tell the two apart at once. `docs/reference/limits.md` names this limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+use phi_core::Timestamp;
 
 use super::{Checker, Report};
 use crate::proto::Majority;
@@ -20,6 +26,8 @@ pub(super) struct MajorityReturns {
     bounds: Bounds,
     /// How each member counted in its last turn.
     counts: BTreeMap<usize, Majority>,
+    /// When each host last gave up its majority because new cuts made it seem cut off.
+    cut_off_at: BTreeMap<usize, Timestamp>,
     /// The hosts that have a finding already.
     reported: BTreeSet<usize>,
     /// The pairs (host, owner) whose records differ in this tick.
@@ -63,6 +71,7 @@ impl MajorityReturns {
         Self {
             bounds,
             counts: BTreeMap::new(),
+            cut_off_at: BTreeMap::new(),
             reported: BTreeSet::new(),
             wrong_records: BTreeSet::new(),
             is_in_force: false,
@@ -79,9 +88,12 @@ impl MajorityReturns {
         for (&host, count) in &self.counts {
             let view = |other| truth.view(host, other);
             let others = || (0..truth.hosts()).filter(|other| *other != host);
+            let has_had_time =
+                self.cut_off_at.get(&host).is_none_or(|at| truth.has_lasted(*at, calm_for));
             let is_relayed = |other: usize| {
                 let up = view(other).filter(|view| view.state == State::Alive);
-                up.is_some_and(|view| truth.has_lasted(view.since, calm_for))
+                has_had_time
+                    && up.is_some_and(|view| truth.has_lasted(view.since, calm_for))
                     && links.hubs(host, other).next().is_some()
             };
             let reached = others().filter(|other| links.has(host, *other) || is_relayed(*other));
@@ -121,7 +133,13 @@ impl MajorityReturns {
 impl Checker for MajorityReturns {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         match *observation {
-            Observation::Count { host, majority, .. } => _ = self.counts.insert(host, majority),
+            Observation::Count { host, is_connected, majority } => {
+                let was_held = self.counts.insert(host, majority).is_some_and(Majority::is_held);
+                let has_new_cuts = !truth.has_lasted(truth.cuts_changed, self.bounds.calm_for);
+                if was_held && !is_connected && has_new_cuts {
+                    self.cut_off_at.insert(host, truth.now);
+                }
+            }
             Observation::WrongRecord { observer, subject } => {
                 self.wrong_records.insert((observer, subject));
             }
@@ -157,6 +175,26 @@ mod tests {
             let mut stage = stage(2, cut_from);
             assert_eq!(stage.wait(9).found.len(), 0);
             assert_eq!(stage.wait(1).wait(1).found.len(), findings, "{cut_from:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_host_that_has_just_lost_its_direct_majority_gets_time_to_find_a_hub() {
+        for (cut_from, cut_for, is_connected, findings) in [
+            (&[2, 3, 4][..], 1, false, [0, 1]),
+            (&[2, 3, 4], 1, true, [1, 1]),
+            (&[2, 3, 4], 10, false, [1, 1]),
+            (&[4], 1, false, [1, 1]),
+        ] {
+            let mut stage = stage(5, &[]);
+            stage.wait(20);
+            for other in cut_from {
+                stage.truth.close(0, *other, true);
+                stage.truth.cut(0, *other, true);
+            }
+            let majority = Majority { present: 1, known: 5 };
+            stage.wait(cut_for).show(&Observation::Count { host: 0, is_connected, majority });
+            assert_eq!([1, 9].map(|seconds| stage.wait(seconds).found.len()), findings);
         }
     }
 
