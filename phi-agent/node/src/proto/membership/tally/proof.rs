@@ -58,13 +58,13 @@ impl Terms {
         self.known / 2
     }
 
-    fn clock_stop_max(self) -> Duration {
-        CLOCK_STOP_MAX.of(self.interval)
-    }
-
     /// Returns a tenth more than that, because the receivers of a proof may know more members.
     pub(crate) const fn wanted(self) -> usize {
         self.needed() + self.needed().div_ceil(10)
+    }
+
+    fn clock_stop_max(self) -> Duration {
+        CLOCK_STOP_MAX.of(self.interval)
     }
 }
 
