@@ -201,6 +201,17 @@ mod tests {
     }
 
     #[test]
+    fn only_a_table_that_differs_needs_the_budget_for_answers() {
+        let (members, mut net) = layers(3);
+        while net.budget.take_datagram(true, net.cx.now) {}
+        let equal = Pull { incarnation: FIRST, table: members.digest(FIRST) };
+        assert_eq!(on_pull(from(1), &equal, &members, &mut net), Ok(()));
+        assert!(matches!(drain(&mut net).0[..], [Message::Page(_)]));
+        let different = Pull { table: Digest::default(), ..equal };
+        assert_eq!(on_pull(from(2), &different, &members, &mut net), Err(DropReason::Busy));
+    }
+
+    #[test]
     fn the_complement_of_an_equal_table_asks_only_for_members_that_are_gone() {
         assert_eq!(answer(|hash| hash), [0, 0]);
         assert_eq!(answer(|hash| !hash), [0, 1]);
