@@ -308,19 +308,20 @@ mod tests {
         assert_eq!(probes_for_five_requests(20, false), 5);
     }
 
+    fn keep_helping(askers: &[NodeId], net: &mut Transport) {
+        let interval = net.cx.me.interval();
+        for _ in 0..60 {
+            net.cx.now = net.cx.now + interval;
+            for asker in askers {
+                net.detours.on_helped(*asker, interval, net.cx.now);
+            }
+        }
+    }
+
     #[test]
     fn an_answer_goes_to_other_observers_only_if_they_and_the_asker_keep_needing_help() {
         let (members, mut net) = layers(3);
         let (subject, first, second) = (id(3), id(1), id(2));
-        let keep_helping = |askers: &[NodeId], net: &mut Transport| {
-            let interval = net.cx.me.interval();
-            for _ in 0..60 {
-                net.cx.now = net.cx.now + interval;
-                for asker in askers {
-                    net.detours.on_helped(*asker, interval, net.cx.now);
-                }
-            }
-        };
         let served = |asker, net: &Transport| {
             BTreeSet::from_iter(with_regular_askers(subject, vec![asker], &members, net))
         };

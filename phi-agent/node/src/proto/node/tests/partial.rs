@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::proto::hosts::results::CheckResults;
 use crate::proto::test_network::{Net, addr, config, id};
-use crate::proto::{Change, Event, Input, Liveness, Safeguard, Standing};
+use crate::proto::{Change, Event, Input, Liveness, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{Header, Kind};
@@ -72,8 +72,11 @@ fn long_a_tie_breaker_objects_for_more_hosts_than_its_record_could_name() {
 ///
 /// Method: the primary restarts at a new address. The other site needs two sources for that, so it
 /// goes on listing the primary as down.
+#[cfg(feature = "sim")]
 #[test]
 fn only_an_objection_saves_a_host_that_the_other_site_cannot_take_back() {
+    use crate::proto::Safeguard;
+
     for objects in [true, false] {
         let mut net = Net::new();
         for host in 1..=5 {
