@@ -54,6 +54,8 @@ struct Way {
     located_since: Timestamp,
     /// Since when the receiver has the sender at its present address, in its table or on its disk.
     known_since: Option<Timestamp>,
+    /// Whether any process of the receiver has reported the sender as alive.
+    was_listed: bool,
     /// The faults that cut it for moments, even if it counts as open, and when one last ended.
     bursts: u32,
     bursts_ended: Timestamp,
@@ -161,6 +163,11 @@ impl Truth {
     pub(super) fn knows(&self, observer: usize, host: usize, length: Duration) -> bool {
         let since = self.way(host, observer).and_then(|way| way.known_since);
         since.is_some_and(|since| self.has_lasted(since, length))
+    }
+
+    /// Returns true if either host has ever reported the other as alive.
+    pub(super) fn have_met(&self, a: usize, b: usize) -> bool {
+        [self.way(a, b), self.way(b, a)].into_iter().flatten().any(|way| way.was_listed)
     }
 
     /// Records that `host` has changed its services or labels.
@@ -322,6 +329,10 @@ impl Truth {
             self.fact_mut(change.subject, |fact| {
                 (fact.known, fact.has_joined) = (Some(change.at), true);
             });
+            let place = change.subject * self.facts.len() + change.observer;
+            if let Some(way) = self.ways.get_mut(place) {
+                way.was_listed = true;
+            }
         }
         let place = change.observer * self.facts.len() + change.subject;
         if let Some(view) = self.views.get_mut(place) {

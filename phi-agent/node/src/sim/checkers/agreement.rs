@@ -17,7 +17,7 @@ use phi_core::Timestamp;
 
 use super::{Checker, Report};
 use crate::ident::Incarnation;
-use crate::sim::facts::{Fact, Phase};
+use crate::sim::facts::Phase;
 use crate::sim::history::{Entry, Observation, State};
 use crate::sim::truth::Truth;
 
@@ -115,16 +115,27 @@ impl Agreement {
         }
     }
 
-    /// Returns false for a member that has never joined, while no seed has been there to let it in.
+    /// Returns false for a process that has not joined, while nobody has been there to let it in:
+    /// neither a seed, nor a member that has met its host before.
+    ///
+    /// It knows no other address. All other members have its address only from gossip, and
+    /// SECURITY.md promises that they do not keep sending to such an address. See "Members" in
+    /// docs/reference/limits.md.
     fn can_have_joined(&self, host: usize, truth: &Truth) -> bool {
-        let is_new = |it: &Fact| it.phase == Phase::Running && !it.has_joined;
+        let Some(fact) = truth.fact(host) else { return true };
+        let is_joining = fact.phase == Phase::Running && (!fact.has_joined || fact.known.is_none());
+        if !is_joining {
+            return true;
+        }
         let is_usable =
-            |seed| truth.is_calm(seed, self.within) && truth.is_connected(host, seed, self.within);
-        let has_usable_seed = || match truth.own_seeds.get(&host) {
+            |peer| truth.is_calm(peer, self.within) && truth.is_connected(host, peer, self.within);
+        let has_usable_seed = match truth.own_seeds.get(&host) {
             Some(seeds) => seeds.iter().copied().any(is_usable),
             None => (0..self.seeds).any(is_usable),
         };
-        !truth.fact(host).is_some_and(is_new) || has_usable_seed()
+        // A host that was installed again is a new member, which has met none.
+        let mut met = (0..truth.hosts()).filter(|it| fact.has_joined && truth.have_met(host, *it));
+        has_usable_seed || met.any(is_usable)
     }
 
     fn is_reported_alive(
@@ -293,6 +304,20 @@ mod tests {
             }
             let seed = if has_seed { State::Alive } else { State::Down };
             stage.wait(60).table(1, &[(0, seed, FIRST), (2, State::Alive, FIRST)]);
+            assert_eq!(stage.found.len(), violations, "{:?}", stage.found);
+        }
+    }
+
+    #[test]
+    fn without_a_seed_a_restarted_member_must_be_known_only_if_one_that_it_has_met_runs() {
+        for (met, violations) in [(0, 0), (2, 1)] {
+            let mut stage = stage();
+            stage.says(1, 2, State::Alive, FIRST).says(2, 1, State::Alive, FIRST);
+            stage.says(met, 3, State::Alive, FIRST).says(1, 3, State::Away, FIRST);
+            stage.truth.ended(0, Phase::Dead);
+            stage.truth.started(3, Incarnation { start: FIRST.start + 1, ..FIRST });
+            let rows = [(0, State::Down, FIRST), (2, State::Alive, FIRST), (3, State::Away, FIRST)];
+            stage.wait(60).table(1, &rows);
             assert_eq!(stage.found.len(), violations, "{:?}", stage.found);
         }
     }
