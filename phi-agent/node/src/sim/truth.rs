@@ -145,8 +145,9 @@ impl Truth {
 
     /// Records that `observer` knows the address of `host`.
     pub(super) fn located(&mut self, host: usize, observer: usize) {
-        if let Some(way) = self.ways.get_mut(host * self.facts.len() + observer) {
-            way.located_since = way.located_since.min(self.now);
+        let now = self.now;
+        if let Some(way) = self.way_mut(host, observer) {
+            way.located_since = way.located_since.min(now);
         }
     }
 
@@ -178,9 +179,10 @@ impl Truth {
 
     /// Records that bursts of loss begin or end on a way.
     pub(super) fn burst(&mut self, from: usize, to: usize, begins: bool) {
-        if let Some(way) = self.ways.get_mut(from * self.facts.len() + to) {
+        let now = self.now;
+        if let Some(way) = self.way_mut(from, to) {
             way.bursts = stepped(way.bursts, begins);
-            way.bursts_ended = self.now;
+            way.bursts_ended = now;
         }
     }
 
@@ -239,8 +241,8 @@ impl Truth {
 
     /// Records that a fault closes a way, or no longer does.
     pub(super) fn close(&mut self, from: usize, to: usize, begins: bool) {
-        let (now, count) = (self.now, self.facts.len());
-        if let Some(way) = self.ways.get_mut(from * count + to) {
+        let now = self.now;
+        if let Some(way) = self.way_mut(from, to) {
             way.closed_by = stepped(way.closed_by, begins);
             way.open_since = now;
         }
@@ -248,12 +250,13 @@ impl Truth {
 
     /// Records that a fault which closes a way lets nothing through at all, or no longer does.
     pub(super) fn cut(&mut self, from: usize, to: usize, begins: bool) {
-        if let Some(way) = self.ways.get_mut(from * self.facts.len() + to) {
+        let now = self.now;
+        if let Some(way) = self.way_mut(from, to) {
             if way.cut_by == 0 {
-                way.cut_since = self.now;
+                way.cut_since = now;
             }
             way.cut_by = stepped(way.cut_by, begins);
-            self.cuts_changed = self.now;
+            self.cuts_changed = now;
         }
     }
 
@@ -329,8 +332,7 @@ impl Truth {
             self.fact_mut(change.subject, |fact| {
                 (fact.known, fact.has_joined) = (Some(change.at), true);
             });
-            let place = change.subject * self.facts.len() + change.observer;
-            if let Some(way) = self.ways.get_mut(place) {
+            if let Some(way) = self.way_mut(change.subject, change.observer) {
                 way.was_listed = true;
             }
         }
@@ -462,6 +464,10 @@ impl Truth {
 
     fn way(&self, from: usize, to: usize) -> Option<&Way> {
         self.ways.get(from * self.facts.len() + to)
+    }
+
+    fn way_mut(&mut self, from: usize, to: usize) -> Option<&mut Way> {
+        self.ways.get_mut(from * self.facts.len() + to)
     }
 
     fn set_phase(&mut self, host: usize, phase: Phase) {
