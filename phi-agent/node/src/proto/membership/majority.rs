@@ -168,6 +168,15 @@ pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mu
     review(members, cx);
 }
 
+/// Reads the clocks of the members that may have to pass a proof on. This is due once in each beat.
+pub(crate) fn probe_spares(members: &mut Membership, net: &mut Transport) {
+    if goal(members, &net.cx) == Goal::Proof {
+        let terms = terms(members, &net.cx);
+        let (tally, table) = members.tally_mut();
+        tally.spares.on_beat(terms, table, net);
+    }
+}
+
 /// Asks for answers or for a proof.
 pub(crate) fn on_due(members: &mut Membership, net: &mut Transport) {
     let (goal, terms) = (goal(members, &net.cx), terms(members, &net.cx));

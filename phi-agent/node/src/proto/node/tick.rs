@@ -85,6 +85,7 @@ impl Node {
         memory::miss(members, net);
         search::on_beat(members, net);
         majority::on_beat(isolation::echo_interval(members, &net.cx), members, &mut net.cx);
+        majority::probe_spares(members, net);
         lookup::on_beat(members, net);
         memory::on_beat(members, &mut net.cx);
     }

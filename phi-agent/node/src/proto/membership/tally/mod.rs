@@ -2,6 +2,7 @@
 
 pub(super) mod poll;
 pub(super) mod proof;
+mod spares;
 
 use phi_core::Timestamp;
 
@@ -10,12 +11,14 @@ use crate::proto::state::Liveness;
 use crate::wire::Interval;
 use poll::Poll;
 use proof::Proofs;
+use spares::Spares;
 
 /// The answers that this node has, and its questions.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     pub(super) proofs: Proofs,
     pub(super) poll: Poll,
+    pub(super) spares: Spares,
     /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
     pub(super) echo_interval: Option<Interval>,
 }

@@ -17,6 +17,8 @@
 //!
 //! Passing over many members takes longer than a proof lasts. So a few members of a large cluster
 //! are drawn by [`Lot`] in each interval, and collect one proof if those ahead do not answer.
+//! The others depend on that proof, so they first ask the members that can pass it on to them,
+//! such as their [spares](super::spares).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -366,11 +368,12 @@ impl Poll {
         let missing = wanted.answers.saturating_sub(expected);
         // Where questions get lost, asking only for the missing answers would take many passes.
         let count = if is_retry { 2 * missing } else { missing };
-        // The same members each time need fewer entries in the host's neighbour table. Otherwise
-        // each node begins after its own id, so that not all ask the same ones.
-        due.sort_by_cached_key(|member| {
-            let linked_since = proofs.linked_since(member.id).unwrap_or(Timestamp::MAX);
-            (self.asked(member.id).unanswered, linked_since, member.id < net.cx.me.id())
+        let needs_shared_proof = self.turn.is_none() && needs_turn(terms);
+        due.sort_by_cached_key(|member| Rank {
+            unanswered: self.asked(member.id).unanswered,
+            brings_no_proof: needs_shared_proof && !proofs.knows_clock(member.id),
+            linked_since: proofs.linked_since(member.id).unwrap_or(Timestamp::MAX),
+            is_ahead: member.id < net.cx.me.id(),
         });
         let (silent, answering): (Vec<_>, Vec<_>) =
             due.into_iter().partition(|it| self.is_silent(it));
@@ -449,11 +452,26 @@ struct Wanted {
     since: Timestamp,
 }
 
+/// The order in which members are asked: field by field, the lowest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    unanswered: u32,
+    /// This node needs the proof of another member, and could not take over that of this one yet.
+    brings_no_proof: bool,
+    /// The same members each time need fewer entries in the host's neighbour table.
+    linked_since: Timestamp,
+    /// Each node begins after its own id, so that not all ask the same ones.
+    is_ahead: bool,
+}
+
+/// Returns whether the cluster is so large that only a member with a turn collects a proof in time.
+pub(super) const fn needs_turn(terms: Terms) -> bool {
+    terms.wanted() > 2 * QUESTIONS_MAX
+}
+
 /// Draws this node's lot for one interval.
 fn draw(terms: Terms, cx: &mut Context) -> Lot {
-    // In a smaller cluster, any member can collect a proof in time, without a turn.
-    let needs_turn = terms.wanted() > 2 * QUESTIONS_MAX;
-    if needs_turn && cx.rng.below(terms.known) < DRAWN { Lot::Drawn } else { Lot::NotDrawn }
+    if needs_turn(terms) && cx.rng.below(terms.known) < DRAWN { Lot::Drawn } else { Lot::NotDrawn }
 }
 
 /// Returns when the newest proof has this `age`. Without a proof, that has passed.
@@ -487,6 +505,7 @@ mod tests {
     use crate::proto::fixture::{NOW, config, drain, id, layers};
     use crate::proto::membership::{Membership, majority};
     use crate::wire::Message;
+    use crate::wire::extension::SharedProof;
 
     /// Returns member `own` of `size`, which has a new proof.
     fn member(own: u16, size: u16) -> (Membership, Transport) {
@@ -595,6 +614,37 @@ mod tests {
             questions[15..].iter().all(|count| *count <= QUESTIONS_MAX + HELPERS),
             "{questions:?}"
         );
+    }
+
+    /// Returns whom member `own` of `size` probes in the second in which it begins to ask around.
+    /// It has seen the clocks of the members `seen`.
+    fn asked_first(own: u16, size: u16, seen: &[u16]) -> BTreeSet<u128> {
+        let mut node = member(own, size);
+        let clock = SharedProof { members: 0, age: Duration::ZERO, arrived: Some(Duration::ZERO) };
+        for other in seen {
+            majority::on_shared((id(*other), NOW), clock, &mut node.0, &node.1.cx);
+        }
+        let mut seconds = (0..10).map(|_| run_a_second(&mut node, |_| true).0);
+        seconds.find(|probed| probed.len() > TURNS.len()).unwrap()
+    }
+
+    #[test]
+    fn a_member_that_needs_a_shared_proof_first_asks_those_whose_clocks_it_has_seen() {
+        for size in [250, 400, 1_000] {
+            let seen = [10, size / 3, size - 1];
+            let (with, without) = (asked_first(size, size, &seen), asked_first(size, size, &[]));
+            for other in seen.map(u128::from) {
+                assert!(with.contains(&other) && !without.contains(&other), "{other} of {size}");
+            }
+            assert_eq!(with.len(), without.len());
+        }
+    }
+
+    #[test]
+    fn a_member_that_can_collect_its_own_proof_asks_the_same_members_whatever_it_has_seen() {
+        for (own, size) in [(1, 400), (200, 200)] {
+            assert_eq!(asked_first(own, size, &[10, 20]), asked_first(own, size, &[]));
+        }
     }
 
     /// Returns the last of 300 members at the end of the first second in which it is drawn, and the

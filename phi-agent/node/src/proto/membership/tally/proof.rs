@@ -17,7 +17,8 @@
 //! Each date is a time on this node's clock, and never later than the truth. There are two
 //! exceptions. A vouch has no echo, so its time on the way extends the lease. So does a sender's
 //! clock that has stood still, by at most [`CLOCK_STOP_MAX`]. A longer stop shows in the clock that
-//! comes with a proof. A vouch has none, but the stop leaves a gap in the answers of its helper.
+//! comes with a proof, less what that clock has gained by drift since this node last read it. A
+//! vouch has no clock, but the stop leaves a gap in the answers of its helper.
 //!
 //! Nothing here depends on a verdict, a stall or a watch. Dropping an answer is always safe.
 
@@ -129,6 +130,12 @@ impl Proofs {
 
     pub(crate) fn linked_since(&self, id: NodeId) -> Option<Timestamp> {
         self.answers.get(&id).map(|link| link.since)
+    }
+
+    /// Returns whether this node has seen the clock of `id`. If not, it will refuse the next proof
+    /// that `id` passes on.
+    pub(crate) fn knows_clock(&self, id: NodeId) -> bool {
+        self.clocks.contains_key(&id)
     }
 
     pub(crate) fn answer_count(&self) -> usize {
