@@ -31,10 +31,10 @@ const COLOURS: &str = concat!(
 const WIDTH: f64 = 860.0;
 const HEIGHT: f64 = 600.0;
 
-/// The baselines of the title and of the line below it, and the top of the plot (pixels).
-const TITLE_Y: f64 = 46.0;
-const SUBTITLE_Y: f64 = 67.0;
-const PLOT_TOP: f64 = 82.0;
+/// The start of a third line below the template's heading, and the top of the plot (pixels).
+const NOTE_X: f64 = 14.0;
+const NOTE_Y: f64 = 61.0;
+const PLOT_TOP: f64 = 76.0;
 
 /// The width of the legend, the height of its lines, and the room for its marks (pixels).
 const LEGEND_WIDTH: f64 = 290.0;
@@ -78,7 +78,7 @@ fn chart(points: &[Point]) -> Result<Chart> {
     let answer = Answer::new(&points);
     let source = format!("{NODES} real agents on one machine; each dot is one setting");
     let mut frame = Frame::new("traffic", answer.title(), source, &shape);
-    // The template has no room for a title, so the plot begins lower.
+    // The template has room for only two lines above the plot, so the plot begins lower.
     frame.chart.top = PLOT_TOP;
     frame.y = Scale::new(&shape.y, frame.chart.bottom, PLOT_TOP);
     let tick = |value| Tick { at: frame.y.place(value), text: plain(value) };
@@ -87,7 +87,7 @@ fn chart(points: &[Point]) -> Result<Chart> {
     add_points(&mut frame, &points);
     add_names(&mut frame, &points);
     add_legend(&mut frame.chart);
-    add_title(&mut frame.chart, &answer);
+    frame.chart.words.push(text("note", NOTE_X, NOTE_Y, &answer.traffic()));
     Ok(frame.chart)
 }
 
@@ -158,11 +158,6 @@ fn add_legend(chart: &mut Chart) {
     }
 }
 
-fn add_title(chart: &mut Chart, answer: &Answer<'_>) {
-    chart.words.push(text("title", chart.left, TITLE_Y, &answer.title()));
-    chart.words.push(text("note", chart.left, SUBTITLE_Y, &answer.traffic()));
-}
-
 fn text(class: &str, x: f64, y: f64, text: &str) -> Word {
     Word { class: class.to_owned(), x, y, text: text.to_owned(), anchor: "start" }
 }
@@ -202,6 +197,13 @@ mod tests {
         let dots = chart.marks.iter().filter(|mark| ["c1", "c2"].contains(&mark.class.as_str()));
         assert_eq!(dots.map(|mark| (mark.x, mark.y)).collect::<Vec<_>>(), expected);
         assert!(draw(&points[2..]).is_err());
+    }
+
+    #[test]
+    fn the_title_is_drawn_once() {
+        let point = point(AgentName::Phi, 100.0, &[1.0]);
+        let title = format!(">{}</text>", Answer::new(&[&point]).title());
+        assert_eq!(draw(&[point]).expect("a point").matches(&title).count(), 1);
     }
 
     #[test]
