@@ -232,6 +232,7 @@ impl fmt::Display for Outcome<'_> {
         row("resident memory per agent", format!("{:.1} MiB", self.resident_mib))?;
         row("private memory per agent", format!("{:.2} MiB", self.private_mib))?;
         row("false downs", at_end.false_downs.to_string())?;
+        row("… as incidents", at_end.false_down_incidents.to_string())?;
         if self.agent.agent == AgentName::Phi {
             row("suspicions", at_end.suspicions.to_string())?;
         }

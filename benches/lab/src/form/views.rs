@@ -1,6 +1,6 @@
 //! Which members each agent sees. An event costs the same for any size of cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use crate::events::{Line, Verdict};
@@ -12,10 +12,14 @@ pub(super) struct Views {
     missing: usize,
     /// The downs, by the higher one of observer and subject.
     downs: BTreeMap<u16, u64>,
+    /// For each live subject, the observers that hold it as down now.
+    mistaken: BTreeMap<u16, BTreeSet<u16>>,
     /// The nodes that are being restarted. All others are alive.
     pub(super) stopped: Option<RangeInclusive<u16>>,
     pub(super) true_downs: u64,
     pub(super) false_downs: u64,
+    /// The same, but false downs about one subject count once if they overlap in time.
+    pub(super) false_down_incidents: u64,
     pub(super) suspicions: u64,
     pub(super) unreadable: u64,
 }
@@ -30,9 +34,11 @@ impl Views {
             sees,
             missing,
             downs,
+            mistaken: BTreeMap::new(),
             stopped: None,
             true_downs: 0,
             false_downs: 0,
+            false_down_incidents: 0,
             suspicions: 0,
             unreadable: 0,
         }
@@ -45,11 +51,19 @@ impl Views {
         let cell = self.sees.get_mut(index(observer)).and_then(|row| row.get_mut(index(subject)));
         let Some(sees) = cell.filter(|_| subject != observer) else { return };
         let is_stopped = self.stopped.as_ref().is_some_and(|nodes| nodes.contains(&subject));
-        if verdict == Verdict::Down && is_stopped {
-            self.true_downs += 1;
-        } else if verdict == Verdict::Down {
-            self.false_downs += 1;
-            *self.downs.entry(observer.max(subject)).or_default() += 1;
+        let mistaken = self.mistaken.entry(subject).or_default();
+        match verdict {
+            Verdict::Down if is_stopped => self.true_downs += 1,
+            Verdict::Down => {
+                self.false_downs += 1;
+                self.false_down_incidents += u64::from(mistaken.is_empty());
+                mistaken.insert(observer);
+                *self.downs.entry(observer.max(subject)).or_default() += 1;
+            }
+            Verdict::Up | Verdict::Left => {
+                mistaken.remove(&observer);
+            }
+            Verdict::Suspect | Verdict::LinkFault => {}
         }
         self.suspicions += u64::from(verdict == Verdict::Suspect);
         let now = match verdict {
@@ -127,6 +141,26 @@ mod tests {
         assert!(!views.is_full());
         views.record(2, report(1, Verdict::Up));
         assert!(views.is_full());
+    }
+
+    #[test]
+    fn an_incident_lasts_until_no_observer_holds_its_subject_as_down() {
+        use Verdict::{Down, Up};
+        let mut views = Views::new(4);
+        for (observer, subject, verdict, incidents) in [
+            (1, 4, Down, 1),
+            (2, 4, Down, 1),
+            (1, 4, Up, 1),
+            (3, 4, Down, 1),
+            (1, 2, Down, 2),
+            (2, 4, Up, 2),
+            (3, 4, Up, 2),
+            (2, 4, Down, 3),
+        ] {
+            views.record(observer, Line::Report { subject, verdict });
+            assert_eq!(views.false_down_incidents, incidents, "{observer} {subject} {verdict:?}");
+        }
+        assert_eq!(views.false_downs, 5);
     }
 
     #[test]
