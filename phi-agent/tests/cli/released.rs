@@ -262,3 +262,18 @@ fn members_and_services_of_3d4c99b_open_whole() {
     let services = include_str!("../released/3d4c99b/services.json");
     assert_members_and_services_open("3d4c99b", services, &[("web", "alive")]);
 }
+
+/// Method: the same cluster. The file names the boot in which it was written, and the agent writes
+/// the present one in its place.
+#[test]
+fn members_and_services_of_46e4bab_open_whole() {
+    let text = include_str!("../released/46e4bab/services.json");
+    let mut services: Vec<Value> = serde_json::from_str(text).expect("a list");
+    for service in &mut services {
+        let fields = service.as_object_mut().expect("fields");
+        assert!(fields.remove("boot").is_some());
+        // A server has stopped with that boot, so it is no fallback any more.
+        fields.remove("fallback");
+    }
+    assert_members_and_services_open("46e4bab", &json!(services).to_string(), &[("web", "alive")]);
+}

@@ -251,6 +251,19 @@ mod tests {
         assert_eq!(Extension::in_query(&damaged), None);
     }
 
+    /// Method: the heartbeat was captured in a cluster that had 13 running members.
+    #[test]
+    fn a_proof_of_46e4bab_is_understood() {
+        let line = include_str!("../../../tests/released/46e4bab/proof.txt").trim();
+        let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
+        let bytes: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
+        let message = crate::wire::Datagram::decode(&bytes).unwrap().message;
+        let Message::Heartbeat(heartbeat) = message else { panic!("{message:?}") };
+        let proof = SharedProof::among(&heartbeat.rumors).unwrap();
+        assert!(proof.members > 6 && proof.age < Duration::from_secs(10), "{proof:?}");
+        assert_eq!(proof.to_rumor().as_ref(), heartbeat.rumors.as_slice().first());
+    }
+
     #[test]
     fn only_a_node_with_records_sees_an_offer() {
         let message = offer(PEER, FIRST);

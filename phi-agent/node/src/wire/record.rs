@@ -678,6 +678,16 @@ mod tests {
         assert!(fallbacks.map(|service| service.name.as_str()).eq(["sick"]));
     }
 
+    /// Method: the program of `drains` runs under `phi beat`, and has just closed its port.
+    #[test]
+    fn the_closed_ports_of_46e4bab_are_understood() {
+        let contents = captured(include_str!("../../../tests/released/46e4bab/records.txt"));
+        let [own] = &contents[..] else { panic!("{contents:?}") };
+        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.9.0");
+        let closed = own.services.iter().filter(|service| service.is_port_closed);
+        assert!(closed.map(|service| service.name.as_str()).eq(["drains"]));
+    }
+
     #[test]
     fn records_of_349287f_are_understood() {
         let contents = captured(include_str!("../../../tests/released/349287f/records.txt"));
