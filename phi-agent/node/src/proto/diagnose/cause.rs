@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::ident::NodeId;
 use crate::proto::absent::Absent;
 use crate::proto::context::Context;
-use crate::proto::io::Change;
+use crate::proto::io::{Change, Output};
 use crate::proto::membership::Membership;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
@@ -22,26 +22,41 @@ const UNREFUSED_MAX: u8 = 4;
 /// from each host (`icmp_ratelimit` in `icmp(7)`).
 const REFUSAL_SPACING: Duration = Duration::from_millis(800);
 
-/// Records one more question whether the member, which is down, is back. If its host does not
-/// refuse any of them, it does not live any more.
+/// Records one more question whether the member, which is down, is back. If its host refuses none
+/// of them, and does not answer the host check either, it does not live any more.
 pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
     if !timing::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
         return;
     }
-    *member.unrefused_mut() = member.since_verdict.unrefused.saturating_add(1);
-    if member.since_verdict.unrefused <= UNREFUSED_MAX {
+    // This question counts too, although its refusal may still come.
+    let unrefused = member.since_verdict.unrefused.saturating_add(1);
+    *member.unrefused_mut() = unrefused;
+    if !member.cause.as_ref().is_some_and(rests_on_refusals) {
         return;
     }
-    let is_news = member.cause_mut().as_mut().is_some_and(|cause| match cause.reason {
-        Reason::Refused => {
-            (cause.reason, cause.host_answers) = (Reason::Silent, false);
-            true
+    if unrefused <= UNREFUSED_MAX {
+        // A firewall between two sites may drop the refusals of a host that lives. The checks run
+        // next to the remaining questions, so a host that has died is known no later for them.
+        if unrefused > 1 && member.may_check_host() {
+            cx.outbox.push(Output::CheckHost(member.host()));
         }
-        Reason::DidNotReturn => std::mem::take(&mut cause.host_answers),
+        return;
+    }
+    if let Some(cause) = member.cause_mut() {
+        cause.host_answers = false;
+        if cause.reason == Reason::Refused {
+            cause.reason = Reason::Silent;
+        }
+    }
+    tell_reason(member, cx);
+}
+
+/// Returns whether `cause` says that the host lives without its agent, which refusals must renew.
+pub(super) const fn rests_on_refusals(cause: &Cause) -> bool {
+    match cause.reason {
+        Reason::Refused => true,
+        Reason::DidNotReturn => cause.host_answers,
         Reason::Silent | Reason::Deaf => false,
-    });
-    if is_news {
-        tell_reason(member, cx);
     }
 }
 

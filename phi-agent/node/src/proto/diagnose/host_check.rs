@@ -28,6 +28,20 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     }
 }
 
+/// Takes the answer of the host at `addr` for a refusal, if its agent is known to have ended.
+/// Returns whether it did. The cause then stays as it is, so there is nothing to tell.
+pub(crate) fn renew_cause(addr: SocketAddr, members: &mut Membership) -> bool {
+    let Some(mut member) = members.on_host(addr).and_then(|id| members.get_mut(id)) else {
+        return false;
+    };
+    let is_renewed = member.state.liveness == Liveness::Down
+        && member.cause.as_ref().is_some_and(cause::rests_on_refusals);
+    if is_renewed {
+        *member.unrefused_mut() = 0;
+    }
+    is_renewed
+}
+
 /// Records that the host at `addr` answers, although its member is silent.
 pub(crate) fn on_answer(addr: SocketAddr, members: &mut Membership, net: &mut Transport) {
     let Some(id) = members.on_host(addr) else { return };

@@ -258,6 +258,9 @@ impl Node {
             wake(&mut net.cx);
         }
         let is_repeated = layers.hosts.witness.on_answer(addr);
+        if host_check::renew_cause(addr, members) {
+            return;
+        }
         // The repeated checks for services must not add events about members that are down.
         if !is_repeated || members.on_host(addr).is_some_and(|id| members.is_present(id)) {
             host_check::on_answer(addr, members, net);

@@ -22,7 +22,7 @@ pub(crate) struct History {
 /// What this node has observed since a member is down. It can correct the cause.
 #[derive(Clone, Debug)]
 pub(crate) struct SinceVerdict {
-    /// Questions that its host has not refused.
+    /// The questions since its host last refused one, or answered the host check.
     pub(crate) unrefused: u8,
     /// The next of these questions counts from this time on.
     pub(super) refusable_from: Timestamp,

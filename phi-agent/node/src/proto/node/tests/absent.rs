@@ -604,6 +604,29 @@ fn a_host_that_is_back_without_its_agent_is_recognised() {
     }
 }
 
+/// Method: an agent crashes, and then no refusal of its host arrives any more. The host check gets
+/// through for all members but the first.
+#[test]
+fn without_refusals_the_host_check_decides_whether_the_host_lives() {
+    let mut net = Net::cluster(5);
+    let reasons = |net: &Net| {
+        [1, 2, 3, 4].map(|host| Some(net.node(host).member(id(5))?.known_cause()?.reason))
+    };
+    net.kill(5);
+    net.run(10 * SECOND);
+    let events = net.events.len();
+    net.refusing.remove(&5);
+    net.blocked.insert((1, 5));
+    net.run(5 * MINUTE);
+    let (silent, refused) = (Some(Reason::Silent), Some(Reason::Refused));
+    assert_eq!(reasons(&net), [silent, refused, refused, refused]);
+    assert_eq!(net.events.len(), events + 1, "an answer is no news");
+
+    net.power_off(5);
+    net.run(15 * SECOND);
+    assert_eq!(reasons(&net), [silent; 4]);
+}
+
 /// Method: most members die. The others ask each other about them, but must not do so in each beat
 /// for as long as the majority is lost. They hurry again when a member returns.
 #[test]
