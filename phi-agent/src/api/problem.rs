@@ -10,9 +10,9 @@ use thiserror::Error;
 use super::json::text;
 use super::value::short_id;
 use super::visible::quoted;
-use crate::ident::{Name, ParseNameError};
+use crate::ident::Name;
 use crate::proto::ForgetError;
-use crate::services::ServiceError;
+use crate::services::{SelectorError, ServiceError};
 
 /// Why a request failed. The text is the `detail` of the document.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -26,7 +26,7 @@ pub(super) enum Problem {
     #[error("the path is not valid UTF-8; check its % escapes")]
     BadPath,
     #[error("invalid name of a service: {0}")]
-    BadName(ParseNameError),
+    BadName(SelectorError),
     #[error(transparent)]
     Service(#[from] ServiceError),
     #[error("this agent serves no metrics over TCP; set `metrics`, or ask for ?service=NAME")]

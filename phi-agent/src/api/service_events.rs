@@ -10,6 +10,7 @@ use super::peer::Peer;
 use super::problem::Problem;
 use crate::driver::{Handle, News, ServiceSnapshot};
 use crate::ident::Name;
+use crate::services::OneService;
 use crate::services::ServiceEvent;
 use crate::views::services::{ServiceEventView, ServicesView};
 
@@ -17,7 +18,7 @@ use crate::views::services::{ServiceEventView, ServicesView};
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct StreamQuery {
-    service: Option<Name>,
+    service: Option<OneService>,
     /// Adds a line whenever `current` changes.
     current: bool,
 }
@@ -74,6 +75,6 @@ impl StreamQuery {
     }
 
     fn admits(&self, service: &Name) -> bool {
-        self.service.as_ref().is_none_or(|wanted| wanted == service)
+        self.service.as_ref().is_none_or(|OneService(wanted)| wanted == service)
     }
 }

@@ -16,6 +16,7 @@ use super::problem::Problem;
 use super::service_events;
 use crate::driver::Handle;
 use crate::ident::Name;
+use crate::services::OneService;
 use crate::services::verdict::Question;
 use crate::services::{Beat, Reporter, ServiceError, ServiceReason, Source, TIME_MAX};
 use crate::views::services::{BeatRequest, ServicesView, VerdictView};
@@ -123,7 +124,8 @@ async fn remove(
 }
 
 fn name(text: &str) -> Result<Name, Problem> {
-    text.parse().map_err(Problem::BadName)
+    let OneService(name) = text.parse().map_err(Problem::BadName)?;
+    Ok(name)
 }
 
 async fn verdict(

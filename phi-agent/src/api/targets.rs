@@ -15,12 +15,13 @@ use super::view::{MemberView, MembersView};
 use crate::driver::{Handle, Observation};
 use crate::ident::Name;
 use crate::proto::Liveness;
+use crate::services::OneService;
 use crate::views::filter::Filter;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct TargetsQuery {
-    service: Option<Name>,
+    service: Option<OneService>,
 }
 
 #[derive(Debug, Serialize)]
@@ -49,7 +50,7 @@ pub(super) fn route(metrics_port: Option<u16>) -> MethodRouter<Handle> {
                 _ => Client::Local,
             };
             let groups = match query?.0.service {
-                Some(service) => instances(&agent, &service, client).await,
+                Some(OneService(service)) => instances(&agent, &service, client).await,
                 None => agents(&agent, metrics_port.ok_or(Problem::NoMetricsPort)?, client).await,
             };
             groups.map(Json)

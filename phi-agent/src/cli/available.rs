@@ -1,6 +1,7 @@
 //! `phi available`: the members or instances that a program should use now.
 
 mod changes;
+mod reasons;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use super::{SocketArg, connect, limited, members};
 use crate::api::ask_error::AskError;
 use crate::api::client::{ApiClient, escape};
 use crate::driver::clock;
-use crate::ident::Name;
+use crate::services::Selector;
 use crate::views::available::{AvailableView, StaleView};
 use changes::ChangeLog;
 
@@ -29,9 +30,10 @@ const RETRY: Duration = Duration::from_secs(2);
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct AvailableArgs {
-    /// List the usable instances of this service [default: the members that are up]
+    /// List the usable instances of this service, or of all that match a pattern such as '/web-*'
+    /// [default: the members that are up]
     #[arg(value_name = "/SERVICE", value_parser = service)]
-    service: Option<Name>,
+    service: Option<Selector>,
 
     /// Leave out those whose suspicion has reached this level; 2 is the first warning
     #[arg(long, value_name = "LEVEL", value_parser = level)]
@@ -71,7 +73,10 @@ const AFTER_HELP: &str = "\
 Examples:
 
   phi available /web                                  List the servers to send requests to
+  phi available '/web-*'                              The same for web-1, web-2 and so on
   phi available /web --below 2 -f --exec ./update     Update a proxy at the first warning
+
+Without --json, standard error says why the others are left out.
 
 A handler receives the list as JSON, and the level of --below in PHI_EVENT_BELOW. It gets only the
 newest list, and runs again after 2 s if it fails. Standard error says who left or entered the list.
@@ -91,9 +96,9 @@ enum Line {
 /// The newest list, once there is one.
 type Newest = Option<AvailableView>;
 
-fn service(text: &str) -> Result<Name, String> {
+fn service(text: &str) -> Result<Selector, String> {
     let name = text.strip_prefix('/').ok_or_else(|| format!("write a service as /{text}"))?;
-    name.parse::<Name>().map_err(|error| error.to_string())
+    name.parse::<Selector>().map_err(|error| error.to_string())
 }
 
 fn level(text: &str) -> Result<f64, &'static str> {
@@ -108,14 +113,18 @@ pub(super) async fn run(args: &AvailableArgs) -> Exit {
 async fn try_run(args: &AvailableArgs) -> Result<(), Exit> {
     let client = connect::client(&args.socket)?;
     if !args.follow {
-        let list = ask(&client, &args.query()).await?;
-        let text = if args.json { exit::json(&list)? } else { table(&list) + "\n" };
-        return Err(exit::print(&text));
+        let list = client.available(&args.query()).await.map_err(|error| args.failure(error))?;
+        if args.json {
+            return Err(exit::print(&exit::json(&without_reasons(&list))?));
+        }
+        let end = exit::print(&(table(&list) + "\n"));
+        reasons::print(&client, &list).await;
+        return Err(end);
     }
     let (sender, lists) = watch::channel(None);
     let reading = read(&client, args, sender);
     let Some(program) = &args.exec else {
-        return tokio::try_join!(reading, print_all(lists, args.json)).map(drop);
+        return tokio::try_join!(reading, print_all(&client, lists, args.json)).map(drop);
     };
     let handler = Handler::new(program, args.limit);
     let handling = handle_all(lists, &handler, args.below);
@@ -124,13 +133,26 @@ async fn try_run(args: &AvailableArgs) -> Result<(), Exit> {
 
 /// Returns the list for `query` once.
 pub(super) async fn ask(client: &ApiClient, query: &str) -> Result<AvailableView, Exit> {
-    match client.available(query).await {
-        Err(AskError::Refused { status: 503, detail, .. }) => Err(Exit::CannotTell(detail)),
-        answer => answer.map_err(Exit::from),
+    client.available(query).await.map_err(failure)
+}
+
+fn failure(error: AskError) -> Exit {
+    if let AskError::Refused { status: 503, detail, .. } = error {
+        return Exit::CannotTell(detail);
     }
+    Exit::from(error)
 }
 
 impl AvailableArgs {
+    fn failure(&self, error: AskError) -> Exit {
+        let is_pattern = self.service.as_ref().is_some_and(Selector::is_pattern);
+        // All arguments are legal, so only an older agent rejects them. It blames the name.
+        if is_pattern && matches!(error, AskError::Refused { status: 400, .. }) {
+            return Exit::Failed("this agent is too old for a pattern; upgrade it".to_owned());
+        }
+        failure(error)
+    }
+
     fn query(&self) -> String {
         let parts = [
             self.service.as_ref().map(|service| format!("service={service}")),
@@ -149,7 +171,8 @@ async fn read(
     newest: watch::Sender<Newest>,
 ) -> Result<(), Exit> {
     let query = args.query();
-    let mut lines = open(|| client.follow_available(&query)).await?;
+    let opened = open(|| client.follow_available(&query)).await;
+    let mut lines = opened.map_err(|error| args.failure(error))?;
     let mut said = None;
     loop {
         match lines.next().await {
@@ -179,12 +202,19 @@ fn replace(known: &mut Newest, list: AvailableView) -> bool {
     !is_same
 }
 
-async fn print_all(mut lists: watch::Receiver<Newest>, is_json: bool) -> Result<(), Exit> {
+async fn print_all(
+    client: &ApiClient,
+    mut lists: watch::Receiver<Newest>,
+    is_json: bool,
+) -> Result<(), Exit> {
     let mut screen = Screen::new();
     while lists.changed().await.is_ok() {
         let Some(list) = lists.borrow_and_update().clone() else { continue };
         let text = if is_json { one_line(&list) } else { table(&list) + "\n" };
         screen.print(&text).map_err(|_reader_is_gone| Exit::Done)?;
+        if !is_json {
+            reasons::print(client, &list).await;
+        }
     }
     Ok(())
 }
@@ -219,15 +249,19 @@ async fn handle_all(
 }
 
 fn one_line(list: &AvailableView) -> String {
-    // The reasons are for the log. Without them, equal lists have equal lines.
-    serde_json::to_string(&AvailableView { left_out: None, ..list.clone() }).unwrap_or_default()
+    serde_json::to_string(&without_reasons(list)).unwrap_or_default()
+}
+
+/// Returns what programs get. The reasons are for people; without them, equal lists read the same.
+fn without_reasons(list: &AvailableView) -> AvailableView {
+    AvailableView { left_out: None, ..list.clone() }
 }
 
 fn table(list: &AvailableView) -> String {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_header(["NAME", "ADDRESS", "LABELS"]);
     for target in &list.available {
-        table.add_row([target.name.to_string(), target.address(), members::labels(&target.labels)]);
+        table.add_row([target.title(), target.address(), members::labels(&target.labels)]);
     }
     let mut lines: Vec<String> = table.lines().map(|line| line.trim().to_owned()).collect();
     if list.available.is_empty() {

@@ -7,7 +7,7 @@ use comfy_table::{Table, presets};
 use super::exit::{self, Exit};
 use super::{SocketArg, available, connect, formats};
 use crate::api::client::ApiClient;
-use crate::diagnosis::services::{advice, local_only, unchecked};
+use crate::diagnosis::services::{advice, notes, unchecked};
 use crate::diagnosis::words::{coarse, exact_time, level, time};
 use crate::services::verdict::{Question, Who};
 use crate::services::{ServiceReason, ServiceState};
@@ -182,8 +182,7 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
         lines.push(format!("{word:<5} {time}  {}", change(&event.service)));
     }
     lines.extend(is_troubled(it).then(|| format!("Do    {}", advice(it))));
-    let notes = [local_only, unchecked].map(|note| note(std::slice::from_ref(it)));
-    lines.extend(notes.iter().flatten().map(|note| format!("Note  {note}")));
+    lines.extend(notes(std::slice::from_ref(it)).iter().map(|note| format!("Note  {note}")));
     lines.join("\n") + "\n"
 }
 

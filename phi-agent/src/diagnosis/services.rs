@@ -29,8 +29,7 @@ impl Status {
         let note = format!("Services: {}; see `phi services`", counts.join(", "));
         self.notes.extend((!all.is_empty()).then_some(note));
         self.notes.extend(in_maintenance(all));
-        self.notes.extend(local_only(all));
-        self.notes.extend(unchecked(all));
+        self.notes.extend(notes(all));
         self
     }
 }
@@ -114,8 +113,41 @@ fn in_maintenance(all: &[ServiceView]) -> Option<String> {
     (!names.is_empty()).then(|| format!("In maintenance, without alarms: {}", few(&names)))
 }
 
+/// Returns what people should know about services, although it raises no alarm.
+pub(crate) fn notes(all: &[ServiceView]) -> Vec<String> {
+    without_requests(all).into_iter().chain(local_only(all)).chain(unchecked(all)).collect()
+}
+
+/// Returns the notes about servers that are up, but may be missing from the list to route by.
+pub(crate) fn without_requests(all: &[ServiceView]) -> Vec<String> {
+    refusing(all).into_iter().chain(flapping(all)).collect()
+}
+
+/// Returns the first few services that are `wanted`, if any is.
+fn named(all: &[ServiceView], wanted: impl Fn(&&ServiceView) -> bool) -> Option<String> {
+    let paths: Vec<_> = all.iter().filter(wanted).map(ServiceView::path).collect();
+    (!paths.is_empty()).then(|| few(&paths))
+}
+
+fn refusing(all: &[ServiceView]) -> Option<String> {
+    let names = named(all, |service| service.port_refuses)?;
+    Some(format!(
+        "Refuses connections: {names}. The program runs, but gets no requests until its port \
+         accepts. If it no longer uses that port, correct `--port`"
+    ))
+}
+
+fn flapping(all: &[ServiceView]) -> Option<String> {
+    // A service that is down is a problem of its own.
+    let names = named(all, |service| service.flaps && service.state == ServiceState::Up)?;
+    Some(format!(
+        "Flaps: {names}. It went down three times within a minute. If enough other servers are \
+         steady, it gets no requests until it has been up for 30 s"
+    ))
+}
+
 /// Returns a note that names the services which no other host can use.
-pub(crate) fn local_only(all: &[ServiceView]) -> Option<String> {
+fn local_only(all: &[ServiceView]) -> Option<String> {
     let paths: Vec<_> = all.iter().filter(|it| it.local_only).map(ServiceView::path).collect();
     let names: Vec<_> = paths.iter().map(String::as_str).collect();
     (!names.is_empty()).then(|| {

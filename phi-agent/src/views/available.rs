@@ -19,8 +19,8 @@ pub(crate) struct AvailableView {
     /// Whether the list also has instances that fail their check. It is absent without a floor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) below_floor: Option<bool>,
-    /// Only in a stream: why the others were left out when the list changed, by their ids. It has
-    /// no names, so that a search of the line for a name finds only what is listed.
+    /// Why the others are left out, by their [`entry_key`]. It has no names of hosts, so that a
+    /// search of the line for one finds only what is listed. Older agents do not always say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) left_out: Option<BTreeMap<String, String>>,
 }
@@ -30,6 +30,9 @@ pub(crate) struct AvailableView {
 pub(crate) struct TargetView {
     pub(crate) name: Name,
     pub(crate) id: String,
+    /// Only in the list of a pattern.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) service: Option<Name>,
     /// The address of the member's agent.
     pub(crate) addr: SocketAddr,
     /// Where clients connect.
@@ -47,7 +50,24 @@ pub(crate) struct StaleView {
     pub(crate) why: String,
 }
 
+/// Returns `ID`, or `ID/SERVICE` in the list of a pattern.
+pub(crate) fn entry_key(id: &str, service: Option<&Name>) -> String {
+    match service {
+        Some(service) => format!("{id}/{service}"),
+        None => id.to_owned(),
+    }
+}
+
 impl TargetView {
+    pub(crate) fn key(&self) -> String {
+        entry_key(&self.id, self.service.as_ref())
+    }
+
+    /// Returns `HOST`, or `HOST/SERVICE` in the list of a pattern.
+    pub(crate) fn title(&self) -> String {
+        entry_key(self.name.as_str(), self.service.as_ref())
+    }
+
     /// Returns where clients connect, for people.
     pub(crate) fn address(&self) -> String {
         match self.port {
@@ -62,6 +82,7 @@ impl From<&Target> for TargetView {
         Self {
             name: target.name.clone(),
             id: target.id.to_string(),
+            service: target.service.clone(),
             addr: target.addr,
             ip: target.ip,
             port: target.port,

@@ -9,7 +9,7 @@ use super::value::{MonoNs, seconds, wall};
 use crate::driver::{ServiceSnapshot, finite};
 use crate::ident::Name;
 use crate::services::verdict::{Ground, Question, Verdict, Who};
-use crate::services::{ServiceEvent, ServiceObservation, ServiceReason, ServiceState};
+use crate::services::{Exclusion, ServiceEvent, ServiceObservation, ServiceReason, ServiceState};
 
 /// `GET /v1/services`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -71,6 +71,12 @@ pub(crate) struct ServiceView {
     /// Whether the server has refused its check.
     #[serde(default)]
     pub(crate) check_refused: bool,
+    /// Whether it has gone down so often that a list may leave it out.
+    #[serde(default)]
+    pub(crate) flaps: bool,
+    /// Whether it is up, but its port refuses connections.
+    #[serde(default)]
+    pub(crate) port_refuses: bool,
 }
 
 /// A change of a service.
@@ -193,6 +199,8 @@ impl ServiceView {
             message: it.message.clone(),
             declared: it.is_declared,
             check_refused: it.refuses_check,
+            flaps: it.flaps(),
+            port_refuses: it.is_port_closed(),
         }
     }
 
@@ -216,11 +224,15 @@ impl ServiceView {
 
     /// Returns what a list must say next to the state. A plain `up` needs no words.
     pub(crate) fn remark(&self) -> Option<String> {
-        if self.state == ServiceState::Up {
-            self.local_only.then(|| "it listens only on loopback".to_owned())
-        } else {
-            Some(self.story())
+        if self.state != ServiceState::Up {
+            return Some(self.story());
         }
+        let exclusions = [
+            (self.local_only, Exclusion::LocalOnly),
+            (self.port_refuses, Exclusion::PortRefuses),
+            (self.flaps, Exclusion::Flapping),
+        ];
+        exclusions.into_iter().find_map(|(applies, why)| applies.then(|| why.to_string()))
     }
 
     /// Returns `host/service`.

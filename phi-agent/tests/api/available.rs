@@ -155,6 +155,39 @@ async fn below_its_floor_the_list_has_all_candidates_and_says_so() {
 }
 
 #[tokio::test]
+async fn a_pattern_makes_one_list_whose_entries_name_their_service() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [a, b, _c] = three().await;
+    let (socket, _stop) = serve(&a, dir.path());
+    let mut lists = Stream::open(&socket, "/v1/available?service=web-*&follow=true").await;
+    for (name, port) in [("web-2", 82), ("web-1", 81), ("web", 80), ("webmail", 83)] {
+        report(&b.handle(), name, port, ServiceReason::Alive).await;
+    }
+    report(&a.handle(), "web-3", 84, ServiceReason::Alive).await;
+    let list = lists.until_ports(&[84, 81, 82]).await;
+    check("Available", &list);
+    assert_eq!(list["available"][1]["service"], "web-1");
+    let id = list["available"][1]["id"].as_str().expect("an id");
+
+    report(&b.handle(), "web-1", 81, ServiceReason::Ended).await;
+    lists.until_ports(&[84, 82]).await;
+    let get = async |target: &str| ask(&socket, "GET", target, 1).await.remove(0);
+    for (service, key) in [("web-*", format!("{id}/web-1")), ("web-1", id.to_owned())] {
+        let answer = get(&format!("/v1/available?service={service}")).await;
+        let reasons = answer["left_out"].as_object().expect("reasons");
+        assert!(reasons.keys().eq([&key]), "{answer}");
+    }
+    let plain = get("/v1/available?service=web-2").await;
+    assert_eq!((plain["available"][0].get("service"), &plain["left_out"]), (None, &json!({})));
+
+    for route in ["targets?service=", "service-events?service=", "verdict?who=/"] {
+        let problem = get(&format!("/v1/{route}web-*")).await;
+        assert!(problem["detail"].as_str().expect("text").contains("no pattern"), "{problem}");
+    }
+    assert_eq!(get("/v1/available?service=*-1").await["code"], "bad-query");
+}
+
+#[tokio::test]
 async fn an_agent_that_has_met_nobody_has_no_list_and_says_why() {
     let dir = tempfile::tempdir().expect("a directory");
     let silent = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");

@@ -87,6 +87,70 @@ fn a_closed_port_and_a_maintenance_take_a_running_program_out_with_a_reason() {
     follower.warning(&format!("left the list: db ({addr}): it is in maintenance"));
 }
 
+/// Returns all that a command prints: first its standard output, and then its standard error.
+fn said(host: &Host, command: &str) -> [String; 2] {
+    let output = host.phi(command).output().expect("it runs");
+    [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("text"))
+}
+
+#[test]
+#[cfg(all(target_os = "linux", not(phi_portable)))]
+fn a_restarted_server_waits_for_its_port_and_the_commands_say_so() {
+    let host = Host::start();
+    let server = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let addr = server.local_addr().expect("bound");
+    let flags = format!("--port {} -- sleep", addr.port());
+    let first_run = host.beat(&flags, "600");
+    host.stays("up"); // meanwhile, the agent finds the port open
+    assert!(!said(&host, "status")[0].contains("Refuses"));
+    assert_eq!(said(&host, "available /job")[1], "");
+    send(first_run.pid(), SIGTERM);
+    host.until("ended");
+    drop(server);
+
+    let _second_run = host.beat(&flags, "600");
+    host.until("up");
+    let why = "phi: left out: db: its port refuses connections\n";
+    assert_eq!(said(&host, "available /job"), ["None is available.\n", why]);
+    let [json, errors] = said(&host, "available /job --json");
+    assert!(!json.contains("left_out") && errors.is_empty(), "{json}{errors}");
+    for command in ["status", "status db", "status db/job"] {
+        assert!(said(&host, command)[0].contains("Refuses connections: db/job"), "{command}");
+        assert_eq!(host.code(command), 0, "{command}");
+    }
+    let _server = TcpListener::bind(addr).expect("it is still free");
+    until("it is listed", || list(&host, "").contains("db"));
+}
+
+#[test]
+fn the_commands_say_which_server_of_a_pattern_flaps() {
+    let host = Host::start();
+    for name in ["job-1", "job-2", "job-3"] {
+        assert_eq!(host.code(&format!("beat {name} --every 1h")), 0);
+    }
+    let follower = Run::start(&mut host.phi("available /job-* -f --exec true"));
+    follower.warning("db/job-3");
+    let is_first = |state: &str| said(&host, "status db/job-1")[0].contains(state);
+    for _ in 0..3 {
+        assert!(!said(&host, "status")[0].contains("Flaps"));
+        assert_eq!(host.code("beat job-1 -- false"), 1);
+        until("it is down", || is_first("job-1  DOWN"));
+        assert_eq!(host.code("beat job-1 --every 1h"), 0);
+        until("it is up", || is_first("job-1  up"));
+    }
+    follower.warning("left the list: db/job-1");
+    let [table, why] = said(&host, "available /job-*");
+    assert!(table.contains("db/job-2") && !table.contains("job-1"), "{table}");
+    assert_eq!(why, "phi: left out: db/job-1: it flaps\n");
+    assert!(said(&host, "status")[0].contains("Flaps: db/job-1"));
+    assert!(said(&host, "services")[0].contains("it flaps"));
+    for command in
+        ["services /job-*", "status /job-*", "wait /job-* up", "events /job-*", "beat job-*"]
+    {
+        assert!(said(&host, command)[1].contains("takes no pattern"), "{command}");
+    }
+}
+
 #[test]
 fn the_client_of_the_tutorial_runs_as_printed() {
     if Need::Python3.is_missing() {

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from addresses import SECOND_IP, ip, put_behind
 from failover import LEARN_S
-from half_dead import Site
+from half_dead import Site, site_of
 from nat import hosts_with_key, start, state
 from partial import seconds_until
 from testbed import Figures, Host, happens, run, until
@@ -73,6 +73,27 @@ def router_admits_only_service(program: Path) -> Figures:
     return list_behind_router(program, "tcp dport 80 accept; tcp sport 80 accept; reject")
 
 
+def sites_without_icmp(program: Path) -> Figures:
+    """The client is alone in another site. An agent crashes, and later its host dies."""
+    with site_of(program, 5) as site:
+        victim = site.servers[0]
+        site.bed.drop(f"ip daddr {site.client.ip} ip protocol icmp")
+        seen = len(site.lists())
+        victim.stop(signal.SIGKILL)
+        time.sleep(30)
+        reason = site.client.ask(f"GET /v1/members/{victim.name}")["reason"]
+        is_listed = victim.name in site.lists()[-1]
+        changes = len(site.lists()) - seen
+        site.bed.power_off(victim)
+        return {
+            "not_refused": (reason != "refused", 0),
+            "lost": (not is_listed, 0),
+            # The client's own warning can come just before the news of the refusals.
+            "changes": (changes, 2),
+            "out_s": (site.seconds_until_without(victim), 20),
+        }
+
+
 def kill(victim: Host, observers: list[Host], at: str) -> Figures:
     """Kills an agent, which the observers must know `at` this address."""
 
@@ -131,6 +152,7 @@ REFUSALS = (
     router_rejects,
     router_resets,
     router_admits_only_service,
+    sites_without_icmp,
     killed_over_ipv6,
     killed_behind_nat,
     killed_at_second_address,

@@ -43,7 +43,7 @@ def connect(path: Path, limit_s: float | None) -> http.client.HTTPConnection:
 class Proxy:
     """An nginx with the handler and the command of the guide. It keeps each list that it loads."""
 
-    def __init__(self, host: Host, *, is_early: bool) -> None:
+    def __init__(self, host: Host, *, is_early: bool, service: str = "/web") -> None:
         self.folder = host.folder / ("early" if is_early else "plain")
         self.folder.mkdir()
         upstream = self.folder / "web.conf"
@@ -59,10 +59,11 @@ class Proxy:
         script = script.replace("/etc/nginx/conf.d/web.conf", str(upstream))
         script = script.replace("nginx -s", f"nginx -e stderr -p {self.folder} -c nginx.conf -s")
         handler = self.folder / "update-upstream"
-        handler.write_text(f"{script}grep -c server {upstream} >>{self.folder}/sizes\n")
+        handler.write_text(f"{script}grep -c backup {upstream} >>{self.folder}/sizes\n")
         handler.chmod(0o755)
         (self.folder / "sizes").touch()
         command = command.replace("/usr/local/bin/update-upstream", str(handler))
+        command = command.replace(" /web ", f" '{service}' ")
         host.start("available.log", command if is_early else command.replace("--below 2", ""))
 
     def sizes(self) -> list[int]:
@@ -208,7 +209,7 @@ def route_handler(program: Path) -> Figures:
         def has_loaded(server: str) -> bool:
             is_valid = "successful" in own.output("nginx -e stderr -p early -c nginx.conf -t")
             upstream = (proxy.folder / "web.conf").read_text()
-            return is_valid and re.findall(r"server (\S+) max_fails=0;", upstream) == [server]
+            return is_valid and re.findall(r"server (\S+) backup", upstream) == [server]
 
         own.output("phi beat web --every 1h")
         web.output("phi beat web --every 1h --port 81")
@@ -221,6 +222,24 @@ def route_handler(program: Path) -> Figures:
         until(lambda: has_loaded(f"{web.ip}:82"), "the handler runs again")
         own.output("""echo '{"available": [{"ip": "::1", "port": 83}]}' | early/update-upstream""")
         return {"damaged": (not is_kept, 0), "wrong_for_ipv6": (not has_loaded("[::1]:83"), 0)}
+
+
+def route_pattern(program: Path) -> Figures:
+    """Each of three hosts has two servers. The second ones all fail, which is just half."""
+    with testbed(program, 4) as bed:
+        *webs, proxy_host = bed.hosts
+        for web in webs:
+            sick = f"if (-e {web.folder}/sick) {{ return 503; }}"
+            servers = f"server {{ listen 81; return 200; }} server {{ listen 82; {sick} return 200; }}"
+            start_nginx(web, web.folder, servers)
+            web.declare('services.web-1 = { port = 81, http = "/" }\nservices.web-2 = { port = 82, http = "/" }')
+        proxy = Proxy(proxy_host, is_early=True, service="/web-*")
+        until(proxy.lists_all, "the proxy lists all servers")
+        for web in webs:
+            (web.folder / "sick").touch()
+        until(lambda: proxy.sizes()[-1] == len(webs), "the proxy lists the first servers")
+        time.sleep(1)  # nginx reloads
+        return {"failed_requests": (proxy.failed_requests(5), 0)}
 
 
 class Follower:
@@ -327,4 +346,4 @@ def scheduler(program: Path) -> Figures:
     }
 
 
-ROUTING = (route, route_retries, route_floor, route_handler, early_warning, scheduler)
+ROUTING = (route, route_retries, route_floor, route_handler, route_pattern, early_warning, scheduler)

@@ -47,7 +47,7 @@ mod thread;
 
 pub use crate::engine::Stale;
 #[doc(hidden)]
-pub use crate::engine::{Relabelled, Route, Target};
+pub use crate::engine::{LeftOut, Relabelled, Route, Target};
 #[doc(hidden)]
 pub use agent::available::Availability;
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};

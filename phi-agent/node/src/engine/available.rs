@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Node, Suspicion};
 use crate::services::route::{self, Candidate, Facts};
-use crate::services::{Exclusion, Listing, Query, ServiceObservation};
+use crate::services::{Exclusion, Listing, Query, Selector, ServiceObservation};
 use crate::wire::Labels;
 
 /// The answer to a [`Query`].
@@ -19,7 +19,17 @@ pub struct Route {
     /// Whether the list ignores the health checks. `None` without a floor.
     pub below_floor: Option<bool>,
     /// The other members or instances that the query selects.
-    pub left_out: Vec<(NodeId, Exclusion)>,
+    pub left_out: Vec<LeftOut>,
+}
+
+/// A member or an instance that is not in the list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct LeftOut {
+    pub id: NodeId,
+    /// Only for a pattern, as in a [`Target`].
+    pub service: Option<Name>,
+    pub why: Exclusion,
 }
 
 /// A member, or an instance of a service on it.
@@ -28,6 +38,8 @@ pub struct Route {
 pub struct Target {
     pub name: Name,
     pub id: NodeId,
+    /// Only for a pattern, which can match several instances on one member.
+    pub service: Option<Name>,
     /// The address of the member's agent.
     pub addr: SocketAddr,
     /// Where the instance listens. For a member, this is where its agent does.
@@ -63,10 +75,13 @@ impl<'a> Sources<'a> {
             None => self.members(),
         };
         let selection = route::select(candidates, query);
-        let explain =
-            |candidate: &Candidate<'_, Item<'_>>| (candidate.item.id, exclusion(candidate, query));
+        let explain = |candidate: &Candidate<'_, Item<'_>>| LeftOut {
+            id: candidate.item.id,
+            service: candidate.item.matched_service(query),
+            why: exclusion(candidate, query),
+        };
         Route {
-            targets: selection.listed.iter().map(target).collect(),
+            targets: selection.listed.iter().map(|candidate| target(candidate, query)).collect(),
             below_floor: selection.below_floor,
             left_out: selection.left_out.iter().map(explain).collect(),
         }
@@ -78,7 +93,7 @@ impl<'a> Sources<'a> {
         ids.filter_map(|id| self.member(id)).collect()
     }
 
-    fn instances(self, service: &'a Name) -> Vec<Candidate<'a, Item<'a>>> {
+    fn instances(self, service: &Selector) -> Vec<Candidate<'a, Item<'a>>> {
         let candidate = |instance: &'a ServiceObservation| {
             let host = self.member(instance.id)?;
             Some(Candidate {
@@ -88,7 +103,7 @@ impl<'a> Sources<'a> {
                 level: instance.listed_level(host.level),
             })
         };
-        self.listing.named(service).filter_map(candidate).collect()
+        self.listing.selected(service).into_iter().filter_map(candidate).collect()
     }
 
     fn member(self, id: NodeId) -> Option<Candidate<'a, Item<'a>>> {
@@ -101,19 +116,28 @@ impl<'a> Sources<'a> {
         Some(Candidate {
             item: Item { name, id, addr, liveness, instance: None },
             labels,
-            facts: if liveness == Liveness::Up { Facts::HEALTHY } else { Facts::RULED_OUT },
+            facts: if liveness == Liveness::Up { Facts::STEADY } else { Facts::RULED_OUT },
             level: self.node.suspicion(id, self.now),
         })
     }
 }
 
-fn target(candidate: &Candidate<'_, Item<'_>>) -> Target {
+impl Item<'_> {
+    /// Returns the name of its service, if `query` is a pattern.
+    fn matched_service(&self, query: &Query) -> Option<Name> {
+        let is_pattern = query.service.as_ref().is_some_and(Selector::is_pattern);
+        self.instance.filter(|_| is_pattern).map(|instance| instance.name.clone())
+    }
+}
+
+fn target(candidate: &Candidate<'_, Item<'_>>, query: &Query) -> Target {
     let Item { name, id, addr, instance, .. } = candidate.item;
     let (ip, port) = match instance {
         Some(instance) => (instance.ip_on(addr), instance.port),
         None => (addr.ip(), Some(addr.port())),
     };
-    Target { name: name.clone(), id, addr, ip, port, labels: candidate.labels.clone() }
+    let service = candidate.item.matched_service(query);
+    Target { name: name.clone(), id, service, addr, ip, port, labels: candidate.labels.clone() }
 }
 
 fn exclusion(candidate: &Candidate<'_, Item<'_>>, query: &Query) -> Exclusion {

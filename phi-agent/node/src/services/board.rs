@@ -11,7 +11,8 @@ use super::exclusion::Exclusion;
 use super::failure;
 use super::reading::{changes_at, services_of};
 use super::removed::{Instance, Removed};
-use super::route::{Facts, Needs};
+use super::route::{Facts, Reserve};
+use super::selector::Selector;
 use super::usability::{Seen, Usability};
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
@@ -106,18 +107,18 @@ impl Listing {
 
     /// Returns a copy with the levels of this moment.
     pub(crate) fn rated(&self, node: &Node, now: Timestamp) -> Self {
-        let mut needs: BTreeMap<&Name, Needs> = BTreeMap::new();
+        let mut reserves: BTreeMap<&Name, Reserve> = BTreeMap::new();
         // Only the level of an instance with weak evidence depends on the other instances.
         for doubtful in self.iter().filter(|instance| instance.facts().evidence.is_weak()) {
             let all = self.named(&doubtful.name).map(ServiceObservation::facts);
-            needs.entry(&doubtful.name).or_insert_with(|| Needs::of(all));
+            reserves.entry(&doubtful.name).or_insert_with(|| Reserve::of(all));
         }
         let mut copy = self.clone();
         for (id, instances) in &mut copy.0 {
             let host = node.suspicion(*id, now);
             let level = |instance: &ServiceObservation| {
-                let needs = needs.get(&instance.name).copied().unwrap_or_default();
-                instance.usability.level(host, needs)
+                let reserve = reserves.get(&instance.name).copied().unwrap_or_default();
+                instance.usability.level(host, reserve)
             };
             // Most levels are unchanged, and their lists stay shared.
             if instances.iter().all(|instance| instance.suspicion == level(instance)) {
@@ -133,6 +134,17 @@ impl Listing {
     /// Returns the instances of the service `name`.
     pub(crate) fn named(&self, name: &Name) -> impl Iterator<Item = &ServiceObservation> {
         self.0.values().filter_map(move |host| find(host, name))
+    }
+
+    /// Returns the instances of all services that `selector` matches.
+    pub(crate) fn selected(&self, selector: &Selector) -> Vec<&ServiceObservation> {
+        match selector {
+            // Most lists are for one name, which needs no walk through all services of each host.
+            Selector::Name(name) => self.named(name).collect(),
+            Selector::Prefix(_) => {
+                self.iter().filter(|instance| selector.matches(&instance.name)).collect()
+            }
+        }
     }
 }
 
@@ -211,7 +223,7 @@ impl Board {
             };
             new.usability = old.map_or(Usability::UNSEEN, |old| old.usability).after(seen);
             // The level in an event is about this instance alone.
-            new.suspicion = new.usability.level(node.suspicion(id, now), Needs::default());
+            new.suspicion = new.usability.level(node.suspicion(id, now), Reserve::default());
             if is_event || is_newly_failed {
                 events.push(self.emit(new.clone(), is_newly_failed, now));
             }
@@ -277,6 +289,20 @@ impl ServiceObservation {
     #[must_use]
     pub fn is_alarm(&self) -> bool {
         self.state == ServiceState::Down && !self.maintenance
+    }
+
+    /// Returns whether it has gone down so often that a list may leave it out.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn flaps(&self) -> bool {
+        self.usability.facts.flaps
+    }
+
+    /// Returns whether its program runs, while its port refuses connections.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_port_closed(&self) -> bool {
+        self.state == ServiceState::Up && self.usability.is_port_closed
     }
 
     /// Returns what decides whether clients on other hosts should use it.

@@ -176,8 +176,9 @@ impl Entry {
         let has_no_news = !in_maintenance && (own == AgentRestarted || is_unchecked);
         // The disk does not know of a server that stopped after the agent.
         let may_have_stopped = self.watch.reports().is_some_and(Reports::has_last_connect_failed);
+        let was_up = self.published.was_up && has_no_news && !may_have_stopped;
         let new = Service {
-            was_up: self.published.was_up && has_no_news && !may_have_stopped,
+            was_up,
             reason,
             code,
             failed,
@@ -188,7 +189,7 @@ impl Entry {
             is_declared: self.is_declared(),
             refuses_check: !in_maintenance && self.watch.refuses_check(),
             is_fallback: !in_maintenance && self.watch.is_fallback(),
-            is_port_closed: reason == Alive && self.watch.is_port_closed(),
+            is_port_closed: (reason == Alive || was_up) && self.watch.is_port_closed(),
             ..self.published.clone()
         };
         let has_first_message = new.message.is_empty() && !self.message(reason).is_empty();

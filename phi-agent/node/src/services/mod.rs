@@ -29,6 +29,7 @@ mod removed;
 mod report;
 pub(crate) mod route;
 mod saved;
+mod selector;
 mod sources;
 mod streak;
 mod unheard;
@@ -64,6 +65,8 @@ pub use report::{Beat, EVERY, Reporter, Source, TIME_MAX};
 #[doc(hidden)]
 pub use route::Query;
 pub(crate) use saved::{BootId, Calendar, Saved};
+#[doc(hidden)]
+pub use selector::{OneService, Selector, SelectorError};
 #[doc(hidden)]
 pub use streak::FailedChecks;
 pub(crate) use unheard::Unheard;

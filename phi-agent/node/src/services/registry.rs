@@ -148,7 +148,10 @@ impl Registry {
         if is_handed_over {
             entry.uid = uid;
         }
-        let is_port_due = entry.watch.is_port_needed() || entry.watch.is_fallback();
+        // A closed port keeps the server out of the list, so its first connect must not wait.
+        let is_port_due = entry.watch.is_port_needed()
+            || entry.watch.is_fallback()
+            || entry.watch.is_port_closed();
         self.has_news |= must_save || is_handed_over;
         if is_port_due {
             self.look_at = Some(now); // before the program can be started again

@@ -1,14 +1,19 @@
 //! The policy of the list to route by. All other files only collect its facts.
 //!
 //! 1. Take the instances on the hosts with the `label`.
-//! 2. List the healthy ones. While they are fewer than half, add those that flap, and then those
-//!    with weak evidence against them. [`Needs::admit`] has the whole table.
+//! 2. List the healthy ones. While they are fewer than half, add those with weak evidence against
+//!    them. [`Reserve::admits`] has the whole table.
 //! 3. Leave out those whose suspicion is not `below` the level.
 //! 4. Compare the list with the one that would result if all checks passed. If it has less than the
 //!    `floor` of that, ignore the checks: a shared dependency can fail them on all instances.
+//! 5. Drop those that flap, if the list can spare them.
+//!
+//! Damping only saves reloads, so it must never cost a request. That is why it comes last: no other
+//! step knows of it, so it cannot add an instance or trip the floor.
 
 use phi_core::Timestamp;
 
+use super::selector::Selector;
 use crate::ident::Name;
 use crate::proto::Suspicion;
 use crate::wire::Labels;
@@ -20,15 +25,15 @@ pub(crate) fn select<'a, T>(
 ) -> Selection<'a, T> {
     candidates.retain(|candidate| query.selects(candidate.labels));
     let all = || candidates.iter().map(|candidate| candidate.facts);
-    let needs = Needs::of(all());
-    let needs_if_passing = match query.floor {
-        Some(_) => Needs::of(all().map(Facts::as_if_passing)),
-        None => Needs::default(),
+    let reserve = Reserve::of(all());
+    let reserve_if_passing = match query.floor {
+        Some(_) => Reserve::of(all().map(Facts::as_if_passing)),
+        None => Reserve::default(),
     };
 
     let is_listed = |candidate: &Candidate<'_, T>, ignores_checks: bool| {
-        let is_admitted = needs.admit(candidate.facts)
-            || ignores_checks && needs_if_passing.admit(candidate.facts.as_if_passing());
+        let is_admitted = reserve.admits(candidate.facts)
+            || ignores_checks && reserve_if_passing.admits(candidate.facts.as_if_passing());
         is_admitted && query.trusts(candidate.level)
     };
     let below_floor = query.floor.map(|percent| {
@@ -37,30 +42,46 @@ pub(crate) fn select<'a, T>(
         100 * usable < percent * serving
     });
     let ignores_checks = below_floor == Some(true);
-    let left_out =
+    let mut left_out: Vec<_> =
         candidates.extract_if(.., |candidate| !is_listed(candidate, ignores_checks)).collect();
+    // Below the floor, the clients need every instance that they can get.
+    if !ignores_checks {
+        left_out.extend(damp(&mut candidates));
+    }
     Selection { listed: candidates, left_out, below_floor }
 }
 
-/// Which doubtful instances a list needs, because fewer than half would remain without them.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Needs {
-    flapping: bool,
-    /// When the instances with weak evidence became more than half, if they are.
-    reserve_since: Option<Timestamp>,
+/// Takes the instances that flap out of `list` and returns them, if more than half of it is steady.
+///
+/// Exactly half is not enough: a proxy with one server of two has none to retry on.
+fn damp<'a, T>(list: &mut Vec<Candidate<'a, T>>) -> Vec<Candidate<'a, T>> {
+    let steady = list.iter().filter(|candidate| candidate.facts == Facts::STEADY).count();
+    if 2 * steady <= list.len() {
+        return Vec::new();
+    }
+    let damped: Vec<_> = list.extract_if(.., |candidate| candidate.facts.flaps).collect();
+    debug_assert!(damped.is_empty() || steady >= 2, "damping leaves a server to retry on");
+    damped
 }
 
-impl Needs {
-    pub(super) fn admit(self, facts: Facts) -> bool {
+/// The instances with weak evidence against them. A list has them only if fewer than half would
+/// remain without them.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Reserve {
+    /// When they became more than half, if they are.
+    needed_since: Option<Timestamp>,
+}
+
+impl Reserve {
+    pub(super) fn admits(self, facts: Facts) -> bool {
         match (facts.check, facts.evidence) {
             (Check::Fails, _) | (_, EvidenceAgainst::Strong) => false,
             (Check::Passes, EvidenceAgainst::None) => true,
-            (Check::Flaps, EvidenceAgainst::None) => self.flapping,
-            (_, EvidenceAgainst::SilentAgent) => self.reserve_since.is_some(),
+            (Check::Passes, EvidenceAgainst::SilentAgent) => self.needed_since.is_some(),
             // A blip that spreads looks like hosts that power off in turn. So those that left
             // while enough remained stay out, and the later ones keep the list at half.
-            (_, EvidenceAgainst::Timeouts) => {
-                self.reserve_since.is_some_and(|since| facts.clear_until >= since)
+            (Check::Passes, EvidenceAgainst::Timeouts) => {
+                self.needed_since.is_some_and(|since| facts.clear_until >= since)
             }
         }
     }
@@ -68,10 +89,8 @@ impl Needs {
     /// Instances that certainly cannot serve do not count: hosts that were retired last week must
     /// not bring back one that hangs today.
     pub(super) fn of(all: impl Iterator<Item = Facts>) -> Self {
-        let all: Vec<Facts> = all.filter(|facts| facts.check != Check::Fails).collect();
-        let healthy = all.iter().filter(|facts| **facts == Facts::HEALTHY).count();
-        let counted = all.iter().filter(|facts| facts.evidence < EvidenceAgainst::Strong).count();
-        Self { flapping: 2 * healthy < counted, reserve_since: reserve_since(all) }
+        let passing = all.filter(|facts| facts.check == Check::Passes).collect();
+        Self { needed_since: reserve_since(passing) }
     }
 }
 
@@ -100,14 +119,14 @@ pub(crate) struct Facts {
     /// When evidence began to come up. It is [`Timestamp::MAX`] without any, and the origin if this
     /// agent has never seen the instance without.
     pub(super) clear_until: Timestamp,
+    /// Whether it has failed again and again, whatever it does now.
+    pub(super) flaps: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Check {
     Passes,
-    /// It passes now, but has failed again and again.
-    Flaps,
-    /// It has passed before, and the port has accepted connections ever since.
+    /// It fails now, but has passed before, and its port has accepted connections ever since.
     Fails,
 }
 
@@ -128,7 +147,7 @@ pub(super) enum EvidenceAgainst {
 #[doc(hidden)]
 pub struct Query {
     /// Without a service, the list has members.
-    pub service: Option<Name>,
+    pub service: Option<Selector>,
     /// A key and a value that the host must have.
     pub label: Option<(Name, String)>,
     /// The lowest level of suspicion that is left out.
@@ -157,10 +176,15 @@ pub(crate) struct Selection<'a, T> {
 }
 
 impl Facts {
-    pub(crate) const HEALTHY: Self =
-        Self { check: Check::Passes, evidence: EvidenceAgainst::None, clear_until: Timestamp::MAX };
+    /// It passes its check, does not flap, and has no evidence against it.
+    pub(crate) const STEADY: Self = Self {
+        check: Check::Passes,
+        evidence: EvidenceAgainst::None,
+        clear_until: Timestamp::MAX,
+        flaps: false,
+    };
     pub(crate) const RULED_OUT: Self =
-        Self { evidence: EvidenceAgainst::Strong, clear_until: Timestamp::ORIGIN, ..Self::HEALTHY };
+        Self { evidence: EvidenceAgainst::Strong, clear_until: Timestamp::ORIGIN, ..Self::STEADY };
 
     const fn as_if_passing(self) -> Self {
         Self { check: Check::Passes, ..self }

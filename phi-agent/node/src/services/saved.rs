@@ -29,6 +29,9 @@ pub(crate) struct Saved {
     pub(super) grace: Option<Duration>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) port: Option<NonZeroU16>,
+    /// What that port does, if it has ever accepted. A declared check has `passed` instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) port_state: Option<PortState>,
     /// The reason, if it holds without a new report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reason: Option<ServiceReason>,
@@ -77,6 +80,15 @@ pub(crate) struct Saved {
 /// A number that differs for each boot of a host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BootId(pub(crate) u32);
+
+/// What a port does that has accepted connections at some time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum PortState {
+    Open,
+    /// It has refused a connect, or a new run of the program has not accepted one yet.
+    Closed,
+}
 
 /// Why a missing report proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,11 +164,12 @@ impl Saved {
             return Ok(whole);
         }
         // The longest files have no room for these fields. The length only limits a wrong clock,
-        // and only the list to route by needs the other two.
+        // and only the list to route by needs the others.
         let shorten = |service: &Self| Self {
             back_within_s: None,
             fallback: false,
             boot: None,
+            port_state: None,
             ..service.clone()
         };
         serde_json::to_vec(&services.iter().map(shorten).collect::<Vec<_>>())
@@ -171,6 +184,7 @@ impl Saved {
             long_every: None,
             grace: None,
             port: None,
+            port_state: None,
             reason: None,
             code: None,
             message: None,

@@ -8,7 +8,7 @@ use phi_core::Timestamp;
 use super::agentless::{Agentless, Look};
 use super::exclusion::Exclusion;
 use super::flapping::Flapping;
-use super::route::{Check, EvidenceAgainst, Facts, Needs};
+use super::route::{Check, EvidenceAgainst, Facts, Reserve};
 use crate::ident::{Name, NodeId};
 use crate::proto::{Liveness, Member, Node, Reading, Suspicion};
 use crate::wire::service::{Service, ServiceReason};
@@ -20,7 +20,7 @@ pub(super) struct Usability {
     support: Option<Support>,
     agentless: Option<Agentless>,
     flapping: Flapping,
-    is_port_closed: bool,
+    pub(super) is_port_closed: bool,
 }
 
 /// What supports the belief that an instance serves.
@@ -83,17 +83,12 @@ impl Usability {
             self.facts.clear_until.min(seen.now)
         };
         let flapping = self.flapping.after(seen.written, seen.now);
-        let check = if seen.written.is_fallback {
-            Check::Fails
-        } else if flapping.flaps() {
-            Check::Flaps
-        } else {
-            Check::Passes
-        };
-        let facts = Facts { check, evidence, clear_until };
+        let check = if seen.written.is_fallback { Check::Fails } else { Check::Passes };
+        let flaps = flapping.flaps();
+        let facts = Facts { check, evidence, clear_until, flaps };
         if facts != self.facts {
             let (member, service) = (seen.member, &seen.written.name);
-            log!(debug, %member, %service, ?check, ?evidence, "New facts for routing");
+            log!(debug, %member, %service, ?check, ?evidence, flaps, "New facts for routing");
         }
         Self { facts, support, agentless, flapping, is_port_closed }
     }
@@ -109,7 +104,7 @@ impl Usability {
         match (self.facts.check, self.facts.evidence) {
             _ if self.support.is_none() => None,
             _ if self.is_port_closed => Some(Exclusion::PortRefuses),
-            (Check::Flaps, EvidenceAgainst::None) => Some(Exclusion::Flapping),
+            (Check::Passes, EvidenceAgainst::None) if self.facts.flaps => Some(Exclusion::Flapping),
             (_, EvidenceAgainst::None) => None,
             _ => self.agentless.map(Agentless::exclusion),
         }
@@ -126,14 +121,14 @@ impl Usability {
         }
     }
 
-    /// Returns the level that users see, given the `needs` of the whole service.
-    pub(super) fn level(self, host: Suspicion, needs: Needs) -> Suspicion {
+    /// Returns the level that users see, given the `reserve` of the whole service.
+    pub(super) fn level(self, host: Suspicion, reserve: Reserve) -> Suspicion {
         // Flapping, and the closed port of a program that runs, change only the list.
         let is_trusted = self.facts.evidence == EvidenceAgainst::None
             || self.support == Some(Support::Confirmed);
         if self.support.is_none() || self.facts.check == Check::Fails {
             Suspicion::ABSENT
-        } else if is_trusted || needs.admit(self.facts) {
+        } else if is_trusted || reserve.admits(self.facts) {
             self.listed_level(host)
         } else if host >= Suspicion::SUSPECT {
             host // it rises with that of a silent member, until the verdict

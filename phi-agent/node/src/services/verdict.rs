@@ -11,7 +11,8 @@ use super::freshness::Basis;
 #[doc(hidden)]
 pub use super::ground::Ground;
 use super::readiness::Readiness;
-use crate::ident::{Name, ParseNameError};
+use super::selector::OneService;
+use crate::ident::Name;
 use crate::proto::{Liveness, Majority, Member, Node};
 use crate::wire::service::ServiceReason;
 use crate::wire::service::ServiceState::{self, Down, Ended, Unknown, Up};
@@ -241,10 +242,9 @@ impl FromStr for Who {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let name = |text: &str| {
-            let wrong =
-                |error: ParseNameError| format!("write HOST, HOST/SERVICE or /SERVICE; {error}");
-            text.parse().map(Some).map_err(wrong)
+        let name = |text: &str| match text.parse() {
+            Ok(OneService(name)) => Ok(Some(name)),
+            Err(error) => Err(format!("write HOST, HOST/SERVICE or /SERVICE; {error}")),
         };
         Ok(match text.split_once('/') {
             None => Self { host: name(text)?, service: None },

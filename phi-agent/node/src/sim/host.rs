@@ -59,6 +59,8 @@ pub(super) struct Host {
     pub(super) firewalls: u32,
     /// Whether a firewall drops its "port unreachable".
     pub(super) drops_icmp: bool,
+    /// The hosts in another site, which never get that.
+    pub(super) drops_icmp_to: Vec<HostId>,
     /// The firewall in front of the ports of its programs.
     pub(super) rate_limit: Option<RateLimit>,
     pub(super) paused: u32,
@@ -130,6 +132,7 @@ impl Host {
             programs: Vec::new(),
             firewalls: 0,
             drops_icmp: false,
+            drops_icmp_to: Vec::new(),
             rate_limit: None,
             paused: 0,
             suspended: 0,

@@ -73,6 +73,8 @@ pub(super) struct Program {
     pub(super) life: Life,
     /// Whether it fails its check even while its port is open.
     pub(super) fails_check: bool,
+    /// Whether it runs, but has yet to open its port.
+    pub(super) is_port_late: bool,
     /// Since when its life is what it is.
     pub(super) since: Timestamp,
     /// The running reporter.
@@ -93,7 +95,7 @@ pub(super) struct Program {
 
 /// Returns whether a program takes connections on `port`.
 pub(super) fn is_open(programs: &[Program], port: u16) -> bool {
-    programs.iter().any(|it| it.life == Life::Works && it.port.map(NonZeroU16::get) == Some(port))
+    programs.iter().any(|it| it.accepts() && it.port.map(NonZeroU16::get) == Some(port))
 }
 
 /// Returns what an agent finds at a port of its own host, which has the address `ip`. Programs
@@ -130,6 +132,7 @@ impl Program {
             every,
             life: Life::Dead,
             fails_check: false,
+            is_port_late: false,
             since: now,
             token: None,
             unread: None,
@@ -146,8 +149,13 @@ impl Program {
     }
 
     /// Draws how a server with default settings is monitored, and starts it.
-    pub(super) fn server(monitoring: Monitoring, rng: &mut SimRng, now: Timestamp) -> Option<Self> {
-        let drawn = Self::draw(0, rng, now)?;
+    pub(super) fn server(
+        number: u16,
+        monitoring: Monitoring,
+        rng: &mut SimRng,
+        now: Timestamp,
+    ) -> Option<Self> {
+        let drawn = Self::draw(number, rng, now)?;
         let has_port = monitoring != Monitoring::NoPort;
         let has_check = monitoring == Monitoring::PortAndCheck;
         let watch = match drawn.watch {
@@ -156,10 +164,14 @@ impl Program {
             Watch::Heartbeats if has_check => Watch::Settings,
             Watch::Parent | Watch::Check | Watch::Heartbeats | Watch::Settings => drawn.watch,
         };
-        let port = NonZeroU16::new(80).filter(|_| has_port);
+        let port = NonZeroU16::new(80 + number).filter(|_| has_port);
         let mut program = Self { watch, port, grace: None, every: SECOND, ..drawn };
         program.start(rng, now);
         Some(program)
+    }
+
+    fn accepts(&self) -> bool {
+        self.life == Life::Works && !self.is_port_late
     }
 
     /// Ends the program as planned.
@@ -306,7 +318,7 @@ impl Program {
     /// Makes the check of `phi beat --while`, whose result the reports repeat until the next one.
     fn check(&mut self, now: Timestamp) {
         self.checked_at = now;
-        self.has_check_failed = self.life != Life::Works || self.fails_check;
+        self.has_check_failed = !self.accepts() || self.fails_check;
         self.failed_checks.record(self.has_check_failed);
         let pause = self.failed_checks.pause(self.every).unwrap_or(self.every);
         self.check_at = now + pause;

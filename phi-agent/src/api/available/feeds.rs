@@ -88,7 +88,7 @@ impl Follower {
 impl Line {
     fn of(answer: &Answer) -> Self {
         let text = match answer {
-            Ok(list) => line(&list.view_with_reasons()),
+            Ok(list) => line(&list.view()),
             Err(stale) => line(&StaleView::from(*stale)),
         };
         Self { text: text.into(), is_stale: answer.is_err() }

@@ -4,17 +4,16 @@ use std::mem;
 
 use serde::Deserialize;
 
-use crate::driver::{Availability, Handle, Route, Stale, Stopped, Target};
-use crate::ident::Name;
+use crate::driver::{Availability, Handle, LeftOut, Route, Stale, Stopped, Target};
 use crate::proto::Majority;
-use crate::services::Query;
-use crate::views::available::{AvailableView, TargetView};
+use crate::services::{Query, Selector};
+use crate::views::available::{AvailableView, TargetView, entry_key};
 use crate::views::filter::Label;
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct AvailableQuery {
-    service: Option<Name>,
+    service: Option<Selector>,
     label: Option<Label>,
     below: Option<f64>,
     floor: Option<usize>,
@@ -68,17 +67,15 @@ impl PartialEq for List {
 impl List {
     pub(super) fn view(&self) -> AvailableView {
         let mut sorted: Vec<&Target> = self.route.targets.iter().collect();
-        sorted.sort_by_key(|target| (&target.name, target.id));
+        sorted.sort_by_key(|target| (&target.name, target.id, &target.service));
+        let reason = |LeftOut { id, service, why }: &LeftOut| {
+            (entry_key(&id.to_string(), service.as_ref()), why.to_string())
+        };
         AvailableView {
             available: sorted.into_iter().map(TargetView::from).collect(),
             majority: self.majority.into(),
             below_floor: self.route.below_floor,
-            left_out: None,
+            left_out: Some(self.route.left_out.iter().map(reason).collect()),
         }
-    }
-
-    pub(super) fn view_with_reasons(&self) -> AvailableView {
-        let reasons = self.route.left_out.iter().map(|(id, why)| (id.to_string(), why.to_string()));
-        AvailableView { left_out: Some(reasons.collect()), ..self.view() }
     }
 }

@@ -17,7 +17,7 @@ const LINES: Rate = Rate { burst: 30, refill: Duration::from_secs(10) };
 
 #[derive(Debug, Default)]
 pub(super) struct ChangeLog {
-    /// The list as the lines so far describe it: each name and address, with its member's id.
+    /// The list as the lines so far describe it: each name and address, with its key in `left_out`.
     listed: BTreeMap<String, String>,
     is_below_floor: bool,
     /// The lists that have come since the last line.
@@ -52,14 +52,14 @@ impl ChangeLog {
     }
 
     fn take_changes(&mut self, list: &AvailableView) -> Vec<String> {
-        let show = |target: &TargetView| format!("{} ({})", target.name, target.address());
+        let show = |target: &TargetView| format!("{} ({})", target.title(), target.address());
         let listed: BTreeMap<String, String> =
-            list.available.iter().map(|target| (show(target), target.id.clone())).collect();
+            list.available.iter().map(|target| (show(target), target.key())).collect();
         let is_below_floor = list.below_floor == Some(true);
         let mut parts = Vec::new();
         let mut by_reason: BTreeMap<&str, Vec<&String>> = BTreeMap::new();
-        for (shown, id) in self.listed.iter().filter(|(shown, _)| !listed.contains_key(*shown)) {
-            by_reason.entry(reason(id, list)).or_default().push(shown);
+        for (shown, key) in self.listed.iter().filter(|(shown, _)| !listed.contains_key(*shown)) {
+            by_reason.entry(reason(key, list)).or_default().push(shown);
         }
         for (reason, all) in by_reason {
             let left = name_some("left the list", all.into_iter());
@@ -80,11 +80,13 @@ impl ChangeLog {
     }
 }
 
-/// Returns why an entry of the member `id` is no longer in `list`.
-fn reason<'a>(id: &str, list: &'a AvailableView) -> &'a str {
-    match list.left_out.as_ref().map(|reasons| reasons.get(id)) {
+/// Returns why the entry with this `key` is no longer in `list`.
+fn reason<'a>(key: &str, list: &'a AvailableView) -> &'a str {
+    match list.left_out.as_ref().map(|reasons| reasons.get(key)) {
         Some(Some(reason)) => reason,
-        _ if list.available.iter().any(|target| target.id == id) => "its address or name changed",
+        _ if list.available.iter().any(|target| target.key() == key) => {
+            "its address or name changed"
+        }
         Some(None) => "it was removed, or is no longer selected",
         None => "this agent is too old to say why",
     }

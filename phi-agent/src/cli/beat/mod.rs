@@ -26,8 +26,9 @@ use std::time::Duration;
 
 use super::exit::Exit;
 use super::{SocketArg, connect, limited, stderr};
-use crate::ident::{Name, ParseNameError};
+use crate::ident::Name;
 use crate::services::{EVERY, ServiceError};
+use crate::services::{OneService, SelectorError};
 use crate::settings::HumanDuration;
 use crate::views::services::BeatRequest;
 use launch::ChildArgs;
@@ -132,8 +133,9 @@ SIGINT count as a planned stop and raise no alert. The program or health check k
 if the agent is unavailable.";
 
 /// Also takes `/NAME`, so that a name may look like a flag.
-fn name(text: &str) -> Result<Name, ParseNameError> {
-    text.strip_prefix('/').unwrap_or(text).parse()
+fn name(text: &str) -> Result<Name, SelectorError> {
+    let OneService(name) = text.strip_prefix('/').unwrap_or(text).parse()?;
+    Ok(name)
 }
 
 fn every(text: &str) -> Result<Duration, String> {

@@ -12,6 +12,7 @@ use crate::api::view::{MemberView, MembersView};
 use crate::cli::exit::{self, Exit};
 use crate::cli::members::labels;
 use crate::cli::services::change;
+use crate::diagnosis::services::without_requests;
 use crate::diagnosis::words::{self, address, exact_time, later, time, warning};
 use crate::diagnosis::{Bearing, MemberReport, is_about};
 use crate::views::findings::FindingView;
@@ -122,6 +123,7 @@ fn text(
         ("Do", report.advice),
         ("Also", report.namesakes),
         ("Note", words::just_connected(all).map(str::to_owned).into_iter().collect()),
+        ("Note", without_requests(services)),
     ] {
         let words = std::iter::once(word).chain(std::iter::repeat(""));
         lines.extend(words.zip(about).map(|(word, line)| format!("{word:<5} {line}")));

@@ -10,6 +10,7 @@ use crate::wire::service::Place;
 
 mod boots;
 mod fallbacks;
+mod ports;
 
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 const DAY: u64 = 86_400;

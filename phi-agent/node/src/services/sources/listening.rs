@@ -1,54 +1,81 @@
-//! Notices that a running program has closed its port, as nginx does while it drains.
+//! Whether the port of a running program accepts connections. Only the list to route by asks.
 //!
-//! Regular connects could trip a rate limit or fill a log. So the agent reads the kernel's list of
-//! listening sockets, and connects only when that has changed.
+//! A server opens its port some time after its start, and may close it long before its end, as
+//! nginx does while it drains. Regular connects could trip a rate limit or fill a log. So the agent
+//! reads the kernel's list of listening sockets, and connects only when that has changed.
 
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use crate::services::CheckResult;
 use crate::services::check::{Checked, Trigger};
 use crate::services::listeners::Listeners;
+use crate::services::saved::PortState;
 
 /// Between two looks at the kernel's list.
 const LOOK: Duration = Duration::from_secs(1);
-/// Between two connects to a port that refuses. A firewall can open it without a new socket.
+/// Between two connects to a closed port. A firewall or a NAT rule can open it without a socket.
 const RETRY: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Listening {
+    /// `None` until the port has accepted for the first time. It may be for UDP, or out of the
+    /// agent's reach, so its refusals mean nothing.
+    state: Option<PortState>,
     /// The sockets at the last connect.
     listeners: Listeners,
     look_at: Timestamp,
-    /// When to connect again, if the last connect was refused.
-    retry_at: Option<Timestamp>,
+    /// When to connect again, if the port is closed and its sockets stay as they are.
+    retry_at: Timestamp,
 }
 
 impl Listening {
-    pub(super) const fn refuses(&self) -> bool {
-        self.retry_at.is_some()
+    /// Continues with the `state` that an earlier process of the agent has saved.
+    pub(super) fn restore(state: Option<PortState>) -> Self {
+        Self { state, ..Self::default() }
+    }
+
+    /// Returns what holds for the next run of the program, which has yet to open the port.
+    pub(super) fn for_next_run(&self) -> Self {
+        Self::restore(self.state.map(|_| PortState::Closed))
+    }
+
+    pub(super) const fn state(&self) -> Option<PortState> {
+        self.state
     }
 
     pub(super) fn on_result(&mut self, checked: &Checked, now: Timestamp) {
         self.listeners.clone_from(&checked.listeners);
-        self.retry_at = checked.is_refused().then(|| now + RETRY);
+        // A timeout changes nothing: the queue of a busy server may only be full.
+        if checked.result == CheckResult::Passed {
+            self.state = Some(PortState::Open);
+        } else if checked.is_refused() && self.state == Some(PortState::Open) {
+            self.state = Some(PortState::Closed);
+            self.retry_at = now + RETRY;
+        }
     }
 
-    /// Forgets a refusal, because the service has said since then that it is back.
-    pub(super) const fn forget_refusal(&mut self) {
-        self.retry_at = None;
+    /// Records that a connect begins, for whatever reason.
+    pub(super) fn on_connect(&mut self, now: Timestamp) {
+        self.retry_at = now + RETRY;
+    }
+
+    /// Tries a closed port at the next look, because the service has said that it is back.
+    pub(super) const fn hurry(&mut self) {
+        self.retry_at = Timestamp::ORIGIN;
     }
 
     /// Returns the condition for a connect, if a look is due.
     pub(super) fn take_look(&mut self, now: Timestamp) -> Option<Trigger> {
+        if self.state? == PortState::Closed && now >= self.retry_at {
+            self.on_connect(now);
+            return Some(Trigger::Always);
+        }
         if now < self.look_at {
             return None;
         }
         self.look_at = now + LOOK;
-        if self.retry_at.is_some_and(|at| now >= at) {
-            self.retry_at = Some(now + RETRY);
-            return Some(Trigger::Always);
-        }
         Some(Trigger::OtherListeners(self.listeners.clone()))
     }
 }

@@ -215,10 +215,9 @@ impl Watch {
         }
     }
 
-    /// Returns whether a program under `phi beat` has closed a port that was open.
+    /// Returns whether a program under `phi beat` has closed its port, or has yet to open it again.
     pub(super) fn is_port_closed(&self) -> bool {
-        let Self::Reporter(source) = self else { return false };
-        source.reports.port.as_ref().is_some_and(Port::refuses)
+        matches!(self, Self::Reporter(source) if source.is_port_closed())
     }
 
     /// Records that the agent has met a member, and so knows which of its addresses that uses.
@@ -303,10 +302,10 @@ impl Watch {
         {
             source.on_refusal();
         }
-        if let Some(reports) = self.reports_mut() {
-            reports.on_connect(checked, freshness.stamp(), now);
-        }
-        false
+        let Some(reports) = self.reports_mut() else { return false };
+        let before = reports.port_state();
+        reports.on_connect(checked, freshness.stamp(), now);
+        reports.port_state() != before
     }
 
     /// Returns the reporter that keeps others from reporting this service.

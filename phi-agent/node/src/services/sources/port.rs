@@ -36,7 +36,7 @@ pub(super) struct Port {
     whereabouts: Whereabouts,
     /// Whether the service has come back since its address was found, perhaps at another one.
     must_search: bool,
-    listening: Listening,
+    pub(super) listening: Listening,
 }
 
 /// What the port has done since the program crashed.
@@ -69,6 +69,12 @@ impl Port {
     /// Returns a port that counts as closed until a connect works.
     pub(super) fn closed(number: NonZeroU16) -> Self {
         Self { unanswered: u8::MAX, ..Self::new(number) }
+    }
+
+    /// Returns the same port for a new run of the program. That it has worked is no evidence about
+    /// that run, but shows that clients must wait for it.
+    pub(super) fn for_next_run(&self) -> Self {
+        Self { listening: self.listening.for_next_run(), ..Self::new(self.number) }
     }
 
     /// Records the result of a connect. After a crash, `is_gone` says whether no process is left.
@@ -113,7 +119,7 @@ impl Port {
     /// Lets the next connect try all addresses, because the service is up again and may have moved.
     pub(super) const fn search_again(&mut self) {
         self.must_search = true;
-        self.listening.forget_refusal();
+        self.listening.hurry();
     }
 
     /// Tries the port again at once if its address was a guess, which the agent can improve now.
@@ -149,17 +155,13 @@ impl Port {
     /// Returns the condition for a connect, if one may be due.
     pub(super) fn take_connect(&mut self, is_needed: bool, now: Timestamp) -> Option<Trigger> {
         if self.take_turn(is_needed, now) {
+            self.listening.on_connect(now);
             Some(Trigger::Always)
-        } else if self.has_worked && !is_needed {
+        } else if !is_needed {
             self.listening.take_look(now) // these connects are no evidence, and are not counted
         } else {
             None
         }
-    }
-
-    /// Returns whether it was open, and has refused the last connect.
-    pub(super) const fn refuses(&self) -> bool {
-        self.has_worked && self.listening.refuses()
     }
 
     /// Returns whether a connect is due, and counts it. Until the port `is_needed` as evidence,

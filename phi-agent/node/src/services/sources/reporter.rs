@@ -11,7 +11,7 @@ use super::restored::RECONNECT;
 use crate::services::check::{CheckId, OwnCheck};
 use crate::services::failure::{self, Evidence};
 use crate::services::report::{Beat, Reporter, ServiceError};
-use crate::services::saved::{Calendar, Saved};
+use crate::services::saved::{Calendar, PortState, Saved};
 use crate::wire::service::ServiceReason::{self, Alive, Ended, Silent, Unreported};
 
 /// The longest that a silent reporter keeps its name if the agent cannot see its process.
@@ -201,6 +201,12 @@ impl ByReporter {
     /// Records that its port is closed. The next server there must pass a check of its own.
     pub(super) const fn on_refusal(&mut self) {
         self.has_been_up = false;
+    }
+
+    /// Returns whether a port that has accepted before is closed, or has yet to open in this run.
+    pub(super) fn is_port_closed(&self) -> bool {
+        // After a last report, the agent makes no more connects, so nothing could end this.
+        self.is_followed() && self.reports.port_state() == Some(PortState::Closed)
     }
 
     pub(super) fn is_fallback(&self) -> bool {

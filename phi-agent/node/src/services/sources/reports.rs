@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use phi_core::{Calibrated, Detector, Phi, Threshold, Timestamp};
 
+use super::listening::Listening;
 use super::port::Port;
 use super::restored::{RECONNECT, Restored};
 use super::said::Said;
@@ -12,7 +13,7 @@ use crate::services::check::{CheckId, Checked, OwnCheck};
 use crate::services::failure::Evidence;
 use crate::services::freshness::{Basis, Freshness, Stamp};
 use crate::services::report::{Beat, EVERY, ServiceError, TIME_MAX};
-use crate::services::saved::{Calendar, Lost, Saved, Stored};
+use crate::services::saved::{Calendar, Lost, PortState, Saved, Stored};
 use crate::wire::service::ServiceReason::{
     self, AgentRestarted, Alive, DeadlineLost, Detached, Ended, Overdue, Silent, Starting,
 };
@@ -105,6 +106,7 @@ impl Reports {
         it.port = saved.port.map(if it.has_stopped { Port::closed } else { Port::new });
         if let Some(port) = &mut it.port {
             port.was_open = saved.fallback.then_some(true);
+            port.listening = Listening::restore(saved.port_state);
         }
         it.schedule.grace = saved.grace.map(|grace| grace.min(TIME_MAX));
         let grace = it.schedule.grace.unwrap_or_default();
@@ -202,6 +204,7 @@ impl Reports {
         saved.set_every(self.schedule.every);
         saved.grace = self.schedule.grace;
         saved.port = self.port_number();
+        saved.port_state = self.port_state();
         let converted = deadline.map(|at| calendar.unix_ms(at));
         saved.deadline_ms = self.stored_ms(calendar.now).or(converted);
         saved.lost = self.restored.and_then(|it| it.lost).filter(|_| !self.is_overdue());
@@ -253,8 +256,10 @@ impl Reports {
         if beat.reason == Alive {
             self.schedule.warms_up = None;
         }
-        if terms.is_new_port || terms.port != self.port_number() {
+        if terms.port != self.port_number() {
             self.port = terms.port.map(Port::new);
+        } else if terms.is_new_port {
+            self.port = self.port.as_ref().map(Port::for_next_run);
         }
         self.heard = now;
         // A program that hangs sends no heartbeat.
@@ -449,6 +454,11 @@ impl Reports {
 
     pub(super) fn port_number(&self) -> Option<NonZeroU16> {
         self.port.as_ref().map(|port| port.number)
+    }
+
+    /// Returns `None` if the port has never accepted.
+    pub(super) fn port_state(&self) -> Option<PortState> {
+        self.port.as_ref()?.listening.state()
     }
 
     pub(super) const fn every(&self) -> Duration {

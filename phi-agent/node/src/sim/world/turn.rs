@@ -37,7 +37,7 @@ impl World {
         self.trace.bytes(packet.bytes());
         if let Packet::Dial(port) = packet {
             let is_admitted =
-                host.rate_limit.as_mut().is_none_or(|limit| limit.admits(from.host, now));
+                host.rate_limit.as_mut().is_none_or(|limit| limit.admits(from.host, port, now));
             let answer = if is_admitted && is_open(&host.programs, port) {
                 Packet::Accepted
             } else {
@@ -60,6 +60,7 @@ impl World {
         if host.process.is_none() {
             if let Packet::Datagram(bytes) = packet
                 && !host.drops_icmp
+                && !host.drops_icmp_to.contains(&from.host)
                 && host.may_refuse(from.host, now)
             {
                 self.refuse(from, to, bytes);

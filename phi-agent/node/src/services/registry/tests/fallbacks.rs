@@ -1,4 +1,4 @@
-//! Which services a floor may list, and which have closed their port.
+//! Which services a floor may list.
 
 use super::*;
 
@@ -16,12 +16,6 @@ impl Host {
         let restored = saved.iter().map(|service| service.in_boot(Some(BootId(current))));
         self.registry = Registry::restore(restored.collect(), self.calendar());
         self
-    }
-
-    #[track_caller]
-    fn is_port_closed(&mut self, expected: bool) -> &mut Self {
-        assert_eq!(self.services()[0].is_port_closed, expected);
-        self.is(Alive, false)
     }
 
     fn answers(&mut self, result: &CheckResult) -> &mut Self {
@@ -86,17 +80,4 @@ fn a_service_may_still_be_up_after_a_restart_of_its_agent_but_not_after_a_reboot
         host.beat(own("a", 1, Alive)).start_in_boot(1, boot);
         assert_eq!(host.services()[0].was_up, was_up);
     }
-}
-
-#[test]
-fn a_running_program_that_closes_its_port_is_marked_with_few_connects_and_stays_up() {
-    let alive = Beat { port: Some(PORT), ..reported(1, Alive) };
-    let mut host = Host::default();
-    // A port that has never been open may be for UDP.
-    host.repeat(&alive, 3).is_port_closed(false).port(true).repeat(&alive, 9);
-    host.checks = 0;
-    assert_eq!(host.repeat(&alive, 300).is_port_closed(false).checks, 0);
-    host.port(false).repeat(&alive, 1).is_port_closed(true);
-    assert_eq!(host.repeat(&alive, 35).is_port_closed(true).checks, 4);
-    host.port(true).repeat(&alive, 1).is_port_closed(false);
 }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use super::facts::{Agent, Machine};
 use super::steps::Step::{
-    FailCheck, Hang, KillAgent, PassCheck, PowerOff, PowerOn, Resume, StartAgent, StartServer,
-    StopAgent, StopServer, WarmUp,
+    FailCheck, Hang, KillAgent, Launch, PassCheck, PowerOff, PowerOn, Resume, StartAgent,
+    StartServer, StopAgent, StopServer, WarmUp,
 };
-use super::{Monitoring, SECOND, Site};
+use super::steps::Victim;
+use super::{Monitoring, SECOND, Site, Slot};
 
 /// Long enough for each limit of the checker to run out.
 const LONG: Duration = Duration::from_secs(25);
@@ -26,13 +27,15 @@ impl Site {
         self.repair();
     }
 
-    /// Hits one server, or any number of them.
+    /// Hits one host, or any number of them. A fault of servers may spare some on each host.
     fn fault(&mut self) {
         let servers = self.facts.layout.servers;
         let count = if self.rng.chance(0.5) { 1 } else { 1 + self.rng.below(servers) };
         let hosts = self.rng.choose(count, servers);
         let has_checks = self.facts.layout.monitoring == Monitoring::PortAndCheck;
-        match self.rng.below(if has_checks { 16 } else { 10 }) {
+        let mut some = self.facts.slots(|server| hosts.contains(&server.slot.host));
+        some.retain(|slot| slot.program == 0 || self.rng.chance(0.5));
+        match self.rng.below(if has_checks { 18 } else { 11 }) {
             0 => self.take_on(Hang, &hosts, SECOND),
             1 => {
                 self.take_on(Hang, &hosts, SECOND);
@@ -45,25 +48,44 @@ impl Site {
             5 => self.take_on(StopAgent, &hosts, 3 * SECOND),
             6 => self.take_on(KillAgent, &hosts, 3 * SECOND),
             7 => self.take_all(&[StopAgent, StopServer], &hosts, LONG),
-            8 => self.take_on(StopServer, &hosts, SECOND),
+            8 => self.take_on(StopServer, &some, SECOND),
             9 => {} // the trouble hits a healthy site
-            10 | 11 => self.take_on(FailCheck, &hosts, 3 * SECOND),
-            12 => {
-                self.take_on(FailCheck, &hosts, 3 * SECOND);
+            10 => self.open_late(&some),
+            11 | 12 => self.take_on(FailCheck, &some, 3 * SECOND),
+            13 => {
+                self.take_on(FailCheck, &some, 3 * SECOND);
                 self.pass(10 * SECOND);
                 self.take_on(KillAgent, &hosts, 3 * SECOND);
             }
-            13 => self.start_slowly(&hosts),
-            14 => self.reboot_slowly(&hosts),
-            _ => self.flap(&hosts),
+            14 => self.start_slowly(&some),
+            15 => self.reboot_slowly(&hosts),
+            16 => self.flap(&some),
+            _ => {
+                self.flap(&some);
+                // The second fault comes while they are still damped.
+                self.pass_up_to(10 * SECOND);
+                let second = self.rng.below(servers);
+                let step = if self.rng.chance(0.5) { FailCheck } else { PowerOff };
+                self.take(step, second);
+            }
+        }
+    }
+
+    /// Restarts servers, whose ports stay closed until the repair.
+    pub(super) fn open_late(&mut self, servers: &[impl Into<Victim> + Copy]) {
+        self.take_on(StopServer, servers, SECOND);
+        self.pass(2 * SECOND);
+        // Without a port, phi cannot know when a program that runs begins to serve.
+        if self.facts.layout.has_ports() {
+            self.take_on(Launch, servers, 3 * SECOND);
         }
     }
 
     /// Restarts servers, which warm up until the repair. Their ports are closed for a check or two.
-    pub(super) fn start_slowly(&mut self, hosts: &[usize]) {
-        self.take_on(StopServer, hosts, SECOND);
+    pub(super) fn start_slowly(&mut self, servers: &[impl Into<Victim> + Copy]) {
+        self.take_on(StopServer, servers, SECOND);
         self.pass(2 * SECOND);
-        self.take_on(WarmUp, hosts, 3 * SECOND);
+        self.take_on(WarmUp, servers, 3 * SECOND);
     }
 
     /// The same after a power loss. No agent sees a closed port.
@@ -73,14 +95,15 @@ impl Site {
         self.take_all(&[PowerOn, WarmUp, StartAgent], hosts, 3 * SECOND);
     }
 
-    pub(super) fn flap(&mut self, hosts: &[usize]) {
+    pub(super) fn flap(&mut self, servers: &[impl Into<Victim> + Copy]) {
+        let is_hit = |slot: Slot| servers.iter().any(|victim| (*victim).into().covers(slot));
         for outage in 1..=4 + self.rng.below(6) {
-            self.take_on(FailCheck, hosts, SECOND / 2);
+            self.take_on(FailCheck, servers, SECOND / 2);
             self.pass(2 * SECOND);
             if outage == 3 {
-                self.facts.flapping = hosts.to_vec();
+                self.facts.flapping = self.facts.slots(|server| is_hit(server.slot));
             }
-            self.take_on(PassCheck, hosts, SECOND / 2);
+            self.take_on(PassCheck, servers, SECOND / 2);
             self.pass(2 * SECOND);
         }
         // They flap for 30 s more, but an agent that restarts from now on does not know that.
@@ -162,16 +185,17 @@ impl Site {
         self.take_on(Resume, &hung, SECOND);
         let off = self.facts.select(|host| host.machine == Machine::Off);
         self.take_on(PowerOn, &off, 3 * SECOND);
-        let mut starts = [
-            (StartAgent, self.facts.select(|host| host.agent != Agent::Runs)),
-            (StartServer, self.facts.select(|host| host.broken_since.is_some())),
-        ];
-        starts.rotate_left(self.rng.below(2));
-        for (step, hosts) in starts {
-            self.take_on(step, &hosts, 3 * SECOND);
+        let without_agent = self.facts.select(|host| host.agent != Agent::Runs);
+        let broken = self.facts.slots(|server| server.broken_since.is_some());
+        if self.rng.below(2) == 0 {
+            self.take_on(StartAgent, &without_agent, 3 * SECOND);
+            self.take_on(StartServer, &broken, 3 * SECOND);
+        } else {
+            self.take_on(StartServer, &broken, 3 * SECOND);
+            self.take_on(StartAgent, &without_agent, 3 * SECOND);
         }
         // Only its own agent can tell that a check passes again.
-        let sick = self.facts.select(|host| host.sick_for.is_some());
+        let sick = self.facts.slots(|server| server.sick_for.is_some());
         self.take_on(PassCheck, &sick, SECOND);
         self.pass(15 * SECOND);
         self.pass_up_to(10 * SECOND);

@@ -1,22 +1,24 @@
 //! The truth about a site: which servers can serve, and what has become of their agents.
 
+use std::fmt;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::Layout;
+use super::layout::{Layout, Slot};
 
 #[derive(Debug)]
 pub(super) struct Facts {
     pub(super) layout: Layout,
     pub(super) now: Timestamp,
     pub(super) hosts: Vec<HostFacts>,
+    pub(super) all_servers: Vec<ServerFacts>,
     /// Until then, the network has a blip, or the cluster recovers from one.
     pub(super) blip_until: Timestamp,
     /// Two hosts that cannot reach each other, or could not a moment ago.
     pub(super) bad_link: Option<[usize; 2]>,
     /// The servers that all agents have just seen fail three times.
-    pub(super) flapping: Vec<usize>,
+    pub(super) flapping: Vec<Slot>,
 }
 
 #[derive(Clone, Debug)]
@@ -24,18 +26,31 @@ pub(super) struct HostFacts {
     pub(super) machine: Machine,
     pub(super) agent: Agent,
     pub(super) agent_since: Timestamp,
-    /// Since when its server cannot serve, if that is so.
+    /// Whether all other agents have restarted while its own was absent.
+    pub(super) is_missing: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct ServerFacts {
+    pub(super) slot: Slot,
+    /// Since when it cannot serve, if that is so.
     pub(super) broken_since: Option<Timestamp>,
     /// How long its agent has run since the server was last broken or sick, or the agent silent.
     pub(super) reported_for: Duration,
-    /// If its server fails its check although it serves: how long its agent has run since.
+    /// If it fails its check although it serves: how long its agent has run since.
     pub(super) sick_for: Option<Duration>,
-    /// How often its server has stopped or failed its check since its last calm minute.
+    /// How often it has stopped or failed its check since its last calm minute.
     pub(super) outages: u32,
-    /// Whether all other agents have restarted while its own was absent.
-    pub(super) is_missing: bool,
-    /// Whether its agent connects to the port of its server.
+    /// Whether its agent connects to its port.
     pub(super) checks_own_port: bool,
+}
+
+/// All that is true of one server.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Server<'a> {
+    pub(super) number: usize,
+    pub(super) own: &'a ServerFacts,
+    pub(super) host: &'a HostFacts,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,17 +77,21 @@ impl Facts {
             machine: Machine::On,
             agent: Agent::Ended,
             agent_since: now,
+            is_missing: false,
+        };
+        let server = |slot| ServerFacts {
+            slot,
             broken_since: None,
             reported_for: Duration::ZERO,
             sick_for: None,
             outages: 0,
-            is_missing: false,
             checks_own_port: false,
         };
         Self {
             layout,
             now,
             hosts: vec![host; layout.hosts],
+            all_servers: layout.slots().into_iter().map(server).collect(),
             blip_until: now,
             bad_link: None,
             flapping: Vec::new(),
@@ -82,25 +101,35 @@ impl Facts {
     pub(super) fn advance(&mut self, now: Timestamp) {
         let passed = now - self.now;
         self.now = now;
-        for host in &mut self.hosts {
+        for server in &mut self.all_servers {
+            let Some(host) = self.hosts.get(server.slot.host) else { continue };
             if host.agent == Agent::Runs {
-                host.sick_for = host.sick_for.map(|time| time + passed);
+                server.sick_for = server.sick_for.map(|time| time + passed);
             }
-            if host.reported_for > Duration::from_secs(60) {
-                host.outages = 0;
+            if server.reported_for > Duration::from_secs(60) {
+                server.outages = 0;
             }
-            let has_outage = host.broken_since.is_some() || host.sick_for.is_some();
+            let has_outage = server.broken_since.is_some() || server.sick_for.is_some();
             if has_outage || host.is_silent() || host.is_missing {
-                host.reported_for = Duration::ZERO;
+                server.reported_for = Duration::ZERO;
             } else if host.agent == Agent::Runs {
-                host.reported_for += passed;
+                server.reported_for += passed;
             }
         }
     }
 
     /// Returns the servers that the query selects.
-    pub(super) fn servers(&self) -> impl Iterator<Item = &HostFacts> {
-        self.hosts.iter().take(self.layout.selected())
+    pub(super) fn servers(&self) -> impl Iterator<Item = Server<'_>> {
+        let numbered = self.all_servers.iter().enumerate();
+        let selected = numbered.filter(|(_, own)| own.slot.host < self.layout.selected());
+        selected.filter_map(|(number, own)| {
+            Some(Server { number, own, host: self.hosts.get(own.slot.host)? })
+        })
+    }
+
+    /// Returns the servers that are `wanted`, with or without the label.
+    pub(super) fn slots(&self, wanted: impl Fn(&ServerFacts) -> bool) -> Vec<Slot> {
+        self.all_servers.iter().filter(|server| wanted(server)).map(|server| server.slot).collect()
     }
 
     /// Returns the numbers of the hosts that are `wanted`.
@@ -126,5 +155,12 @@ impl HostFacts {
     pub(super) const fn set_agent(&mut self, agent: Agent, now: Timestamp) {
         self.agent = agent;
         self.agent_since = now;
+    }
+}
+
+impl fmt::Display for Server<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Slot { host, program } = self.own.slot;
+        write!(f, "n{host}/s{program}")
     }
 }

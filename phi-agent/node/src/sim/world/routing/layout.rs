@@ -10,14 +10,26 @@ use crate::wire::Labels;
 pub(super) struct Layout {
     pub(super) hosts: usize,
     pub(super) servers: usize,
+    /// So many of the first hosts run several servers, …
+    pub(super) crowded: usize,
+    /// … namely this many each.
+    pub(super) per_crowded_host: usize,
     pub(super) monitoring: Monitoring,
     pub(super) drops_icmp: bool,
     pub(super) has_rate_limit: bool,
     /// The share of all packets that are lost.
     pub(super) loss: f64,
-    /// If clients ask for a label: how many of the first servers have it.
+    /// If clients ask for a label: how many of the first hosts have it.
     pub(super) zone: Option<usize>,
     pub(super) floor: Option<usize>,
+}
+
+/// Where a server runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Slot {
+    pub(super) host: usize,
+    /// Its place among the programs of that host.
+    pub(super) program: usize,
 }
 
 impl Layout {
@@ -39,14 +51,25 @@ impl Layout {
             loss: if rng.chance(0.25) { rng.unit() * 0.05 } else { 0.0 },
             zone: rng.chance(0.3).then(|| 1 + rng.below(servers)),
             floor: rng.chance(0.4).then(|| 25 * (1 + rng.below(4))),
+            crowded: if rng.chance(0.3) { 1 + rng.below(servers) } else { 0 },
+            per_crowded_host: 2 + rng.below(3),
         }
+    }
+
+    /// Returns all servers in the order of their numbers. The first one of each host has the number
+    /// of that host.
+    pub(super) fn slots(self) -> Vec<Slot> {
+        let first = (0..self.servers).map(|host| Slot { host, program: 0 });
+        let others = (1..self.per_crowded_host)
+            .flat_map(|program| (0..self.crowded).map(move |host| Slot { host, program }));
+        first.chain(others).collect()
     }
 
     pub(super) fn has_ports(self) -> bool {
         self.monitoring != Monitoring::NoPort
     }
 
-    /// Returns how many of the first servers the query selects.
+    /// Returns how many of the first hosts the query selects.
     pub(super) fn selected(self) -> usize {
         self.zone.unwrap_or(self.servers)
     }
@@ -55,7 +78,7 @@ impl Layout {
     pub(super) fn query(self) -> Query {
         let key = "zone".parse().ok().filter(|_| self.zone.is_some());
         Query {
-            service: "s0".parse().ok(),
+            service: if self.crowded > 0 { "s*" } else { "s0" }.parse().ok(),
             label: key.map(|key| (key, "a".to_owned())),
             below: Some(2.0),
             floor: self.floor,

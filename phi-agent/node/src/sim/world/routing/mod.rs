@@ -15,7 +15,7 @@ use phi_core::Timestamp;
 
 use super::World;
 use super::script::{self, SECOND, Script};
-use crate::engine::Route;
+use crate::engine::{Route, Target};
 use crate::services::Query;
 use crate::sim::history::{Finding, Moment};
 use crate::sim::outcome::Outcome;
@@ -26,13 +26,13 @@ use crate::sim::scenario::Scenario;
 use crate::sim::workload::{Monitoring, Program, Watch};
 use checker::{Checker, List};
 use facts::Facts;
-use layout::Layout;
+use layout::{Layout, Slot};
 
 const CHECKER: &str = "routing";
 /// The time between two looks at all lists.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// A world whose hosts run one service, and the clients that follow its list on each host.
+/// A world whose hosts run servers, and the clients that follow their list on each host.
 #[derive(Debug)]
 struct Site {
     world: World,
@@ -75,16 +75,18 @@ impl Site {
         let mut world = World::for_script(&sized, seed, with_story);
         world.note_fault(|| format!("{layout:?}"));
         let mut rng = SimRng::new(seed, 1);
-        for (index, host) in world.hosts.iter_mut().enumerate() {
+        for host in &mut world.hosts {
             host.drops_icmp = layout.drops_icmp;
             host.rate_limit = layout.has_rate_limit.then(RateLimit::default);
-            let program = Program::server(layout.monitoring, &mut rng, world.now);
-            host.programs.extend(program.filter(|_| index < layout.servers));
         }
         let mut facts = Facts::new(layout, world.now);
-        for (host, facts) in world.hosts.iter().zip(&mut facts.hosts) {
+        for server in &mut facts.all_servers {
+            let Some(host) = world.hosts.get_mut(server.slot.host) else { continue };
+            let number = u16::try_from(server.slot.program).unwrap_or(u16::MAX);
+            let program = Program::server(number, layout.monitoring, &mut rng, world.now);
             let is_checked = |program: &Program| program.watch != Watch::Heartbeats;
-            facts.checks_own_port = layout.has_ports() && host.programs.iter().all(is_checked);
+            server.checks_own_port = layout.has_ports() && program.as_ref().is_some_and(is_checked);
+            host.programs.extend(program);
         }
         let mut site = Self {
             query: layout.query(),
@@ -128,7 +130,16 @@ impl Site {
 
     fn list_of(&mut self, reader: usize) -> Option<List> {
         let route = self.route_of(reader)?;
-        Some(route.targets.iter().filter_map(|target| self.world.truth.home(target.id)).collect())
+        Some(route.targets.iter().filter_map(|target| self.number_of(target)).collect())
+    }
+
+    /// Returns the number of a listed server.
+    fn number_of(&self, target: &Target) -> Option<usize> {
+        let host = self.world.truth.home(target.id)?;
+        let Some(service) = &target.service else { return Some(host) };
+        let mut programs = self.world.hosts.get(host)?.programs.iter();
+        let slot = Slot { host, program: programs.position(|program| program.name == *service)? };
+        self.facts.all_servers.iter().position(|server| server.slot == slot)
     }
 
     /// Returns the answer of `/v1/available`, unless the agent is stale or does not run.

@@ -1,13 +1,17 @@
 //! What an episode can do to a site. Each step keeps the facts up to date.
 
+use std::fmt;
 use std::time::Duration;
 
-use super::facts::{Agent, Machine};
-use super::{LOOK, SECOND, Site};
+use phi_core::Timestamp;
+
+use super::facts::{Agent, HostFacts, Machine, ServerFacts};
+use super::{LOOK, SECOND, Site, Slot};
 use crate::engine::Input;
 use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
+use crate::sim::workload::Watch;
 use crate::sim::world::script::AWAY_ON_STOP;
 
 /// How long a fault of the network may show in the lists after its end.
@@ -23,6 +27,8 @@ pub(super) enum Step {
     StartServer,
     /// The server opens its port, but neither serves nor passes its check until it has started.
     WarmUp,
+    /// The server's program runs, but opens its port only when it has started.
+    Launch,
     /// The server fails its check, and still serves.
     FailCheck,
     PassCheck,
@@ -30,6 +36,38 @@ pub(super) enum Step {
     Resume,
     PowerOff,
     PowerOn,
+}
+
+/// What a step hits: a host with all its servers, or only one of them.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Victim {
+    host: usize,
+    program: Option<usize>,
+}
+
+impl From<usize> for Victim {
+    fn from(host: usize) -> Self {
+        Self { host, program: None }
+    }
+}
+
+impl From<Slot> for Victim {
+    fn from(Slot { host, program }: Slot) -> Self {
+        Self { host, program: Some(program) }
+    }
+}
+
+impl Victim {
+    pub(super) fn covers(self, slot: Slot) -> bool {
+        self.host == slot.host && self.program.is_none_or(|program| program == slot.program)
+    }
+}
+
+impl fmt::Display for Victim {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "n{}", self.host)?;
+        self.program.iter().try_for_each(|program| write!(f, "/s{program}"))
+    }
 }
 
 impl Step {
@@ -42,6 +80,7 @@ impl Step {
             Self::StopServer => "stop-server",
             Self::StartServer => "start-server",
             Self::WarmUp => "warm-up",
+            Self::Launch => "launch",
             Self::FailCheck => "fail-check",
             Self::PassCheck => "pass-check",
             Self::Hang => "hang",
@@ -53,18 +92,22 @@ impl Step {
 }
 
 impl Site {
-    pub(super) fn take(&mut self, step: Step, number: usize) {
+    pub(super) fn take(&mut self, step: Step, victim: impl Into<Victim>) {
+        let victim: Victim = victim.into();
+        let number = victim.host;
         let id = HostId::new(number);
         // A graceful leave takes a moment, and a service manager waits for it.
         while matches!(step, Step::StartAgent | Step::PowerOff) && self.is_stopping(number) {
             self.pass(LOOK);
         }
-        self.world.note_fault(|| format!("n{number}: {}", step.name()));
+        self.world.note_fault(|| format!("{victim}: {}", step.name()));
         *self.world.tally.occurred.entry(step.name()).or_default() += 1;
-        self.record(step, number);
+        self.record(step, victim);
         let now = self.world.now;
         let Some(host) = self.world.hosts.get_mut(number) else { return };
-        let programs = host.programs.iter_mut();
+        let programs = (0..).zip(&mut host.programs).filter_map(|(place, program)| {
+            victim.covers(Slot { host: number, program: place }).then_some(program)
+        });
         match step {
             Step::StopAgent => {
                 let back_within = Some(AWAY_ON_STOP);
@@ -80,6 +123,14 @@ impl Site {
                 for program in programs {
                     program.start(&mut self.rng, now);
                     program.fails_check = step == Step::WarmUp;
+                    program.is_port_late = false;
+                }
+            }
+            Step::Launch => {
+                // A program that reports for itself does so only when it serves.
+                for program in programs.filter(|program| program.watch != Watch::Heartbeats) {
+                    program.start(&mut self.rng, now);
+                    program.is_port_late = true;
                 }
             }
             Step::FailCheck | Step::PassCheck => {
@@ -96,62 +147,45 @@ impl Site {
         has_ended && self.world.process(HostId::new(number)).is_some()
     }
 
-    fn record(&mut self, step: Step, number: usize) {
+    fn record(&mut self, step: Step, victim: Victim) {
         let now = self.world.now;
-        let Some(host) = self.facts.hosts.get_mut(number) else { return };
-        let agent = match (step, host.agent) {
-            (Step::KillAgent, Agent::Silent) => Agent::Killed,
-            (Step::KillAgent, _) if self.facts.layout.drops_icmp => Agent::Silent,
-            (Step::KillAgent | Step::StopAgent, _) => Agent::Ended,
-            (Step::StartAgent, _) | (Step::Resume, Agent::Silent) => Agent::Runs,
-            (Step::Hang | Step::PowerOff, Agent::Runs) => Agent::Silent,
-            (_, unchanged) => unchanged,
-        };
-        // A boot begins a new silence, in which the host answers.
-        if agent != host.agent || step == Step::PowerOn {
-            host.set_agent(agent, now);
+        if let Some(host) = self.facts.hosts.get_mut(victim.host) {
+            record_of_host(step, host, self.facts.layout.drops_icmp, now);
         }
-        host.is_missing &= agent != Agent::Runs;
-        host.outages += u32::from(matches!(step, Step::StopServer | Step::FailCheck));
-        if matches!(step, Step::FailCheck | Step::PassCheck | Step::StartServer) {
-            host.sick_for = (step == Step::FailCheck).then_some(Duration::ZERO);
-        }
-        host.machine = match step {
-            Step::Hang => Machine::Hung,
-            Step::PowerOff => Machine::Off,
-            Step::Resume | Step::PowerOn => Machine::On,
-            Step::StopAgent
-            | Step::KillAgent
-            | Step::StartAgent
-            | Step::FailCheck
-            | Step::PassCheck => return,
-            Step::StopServer | Step::StartServer | Step::WarmUp => host.machine,
-        };
-        if matches!(step, Step::StartServer | Step::Resume) {
-            host.broken_since = None;
-        } else {
-            host.broken_since.get_or_insert(now);
+        let servers = self.facts.all_servers.iter_mut();
+        for server in servers.filter(|server| victim.covers(server.slot)) {
+            record_of_server(step, server, now);
         }
     }
 
-    /// Takes the same step on each of `hosts`, at random moments `within` this time.
-    pub(super) fn take_on(&mut self, step: Step, hosts: &[usize], within: Duration) {
-        self.take_all(&[step], hosts, within);
+    /// Takes the same step on each of `victims`, at random moments `within` this time.
+    pub(super) fn take_on(
+        &mut self,
+        step: Step,
+        victims: &[impl Into<Victim> + Copy],
+        within: Duration,
+    ) {
+        self.take_all(&[step], victims, within);
     }
 
-    /// Takes `steps` in their order on each of `hosts`, at random moments `within` this time.
-    pub(super) fn take_all(&mut self, steps: &[Step], hosts: &[usize], within: Duration) {
+    /// Takes `steps` in their order on each of `victims`, at random moments `within` this time.
+    pub(super) fn take_all(
+        &mut self,
+        steps: &[Step],
+        victims: &[impl Into<Victim> + Copy],
+        within: Duration,
+    ) {
         let mut plan = Vec::new();
-        for host in hosts {
+        for victim in victims {
             let draw = |_| self.world.now + self.rng.between(Duration::ZERO, within);
             let mut times: Vec<_> = steps.iter().map(draw).collect();
             times.sort_unstable();
-            plan.extend(times.into_iter().zip(steps).map(|(at, step)| (at, *step, *host)));
+            plan.extend(times.into_iter().zip(steps).map(|(at, step)| (at, *step, *victim)));
         }
         plan.sort_by_key(|(at, ..)| *at);
-        for (at, step, host) in plan {
+        for (at, step, victim) in plan {
             self.pass(at - self.world.now);
-            self.take(step, host);
+            self.take(step, victim);
         }
     }
 
@@ -184,4 +218,47 @@ impl Site {
         self.world.switch_cut(0, ways, false);
         self.pass(RECOVERY);
     }
+}
+
+fn record_of_host(step: Step, host: &mut HostFacts, drops_icmp: bool, now: Timestamp) {
+    let agent = match (step, host.agent) {
+        (Step::KillAgent, Agent::Silent) => Agent::Killed,
+        (Step::KillAgent, _) if drops_icmp => Agent::Silent,
+        (Step::KillAgent | Step::StopAgent, _) => Agent::Ended,
+        (Step::StartAgent, _) | (Step::Resume, Agent::Silent) => Agent::Runs,
+        (Step::Hang | Step::PowerOff, Agent::Runs) => Agent::Silent,
+        (_, unchanged) => unchanged,
+    };
+    // A boot begins a new silence, in which the host answers.
+    if agent != host.agent || step == Step::PowerOn {
+        host.set_agent(agent, now);
+    }
+    host.is_missing &= agent != Agent::Runs;
+    host.machine = match (step, host.machine) {
+        (Step::Hang, _) => Machine::Hung,
+        (Step::PowerOff, _) => Machine::Off,
+        (Step::Resume | Step::PowerOn, _) => Machine::On,
+        (_, unchanged) => unchanged,
+    };
+}
+
+fn record_of_server(step: Step, server: &mut ServerFacts, now: Timestamp) {
+    server.outages += u32::from(matches!(step, Step::StopServer | Step::FailCheck));
+    if matches!(step, Step::FailCheck | Step::PassCheck | Step::StartServer) {
+        server.sick_for = (step == Step::FailCheck).then_some(Duration::ZERO);
+    }
+    server.broken_since = match step {
+        Step::StartServer | Step::Resume => None,
+        Step::Hang
+        | Step::PowerOff
+        | Step::PowerOn
+        | Step::StopServer
+        | Step::WarmUp
+        | Step::Launch => server.broken_since.or(Some(now)),
+        Step::StopAgent
+        | Step::KillAgent
+        | Step::StartAgent
+        | Step::FailCheck
+        | Step::PassCheck => server.broken_since,
+    };
 }

@@ -6,6 +6,7 @@ use super::steps::Step::*;
 use super::*;
 use crate::proto::Suspicion;
 
+mod firewalls;
 mod policy;
 mod restarts;
 
@@ -42,6 +43,8 @@ impl Layout {
         Self {
             hosts,
             servers: hosts - 1,
+            crowded: 0,
+            per_crowded_host: 1,
             monitoring: Monitoring::Port,
             drops_icmp: false,
             has_rate_limit: false,
@@ -58,7 +61,7 @@ impl Site {
     }
 
     fn servers(&self) -> Vec<usize> {
-        (0..self.facts.layout.selected()).collect()
+        self.facts.servers().map(|server| server.number).collect()
     }
 
     /// Asserts that the clients of all running agents use all servers but `out`.

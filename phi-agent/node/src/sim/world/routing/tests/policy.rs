@@ -17,7 +17,7 @@ const fn with_floor(layout: Layout) -> Layout {
 impl Site {
     fn reasons(&mut self) -> Vec<Exclusion> {
         let route = self.route_of(self.client()).unwrap();
-        route.left_out.into_iter().map(|(_, reason)| reason).collect()
+        route.left_out.into_iter().map(|left_out| left_out.why).collect()
     }
 
     fn has_first_server_failed(&self) -> bool {
@@ -51,13 +51,14 @@ fn long_too_few_are_counted_among_the_servers_with_the_label() {
 fn long_the_floor_lists_no_server_that_warms_up() {
     // The agents start together. A new one takes a host that still boots for one whose agent has
     // crashed, which is a limit of restarted readers and not of the floor.
+    let restart = |site: &mut Site, hosts: &[usize]| site.start_slowly(hosts);
     let reboot = |site: &mut Site, hosts: &[usize]| {
         site.take_on(PowerOff, hosts, SECOND);
         site.pass(10 * SECOND);
         site.take_all(&[PowerOn, WarmUp], hosts, 3 * SECOND);
         site.take_on(StartAgent, hosts, ZERO);
     };
-    for restart in [Site::start_slowly, reboot] {
+    for restart in [restart, reboot] {
         on_layouts(5..=8, with_floor, |site| {
             let slow = site.servers().split_off(1);
             restart(site, &slow);
@@ -134,7 +135,7 @@ fn long_a_staggered_blip_leaves_half_listed() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_server_that_flaps_stays_out_unless_all_do() {
-    on_layouts(3..=7, with_checks, |site| {
+    on_layouts(4..=7, with_checks, |site| {
         site.flap(&[0]);
         assert_eq!(site.reasons(), [Exclusion::Flapping]);
         site.assert_stays_without(&[0], 27);
@@ -142,6 +143,60 @@ fn long_a_server_that_flaps_stays_out_unless_all_do() {
         site.assert_without(&[]);
         site.flap(&site.servers());
         site.assert_stays_without(&[], 10);
+    });
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_server_that_has_flapped_is_there_when_another_one_fails() {
+    for fault in [FailCheck, PowerOff, StopServer] {
+        on_layouts(3..=4, with_floor, |site| {
+            site.flap(&[0]);
+            let is_pair = site.servers().len() == 2;
+            site.assert_without(if is_pair { &[] } else { &[0] });
+            site.take(fault, 1);
+            site.pass(3 * SECOND);
+            site.assert_stays_without(&[1], 15);
+        });
+    }
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_restarted_server_is_listed_once_its_port_is_open() {
+    on_sites(5..=8, |site| {
+        let all = site.servers();
+        site.open_late(&all);
+        site.assert_stays_without(&all, 5);
+        site.restart_in_turn(&[0]);
+        site.assert_stays_without(&all, 15);
+        site.take_on(StartServer, &all, ZERO);
+        site.pass(3 * SECOND);
+        site.assert_without(&[]);
+    });
+}
+
+/// Method: each host has three servers. A floor for each name would trip for the first one.
+#[test]
+fn the_floor_and_damping_count_all_servers_of_a_pattern() {
+    let crowded = |layout: Layout| Layout {
+        crowded: layout.servers,
+        per_crowded_host: 3,
+        ..with_floor(layout)
+    };
+    on_layouts(2..=4, crowded, |site| {
+        site.assert_without(&[]);
+        let [first, second] =
+            [0, 1].map(|program| site.facts.slots(|it| it.slot.program == program));
+        let first_numbers: Vec<_> = (0..first.len()).collect();
+        site.flap(&first);
+        site.assert_without(&first_numbers);
+        site.take_on(FailCheck, &first, SECOND);
+        site.pass(3 * SECOND);
+        site.assert_stays_without(&first_numbers, 3);
+        site.take_on(FailCheck, &second, SECOND);
+        site.pass(3 * SECOND);
+        site.assert_stays_without(&[], 3);
     });
 }
 

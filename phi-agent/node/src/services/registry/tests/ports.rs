@@ -1,0 +1,121 @@
+//! When the port of a program under `phi beat` keeps it out of the list.
+
+use super::*;
+use crate::services::Listeners;
+
+/// Returns a report of the run `token`.
+fn run(token: u32, word: ServiceReason) -> Beat {
+    Beat { port: Some(PORT), is_last: word == Ended, ..reported(token, word) }
+}
+
+impl Host {
+    /// Returns a host whose first run has opened its port, and has ended.
+    fn after_first_run() -> Self {
+        let mut host = Self::default();
+        host.port(true).repeat(&run(1, Alive), 3).port(false).beat(run(1, Ended));
+        host
+    }
+
+    /// The state never depends on the port.
+    #[track_caller]
+    fn is_port_closed(&mut self, expected: bool) -> &mut Self {
+        assert_eq!(self.services()[0].is_port_closed, expected);
+        self.is(Alive, false)
+    }
+
+    /// Lets a second pass in which the kernel shows the agent no socket, as with a NAT rule.
+    fn wait_blindly(&mut self) {
+        for _ in 0..4 {
+            self.now = self.now + LOOK;
+            self.registry.judge(self.now);
+            let checks = self.registry.take_checks();
+            for check in checks.iter().filter(|check| check.trigger.fires(Listeners::default)) {
+                let checked = Checked { listeners: Listeners::default(), ..self.answer(check) };
+                self.registry.on_checked(&checked, self.now);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_running_program_that_closes_its_port_is_marked_with_few_connects_and_stays_up() {
+    let alive = run(1, Alive);
+    let mut host = Host::default();
+    host.port(true).repeat(&alive, 9);
+    host.checks = 0;
+    assert_eq!(host.repeat(&alive, 300).is_port_closed(false).checks, 0);
+    host.port(false).repeat(&alive, 1).is_port_closed(true);
+    assert_eq!(host.repeat(&alive, 35).is_port_closed(true).checks, 4);
+    host.port(true).repeat(&alive, 1).is_port_closed(false);
+}
+
+#[test]
+fn a_new_run_is_out_from_its_first_report_until_a_second_after_its_port_opens() {
+    for start_s in 0..80 {
+        let (mut host, alive) = (Host::after_first_run(), run(2, Alive));
+        host.beat(alive.clone()).is_port_closed(true).repeat(&alive, start_s).is_port_closed(true);
+        host.port(true).repeat(&alive, 1).is_port_closed(false);
+    }
+}
+
+#[test]
+fn a_new_run_whose_port_is_open_at_once_does_not_wait() {
+    Host::after_first_run().port(true).beat(run(2, Alive)).wait(0).is_port_closed(false);
+}
+
+#[test]
+fn a_port_without_a_visible_socket_is_found_within_ten_seconds() {
+    for start_s in 0..80 {
+        let mut host = Host::after_first_run();
+        for second in 0..start_s + 10 {
+            host.port(second >= start_s).beat(run(2, Alive)).wait_blindly();
+        }
+        host.is_port_closed(false);
+    }
+}
+
+#[test]
+fn a_timeout_neither_removes_a_server_nor_lists_one() {
+    let (mut host, alive) = (Host::after_first_run(), run(2, Alive));
+    host.result = Some(CheckResult::TimedOut);
+    host.port(true).repeat(&alive, 30).is_port_closed(true);
+    host.result = None;
+    host.repeat(&alive, 10).is_port_closed(false);
+    // Other sockets make the agent connect again.
+    host.result = Some(CheckResult::TimedOut);
+    host.port(false).repeat(&alive, 30).is_port_closed(false);
+}
+
+#[test]
+fn a_port_that_has_never_accepted_keeps_no_server_out() {
+    // It may be for UDP.
+    let mut host = Host::default();
+    host.repeat(&run(1, Alive), 30).is_port_closed(false).beat(run(1, Ended)).reboot(1);
+    host.repeat(&run(2, Alive), 30).is_port_closed(false);
+
+    let other_port = Beat { port: NonZeroU16::new(81), ..run(2, Alive) };
+    Host::after_first_run().repeat(&other_port, 30).is_port_closed(false);
+
+    let mut host = Host::after_first_run();
+    host.registry.remove(&"a".parse().unwrap(), 1).unwrap();
+    host.repeat(&run(2, Alive), 30).is_port_closed(false);
+}
+
+#[test]
+fn a_single_heartbeat_is_never_held_back() {
+    let last = Beat { is_last: true, ..run(2, Alive) };
+    Host::after_first_run().beat(daily(last)).wait(30).is_port_closed(false);
+}
+
+#[test]
+fn a_restart_of_the_agent_keeps_the_last_result() {
+    for is_open in [true, false] {
+        let (mut host, alive) = (Host::default(), run(1, Alive));
+        host.port(true).repeat(&alive, 3).port(is_open).repeat(&alive, 3).reboot(1);
+        let restored = &host.services()[0];
+        assert_eq!((restored.was_up, restored.is_port_closed), (true, !is_open));
+        host.beat(alive.clone()).is_port_closed(!is_open).repeat(&alive, 30);
+        host.is_port_closed(!is_open).port(!is_open).repeat(&alive, 1).is_port_closed(is_open);
+    }
+    Host::after_first_run().reboot(60).beat(run(2, Alive)).is_port_closed(true);
+}
