@@ -1,0 +1,141 @@
+"""The proxies of a trial. They run on one host, and see the same faults of the same servers."""
+
+import re
+import shutil
+import textwrap
+from pathlib import Path
+from typing import Protocol
+
+from testbed import RECIPES, Host, until
+
+# The guide leaves this to the site. With the default of 60 s, each hang would take minutes.
+READ_TIMEOUT = "5s"
+NGINX = """daemon off; pid nginx.pid; error_log stderr; worker_processes 2;
+events {{ worker_connections 4096; }}
+http {{ access_log off; proxy_read_timeout {timeout}; include web.conf;
+  server {{ listen unix:{socket}; {location} }} }}
+"""
+PLAIN_LOCATION = "location / { proxy_pass http://web; }"
+# The guide's handler finds this in place of nginx.
+COUNTING_NGINX = """#!/bin/sh
+echo >>{folder}/reloads
+exec {nginx} -e stderr -p {folder} -c nginx.conf "$@"
+"""
+# It has the timeouts of nginx, and also tries another server after an error or a timeout.
+HAPROXY = f"""global
+  maxconn 4000
+  nbthread 1
+  stats socket unix@admin level admin
+defaults
+  mode http
+  option http-server-close
+  retries 3
+  option redispatch 1
+  retry-on conn-failure empty-response response-timeout
+  timeout connect 1100ms
+  timeout server {READ_TIMEOUT}
+  timeout client 60s
+"""
+TUNED = "default-server check inter 1s fall 2"
+BEST = f"balance leastconn\n{TUNED} observe layer7 error-limit 1 on-error mark-down"
+RECIPE = "agent-check agent-addr 127.0.0.1 agent-port 1 agent-inter 1h"
+
+
+class Proxy(Protocol):
+    name: str
+    socket: Path
+
+    def uses(self, servers: int) -> bool:
+        """Returns whether it sends requests to so many servers."""
+
+    def reloads(self) -> int: ...
+
+    def announce(self, web: Host, *, begins: bool) -> None:
+        """Tells it of planned work, if phi does not."""
+
+
+def handlers(guide: str) -> dict[str, str]:
+    """Returns the handlers that a routing guide prints, by the name of their column."""
+    blocks = map(textwrap.dedent, re.findall(r"```sh\n([^`]*)", guide))
+    scripts = [block for block in blocks if block.startswith("#!")]
+    return {"least_conn" if "least_conn" in script else "nginx": script for script in scripts}
+
+
+class Nginx:
+    """An nginx with a handler, the command and the `location` of a routing guide."""
+
+    def __init__(self, host: Host, name: str, guide: str) -> None:
+        self.name = name
+        self.folder = host.folder / name
+        self.socket = host.folder / f"{name}.sock"
+        self.folder.mkdir()
+        (self.folder / "reloads").touch()
+        (self.folder / "web.conf").write_text("upstream web { server 127.0.0.1:1; }")
+        # The guide of 0.8.0 prints no block, and only names `proxy_pass`.
+        (location,) = re.findall(r"```nginx\n([^`]*)", guide) or [PLAIN_LOCATION]
+        settings = NGINX.format(timeout=READ_TIMEOUT, socket=self.socket, location=location)
+        (self.folder / "nginx.conf").write_text(settings)
+        host.start(f"{name}.log", f"nginx -e stderr -p {self.folder} -c nginx.conf")
+        until((self.folder / "nginx.pid").exists, "nginx runs")
+
+        self._install("nginx", COUNTING_NGINX.format(folder=self.folder, nginx=shutil.which("nginx")))
+        self._install("handler", handlers(guide)[name].replace("/etc/nginx/conf.d", str(self.folder)))
+        (command,) = re.findall(r"ExecStart=(.*)", guide)
+        command = command.replace("/usr/local/bin/update-upstream", f"{self.folder}/handler")
+        host.start(f"{name}-list.log", f"env PATH={self.folder}:$PATH {command}")
+
+    def _install(self, name: str, script: str) -> None:
+        (self.folder / name).write_text(script)
+        (self.folder / name).chmod(0o755)
+
+    def uses(self, servers: int) -> bool:
+        return len(set(re.findall(r"[\d.]+:80\b", (self.folder / "web.conf").read_text()))) == servers
+
+    def reloads(self) -> int:
+        return (self.folder / "reloads").read_text().count("\n")
+
+    def announce(self, web: Host, *, begins: bool) -> None:
+        """It learns that from phi."""
+
+
+class Backend:
+    """One backend of an HAProxy."""
+
+    def __init__(self, host: Host, name: str, settings: str) -> None:
+        self.host = host
+        self.name = name
+        self.settings = settings
+        self.socket = host.folder / f"{name}.sock"
+        self.has_phi = RECIPE in settings
+        # The recipe looks for a backend with the name of the service.
+        self.section = "web" if self.has_phi else name
+
+    def uses(self, servers: int) -> bool:
+        rows = self.host.tell("admin", "show stat -1 4 -1\n").splitlines()
+        return sum(row.startswith(f"{self.section},") and ",UP" in row for row in rows) == servers
+
+    def reloads(self) -> int:
+        return 0
+
+    def announce(self, web: Host, *, begins: bool) -> None:
+        if not self.has_phi:
+            state = "drain" if begins else "ready"
+            self.host.tell("admin", f"set server {self.section}/{web.name} state {state}\n")
+
+
+def start_haproxy(host: Host, webs: list[Host], *, checks_http: bool) -> list[Backend]:
+    backends = [
+        Backend(host, "haproxy-tuned", TUNED),
+        Backend(host, "haproxy-best", BEST),
+        Backend(host, "haproxy-best-phi", f"{BEST} {RECIPE}"),
+    ]
+    lines = [HAPROXY, "option httpchk GET /health" if checks_http else ""]
+    for backend in backends:
+        lines += [f"listen {backend.section}", f"bind unix@{backend.socket}", backend.settings]
+        lines += [f"server {web.name} {web.ip}:80" for web in webs]
+    (host.folder / "haproxy.conf").write_text("\n".join(lines) + "\n")
+    host.start("haproxy.log", "haproxy -f haproxy.conf")
+    until((host.folder / "admin").exists, "HAProxy runs")
+    follow = f"phi available /web --below 2 -f --exec {RECIPES}/haproxy/follow"
+    host.start("follow.log", f"env HAPROXY_SOCKET={host.folder}/admin {follow}")
+    return backends
