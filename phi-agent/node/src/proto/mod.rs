@@ -144,8 +144,6 @@ pub(crate) use records::Reading;
 #[cfg(any(feature = "sim", feature = "testing"))]
 pub(crate) use rng::Rng;
 pub use send::UnknownKey;
-#[cfg(feature = "sim")]
-pub(crate) use send::budget;
 pub use state::{AWAY_MAX, Liveness, State};
 pub use stats::{DropReason, Stats};
 #[cfg(feature = "sim")]

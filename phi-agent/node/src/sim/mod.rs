@@ -27,6 +27,7 @@
 //! - `handover`: an outage ends just as another fault begins. Use it with 40 to 150 members.
 //! - `partitions`: partitions last for up to 90 s, in one direction or both, among 3 to 16 members.
 //!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses, and whole sides stall.
+//!   One run in eight has 24 to 40 members with shrunk limits, which meet the rules for hundreds.
 //! - `services`: programs, their `phi beat`, hosts and whole zones die, only seem to, or go into
 //!   maintenance. `phi beat` is modelled.
 //! - `embedded`: the default faults, with most members embedded in programs that read events and

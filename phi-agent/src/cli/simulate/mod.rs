@@ -176,19 +176,19 @@ fn finish(
     }
     let failed: Vec<&Outcome> =
         outcomes.iter().filter(|outcome| !outcome.findings.is_empty()).collect();
-    if failed.is_empty() {
-        let missing = if args.coverage { report::missing(outcomes) } else { Vec::new() };
-        return Ok(match missing.as_slice() {
-            [] => Exit::Done,
-            missing => Exit::Failed(format!("never occurred: {}", missing.join(", "))),
-        });
+    let mut problems = Vec::new();
+    if !failed.is_empty() {
+        problems.push(format!("{} of {} runs have findings", failed.len(), outcomes.len()));
     }
-    if !args.json {
+    if !failed.is_empty() && !args.json {
         let replay = |outcome: &Outcome| replay(args, outcome.seed);
         out.write_all(report::findings(&failed, replay).as_bytes())?;
     }
-    let count = failed.len();
-    Ok(Exit::Failed(format!("{count} of {} runs have findings", outcomes.len())))
+    let missing = if args.coverage { report::missing(outcomes) } else { Vec::new() };
+    if !missing.is_empty() {
+        problems.push(format!("never occurred: {}", missing.join(", ")));
+    }
+    Ok(if problems.is_empty() { Exit::Done } else { Exit::Failed(problems.join("; ")) })
 }
 
 /// Returns the command that repeats a run.

@@ -4,6 +4,7 @@ mod detection;
 mod model;
 mod profile;
 mod safeguard;
+mod size_limit;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -19,6 +20,7 @@ pub use detection::{Detection, ModelKind};
 pub use model::{Arrivals, Places};
 pub use profile::Profile;
 pub use safeguard::{Safeguard, Safeguards};
+pub(crate) use size_limit::SizeLimit;
 
 /// The cluster of agents whose settings name none.
 pub const CLUSTER_DEFAULT: &str = "phi";

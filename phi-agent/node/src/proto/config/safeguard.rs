@@ -3,6 +3,8 @@
 //! The simulator can switch each of them off, to show what breaks without it. In a build without
 //! the simulator there are no switches.
 
+use super::SizeLimit;
+
 /// A rule of the protocol, named by what it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -65,7 +67,8 @@ pub enum Safeguard {
     OneWayVerdicts,
     /// A new member replaces a remembered one only if it has both its address and its name.
     SameName,
-    /// A majority needs recent answers of more than half of the known members.
+    /// A majority needs recent answers of more than half of the known members. The name is older
+    /// than the proof that now brings them.
     RollCall,
     /// A member that gets answers from the subject of a trial tells the witnesses.
     Objections,
@@ -141,6 +144,8 @@ impl Safeguard {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Safeguards {
     off: u64,
+    /// This travels with the switches, because a `Config` can get no new field.
+    has_shrunk_limits: bool,
 }
 
 #[cfg(feature = "sim")]
@@ -148,7 +153,15 @@ impl Safeguards {
     /// Switches one safeguard off.
     #[must_use]
     pub const fn without(self, safeguard: Safeguard) -> Self {
-        Self { off: self.off | safeguard.bit() }
+        Self { off: self.off | safeguard.bit(), ..self }
+    }
+
+    pub(crate) const fn with_shrunk_limits(self) -> Self {
+        Self { has_shrunk_limits: true, ..self }
+    }
+
+    pub(crate) const fn limit(self, limit: SizeLimit) -> usize {
+        if self.has_shrunk_limits { limit.shrunk } else { limit.usual }
     }
 
     pub(crate) const fn has(self, safeguard: Safeguard) -> bool {
@@ -166,6 +179,11 @@ impl Safeguards {
     #[expect(clippy::unused_self, reason = "the simulator's asks itself")]
     pub(crate) const fn has(self, _safeguard: Safeguard) -> bool {
         true
+    }
+
+    #[expect(clippy::unused_self, reason = "the simulator's asks itself")]
+    pub(crate) const fn limit(self, limit: SizeLimit) -> usize {
+        limit.usual
     }
 }
 

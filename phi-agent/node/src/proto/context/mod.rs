@@ -15,7 +15,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::config::{Config, Safeguard};
+use crate::proto::config::{Config, Safeguard, SizeLimit};
 use crate::proto::io::{Change, Event, Output, Standing};
 use crate::proto::leave_token::{first_half, hashed, keyed, session_of};
 use crate::proto::rng::Rng;
@@ -90,6 +90,11 @@ impl Context {
     /// Returns whether a rule of the protocol is on. Only the simulator switches rules off.
     pub(crate) const fn has(&self, safeguard: Safeguard) -> bool {
         self.me.config().safeguards.has(safeguard)
+    }
+
+    /// Returns the value of `limit`. Only the simulator shrinks it.
+    pub(crate) const fn limit(&self, limit: SizeLimit) -> usize {
+        self.me.config().safeguards.limit(limit)
     }
 
     /// Returns when this node started.

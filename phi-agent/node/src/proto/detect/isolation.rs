@@ -138,6 +138,22 @@ mod tests {
         }
     }
 
+    /// Method: vouches keep all its neighbours up, so no doubt makes it send a probe.
+    #[test]
+    fn a_spoke_that_is_not_heard_keeps_asking_its_hub() {
+        let mut net = crate::proto::test_network::Net::agents(9, |_| true);
+        let spokes: Vec<u16> = (2..=9).collect();
+        net.partition(&spokes, &spokes, true);
+        net.run_ms(10_000);
+        let (_, members, transport) = net.parts(9);
+        transport.cx.now = transport.cx.now + Duration::from_secs(3);
+        transport.stand(Standing::NotHeard);
+        while transport.cx.outbox.poll().is_some() {}
+        check_unheard(members, transport);
+        let (sent, _events) = drain(transport);
+        assert!(matches!(&sent[..], [Message::Probe(probe)] if probe.subject == id(1)), "{sent:?}");
+    }
+
     #[test]
     fn a_vouch_draws_a_probe_only_from_a_node_that_seems_unheard() {
         for (unheard_s, probes) in [(0, 0), (1, 0), (4, 1)] {

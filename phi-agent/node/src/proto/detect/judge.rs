@@ -4,7 +4,7 @@ use phi_core::Timestamp;
 
 use super::{accuse, duties, isolation, probe};
 use crate::ident::NodeId;
-use crate::proto::config::Safeguard;
+use crate::proto::config::{Safeguard, SizeLimit};
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::host_check;
 use crate::proto::io::Change;
@@ -19,7 +19,7 @@ use crate::wire::Grounds;
 /// A node that has heard of so many members may be in a large cluster.
 const CROWD: usize = 5;
 /// So may one that has heard of so many, after it has had the time to read a table.
-const CROWD_LATER: usize = 32;
+const CROWD_LATER: SizeLimit = SizeLimit { usual: 32, shrunk: 16 };
 
 /// Does what is due for `id`, and sets when to look at it again.
 pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
@@ -153,7 +153,7 @@ fn may_be_in_crowd(members: &Membership, net: &Transport) -> bool {
     }
     // After a deploy, new pods must judge old ones that they never met, in several rounds. The wait
     // for addresses would add to each round.
-    members.present_count() + members.sources().len() >= CROWD_LATER
+    members.present_count() + members.sources().len() >= net.cx.limit(CROWD_LATER)
 }
 
 /// Returns why `id` may be accused now: as before, or for a new reason.

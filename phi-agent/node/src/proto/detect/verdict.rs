@@ -137,6 +137,20 @@ mod tests {
     use crate::proto::test_network::{Net, id};
     use crate::wire::Accusation;
 
+    /// Method: the other voters neither accuse nor vouch, as if they never knew the member.
+    #[test]
+    fn an_accuser_decides_alone_after_ten_seconds_without_an_objection() {
+        for (accused_for_s, is_down) in [(9, false), (10, true)] {
+            let mut net = Net::agents(5, |_| true);
+            net.run_ms(15_000);
+            let (_, members, transport) = net.parts(1);
+            let since = transport.cx.now - Duration::from_secs(accused_for_s);
+            let own = Some(Accusing::new(Grounds::Silent, 1, since));
+            let found = verdict(members.get(id(2)).unwrap(), own, members, &transport.cx);
+            assert_eq!(matches!(found, Verdict::Down), is_down, "after {accused_for_s} s");
+        }
+    }
+
     /// Method: a node that does not watch the subject gets one accusation, and no member makes
     /// more.
     #[test]

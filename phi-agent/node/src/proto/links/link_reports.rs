@@ -10,6 +10,7 @@ use phi_core::Timestamp;
 
 use super::probes::Probes;
 use crate::ident::NodeId;
+use crate::proto::config::SizeLimit;
 use crate::proto::context::Context;
 use crate::proto::membership::Membership;
 use crate::proto::records::Records;
@@ -18,6 +19,8 @@ use crate::wire::link_report::{
     Ages, CROWD, CURRENT, LINK_REPORTS_MAX, LinkReport, Symptom, TOGETHER,
 };
 
+/// The members that report faults at one time.
+const REPORTERS: SizeLimit = SizeLimit { usual: CROWD, shrunk: 6 };
 /// The least time between two records for a new link report, and for the same ones.
 const NEWS_SPACING: Duration = Duration::from_secs(10);
 const REPEAT_SPACING: Duration = Duration::from_secs(20);
@@ -123,7 +126,7 @@ impl LinkReports {
         }
         self.has_news = false;
         // If a crowd reports faults already, one more record for all members would add nothing.
-        self.is_admitted = self.is_admitted && rested < CURRENT || others() < CROWD;
+        self.is_admitted = self.is_admitted && rested < CURRENT || others() < cx.limit(REPORTERS);
         self.written = if self.is_admitted { Some(cx.now) } else { self.written };
         self.is_admitted
     }

@@ -197,7 +197,7 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
         members.tally.void(cx.now);
     }
     let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    let ask_at = poll.plan(goal, (proofs, terms), table);
+    let ask_at = poll.plan(goal, (proofs, terms), table, cx);
     let is_held = members.quorum.held_since().is_some() && cx.me.is_running();
     let lost_at = if is_held { count_expires_at(members, cx) } else { Timestamp::MAX };
     match ask_at.min(lost_at) {

@@ -10,45 +10,53 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use crate::proto::config::{Safeguards, SizeLimit};
+
 /// The entries of that table by default (`gc_thresh3`).
-const NEIGHBOUR_TABLE: usize = 1_024;
+const NEIGHBOUR_TABLE: SizeLimit = SizeLimit { usual: 1_024, shrunk: 32 };
 
 /// How long an address counts.
 pub(crate) const WINDOW: Duration = Duration::from_secs(5);
 
 /// The most addresses for hellos, and the most for challenges. Each has its own half, so that
 /// unauthenticated peers cannot keep a node from its seeds.
-const HALF: usize = 256;
+const HALF: SizeLimit = SizeLimit { usual: 256, shrunk: 28 };
 
 /// The most addresses for the hellos of repair. The rest is left for seeds and neighbours.
-pub(crate) const REPAIR_MAX: usize = 224;
+pub(crate) const REPAIR_MAX: SizeLimit = SizeLimit { usual: 224, shrunk: 16 };
 
 /// The addresses that were contacted lately.
 #[derive(Debug, Default)]
 pub(crate) struct Addresses {
+    /// Says whether the limits are shrunk.
+    safeguards: Safeguards,
     recent: BTreeSet<IpAddr>,
     contacted: VecDeque<(Timestamp, IpAddr)>,
     challenged: VecDeque<(Timestamp, IpAddr)>,
 }
 
 impl Addresses {
+    pub(crate) fn new(safeguards: Safeguards) -> Self {
+        Self { safeguards, ..Self::default() }
+    }
+
     /// Returns whether `ip` may get a hello now, and counts it.
     pub(crate) fn take_hello(&mut self, ip: IpAddr, now: Timestamp) -> bool {
         self.expire(now);
-        take(&mut self.contacted, &mut self.recent, ip, now)
+        take(&mut self.contacted, self.safeguards.limit(HALF), &mut self.recent, ip, now)
     }
 
     /// Returns whether `ip` may get a challenge now, and counts it.
     pub(crate) fn take_challenge(&mut self, ip: IpAddr, now: Timestamp) -> bool {
         self.expire(now);
-        take(&mut self.challenged, &mut self.recent, ip, now)
+        take(&mut self.challenged, self.safeguards.limit(HALF), &mut self.recent, ip, now)
     }
 
     /// Records a handshake at `ip`. If all `members` fit into the neighbour table, a slower pace
     /// would save no entry, so the address makes room for the next one. The row `form-1000` needs
     /// that.
     pub(crate) fn on_proven(&mut self, ip: IpAddr, members: usize) {
-        if members < NEIGHBOUR_TABLE && self.recent.remove(&ip) {
+        if members < self.safeguards.limit(NEIGHBOUR_TABLE) && self.recent.remove(&ip) {
             self.contacted.retain(|(_, other)| *other != ip);
             self.challenged.retain(|(_, other)| *other != ip);
         }
@@ -56,7 +64,7 @@ impl Addresses {
 
     /// Returns when repair may say hello at one more address.
     pub(crate) fn free_at(&self, now: Timestamp) -> Timestamp {
-        let blocking = self.contacted.iter().rev().nth(REPAIR_MAX - 1);
+        let blocking = self.contacted.iter().rev().nth(self.safeguards.limit(REPAIR_MAX) - 1);
         blocking.map_or(now, |(until, _)| now.max(*until))
     }
 
@@ -72,11 +80,12 @@ impl Addresses {
 
 fn take(
     half: &mut VecDeque<(Timestamp, IpAddr)>,
+    room: usize,
     recent: &mut BTreeSet<IpAddr>,
     ip: IpAddr,
     now: Timestamp,
 ) -> bool {
-    if half.len() < HALF && recent.insert(ip) {
+    if half.len() < room && recent.insert(ip) {
         half.push_back((now + WINDOW, ip));
     }
     recent.contains(&ip)

@@ -91,7 +91,7 @@ fn is_known_anyway(member: &Member, table: &Table, net: &Transport) -> bool {
     // A member that has moved contacts no others.
     let has_stayed = member.path.placed.refutation == 0;
     // A new process contacts all members by itself, and in a small cluster at once.
-    let contacts_all = has_stayed && table.len() < addresses::REPAIR_MAX;
+    let contacts_all = has_stayed && table.len() < cx.limit(addresses::REPAIR_MAX);
     if has_stayed && net.join.is_forming(table, cx) {
         // The fleet is starting, and all handshakes may take long. A member that started before
         // this node was in the table that this node pulled, and is in that of each later one.

@@ -21,7 +21,7 @@ const ANSWERS: Rate = Rate::per_second(32, 256);
 
 /// The first datagram of each answer can take more from the same bucket. So a crowd still learns of
 /// some other members, and can ask those.
-pub(crate) const FIRST_OF_ANSWERS: Rate = Rate { burst: ANSWERS.burst + 128, ..ANSWERS };
+const FIRST_OF_ANSWERS: Rate = Rate { burst: ANSWERS.burst + 128, ..ANSWERS };
 
 /// Members that have left and tombstones can be thousands, so they leave half of that bucket to
 /// what a node needs in order to join.

@@ -3,7 +3,7 @@
 pub(crate) mod addresses;
 mod answers;
 pub(crate) mod broadcast;
-pub(crate) mod budget;
+mod budget;
 mod contacts;
 mod detours;
 mod gossip;

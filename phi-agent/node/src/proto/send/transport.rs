@@ -61,6 +61,7 @@ impl Transport {
         Self {
             join: Join::new(cx.now),
             last_searched: cx.me.id(),
+            addresses: Addresses::new(cx.me.config().safeguards),
             cx,
             refusals: Refusals::default(),
             unknown_keys: UnknownKeys::default(),
@@ -71,7 +72,6 @@ impl Transport {
             pulls: Pulls::default(),
             transfers: Transfers::default(),
             budget: Budget::default(),
-            addresses: Addresses::default(),
             introduced: Deadlines::default(),
             limits: Deadlines::default(),
             round_trip: Duration::ZERO,

@@ -233,6 +233,17 @@ mod tests {
         );
     }
 
+    #[test]
+    fn a_new_member_must_join_only_if_one_of_its_own_seeds_runs() {
+        for (seed, must_join) in [(0, true), (2, false)] {
+            let mut stage = stage();
+            stage.truth.ended(2, Phase::Dead);
+            stage.truth.own_seeds.insert(3, vec![seed]);
+            stage.wait(40).table(0, &[(1, State::Alive, FIRST)]);
+            assert_eq!(!stage.found.is_empty(), must_join, "{:?}", stage.found);
+        }
+    }
+
     /// Goal: a suspicion counts only after the limit without a fault. An unknown refutation counts
     /// only after some seconds.
     #[test]

@@ -111,10 +111,9 @@ impl Checkers {
         let violations = &mut self.violations;
         for (name, checker) in &mut self.all {
             checker.check(observation, truth, &mut |text| {
-                violations.push(Finding { at, checker: name, text });
+                keep(Finding { at, checker: name, text }, violations);
             });
         }
-        violations.truncate(VIOLATIONS_MAX);
         if matches!(observation, Observation::Tick) {
             let passed = at.saturating_sub(std::mem::replace(&mut self.last_tick, at));
             for (name, _) in self.all.iter().filter(|(_, checker)| checker.is_in_force(truth)) {
@@ -129,5 +128,29 @@ impl Checkers {
 
     pub(super) fn into_violations(self) -> Vec<Finding> {
         self.violations
+    }
+}
+
+/// Adds `new` if there is room. The first one of each checker always has room, because a flood of
+/// small violations must not hide a split brain.
+fn keep(new: Finding, violations: &mut Vec<Finding>) {
+    let is_first = violations.iter().all(|known| known.checker != new.checker);
+    if violations.len() < VIOLATIONS_MAX || is_first {
+        violations.push(new);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_checker_crowds_another_one_out() {
+        let mut violations = Vec::new();
+        for checker in ["accuracy"; 99].into_iter().chain(["split-brain"; 9]) {
+            keep(Finding { at: Duration::ZERO, checker, text: String::new() }, &mut violations);
+        }
+        assert_eq!(violations.len(), VIOLATIONS_MAX + 1);
+        assert_eq!(violations.last().map(|last| last.checker), Some("split-brain"));
     }
 }

@@ -1,4 +1,6 @@
 //! Traffic: what each member sends is bounded, and returns to normal after the faults end.
+//!
+//! All limits are fixed numbers. If they followed the agent's budgets, they would grow with those.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,9 +9,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::{Checker, Report};
-use crate::proto::budget;
 use crate::sim::history::{Observation, ProgramFact};
-use crate::sim::process::{AROUND_BYTES, DATAGRAM_BYTES_MAX};
 use crate::sim::truth::Truth;
 
 /// The length of a window, in intervals. It is at least as many seconds.
@@ -31,15 +31,15 @@ const fn bytes_max(hosts: usize) -> u64 {
     50_000 + 1_000 * hosts as u64
 }
 
-/// Returns how many of the `repair_bytes` of a window come from the burst of the repair budget.
-/// A node saves that burst up for a crowd that joins, and may spend it on top of the steady rate.
+/// The bytes of tables and records in one second that [`bytes_max`] includes.
+const REPAIR_STEADY: u64 = 39_744;
+/// The bytes that a node may save up for a crowd that joins, and spend on top of that.
+const REPAIR_BURST: u64 = 476_928;
+
+/// Returns how many of the `repair_bytes` of a window come from that burst.
 fn burst_bytes(repair_bytes: u64, window: Duration) -> u64 {
-    let datagram_bytes = (AROUND_BYTES + DATAGRAM_BYTES_MAX) as u64;
-    let rate = budget::FIRST_OF_ANSWERS;
-    let refills = u64::try_from(window.as_nanos() / rate.refill.as_nanos()).unwrap_or(u64::MAX);
-    let steady_bytes = refills.saturating_mul(datagram_bytes);
-    let saved_bytes = u64::from(rate.burst) * datagram_bytes;
-    repair_bytes.saturating_sub(steady_bytes).min(saved_bytes)
+    let above_steady = repair_bytes.saturating_sub(REPAIR_STEADY.saturating_mul(window.as_secs()));
+    above_steady.min(REPAIR_BURST)
 }
 
 #[derive(Debug)]

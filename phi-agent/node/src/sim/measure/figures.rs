@@ -57,6 +57,10 @@ pub(super) const FIGURES: &[Figure] = &[
     figure("suspected", Summary::Sum, |run| Some(whole(run.outcome.false_suspects))),
     figure("suspected while it runs", Summary::Sum, |run| Some(whole(run.outcome.false_suspects))),
     figure("bytes a second", Summary::Mean, |run| Some(run.outcome.bytes_per_node_s)),
+    figure("kB above idle", Summary::Mean, |run| {
+        let extra_bytes_s = run.outcome.bytes_per_node_s - (run.idle_bytes_s)();
+        Some(extra_bytes_s * run.measured_s / 1e3)
+    }),
     // For rows that measure from the start.
     figure("kB per member", Summary::Mean, |run| {
         Some(run.outcome.bytes_per_node_s * run.outcome.simulated_s / 1e3)
@@ -68,12 +72,15 @@ const fn figure(name: &'static str, summary: Summary, read: fn(&Run<'_>) -> Opti
 }
 
 /// A run, as figures see it.
-#[derive(Debug)]
 pub(super) struct Run<'a> {
     pub(super) outcome: &'a Outcome,
     pub(super) story: &'a [Moment],
     /// When the first fault begins and ends (s).
     pub(super) fault: Range<f64>,
+    /// For how long traffic counts (s).
+    pub(super) measured_s: f64,
+    /// Runs the same seed without faults, and returns what each member sends then (B/s).
+    pub(super) idle_bytes_s: &'a dyn Fn() -> f64,
 }
 
 impl Run<'_> {

@@ -11,7 +11,7 @@ mod worlds;
 
 use std::time::Duration;
 
-use super::scenario::{Scenario, UnknownSafeguard};
+use super::scenario::{Faults, Scenario, UnknownSafeguard};
 use super::world::World;
 pub use calm::{CALM_HOSTS, false_findings};
 pub use figures::Figure;
@@ -66,7 +66,21 @@ impl Row {
     #[must_use]
     pub fn measure(&self, seed: u64) -> Vec<Option<f64>> {
         let (outcome, story) = World::new(&self.scenario, seed, true).without_checkers().run();
-        let run = Run { outcome: &outcome, story: &story, fault: self.scenario.first_fault_s() };
+        let idle_bytes_s = || {
+            let idle = Scenario { faults: Faults::Planned(Vec::new()), ..self.scenario.clone() };
+            World::new(&idle, seed, false).without_checkers().run().0.bytes_per_node_s
+        };
+        let run = Run {
+            outcome: &outcome,
+            story: &story,
+            fault: self.scenario.first_fault_s(),
+            measured_s: self
+                .scenario
+                .duration
+                .saturating_sub(self.scenario.measure_from)
+                .as_secs_f64(),
+            idle_bytes_s: &idle_bytes_s,
+        };
         self.goals.iter().map(|goal| (goal.figure.read)(&run)).collect()
     }
 

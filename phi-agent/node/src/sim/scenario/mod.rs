@@ -101,6 +101,9 @@ pub(super) enum Draw {
     /// What half of those runs become: most partitions are partial, and all hosts run programs.
     #[serde(skip)]
     PartialPartitions,
+    /// What those with shrunk limits become. They have no programs, which would make them slow.
+    #[serde(skip)]
+    LargePartitions,
     /// All hosts run programs, which fail by themselves, with their host, or only seem to.
     Services,
     /// Operators follow the guides. The only fault comes when they are done.
@@ -258,7 +261,18 @@ impl Scenario {
         let mut rng = SimRng::new(seed, 6);
         let nodes = partitions::draw_size(self.nodes, &mut rng);
         let draw = if rng.chance(0.5) { Draw::PartialPartitions } else { Draw::Partitions };
-        Cow::Owned(Self { nodes, faults: Faults::Random(draw), ..self.clone() })
+        Cow::Owned(match partitions::draw_shrunk_size(self.nodes, &mut rng) {
+            Some(nodes) => {
+                let faults = Faults::Random(Draw::LargePartitions);
+                Self { nodes, faults, ..self.clone().with_shrunk_limits() }
+            }
+            None => Self { nodes, faults: Faults::Random(draw), ..self.clone() },
+        })
+    }
+
+    /// Shrinks the limits that depend on size, so that a few dozen members behave like hundreds.
+    pub(super) fn with_shrunk_limits(self) -> Self {
+        Self { safeguards: self.safeguards.with_shrunk_limits(), ..self }
     }
 
     /// Returns whether members rarely need a probe while there is no fault.
@@ -382,6 +396,10 @@ impl Scenario {
         begin.as_secs_f64()..end.as_secs_f64()
     }
 
+    fn partitions(&self, partial_share: f64, rng: &mut SimRng) -> Vec<Fault> {
+        partitions::draw(self.nodes, self.duration, self.tolerated_pause(), partial_share, rng)
+    }
+
     /// Returns the faults of one seed, in order of time.
     pub(super) fn faults(&self, seed: u64) -> Vec<Fault> {
         let mut rng = SimRng::new(seed, 1);
@@ -391,11 +409,9 @@ impl Scenario {
             }
             Faults::Random(Draw::Deploys) => self.deploys(seed).partitions,
             Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut rng),
-            Faults::Random(draw @ (Draw::Partitions | Draw::PartialPartitions)) => {
-                let partial = if matches!(draw, Draw::Partitions) { 0.0 } else { 0.8 };
-                let tolerated = self.tolerated_pause();
-                partitions::draw(self.nodes, self.duration, tolerated, partial, &mut rng)
-            }
+            Faults::Random(Draw::Partitions) => self.partitions(0.0, &mut rng),
+            Faults::Random(Draw::LargePartitions) => self.partitions(0.25, &mut rng),
+            Faults::Random(Draw::PartialPartitions) => self.partitions(0.8, &mut rng),
             Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut rng),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing) => Vec::new(),
             Faults::Planned(planned) => {

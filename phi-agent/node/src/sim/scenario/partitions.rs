@@ -20,6 +20,15 @@ const MEMBERS_MIN: usize = 3;
 /// Half of the runs have at most so many members, because each one matters more there.
 const SMALL: usize = 7;
 
+/// The chance that a run has shrunk limits. Such a run takes several times as long as the others.
+const SHRUNK: f64 = 0.125;
+
+/// The sizes of those runs. They lie on both sides of the largest shrunk limit.
+const SHRUNK_SIZES: Range<usize> = 24..41;
+
+/// A scenario with fewer members than this asks for small clusters, and gets no such runs.
+const SHRUNK_FROM: usize = 16;
+
 /// By then, all members have known each other for a while.
 const FORMED: Duration = Duration::from_secs(13);
 
@@ -41,6 +50,12 @@ pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
     let most = if rng.chance(0.5) { most.min(SMALL) } else { most };
     let least = MEMBERS_MIN.min(most);
     least + rng.below(most - least + 1)
+}
+
+/// Draws whether a run has shrunk limits, and then its number of members in place of the above.
+pub(super) fn draw_shrunk_size(most: usize, rng: &mut SimRng) -> Option<usize> {
+    let is_shrunk = most >= SHRUNK_FROM && rng.chance(SHRUNK);
+    is_shrunk.then(|| SHRUNK_SIZES.start + rng.below(SHRUNK_SIZES.len()))
 }
 
 /// Draws the faults of a run. `tolerated` is the longest pause that is no failure, and

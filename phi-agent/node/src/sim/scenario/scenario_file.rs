@@ -40,6 +40,8 @@ struct RawScenario {
     #[serde(default)]
     without: Vec<Spanned<String>>,
     #[serde(default)]
+    shrunk_limits: bool,
+    #[serde(default)]
     network: RawNetwork,
     #[serde(default)]
     bounds: RawBounds,
@@ -128,6 +130,7 @@ fn scenario(name: &str, raw: RawScenario) -> Result<Scenario, Problem> {
         faults,
         ..quiet
     };
+    let scenario = if raw.shrunk_limits { scenario.with_shrunk_limits() } else { scenario };
     scenario.check().map_err(|error| Problem::new(0..0, error.to_string()))?;
     raw.without.iter().try_fold(scenario, |scenario, name| {
         scenario

@@ -2,7 +2,7 @@
 //! asking never becomes a storm.
 //!
 //! Method: aim each fault at the first members in line, and look at all members ten times a second.
-//! `PHI_MEMBERS` sets the size, which is 1,000 in `.ci/full large`.
+//! `PHI_MEMBERS` sets the size, which `.ci/full large` draws, or sets to 1,000.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

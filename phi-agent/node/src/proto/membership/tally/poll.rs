@@ -27,7 +27,7 @@ use phi_core::Timestamp;
 
 use super::proof::{Proofs, Terms};
 use crate::ident::NodeId;
-use crate::proto::config::Safeguard;
+use crate::proto::config::{Safeguard, SizeLimit};
 use crate::proto::context::Context;
 use crate::proto::send::helpers::{self, Help};
 use crate::proto::send::{Transport, messages};
@@ -55,10 +55,10 @@ const TURNS: [Ages; 3] =
 const OTHERS: Ages = Ages::new(7_000, 8_500);
 
 /// The most questions in one beat, unless it is this node's turn.
-const QUESTIONS_MAX: usize = 64;
+const QUESTIONS_MAX: SizeLimit = SizeLimit { usual: 64, shrunk: 6 };
 
 /// A node whose turn it is sends so many probes at once, …
-const BATCH: usize = 64;
+const BATCH: SizeLimit = SizeLimit { usual: 64, shrunk: 6 };
 /// … and then reads its socket for this time, so that the answers do not fill it.
 const BATCH_SPACING: Duration = Duration::from_millis(10);
 
@@ -190,12 +190,13 @@ impl Poll {
         goal: Goal,
         (proofs, terms): (&Proofs, Terms),
         table: &Table,
+        cx: &Context,
     ) -> Timestamp {
         let up_count = table.count(Liveness::Up);
         let has_grown = up_count > self.up_count;
         self.up_count = up_count;
         // When a partition heals, the members that are back should not wait for the next pass.
-        if has_grown && self.spent < QUESTIONS_MAX {
+        if has_grown && self.has_question_left(cx) {
             self.next_at = self.next_at.min(terms.now + BATCH_SPACING);
         }
         let wanted_at = match goal {
@@ -227,7 +228,7 @@ impl Poll {
         table: &Table,
         net: &mut Transport,
     ) {
-        if self.plan(goal, (proofs, terms), table) > terms.now {
+        if self.plan(goal, (proofs, terms), table, &net.cx) > terms.now {
             return;
         }
         if net.is_far_behind() || goal == Goal::Nothing {
@@ -235,7 +236,8 @@ impl Poll {
         } else if self.queue.is_empty() {
             self.pass(goal, (proofs, terms), table, net);
         }
-        for id in self.queue.drain(..BATCH.min(self.queue.len())).collect::<Vec<_>>() {
+        let batch = net.cx.limit(BATCH).min(self.queue.len());
+        for id in self.queue.drain(..batch).collect::<Vec<_>>() {
             self.probe(id, table, net);
         }
         let is_in_vain = self.round.is_some_and(|round| round.passes > FAST_PASSES);
@@ -333,7 +335,7 @@ impl Poll {
             // All members may be probing the same three, so only a lost probe is repeated soon.
             let Asked { last, unanswered } = self.asked(id);
             let wait = if unanswered > 0 { answer_wait(terms, net) } else { terms.interval };
-            if terms.now >= last + wait && self.spend() {
+            if terms.now >= last + wait && self.spend(&net.cx) {
                 self.probe(id, table, net);
             }
         }
@@ -353,7 +355,7 @@ impl Poll {
         if !is_retry {
             log!(debug, wanted = wanted.answers, "Asking members for their answers");
         }
-        if self.turn.is_none() && self.spent >= QUESTIONS_MAX {
+        if self.turn.is_none() && !self.has_question_left(&net.cx) {
             return;
         }
         let has_answered = |member: &Member| proofs.linked_since(member.id) >= Some(wanted.since);
@@ -368,7 +370,7 @@ impl Poll {
         let missing = wanted.answers.saturating_sub(expected);
         // Where questions get lost, asking only for the missing answers would take many passes.
         let count = if is_retry { 2 * missing } else { missing };
-        let needs_shared_proof = self.turn.is_none() && needs_turn(terms);
+        let needs_shared_proof = self.turn.is_none() && needs_turn(terms, &net.cx);
         due.sort_by_cached_key(|member| Rank {
             unanswered: self.asked(member.id).unanswered,
             brings_no_proof: needs_shared_proof && !proofs.knows_clock(member.id),
@@ -378,7 +380,7 @@ impl Poll {
         let (silent, answering): (Vec<_>, Vec<_>) =
             due.into_iter().partition(|it| self.is_silent(it));
         for member in answering.iter().take(count) {
-            if self.turn.is_some() || self.spend() {
+            if self.turn.is_some() || self.spend(&net.cx) {
                 self.queue.push_back(member.id);
             }
         }
@@ -404,7 +406,7 @@ impl Poll {
         table: &Table,
         net: &mut Transport,
     ) {
-        if !self.spend() {
+        if !self.spend(&net.cx) {
             return;
         }
         self.probe(member.id, table, net);
@@ -426,9 +428,13 @@ impl Poll {
         }
     }
 
+    const fn has_question_left(&self, cx: &Context) -> bool {
+        self.spent < cx.limit(QUESTIONS_MAX)
+    }
+
     /// Returns whether this beat has another question left, and counts it.
-    const fn spend(&mut self) -> bool {
-        let may = self.spent < QUESTIONS_MAX;
+    const fn spend(&mut self, cx: &Context) -> bool {
+        let may = self.has_question_left(cx);
         if may {
             self.spent += 1;
         }
@@ -465,13 +471,17 @@ struct Rank {
 }
 
 /// Returns whether the cluster is so large that only a member with a turn collects a proof in time.
-pub(super) const fn needs_turn(terms: Terms) -> bool {
-    terms.wanted() > 2 * QUESTIONS_MAX
+pub(super) const fn needs_turn(terms: Terms, cx: &Context) -> bool {
+    terms.wanted() > 2 * cx.limit(QUESTIONS_MAX)
 }
 
 /// Draws this node's lot for one interval.
 fn draw(terms: Terms, cx: &mut Context) -> Lot {
-    if needs_turn(terms) && cx.rng.below(terms.known) < DRAWN { Lot::Drawn } else { Lot::NotDrawn }
+    if needs_turn(terms, cx) && cx.rng.below(terms.known) < DRAWN {
+        Lot::Drawn
+    } else {
+        Lot::NotDrawn
+    }
 }
 
 /// Returns when the newest proof has this `age`. Without a proof, that has passed.
@@ -565,7 +575,10 @@ mod tests {
             assert_eq!(seconds[6].0, BTreeSet::from([1, 2, 3]));
             // The helpers for the last silent member of a beat can exceed the budget.
             let most = seconds.iter().map(|(_, questions)| *questions).max();
-            assert!((QUESTIONS_MAX..=QUESTIONS_MAX + HELPERS).contains(&most.unwrap()), "{most:?}");
+            assert!(
+                (QUESTIONS_MAX.usual..=QUESTIONS_MAX.usual + HELPERS).contains(&most.unwrap()),
+                "{most:?}"
+            );
         }
     }
 
@@ -611,7 +624,7 @@ mod tests {
             (0..45).map(|_| run_a_second(&mut first, |other| other < 9).1).collect();
         // It tries once more when it has lost the majority, because the fault may be over.
         assert!(
-            questions[15..].iter().all(|count| *count <= QUESTIONS_MAX + HELPERS),
+            questions[15..].iter().all(|count| *count <= QUESTIONS_MAX.usual + HELPERS),
             "{questions:?}"
         );
     }
@@ -689,7 +702,7 @@ mod tests {
         run_a_second(&mut last, |_| false);
         for _ in 0..3 {
             let (_, questions) = run_a_second(&mut last, |_| false);
-            assert!(questions <= QUESTIONS_MAX + HELPERS, "{questions}");
+            assert!(questions <= QUESTIONS_MAX.usual + HELPERS, "{questions}");
         }
     }
 

@@ -34,7 +34,7 @@ impl Spares {
     /// Replaces the spares that are gone, and sends the probes that are due.
     pub(crate) fn on_beat(&mut self, terms: Terms, table: &Table, net: &mut Transport) {
         // If this node is far behind, the answers would only add to the backlog.
-        if !needs_turn(terms) || net.is_far_behind() {
+        if !needs_turn(terms, &net.cx) || net.is_far_behind() {
             return;
         }
         self.due_at.retain(|id, _| table.get(*id).is_some_and(can_be_spare));

@@ -665,3 +665,19 @@ fn the_host_of_a_missing_member_is_checked_only_at_an_address_that_was_verified(
         assert_eq!(member.may_check_host(), is_verified);
     }
 }
+
+/// Method: a member is down. Its next process has ended too before this node hears of it, so there
+/// is no event. Streams must still look again, because that process may have other labels.
+#[test]
+fn a_new_process_of_a_member_that_stays_down_is_a_change() {
+    let mut net = Net::cluster(3);
+    net.power_off(3);
+    net.run(10 * SECOND);
+    let now = net.now;
+    let node = net.node_mut(1);
+    let before = node.generation();
+    let known = node.members.get(id(3)).expect("known").presence(now);
+    let next = crate::wire::Presence { session: crate::wire::member(9, 1).session, ..known };
+    node.members.admit(&next, next.addr, None, &mut node.net).expect("it is known");
+    assert_ne!(node.generation(), before);
+}

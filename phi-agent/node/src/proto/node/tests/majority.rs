@@ -332,3 +332,18 @@ fn a_missing_member_behind_a_hub_is_back_unless_it_has_died() {
         assert_eq!(net.holds(1, 5) == Some(Liveness::Up), is_alive);
     }
 }
+
+/// Method: the old process says hello, so the new one has only its Join to go by.
+#[test]
+fn a_new_process_counts_the_join_of_an_old_one_as_an_answer() {
+    let mut net = Net::new();
+    net.start(1, config(1, 1), &[addr(2)]);
+    net.run_ms(60_000);
+    net.start(2, config(2, 1), &[]);
+    let has_met = (0..100_000).any(|_| {
+        net.run(Duration::from_micros(100));
+        net.holds(2, 1) == Some(Liveness::Up)
+    });
+    assert!(has_met);
+    assert_eq!(net.counted(2), (2, 2));
+}

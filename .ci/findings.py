@@ -1,0 +1,161 @@
+"""Groups the findings of `explore` by cause, and compares them with the last release.
+
+Run this file to test it.
+"""
+
+import json
+import math
+import re
+from collections import defaultdict
+from dataclasses import dataclass, field
+from pathlib import Path
+
+FATAL = ("split-brain", "invariants", "determinism", "crash")
+# A rate is clearly higher if chance alone would give so many findings less often than this.
+CHANCE_MAX = 0.01
+
+
+@dataclass(frozen=True)
+class Finding:
+    seed: int
+    checker: str
+    text: str
+
+
+@dataclass(frozen=True)
+class Batch:
+    # A digest of the binary.
+    program: str
+    scenario: str
+    flags: str
+    first_seed: int
+    runs: int
+    seconds: float
+    findings: list[Finding]
+
+    def describe(self, finding: Finding) -> str:
+        replay = f"phi simulate {self.flags} --seed {finding.seed} --story"
+        return f"{finding.checker}: {finding.text}\n  {replay}"
+
+
+@dataclass
+class Cause:
+    title: str
+    # Regular expressions for "SCENARIO CHECKER: TEXT".
+    symptoms: list[str] = field(default_factory=list)
+    # The seeds that were traced to it.
+    seeds: set[int] = field(default_factory=set)
+
+    @property
+    def is_fixed(self) -> bool:
+        return self.title.startswith("Fixed:")
+
+
+@dataclass
+class Verdict:
+    report: str = ""
+    fatal: list[str] = field(default_factory=list)
+    regressions: list[str] = field(default_factory=list)
+
+
+def read_record(path: Path) -> list[Batch]:
+    lines = map(json.loads, path.read_text().splitlines() if path.exists() else [])
+    return [Batch(**line | {"findings": [Finding(**it) for it in line["findings"]]}) for line in lines]
+
+
+def read_causes(text: str) -> list[Cause]:
+    causes: list[Cause] = []
+    for line in text.splitlines():
+        key, _, value = line.strip().partition(" ")
+        if key == "##":
+            causes.append(Cause(value))
+        elif key == "symptom:":
+            causes[-1].symptoms.append(value)
+        elif key == "seed:":
+            causes[-1].seeds.update(map(int, re.findall(r"\d{7,}", value)))
+    return causes
+
+
+def cause_of(finding: Finding, scenario: str, causes: list[Cause]) -> Cause | None:
+    """A seed that was traced has its cause. Any other one has the first whose symptom fits."""
+    line = f"{scenario} {finding.checker}: {finding.text}"
+    traced = [cause for cause in causes if finding.seed in cause.seeds]
+    alike = [cause for cause in causes if any(re.match(it, line) for it in cause.symptoms)]
+    return next(iter(traced + alike), None)
+
+
+def is_clearly_higher(found: int, runs: int, found_before: int, runs_before: int) -> bool:
+    """At equal rates, each finding would fall to either side in proportion to its runs."""
+    total = found + found_before
+    share = runs / (runs + runs_before)
+    ways = range(found, total + 1)
+    chance = sum(math.comb(total, own) * share**own * (1 - share) ** (total - own) for own in ways)
+    return chance < CHANCE_MAX
+
+
+def runs_of(scenario: str, batches: list[Batch]) -> int:
+    return sum(batch.runs for batch in batches if batch.scenario == scenario)
+
+
+def seeds_by_cause(batches: list[Batch], causes: list[Cause]) -> dict[tuple[str, str], set[int]]:
+    """The keys are a scenario and the title of a cause."""
+    seeds: dict[tuple[str, str], set[int]] = defaultdict(set)
+    for batch in batches:
+        for finding in batch.findings:
+            cause = cause_of(finding, batch.scenario, causes)
+            seeds[batch.scenario, cause.title if cause else "not traced"].add(finding.seed)
+    return seeds
+
+
+def judge(record: list[Batch], program: str, released: list[Batch], causes: list[Cause]) -> Verdict:
+    """Rates are those of `program`. A finding of an earlier binary counts until it has a cause."""
+    verdict = Verdict()
+    for batch in record:
+        for finding in batch.findings:
+            cause = cause_of(finding, batch.scenario, causes)
+            if cause and cause.is_fixed and batch.program != program:
+                continue
+            if finding.checker in FATAL:
+                verdict.fatal.append(batch.describe(finding))
+            elif cause is None or cause.is_fixed:
+                verdict.regressions.append(f"a new cause: {batch.describe(finding)}")
+
+    own = [batch for batch in record if batch.program == program]
+    lines = ["| scenario | runs | seconds |", "|---|---|---|"]
+    for scenario in sorted({batch.scenario for batch in own}):
+        seconds = sum(batch.seconds for batch in own if batch.scenario == scenario)
+        lines.append(f"| {scenario} | {runs_of(scenario, own)} | {seconds:.0f} |")
+    lines += ["", "| scenario | cause | runs with it | in the last release |", "|---|---|---|---|"]
+    before = seeds_by_cause(released, causes)
+    for (scenario, title), seeds in sorted(seeds_by_cause(own, causes).items()):
+        now = (len(seeds), runs_of(scenario, own))
+        then = (len(before[scenario, title]), runs_of(scenario, released))
+        lines.append(f"| {scenario} | {title} | {now[0]} of {now[1]} | {then[0]} of {then[1]} |")
+        if is_clearly_higher(*now, *then):
+            verdict.regressions.append(f"more frequent than in the last release: {title}")
+    verdict.report = "\n".join(lines)
+    return verdict
+
+
+def test() -> None:
+    causes = read_causes("## Known\n symptom: a late: n\\d\n## Fixed: it\n seed: 1000000")
+
+    def batch(program: str, checker: str, count: int, first: int = 0) -> Batch:
+        findings = [Finding(first + seed, checker, "n1 is") for seed in range(count)]
+        return Batch(program, "a", "", first, 1000, 1, findings)
+
+    def counts(*record: Batch) -> tuple[int, int]:
+        verdict = judge(list(record), "new", [batch("released", "late", 5)], causes)
+        return len(verdict.fatal), len(verdict.regressions)
+
+    assert counts(batch("new", "late", 9)) == (0, 0), "a known cause at a similar rate"
+    assert counts(batch("new", "late", 20)) == (0, 1), "a higher rate"
+    assert counts(batch("new", "other", 1)) == (0, 1), "a new cause"
+    assert counts(batch("old", "other", 1), batch("new", "", 0)) == (0, 1), "a rerun"
+    assert counts(batch("old", "split-brain", 1)) == (1, 0)
+    assert counts(batch("old", "split-brain", 1, first=1_000_000)) == (0, 0), "it was fixed"
+    assert counts(batch("new", "split-brain", 1, first=1_000_000)) == (1, 0), "it was not"
+
+
+if __name__ == "__main__":
+    test()
