@@ -80,6 +80,12 @@ pub(crate) fn all() -> Vec<Entry> {
     own.into_iter().collect()
 }
 
+/// Returns the detector of which `name` is a variant, or else `name` itself. Users who tune a
+/// threshold would also choose the faster variant.
+pub(crate) fn family(name: &str) -> &str {
+    if name == "akka-pause0" { "akka" } else { name }
+}
+
 /// Starts a detector for a recording.
 type Start = Box<dyn Fn(&Trace) -> Result<Box<dyn Running>> + Send + Sync>;
 

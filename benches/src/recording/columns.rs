@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use anyhow::{Context as _, Result, ensure};
 
+use super::capture::{Capture, Echo};
 use super::cells::{is_date, is_missing, is_no_delay, number, values, without_key};
 use super::clock::{Clock, Stamp, not_a_time};
 use super::coarse;
@@ -17,9 +18,6 @@ use super::roles::Roles;
 use super::split_stamp;
 use super::zones::Zones;
 
-/// How Wireshark describes a reply to ping.
-const ECHO_REPLY: &str = "(ping) reply";
-
 /// The columns that are used.
 pub(super) struct Columns {
     sequence: Option<Column>,
@@ -28,6 +26,7 @@ pub(super) struct Columns {
     delay: Option<Column>,
     /// The column `Info` of Wireshark, if it has the numbers of ping replies.
     info: Option<usize>,
+    capture: Capture,
     is_time_unsure: bool,
     /// Whether the heartbeats keep their delays, so that the times of sending follow.
     pub(super) has_delays: bool,
@@ -60,6 +59,7 @@ impl Columns {
             arrival: roles.arrival.map(column),
             delay: roles.delay.map(column),
             info: roles.info,
+            capture: Capture::default(),
             is_time_unsure: roles.is_time_unsure,
             has_delays: roles.delay.is_some() || (roles.sent.is_some() && roles.arrival.is_some()),
             width: names.len(),
@@ -137,9 +137,10 @@ impl Columns {
     /// Returns the heartbeat in a row, if it has one.
     pub(super) fn beat(&mut self, fields: &[&str]) -> Result<Option<Beat>> {
         let field = |index: usize| fields.get(index).copied().with_context(|| missing(index));
+        let echo = self.info.map(field).transpose()?.and_then(Echo::parse);
         let number = match (&self.sequence, self.info) {
             (Some(column), _) => without_key(field(column.index)?),
-            (None, Some(info)) => echo_number(field(info)?).unwrap_or_default(),
+            (None, Some(_)) => echo.as_ref().map_or("", |echo| &echo.number),
             (None, None) => "0",
         };
         if number.is_empty() {
@@ -162,7 +163,7 @@ impl Columns {
                     read_stamp(joined.as_deref().unwrap_or(text), &mut self.clock, &mut self.zones)
                         .map(Some)
                 } else {
-                    let text = text.trim_start_matches('<');
+                    let text = without_key(text).trim_start_matches('<');
                     number_ns(&plain(text, self.mark), column.unit.unwrap_or(Unit::S)).map(Some)
                 }
             };
@@ -172,9 +173,17 @@ impl Columns {
         let is_lost = (self.arrival.is_some() && arrival.is_none())
             || (self.delay.is_some() && delay.is_none());
         let travelled = arrival.zip(sent).map(|(arrival, sent)| arrival.saturating_sub(sent));
-        let delay_ns = travelled.or(delay).unwrap_or(0);
+        let mut delay_ns = travelled.or(delay).unwrap_or(0);
         let at = arrival.or_else(|| Some(sent?.saturating_add(delay_ns)));
         let (at_ns, has_time) = (at.unwrap_or(0), at.is_some());
+        if let Some(echo) = echo {
+            let Some(round_trip_ns) = self.capture.add(echo, at_ns) else { return Ok(None) };
+            // A column with the delays takes precedence.
+            if self.delay.is_none() && self.sent.is_none() {
+                delay_ns = round_trip_ns;
+                self.has_delays = self.capture.has_delays();
+            }
+        }
         Ok(Some(Beat { number, at_ns, delay_ns, line: 0, has_time, is_lost }))
     }
 
@@ -302,11 +311,4 @@ fn missing(index: usize) -> String {
 
 fn plain(text: &str, mark: Option<Mark>) -> Cow<'_, str> {
     mark.map_or(Cow::Borrowed(text), |mark| mark.without_groups(text))
-}
-
-/// Returns the 7 of `Echo (ping) reply id=0x0001, seq=7/1792`.
-fn echo_number(info: &str) -> Option<&str> {
-    let lower = info.to_ascii_lowercase();
-    let rest = lower.split_once(ECHO_REPLY)?.1.split_once("seq=")?.1;
-    info.get(info.len() - rest.len()..)?.split(['/', ',']).next()
 }

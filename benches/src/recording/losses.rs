@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 
-use super::cells::{NO, YES, is_failure, number, values};
+use super::cells::{NO, YES, is_failure, is_success, number, values};
 use super::names::{index_of, is_in, is_named};
 use super::options::Options;
 
@@ -28,6 +28,8 @@ pub(super) struct Losses {
     rules: Vec<Rule>,
     /// The values of `--lost`, with the indices of their columns.
     stated: Vec<(usize, String)>,
+    /// The columns that seem to say whether a probe was answered.
+    pub(super) results: Vec<usize>,
     /// The columns that have marked a loss.
     pub(super) used: BTreeSet<usize>,
 }
@@ -76,7 +78,13 @@ impl Losses {
         let width = rows.iter().map(Vec::len).fold(names.len(), usize::max);
         let stated =
             options.lost.iter().map(|(name, value)| Ok((index_of(name, names)?, value.clone())));
+        let has_results = |index: &usize| {
+            // With delays, the name alone is too weak a sign: they show that there were replies.
+            let is_named_so = [STATUS, ANSWERED].iter().any(|list| is_named(list, names, *index));
+            is_named_so && !has_delay || values(rows, *index).any(is_success)
+        };
         Ok(Self {
+            results: free.iter().copied().filter(has_results).collect(),
             rules: (0..width).map(rule).collect(),
             stated: stated.collect::<Result<_>>()?,
             used: BTreeSet::new(),

@@ -7,6 +7,7 @@
 
 mod arrival;
 mod binary;
+mod capture;
 mod cells;
 mod clock;
 mod coarse;

@@ -57,8 +57,9 @@ pub(super) fn is_worded_by_ping(line: &str) -> bool {
     if pairs::keys(line).any(|key| is_in(HOST, key)) {
         return false;
     }
-    if line.contains("icmp_seq") || line.contains("icmp_req") {
-        return true;
+    if let Some(start) = line.find("icmp_seq").or_else(|| line.find("icmp_req")) {
+        // A script may have put the words of ping into the cells of a table.
+        return line.get(..start).is_some_and(|before| !before.ends_with([',', ';', '|', '"']));
     }
     let Some((start, _)) = line.split_once(['=', '<']) else { return false };
     let sender = host(start);

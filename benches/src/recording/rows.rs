@@ -98,6 +98,12 @@ impl<'a> Rows<'a> {
         let interval_s = period_s.or_else(|| interval_s(beats)).unwrap_or(1.0);
         log.doubts.extend(self.columns.settle_times(beats));
         log.doubts.extend(self.unused.doubts(self.names, interval_s));
+        // If a column has marked losses, its other word stands for an answer.
+        let is_open =
+            |index: &&usize| self.losses.used.is_empty() && !self.losses.is_stated(**index);
+        let results = self.losses.results.iter().filter(is_open);
+        log.doubts
+            .extend(results.filter_map(|index| self.unused.unknown_result(*index, self.names)));
         log.has_sent = self.columns.has_sent();
         // Of several files that are joined, each must have them.
         log.has_delays = self.columns.has_delays && (start == 0 || log.has_delays);

@@ -3,6 +3,7 @@
 //! Only the rows that count as arrivals matter. A column is in doubt unless its values in those
 //! rows are of a kind that cannot lengthen a silence.
 
+use super::cells::{is_missing, is_success};
 use super::decimal::Unit;
 use super::fractions::AfterComma;
 use super::log::Beat;
@@ -71,6 +72,22 @@ impl Unused {
             ));
         }
         doubts
+    }
+
+    /// Returns a doubt if a column of results has the same unknown word for all arrivals. A host
+    /// that never answers looks like that.
+    pub(super) fn unknown_result(&self, index: usize, names: &[String]) -> Option<String> {
+        let [(word, _)] = self.profiles.get(index)?.values(self.arrivals)[..] else { return None };
+        if is_success(word) || is_missing(word) || word.contains(char::is_numeric) {
+            return None;
+        }
+        let column = label(names, index);
+        Some(format!(
+            "all rows count as arrivals, but column `{column}` has `{word}` in each.\n\
+             If that means no answer, this host has never answered.\n\
+             If it does not matter, add --ignore {}",
+            quoted(&column)
+        ))
     }
 
     fn is_harmless(&self, it: &Profile, names: &[String], index: usize, interval_s: f64) -> bool {

@@ -15,10 +15,16 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The heartbeats before the crash.
 const HEARTBEATS: u32 = 3_600;
 
+/// One in so many is lost. That is why `Peers` waits for three intervals even on a steady link.
+const LOST_EVERY: u32 = 500;
+
 /// The title of each link, and the mean of its exponential delays.
 const LINKS: [(&str, Duration); 2] = [
-    ("Steady link: delays of 5 ms on average", Duration::from_millis(5)),
-    ("Jittery link: delays of 300 ms on average", Duration::from_millis(300)),
+    (
+        "Steady link: delays of 5 ms on average, and 1 heartbeat in 500 is lost",
+        Duration::from_millis(5),
+    ),
+    ("Jittery link: delays of 300 ms on average, and the same losses", Duration::from_millis(300)),
 ];
 
 /// The picture starts and ends this many seconds from the last heartbeat.
@@ -111,7 +117,7 @@ fn arrivals(mean_delay: Duration) -> Vec<Instant> {
         latest = latest.max(start + INTERVAL * number + delay);
         latest
     };
-    (1..=HEARTBEATS).map(arrival).collect()
+    (1..=HEARTBEATS).filter(|number| number % LOST_EVERY != 0).map(arrival).collect()
 }
 
 impl Detectors {
@@ -161,4 +167,10 @@ fn both_detectors_wait_longer_on_the_jittery_link() {
         let verdict = |curve: &Curve| curve.verdict.as_ref().expect("it is in the picture").x;
         assert!(verdict(steady) < verdict(jittery));
     }
+}
+
+#[test]
+fn only_the_detector_that_waits_outlasts_a_lost_heartbeat() {
+    let [peers, akka] = panel(LINKS[0]).expect("legal").curves;
+    assert_eq!([peers.false_alarms, akka.false_alarms], [0, HEARTBEATS / LOST_EVERY]);
 }

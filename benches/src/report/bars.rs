@@ -110,6 +110,9 @@ fn legend(headline: &Headline<'_>, groups: &[Group]) -> Vec<String> {
         "Shorter is better.".to_owned()
     }];
     lines.push("Each group has its own best thresholds, and its own scale.".to_owned());
+    if headline.detectors.iter().any(|detector| detector.name == "akka") {
+        lines.push("Akka: with or without its pause, whichever is faster.".to_owned());
+    }
     if bars().any(|bar| bar.width == 0.0) {
         lines.push("A dash: this rate is out of reach.".to_owned());
     }

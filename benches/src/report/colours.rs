@@ -1,12 +1,13 @@
 //! The colour of each detector, as a class of `colours.css`. It is the same in all charts.
 
 /// The classes by label. Detectors have other labels with their default settings.
-const FIXED: [(&str, &str); 13] = [
+const FIXED: [(&str, &str); 14] = [
     ("fixed timeout", "c0"),
     ("fixed timeout of 5", "c0"),
     ("phi", "c1"),
     ("phi, Peers::responsive", "c1"),
     ("Akka", "c2"),
+    ("Akka, no pause", "c2"),
     ("Cassandra", "c3"),
     ("chitchat", "c4"),
     ("TCP's timer", "c5"),

@@ -3,12 +3,14 @@
 //! A mean over kinds depends on which kinds are in it, so someone with other networks cannot repeat
 //! it. The headline therefore takes each kind alone, with the best thresholds for it.
 
-use phi_bench::results::{At, Detector, RATES, Recording};
+use phi_bench::results::{Detector, RATES, Recording, Results};
 use serde::{Deserialize, Serialize};
 
 use super::Findings;
+use super::kinds::fastest_variants;
 use super::table::{Table, one_in};
 use crate::course::WARM_UP_BEATS;
+use crate::detectors::family;
 use crate::networks::ALARMS_MIN;
 
 /// A detector is faster than another if it needs less than this share of its time. Smaller
@@ -27,6 +29,7 @@ pub(super) struct Headline<'a> {
     pub(super) kinds: Vec<KindTimes>,
     pub(super) recordings: &'a [Recording],
     pub(super) is_elsewhere: bool,
+    results: &'a Results,
     /// The less known detectors that are fit for the recordings. Kinds have no figures for them.
     pub(super) others: Vec<&'a Detector>,
 }
@@ -85,10 +88,12 @@ impl<'a> Headline<'a> {
             kinds: kinds.collect(),
             recordings,
             is_elsewhere,
+            results,
             others: Vec::new(),
         };
         if headline.kinds.is_empty() {
-            let others = results.detectors.iter().filter(|it| it.known_as.is_none());
+            let is_shown = |name| headline.detectors.iter().any(|it| it.name == family(name));
+            let others = results.detectors.iter().filter(|it| !is_shown(&it.name));
             headline.others =
                 others.filter(|it| findings.scheduled.is_fair(it, recordings)).collect();
             let name = match headline.recordings {
@@ -103,8 +108,8 @@ impl<'a> Headline<'a> {
     /// Returns the times with one threshold for all recordings.
     fn shared(&self, name: &str) -> KindTimes {
         let times = self.detectors.iter().chain(&self.others).map(|one| {
-            let all: &[At] = if self.is_elsewhere { &one.elsewhere } else { &one.known };
-            all.iter().map(|at| (at.rate, at.periods)).collect()
+            let fastest = fastest_variants(&one.name, self.results, self.is_elsewhere);
+            fastest.iter().map(|(_, at)| (at.rate, at.periods)).collect()
         });
         KindTimes { name: name.to_owned(), times: times.collect() }
     }
@@ -285,6 +290,24 @@ mod tests {
             assert!(answer(rival, 0.91).ends_with("a crash."));
         }
         assert!(answer("bertier", 0.5).ends_with("a crash."), "some recordings drift");
+    }
+
+    /// Method: with its pause of three intervals, Akka could never need fewer.
+    #[test]
+    fn akka_is_shown_with_its_faster_variant_on_one_kind_and_on_several() {
+        let entries: Vec<_> = all().into_iter().take(7).collect();
+        let trace = |kind: &&str| {
+            let trace = World::parse("normal").expect("known").trace_of(1_000);
+            Trace { name: (*kind).to_owned(), kind: (*kind).to_owned(), ..trace }
+        };
+        let kinds = ["ping over the internet", "5G cellular, driving"];
+        for count in [1, 2] {
+            let set = Set::of(kinds.iter().take(count).map(trace).collect()).expect("legal");
+            let findings = Findings::of(&entries, &set, &Set::default()).expect("legal");
+            let headline = Headline::of(&findings);
+            assert_eq!((headline.detectors[2].short_name(), headline.kinds.len()), ("Akka", count));
+            assert!(headline.kinds.iter().all(|it| it.periods(2, RATES[0]).expect("some") < 2.0));
+        }
     }
 
     /// Goal: phi wins on the short recording alone, but next to a long one that changes no word of

@@ -1,12 +1,12 @@
 //! Measures each kind of network alone, so that a mean cannot hide where a detector does not pay.
 
-use anyhow::Result;
-use phi_bench::results::{At, Cost, Detector, Results};
+use anyhow::{Context as _, Result};
+use phi_bench::results::{At, Cost, Detector, RATES, Results};
 use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use super::defaults;
-use crate::detectors::Entry;
+use crate::detectors::{Entry, family};
 use crate::networks::{Set, was_tuned_on};
 use crate::output::six_digits;
 use crate::sweep::{Cell, Sweep};
@@ -64,11 +64,18 @@ pub(super) fn measure(entries: &[Entry], results: &Results, sets: [&Set; 2]) -> 
     }
     let kinds = all.map(|(is_elsewhere, set, kind)| {
         let part = set.part(kind);
-        let measured = entries.par_iter().zip(&results.detectors);
-        let detectors =
-            measured.filter(|(entry, _)| entry.known_as.is_some()).map(|(entry, one)| {
-                on_kind(entry, one, if is_elsewhere { &one.elsewhere } else { &one.known }, &part)
+        let known = entries.par_iter().filter(|entry| entry.known_as.is_some());
+        let detectors = known.map(|known| {
+            let variants = entries.iter().zip(&results.detectors);
+            let variants = variants.filter(|(entry, _)| family(&entry.name) == known.name);
+            let fastest = fastest_variants(&known.name, results, is_elsewhere);
+            let measured = variants.map(|(entry, detector)| {
+                let won = fastest.iter().filter(|(name, _)| *name == entry.name);
+                let shared: Vec<At> = won.map(|(_, at)| (*at).clone()).collect();
+                on_kind(entry, detector, &shared, &part)
             });
+            measured.reduce(|first, next| Ok(first?.or_faster(next?))).context("no variant")?
+        });
         Ok(Kind {
             name: kind.0.clone(),
             is_elsewhere,
@@ -79,6 +86,38 @@ pub(super) fn measure(entries: &[Entry], results: &Results, sets: [&Set; 2]) -> 
         })
     });
     kinds.collect()
+}
+
+/// Returns, for each rate, the fastest variant of the detector `name` on a whole set.
+pub(super) fn fastest_variants<'a>(
+    name: &str,
+    results: &'a Results,
+    is_elsewhere: bool,
+) -> Vec<(&'a str, &'a At)> {
+    let fastest = |rate: f64| {
+        let all = results.detectors.iter();
+        let variants = all.filter(|it| it.name == name || family(&it.name) == name);
+        let at_rate = variants.filter_map(|variant| {
+            let figures = if is_elsewhere { &variant.elsewhere } else { &variant.known };
+            Some((variant.name.as_str(), figures.iter().find(|at| at.rate == rate)?))
+        });
+        at_rate.min_by(|(_, a), (_, b)| a.periods.total_cmp(&b.periods))
+    };
+    RATES.into_iter().filter_map(fastest).collect()
+}
+
+impl OnKind {
+    /// Takes the figures of `variant` at each rate at which they are better.
+    fn or_faster(mut self, variant: Self) -> Self {
+        for (points, more) in [(&mut self.own, variant.own), (&mut self.shared, variant.shared)] {
+            points.extend(more);
+            points.sort_by(|a, b| {
+                b.wanted.total_cmp(&a.wanted).then(a.periods.total_cmp(&b.periods))
+            });
+            points.dedup_by_key(|point| point.wanted);
+        }
+        self
+    }
 }
 
 fn on_kind(entry: &Entry, detector: &Detector, shared: &[At], part: &Set) -> Result<OnKind> {

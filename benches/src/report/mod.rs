@@ -279,6 +279,7 @@ fn chosen(names: &[String]) -> Result<Vec<Entry>> {
     let all = all();
     let is_named = |entry: &Entry, name: &String| {
         entry.name == *name
+            || crate::detectors::family(&entry.name).eq_ignore_ascii_case(name)
             || entry.known_as.as_ref().is_some_and(|it| it.eq_ignore_ascii_case(name))
     };
     if let Some(name) = names.iter().find(|name| !all.iter().any(|entry| is_named(entry, name))) {

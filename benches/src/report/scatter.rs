@@ -26,6 +26,9 @@ const SCHEDULED: [(&str, &str); 4] = [
     ("2w-fd", "2W-FD"),
 ];
 
+/// The variants that the headline also uses.
+const VARIANTS: [(&str, &str); 1] = [("akka-pause0", "Akka, no pause")];
+
 /// The detectors that can be compared on the same recordings.
 pub(super) struct Panel<'a> {
     /// Its ID on wide and on narrow screens.
@@ -82,7 +85,7 @@ fn lines<'a>(
 ) -> Vec<Line<'a>> {
     let mut colours = Colours::default();
     let mut named = |detector: &'a Detector| {
-        let extra = labels.iter().find(|(name, _)| *name == detector.name);
+        let extra = labels.iter().chain(&VARIANTS).find(|(name, _)| *name == detector.name);
         let label = detector.known_as.as_deref().or_else(|| extra.map(|(_, label)| *label))?;
         Some((label, colours.assign(label)))
     };

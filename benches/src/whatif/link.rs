@@ -14,7 +14,7 @@ use crate::outages::{Silence, gaps};
 const PART: Duration = Duration::from_secs(300);
 
 /// This many parts with the longest stalls are simulated, and as many with the most losses.
-const PARTS: usize = 6;
+pub(super) const PARTS: usize = 6;
 
 /// Losses and delays over time.
 #[derive(Default)]

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Advice;
+use super::link::PARTS;
 use super::simulation::{MEMBERS, WARNED};
 use crate::output::three_digits;
 
@@ -43,6 +44,16 @@ pub(super) fn span(seconds: f64) -> String {
     humantime::format_duration(Duration::from_secs(seconds.round() as u64)).to_string()
 }
 
+/// Says what was simulated. The length of the worst parts alone would suggest too high a rate.
+fn simulated(advice: &Advice) -> String {
+    let simulated_s = advice.agent.simulated_s;
+    if simulated_s < 0.9 * advice.length_s && advice.length_s > 3_600.0 {
+        format!("the {} worst five-minute parts of {}", 2 * PARTS, span(advice.length_s))
+    } else {
+        span(simulated_s)
+    }
+}
+
 pub(super) fn answer(advice: &Advice) -> String {
     if let Some(reason) = &advice.too_coarse {
         return format!(
@@ -68,7 +79,7 @@ pub(super) fn answer(advice: &Advice) -> String {
         return format!(
             "{what}{plain}With its defaults, the agent would have declared a live host down\n\
              {times} in {}{apart}. The longest silence was {silence} s.{}",
-            span(advice.agent.simulated_s),
+            simulated(advice),
             other_causes(advice)
         );
     }
@@ -151,14 +162,12 @@ fn agent(advice: &Advice) -> String {
             "All members know of a dead host after {mean:.1} s on average ({max:.1} s at most).\n"
         )
     });
-    let is_part = advice.agent.simulated_s < 0.9 * advice.length_s && advice.length_s > 3_600.0;
     format!(
-        "{which}\n\n{}\n\n{}Simulated: {MEMBERS} members, one of them behind {}{} of the \
-         recorded link.",
+        "{which}\n\n{}\n\n{}Simulated: {MEMBERS} members, one of them behind the recorded link, \
+         for {}.",
         indented(&advice.settings),
         detection.unwrap_or_default(),
-        if is_part { "the worst " } else { "" },
-        span(advice.agent.simulated_s),
+        simulated(advice),
     )
 }
 
@@ -175,7 +184,7 @@ fn routing(advice: &Advice) -> String {
         "Routing: with these settings and `phi available --below 2`, false warnings would have \
          dropped\nthe live host {} in {}. {remedy}",
         times(chosen.false_warnings),
-        span(advice.agent.simulated_s)
+        simulated(advice)
     )
 }
 

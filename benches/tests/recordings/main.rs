@@ -10,6 +10,7 @@ mod hints;
 mod invented;
 mod keyed;
 mod logs;
+mod misleading;
 mod pace;
 mod promises;
 mod refusals;
