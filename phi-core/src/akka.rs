@@ -159,7 +159,10 @@ impl AkkaDetector {
     /// Returns [φ](Self::phi) at `now`, if no further heartbeat arrives until then.
     #[must_use]
     pub fn phi_at(&self, now: impl Into<Instant>) -> f64 {
-        if self.is_heard { to_logistic(self.detector.phi(self.clock.at(now))) } else { 0.0 }
+        let phi = to_logistic(self.detector.phi(self.clock.at(now)));
+        // Akka subtracts a probability from 1, so it rounds any smaller φ to 0.
+        let least = f64::EPSILON / 4.0 / core::f64::consts::LN_10;
+        if self.is_heard && phi > least { phi } else { 0.0 }
     }
 
     /// Returns whether φ is below the threshold now.

@@ -231,7 +231,8 @@
 //! ```
 //!
 //! If a test has its own times and never polls, pass the time to [`up_at`](Peers::up_at) or
-//! [`status`](Peers::status). The other questions read the real clock.
+//! [`status`](Peers::status). [`is_available`](Peers::is_available) reads the real clock.
+//! [`up`](Peers::up) and [`phi`](Peers::phi) do so too, unless most peers are ahead of it.
 //!
 //! With tokio, a test that sleeps on paused time sees no `Down` afterwards, for the same reason.
 //! Turn pause detection off, or wait for the change:

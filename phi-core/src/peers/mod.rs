@@ -307,6 +307,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// not available.
     ///
     /// This needs no [`poll`](Self::poll). But if you do poll, do so regularly.
+    /// It reads the real clock, so a program with its own times needs [`status`](Self::status).
     #[must_use]
     pub fn is_available<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> bool
     where

@@ -137,3 +137,16 @@ fn settings_out_of_range_are_errors() {
         assert!(peer.phi_at(Instant::now() + SECOND * u32::MAX).is_finite());
     }
 }
+
+#[test]
+fn phi_is_exactly_zero_for_as_long_as_akka_rounds_it_to_that() {
+    let (mut detector, start) = (AkkaDetector::new(SECOND), std::time::Instant::now());
+    detector.heartbeat_at(start);
+    for millis in (0..4_000).step_by(50) {
+        let y = (millis as f64 - 4_000.0) / 250.0;
+        let e = (-y * (1.5976 + 0.070_566 * y * y)).exp();
+        let akka = -(1.0 - 1.0 / (1.0 + e)).log10();
+        let phi = detector.phi_at(start + Duration::from_millis(millis));
+        assert_eq!(phi > 0.0, akka > 0.0, "{phi} after {millis} ms");
+    }
+}
