@@ -10,9 +10,11 @@ use anyhow::{Context as _, Result};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use serde::Serialize;
 
+use super::kinds;
 use super::process::Process;
+use super::stalls::Stalls;
 use super::views::Views;
-use crate::events::Parse;
+use crate::events::{Line, Parse};
 use crate::measure::processes::{Memory, memory, receive_drops};
 use crate::names::{SEEDS, loopback_address, node_name};
 use crate::programs::{Place, Program, phi_socket};
@@ -28,6 +30,7 @@ pub(super) struct Cluster {
     started: usize,
     parse: Parse,
     views: Views,
+    stalls: Stalls,
     own_cpu_before_s: f64,
     /// The priority that this program was started with.
     nice: String,
@@ -41,9 +44,13 @@ pub(super) struct Sample {
     pub(super) view_median: usize,
     pub(super) sent_kb: f64,
     pub(super) sent_packets: f64,
+    pub(super) probes_and_acks: f64,
+    pub(super) record_packets: f64,
     pub(super) cpu_s: f64,
     pub(super) false_downs: u64,
     pub(super) false_down_incidents: u64,
+    /// How many of those were about an agent that had not run for longer than the timeout.
+    pub(super) stall_incidents: u64,
     pub(super) suspicions: u64,
     pub(super) unreadable_lines: u64,
     pub(super) receive_drops: u64,
@@ -60,6 +67,7 @@ impl Cluster {
     ) -> Result<Self> {
         enter_new_network().context("cannot create a network namespace")?;
         tool::run("ip", &["link", "set", "lo", "up"], "")?;
+        kinds::start()?;
         let (_, files_max) = getrlimit(Resource::RLIMIT_NOFILE)?;
         setrlimit(Resource::RLIMIT_NOFILE, files_max, files_max)?;
         let seeds: Vec<_> = (1..=SEEDS.into()).map(loopback_address).collect();
@@ -73,7 +81,8 @@ impl Cluster {
         set_own_nice("-20");
         let (views, own_cpu_before_s) = (Views::new(nodes), cpu_s(id())?);
         let (parse, folder) = (program.parse, folder.to_owned());
-        Ok(Self { agents, started: 0, parse, views, own_cpu_before_s, nice, folder })
+        let stalls = Stalls::new(profile);
+        Ok(Self { agents, started: 0, parse, views, stalls, own_cpu_before_s, nice, folder })
     }
 
     /// Starts agents until `count` run. Returns whether all run.
@@ -124,7 +133,17 @@ impl Cluster {
     /// Reads the new events. Returns whether all agents see each other.
     pub(super) fn read(&mut self) -> Result<bool> {
         for (node, agent) in (1..).zip(&mut self.agents).take(self.started) {
-            agent.read(|line| self.views.record(node, (self.parse)(line)))?;
+            agent.read(|bytes| {
+                let (line, incidents) = ((self.parse)(bytes), self.views.false_down_incidents);
+                self.views.record(node, line);
+                match line {
+                    Line::Report { subject, .. } if self.views.false_down_incidents > incidents => {
+                        self.stalls.on_incident(subject, bytes);
+                    }
+                    Line::Other => self.stalls.on_event(node, bytes),
+                    Line::Report { .. } | Line::Unreadable => {}
+                }
+            })?;
         }
         Ok(self.views.is_full())
     }
@@ -149,9 +168,12 @@ impl Cluster {
             view_median,
             sent_kb: next()? / 1e3,
             sent_packets: next()?,
+            probes_and_acks: kinds::sent("probes")? / self.agents.len() as f64,
+            record_packets: kinds::sent("records")? / self.agents.len() as f64,
             cpu_s: self.mean(cpu_s)?,
             false_downs: self.views.false_downs,
             false_down_incidents: self.views.false_down_incidents,
+            stall_incidents: self.stalls.explained(),
             suspicions: self.views.suspicions,
             unreadable_lines: self.views.unreadable,
             receive_drops: receive_drops(id())?,

@@ -2,8 +2,10 @@
 
 mod cluster;
 mod heal;
+mod kinds;
 mod process;
 mod restart;
+mod stalls;
 mod views;
 
 use std::fmt;
@@ -34,9 +36,10 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 /// Start a large cluster on loopback, and measure how fast it converges (needs root)
 ///
 /// The agents share a new network namespace, and use the first three as seeds. phi runs with
-/// encryption. The exit code is 1 if phi does not converge or has a false positive. With --cut, it
-/// is also 1 if one member of the majority reports another as down, or if recovery takes more than
-/// 10 s. With --restart, it is also 1 if a member or a service stays missing.
+/// encryption. The exit code is 1 if phi does not converge, or reports an agent as down that has
+/// not stalled for longer than the timeout. With --cut, it is also 1 if one member of the majority
+/// reports another as down, or if recovery takes more than 10 s. With --restart, it is also 1 if a
+/// member or a service stays missing.
 #[derive(clap::Args)]
 #[command(args_override_self = true)]
 pub(crate) struct Args {
@@ -194,7 +197,8 @@ fn measure<'a>(
 impl Outcome<'_> {
     fn meets_goals(&self) -> bool {
         self.full_view_s.is_some()
-            && self.at_end.false_downs + self.at_end.unreadable_lines == 0
+            && self.at_end.false_down_incidents == self.at_end.stall_incidents
+            && self.at_end.unreadable_lines == 0
             && self.healing.as_ref().is_none_or(Healing::meets_goals)
             && self.restart.as_ref().is_none_or(Restart::meets_goals)
     }
@@ -234,6 +238,8 @@ impl fmt::Display for Outcome<'_> {
         row("false downs", at_end.false_downs.to_string())?;
         row("… as incidents", at_end.false_down_incidents.to_string())?;
         if self.agent.agent == AgentName::Phi {
+            row("… about agents that had stalled", at_end.stall_incidents.to_string())?;
+            row("probes and acks per agent", format!("{:.0}", at_end.probes_and_acks))?;
             row("suspicions", at_end.suspicions.to_string())?;
         }
         row("drops at full receive buffers", at_end.receive_drops.to_string())?;
