@@ -8,7 +8,7 @@ use super::exit::{self, Exit};
 use super::{SocketArg, available, connect, formats};
 use crate::api::client::ApiClient;
 use crate::diagnosis::services::{advice, notes, unchecked};
-use crate::diagnosis::words::{coarse, exact_time, level, time};
+use crate::diagnosis::words::{coarse, date, exact_time, level, time};
 use crate::services::verdict::{Question, Who};
 use crate::services::{ServiceReason, ServiceState};
 use crate::views::services::{ServiceView, ServicesView};
@@ -174,6 +174,7 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
         format!("{}  {} since {since} ({age})\n", it.path(), state(it)),
         format!("Why   {}{phi}", it.story()),
     ];
+    lines.extend(it.due.iter().map(|due| format!("Due   its next heartbeat, by {}", date(due))));
     let events: Vec<_> = view.events.iter().filter(|event| event.service.id == it.id).collect();
     let words = std::iter::once("Then").chain(std::iter::repeat(""));
     for (word, event) in words.zip(events.iter().rev().take(EVENTS_MAX).rev()) {

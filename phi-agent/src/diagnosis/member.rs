@@ -173,11 +173,13 @@ fn warnings(member: &MemberView) -> Option<String> {
         1 => "1 warning of silence in 24 h:".to_owned(),
         count => format!("{count} warnings of silence in 24 h, the last"),
     };
-    let lasted = match recent.last_length_s {
-        Some(seconds) => format!("for {}", length(seconds)),
-        None => "and it still stands".to_owned(),
+    let lasted = match (recent.last_silence_s, recent.last_length_s) {
+        (Some(seconds), _) => format!(", silent for {}", length(seconds)),
+        (None, None) => ", and it still stands".to_owned(),
+        // The warning alone would understate a silence that goes on.
+        (None, Some(_)) => String::new(),
     };
-    Some(format!("{count} at {}, {lasted}", time(&recent.last_time, recent.last_age_s)))
+    Some(format!("{count} at {}{lasted}", time(&recent.last_time, recent.last_age_s)))
 }
 
 /// Returns how long silence is tolerated, if that is longer than usual.

@@ -98,6 +98,11 @@ pub(crate) fn advice(it: &ServiceView) -> String {
             "restart it on {member}; if it is gone for good, remove it from the settings there, \
              or, if they do not declare it, run: phi beat {name} --forget"
         ),
+        // It may be a job, for which a restart means nothing. Other hosts cannot tell.
+        (ServiceReason::Silent | ServiceReason::Overdue, false) => format!(
+            "see on {member} whether it hangs, has failed or did not start; if it is gone for \
+             good, run there: phi beat {name} --forget"
+        ),
         (_, false) => format!(
             "restart it on {member}; if it is gone for good, run there: phi beat {name} --forget"
         ),

@@ -233,7 +233,12 @@ pub(crate) fn address(addr: std::net::SocketAddr) -> String {
 /// Returns a wall-clock time of the API in the time zone of this host. It has a date if it is long
 /// ago.
 pub(crate) fn time(rfc3339: &str, age_s: f64) -> String {
-    format(rfc3339, if age_s < TODAY_S { "%H:%M:%S" } else { "%b %e %H:%M" })
+    if age_s < TODAY_S { format(rfc3339, "%H:%M:%S") } else { date(rfc3339) }
+}
+
+/// Returns the same, always with the date.
+pub(crate) fn date(rfc3339: &str) -> String {
+    format(rfc3339, "%b %e %H:%M")
 }
 
 /// Returns the same with tenths of a second, and with the date if it is long ago.

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::value::{MonoNs, seconds, wall};
+use super::value::{MonoNs, seconds, wall, wall_after};
 use crate::driver::{ServiceSnapshot, finite};
 use crate::ident::Name;
 use crate::services::verdict::{Ground, Question, Verdict, Who};
@@ -77,6 +77,9 @@ pub(crate) struct ServiceView {
     /// Whether it is up, but its port refuses connections.
     #[serde(default)]
     pub(crate) port_refuses: bool,
+    /// When its next heartbeat is overdue, if it is a job on this host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) due: Option<String>,
 }
 
 /// A change of a service.
@@ -201,6 +204,7 @@ impl ServiceView {
             check_refused: it.refuses_check,
             flaps: it.flaps(),
             port_refuses: it.is_port_closed(),
+            due: it.due_at.map(|at| wall_after(now, at - now)),
         }
     }
 

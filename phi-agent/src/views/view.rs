@@ -136,6 +136,9 @@ pub(crate) struct WarningsView {
     pub(crate) last_age_s: f64,
     /// Null while the last one stands.
     pub(crate) last_length_s: Option<f64>,
+    /// Null until the member is back. Older agents do not say.
+    #[serde(default)]
+    pub(crate) last_silence_s: Option<f64>,
 }
 
 /// The most ids in [`MemberView::same_name`]. Without a limit, a thousand hosts called `localhost`
@@ -224,6 +227,7 @@ impl MemberView {
                 last_time: wall(recent.last_began),
                 last_age_s: age(recent.last_began),
                 last_length_s: recent.last_length.map(seconds),
+                last_silence_s: recent.last_silence.map(seconds),
             }),
             since: lasted.map(|lasted| wall_before(as_of, lasted)),
             state_age_s: lasted.map(seconds),

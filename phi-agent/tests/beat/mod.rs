@@ -7,6 +7,7 @@ mod agents;
 mod checks;
 mod host;
 mod invisible;
+mod jobs;
 mod kills;
 mod routing;
 mod trees;

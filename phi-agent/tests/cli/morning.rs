@@ -45,11 +45,11 @@ fn both_hosts_log_what_a_check_said_and_the_recovery() {
     until(&two, |all| all.iter().any(|service| service["state"] == "up"));
     status.store(503, Ordering::Relaxed);
     for agent in [&one, &two] {
-        agent.logged(&["Service is down", "reason=CheckFailed", "detail=\"GET /: status 503\""]);
+        agent.logged(&["Service is down", "reason=check-failed", "detail=\"GET /: status 503\""]);
     }
     status.store(200, Ordering::Relaxed);
     for agent in [&one, &two] {
-        agent.logged(&["Service changed member=one name=web", "state=Up", "outage_s="]);
+        agent.logged(&["Service changed member=one name=web", "state=up", "outage_s="]);
     }
 }
 

@@ -44,6 +44,8 @@ pub struct ServiceObservation {
     pub host_check: bool,
     /// The raw φ of its heartbeats, if it runs on this host.
     pub phi: Option<Phi>,
+    /// When its next heartbeat is overdue, if it is a job on this host.
+    pub due_at: Option<Timestamp>,
     /// Its level of suspicion, on any host.
     pub suspicion: Suspicion,
     /// Whether there is evidence that the service itself has failed. It is not fenced.
@@ -413,6 +415,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         since,
         host_check,
         phi: None,
+        due_at: None,
         failed: it.failed == Some(true),
         maintenance: is_away || it.reason == ServiceReason::Maintenance,
         message: Some(it.message).filter(|it| !it.is_empty()),

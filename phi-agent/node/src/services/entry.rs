@@ -253,6 +253,11 @@ impl Entry {
         matches!(self.published.reason, Alive | Silent).then(|| reports.phi(now))
     }
 
+    /// Returns when its next heartbeat is overdue, if it is a job and up.
+    pub(super) fn due_at(&self) -> Option<Timestamp> {
+        self.watch.reports()?.due_at().filter(|_| self.published.reason == Alive)
+    }
+
     /// Returns whether time alone can change anything.
     pub(super) fn is_waiting(&self) -> bool {
         self.first_alarm == FirstAlarm::HeldBack

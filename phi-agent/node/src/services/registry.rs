@@ -295,6 +295,11 @@ impl Registry {
         self.entries.iter().filter_map(|(name, it)| Some((name.clone(), it.level(now)?))).collect()
     }
 
+    /// Returns when the next heartbeat of each job is overdue.
+    pub(crate) fn job_deadlines(&self) -> BTreeMap<Name, Timestamp> {
+        self.entries.iter().filter_map(|(name, job)| Some((name.clone(), job.due_at()?))).collect()
+    }
+
     fn add(&mut self, saved: Vec<Saved>, calendar: Calendar) {
         for saved in saved {
             let name = saved.name.clone();

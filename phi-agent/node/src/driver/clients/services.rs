@@ -48,6 +48,7 @@ pub struct ServiceSnapshot {
     listing: Listing,
     own: (NodeId, SocketAddr),
     levels: BTreeMap<Name, Phi>,
+    job_deadlines: BTreeMap<Name, Timestamp>,
 }
 
 impl ServiceSnapshot {
@@ -64,6 +65,7 @@ impl ServiceSnapshot {
             listing: services.board.listing().rated(node, as_of),
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),
             levels: services.registry.levels(as_of),
+            job_deadlines: services.registry.job_deadlines(),
         }
     }
 
@@ -74,6 +76,7 @@ impl ServiceSnapshot {
         let mut all: Vec<_> = self.listing.iter().cloned().collect();
         for own in all.iter_mut().filter(|it| it.id == self.own.0) {
             (own.addr, own.phi) = (self.own.1, self.levels.get(&own.name).copied());
+            own.due_at = self.job_deadlines.get(&own.name).copied();
         }
         all.sort_by(|a, b| a.member.cmp(&b.member));
         all

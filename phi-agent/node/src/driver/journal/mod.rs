@@ -164,15 +164,18 @@ fn write_service(
     delayed_s: Option<f64>,
 ) {
     let ServiceObservation { member, name, state, reason, code, failed, port, .. } = service;
+    // Serde has the spelling of the API.
+    let reason = serde_json::json!(reason);
+    let (reason, state) = (reason.as_str().unwrap_or_default(), state.as_str());
     // `tracing` would take a field `message` for the text of the line, and not quote it.
     let detail = service.message.as_deref();
     if service.is_alarm() {
-        log!(target: SERVICES, warn, %member, %name, ?reason, code, failed, port, detail, skipped,
+        log!(target: SERVICES, warn, %member, %name, %reason, code, failed, port, detail, skipped,
             delayed_s, "Service is down");
     } else {
         let maintenance = service.maintenance.then_some(true);
         let outage_s = outage.map(seconds);
-        log!(target: SERVICES, info, %member, %name, ?reason, ?state, maintenance, outage_s, detail,
+        log!(target: SERVICES, info, %member, %name, %reason, %state, maintenance, outage_s, detail,
             skipped, delayed_s, "Service changed");
     }
 }

@@ -41,8 +41,11 @@ fn another_host_logs_an_outage_until_its_end_and_nothing_else() {
             }
         }
         let [down, starting, over] = &lines[..] else { panic!("{lines:?}") };
-        assert!(down.starts_with("Service is down") && starting.contains("reason=Starting"));
-        assert!(over.contains(&format!("reason={end:?}")) && over.ends_with("outage_s=10.0"));
+        assert!(down.starts_with("Service is down") && starting.contains("reason=starting"));
+        assert!(
+            over.contains(&format!("reason={end:?}").to_lowercase())
+                && over.ends_with("outage_s=10.0")
+        );
         assert!(journal.outages.is_empty());
     }
 }

@@ -173,6 +173,7 @@ impl Node {
         let Self { layers, members, net, .. } = self;
         let RecordLayers { records, hosts, links, warnings, .. } = layers;
         for id in net.cx.outbox.subjects() {
+            warnings.on_change(id, members);
             records.on_event(id, members, &net.cx);
             hosts.on_change(id, records, members);
         }

@@ -7,6 +7,7 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::deadlines::Deadlines;
+use crate::proto::state::Liveness;
 use crate::proto::stats::Stats;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
@@ -28,6 +29,9 @@ pub struct RecentWarnings {
     pub last_began: Timestamp,
     /// How long it lasted, once it is over.
     pub last_length: Option<Duration>,
+    /// How long the member was silent in all, once it is back. A warning begins later, and ends
+    /// with a verdict.
+    pub last_silence: Option<Duration>,
 }
 
 #[derive(Debug, Default)]
@@ -48,11 +52,19 @@ struct Warned {
     buckets: VecDeque<(Timestamp, u32)>,
     last_began: Timestamp,
     last_length: Option<Duration>,
+    silent_from: Timestamp,
+    heard_again: Option<Timestamp>,
 }
 
 impl History {
     /// Records a warning, or its renewal. `is_own` says that this node has issued it.
-    pub(super) fn begin(&mut self, member: &Member, is_own: bool, now: Timestamp) {
+    pub(super) fn begin(
+        &mut self,
+        member: &Member,
+        is_own: bool,
+        silent_from: Timestamp,
+        now: Timestamp,
+    ) {
         if self.standing.contains_key(&member.id) {
             return;
         }
@@ -61,6 +73,8 @@ impl History {
         let warned = self.recent.entry(member.id).or_default();
         warned.last_began = now;
         warned.last_length = None;
+        warned.silent_from = silent_from;
+        warned.heard_again = None;
         match warned.buckets.back_mut() {
             Some((began, count)) if now < *began + BUCKET => *count += 1,
             Some(_) | None => warned.buckets.push_back((now, 1)),
@@ -75,8 +89,17 @@ impl History {
         if let Some(warned) = self.recent.get_mut(&member.id) {
             warned.last_length = Some(length);
         }
+        self.end_silence(member, at);
         let lasted_ms = length.as_millis();
         log!(debug, name = %member.name, %reason, lasted_ms, "Warning is over");
+    }
+
+    /// Records that the last silence of `member` has ended `at` that time, if it is up.
+    pub(super) fn end_silence(&mut self, member: &Member, at: Timestamp) {
+        let Some(warned) = self.recent.get_mut(&member.id) else { return };
+        if member.state.liveness == Liveness::Up && at >= warned.last_began {
+            warned.heard_again.get_or_insert(at);
+        }
     }
 
     pub(super) fn standing(&self) -> Vec<NodeId> {
@@ -110,9 +133,13 @@ impl History {
     }
 
     pub(crate) fn recent(&self, id: NodeId) -> Option<RecentWarnings> {
-        let Warned { buckets, last_began, last_length } = self.recent.get(&id)?;
-        let count = buckets.iter().map(|(_, count)| count).sum();
-        Some(RecentWarnings { count, last_began: *last_began, last_length: *last_length })
+        let warned = self.recent.get(&id)?;
+        Some(RecentWarnings {
+            count: warned.buckets.iter().map(|(_, count)| count).sum(),
+            last_began: warned.last_began,
+            last_length: warned.last_length,
+            last_silence: warned.heard_again.map(|at| at - warned.silent_from),
+        })
     }
 
     pub(crate) const fn write_totals(&self, stats: &mut Stats) {

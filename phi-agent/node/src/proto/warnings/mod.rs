@@ -158,6 +158,13 @@ impl Warnings {
         }
     }
 
+    /// Notes an event about `id`, which may be its return.
+    pub(crate) fn on_change(&mut self, id: NodeId, table: &Table) {
+        if let Some(member) = table.get(id) {
+            self.history.end_silence(member, member.since);
+        }
+    }
+
     /// Drops what has expired.
     pub(crate) fn on_beat(&mut self, table: &Table, now: Timestamp) {
         for id in self.history.standing() {
@@ -276,7 +283,7 @@ impl Warnings {
         }
         self.record_silent_end(member, now);
         if new.kind == NoteKind::Warning {
-            self.history.begin(member, source.is_none(), now);
+            self.history.begin(member, source.is_none(), new.silent_from, now);
         } else {
             self.history.end(member, "heard", now);
         }

@@ -127,13 +127,29 @@ fn each_member_remembers_the_warnings_and_the_length_of_the_last() {
 }
 
 #[test]
+fn the_whole_silence_covers_a_pause_whether_a_verdict_has_ended_the_warning_or_not() {
+    for pause_ms in [2_000, 3_400, 8_000, 20_000] {
+        let mut net = Net::agents(8, |_| true);
+        net.pause(1, Duration::from_millis(pause_ms));
+        net.run_ms(pause_ms - 10);
+        assert_eq!(net.node(2).recent_warnings(id(1)).unwrap().last_silence, None);
+        net.run_ms(3_000);
+        for node in net.nodes.values().skip(1) {
+            let silence = node.recent_warnings(id(1)).unwrap().last_silence.unwrap();
+            let silence_ms = u64::try_from(silence.as_millis()).unwrap();
+            assert!((pause_ms - 50..pause_ms + 1_200).contains(&silence_ms), "{silence:?}");
+        }
+    }
+}
+
+#[test]
 fn warnings_are_recent_for_a_day() {
     let (table, net) = fixture::layers(1);
     let member = table.get(fixture::id(1)).unwrap();
     let at = |minutes: u64| net.cx.now + Duration::from_secs(60 * minutes);
     let mut history = History::default();
     for minute in 0..3_000 {
-        history.begin(member, true, at(minute));
+        history.begin(member, true, at(minute), at(minute));
         history.end(member, "heard", at(minute));
         history.prune(&table, at(minute));
     }

@@ -495,6 +495,14 @@ impl Reports {
         self.is_rare().then(|| self.heard + self.limit())
     }
 
+    /// Returns the same, also for a job that has last reported to an earlier process.
+    pub(in crate::services) fn due_at(&self) -> Option<Timestamp> {
+        match self.restored {
+            Some(restored) => restored.deadline.map(|_| restored.waits_until),
+            None => self.job_deadline(),
+        }
+    }
+
     /// Returns the shortest silence that φ may count: two lost heartbeats, and a late third one.
     pub(super) fn silence(&self) -> Duration {
         (self.schedule.every * 13 / 4).max(SILENCE_MIN)
