@@ -25,6 +25,9 @@ pub struct NodeId(u128);
 
 impl NodeId {
     /// Returns the id with these bits.
+    ///
+    /// Draw them at random. The 16 lowest ids collect the proofs of the majority for all members,
+    /// so they should not share a rack or a site.
     #[must_use]
     pub const fn from_bits(bits: u128) -> Self {
         Self(bits)

@@ -170,8 +170,9 @@ impl Cluster {
     /// Returns the counts behind [`has_majority`](Self::has_majority): how many members are
     /// `present`, and how many are `known`. Both include this member, and are 0 after its end.
     ///
-    /// A suspect member is not present, and a member that is cut off counts only itself. So use
-    /// `present` for a fixed quorum, and not the length of [`members`](Self::members).
+    /// A suspect member is not present, and a member that has heard no other one for the silence
+    /// timeout counts only itself. So use `present` for a fixed quorum, and not the length of
+    /// [`members`](Self::members).
     #[must_use]
     pub fn majority(&self) -> Majority {
         self.mailbox().majority(&self.0.clock)

@@ -40,7 +40,7 @@ pub(super) fn all(
     now: Timestamp,
 ) -> Vec<Found> {
     // Without a majority, this host may be the one that is lost.
-    let outages = if node.majority().is_held() { evidence.outages(node, now) } else { Vec::new() };
+    let outages = if node.may_judge() { evidence.outages(node, now) } else { Vec::new() };
     // A host that loses most packets is reported down now and then. That is the same fault.
     let is_lossy = |id| {
         let subject = evidence.host(id).and_then(|it| evidence.map.subject(Scope::Host(it)));

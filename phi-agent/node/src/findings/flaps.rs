@@ -51,7 +51,7 @@ struct ServiceFailures {
 
 impl Flaps {
     pub(super) fn on_event(&mut self, event: &Event, node: &Node) {
-        let (own, has_majority) = (node.config().identity.id, node.majority().is_held());
+        let (own, has_majority) = (node.config().identity.id, node.may_judge());
         let is_down = event.change == Change::State && event.liveness == Liveness::Down;
         let is_cut_off = matches!(event.change, Change::Standing(it) if it != Standing::Connected);
         // In a zone that is cut off, the hosts still hear each other, and only lose the majority.
@@ -81,8 +81,9 @@ impl Flaps {
             self.stalled.insert(event.id, event.at);
         }
         let is_up = event.change == Change::State && event.liveness.is_present();
-        // This host's own outage ends with the majority, which comes after the connection.
-        let is_back = matches!(event.change, Change::Majority(it) if it.is_held());
+        // This host's own outage ends when it has both the connection and the majority again.
+        let is_back = matches!(event.change, Change::Majority(it) if it.is_held())
+            || event.change == Change::Standing(Standing::Connected) && has_majority;
         if is_up || is_back || event.change == Change::Restarted {
             self.hosts.entry(event.id).and_modify(|it| it.is_failing = false);
         }

@@ -253,9 +253,9 @@ pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 /// How long beyond the silence timeout a proof of the majority counts.
 pub(crate) const MAJORITY_LEASE: Permille = Permille(9_000);
 
-/// How long the clock of a member may have stood still, if its proof is to count. With the default
-/// lease of 12.25 s, this makes the promised 15 s.
-pub(crate) const CLOCK_STOP_MAX: Permille = Permille(2_750);
+/// The longest gap in the answers of a helper that its vouch may span. With the default lease of
+/// 12.25 s, this makes the promised 15 s.
+pub(crate) const HELPER_GAP_MAX: Permille = Permille(2_750);
 
 /// How long a node must see a majority until its table has all members.
 pub(crate) const SETTLED: Permille = Permille(10_000);

@@ -31,7 +31,7 @@ pub(crate) struct Freshness {
     view_since: Timestamp,
     /// Since when it has had the time to get the records that it missed without neighbours.
     records_since: Timestamp,
-    /// Until when it catches up after a short suspend.
+    /// Until when it catches up after a suspend.
     paused_until: Timestamp,
 }
 
@@ -135,9 +135,8 @@ impl Freshness {
     /// Records that the host has `slept` until `now`. A step of the wall clock looks the same, and
     /// some hosts have one every half minute. That must not keep a failover from ever being due.
     pub(super) fn on_resume(&mut self, slept: Duration, now: Timestamp) {
-        if slept < SUSPEND_LONG {
-            self.paused_until = now + CATCH_UP;
-        } else {
+        self.paused_until = now + CATCH_UP;
+        if slept >= SUSPEND_LONG {
             self.on_missed_news(now);
         }
     }

@@ -144,7 +144,7 @@ impl Layer {
         let mut hosts = node.take_changed_hosts();
         hosts.extend(self.board.due(now));
         // Nothing counts as failed in a minority, so each verdict may change with the majority.
-        if self.registry.freshness.on_majority(node.majority().is_held(), now) {
+        if self.registry.freshness.on_majority(node.may_judge(), now) {
             hosts.extend(self.board.hosts());
         }
         let is_starting = self.catch_up.is_starting();
@@ -219,6 +219,55 @@ mod tests {
         layer.on_resume(Duration::from_secs(2), net.nodes.get_mut(&1).unwrap(), net.now);
         for _ in 0..100 {
             assert_eq!(has_failed_after(100, &mut layer, &mut net), None);
+        }
+    }
+
+    #[test]
+    fn a_valid_proof_answers_at_once_after_a_stall_but_not_after_a_suspend() {
+        use crate::services::ServiceState::{Down, Unknown, Up};
+
+        for (stall_ms, slept_s, state) in
+            [(2_000, 0, Up), (13_000, 0, Down), (0, 2, Unknown), (2_000, 9, Unknown)]
+        {
+            let mut net = Net::agents(3, |_| true);
+            let (before, now) = (net.now, net.now + Duration::from_millis(stall_ms));
+            let node = net.node_mut(1);
+            let mut layer = Layer::new(Registry::default(), node);
+            layer.take_events(node, before);
+            layer.registry.freshness.on_wake(before, now);
+            node.wake(now);
+            if slept_s > 0 {
+                layer.on_resume(Duration::from_secs(slept_s), node, now);
+            }
+            layer.take_events(node, now);
+            let verdict = layer.verdict(None, Question::State, node, now);
+            assert_eq!((verdict.state, verdict.since), (state, now), "{stall_ms} {slept_s}");
+        }
+    }
+
+    #[test]
+    fn a_host_that_is_cut_off_judges_no_other_one_although_its_majority_lasts_a_moment() {
+        use crate::proto::{ForgetError, Standing};
+        use crate::services::ServiceState::{Down, Unknown, Up};
+
+        let mut net = Net::agents(5, |_| true);
+        net.power_off(5);
+        net.run_ms(20_000);
+        let mut layer = Layer::new(Registry::default(), net.node(1));
+        net.partition(&[1], &[2, 3, 4], true);
+        net.blocked.extend([(1, 2), (1, 3), (1, 4)]);
+        while net.node(1).standing().0 == Standing::Connected {
+            layer.take_events(net.nodes.get_mut(&1).unwrap(), net.now);
+            net.run_ms(10);
+        }
+        for (millis, majority) in [(0, Up), (1_200, Up), (100, Down)] {
+            net.run_ms(millis);
+            let node = net.nodes.get_mut(&1).unwrap();
+            layer.take_events(node, net.now);
+            let state = |who| layer.verdict(who, Question::State, node, net.now).state;
+            assert_eq!([None, Some(&"n5".parse().unwrap())].map(state), [majority, Unknown]);
+            assert!(layer.readiness(node, net.now).for_lists().is_err());
+            assert_eq!(node.may_forget(id(5), false), Err(ForgetError::NoMajority));
         }
     }
 

@@ -53,6 +53,12 @@ impl Readiness<'_> {
         }
     }
 
+    /// Returns whether the agent can say that it holds the majority. Neither a stall nor a short
+    /// cut-off makes a proof wrong, but a suspend may have hidden its age.
+    pub(super) fn for_majority(self) -> bool {
+        self.node.majority().is_held() && !self.has_slept()
+    }
+
     /// Returns whether the agent knows the services of the members that run. The records arrive a
     /// moment after the majority, so that alone would let an empty list pass.
     pub(super) fn for_services(self) -> bool {
@@ -85,7 +91,7 @@ impl Readiness<'_> {
     }
 
     fn has_majority(self) -> bool {
-        self.node.majority().is_held()
+        self.node.may_judge()
     }
 
     /// Verdicts come from the board, which reads all services again when the majority changes.
@@ -102,7 +108,7 @@ impl Readiness<'_> {
         self.now < self.freshness.view_since()
     }
 
-    /// Returns whether it has just come out of a short suspend, or its wall clock has stepped.
+    /// Returns whether it has just come out of a suspend, or its wall clock has stepped.
     fn has_slept(self) -> bool {
         self.freshness.is_paused(self.now)
     }

@@ -31,8 +31,8 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     });
     let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
     let results = absent.map(|member| CheckResults::of(member, records));
-    let is_current = node.majority().is_held()
-        && (member.is_none() || now >= Readiness::for_failures_from(node));
+    let is_current =
+        node.may_judge() && (member.is_none() || now >= Readiness::for_failures_from(node));
     // A node that was cut off may hold the last record of a member that is long gone.
     let may_be_old = member.is_some_and(|it| may_be_gone(it, node));
     let read = |last: &Service| {

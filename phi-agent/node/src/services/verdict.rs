@@ -68,9 +68,9 @@ pub(super) fn of(
         found.is_lost_host() && !freshness.is_current(loss, now)
     };
     let found = match (who, readiness.for_verdicts(needs_records)) {
-        (None, Err(Ground::Minority)) => Verdict::new(Down, Ground::Minority, since),
+        (None, _) if readiness.for_majority() => Verdict::new(Up, Ground::Majority, since),
+        (None, Err(Ground::Minority) | Ok(())) => Verdict::new(Down, Ground::Minority, since),
         (_, Err(ground)) => unknown(ground),
-        (None, Ok(())) => Verdict::new(Up, Ground::Majority, since),
         (Some(who), Ok(())) => match who.look_up(question, node, board) {
             Some(found) if may_be_stale(found) => unknown(Ground::CatchingUp),
             Some(found) if may_be_partition(found, node, now) => unknown(Ground::Unsettled),

@@ -59,7 +59,8 @@
 //! rate of connections. Ten times a second, the checker reads the list of each agent that is not
 //! stale, with `below=2`, and on some sites with a label or a floor. A server that cannot serve
 //! must leave it within 20 s, and must not return before it serves again. A healthy one must stay.
-//! `docs/reference/limits.md` has the exceptions. The limits are those of the default profile.
+//! `docs/reference/limits.md` and `docs/design/corner-cases.md` have the exceptions.
+//! The limits are those of the default profile.
 //!
 //! # Checkers
 //!

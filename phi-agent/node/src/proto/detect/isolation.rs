@@ -146,7 +146,7 @@ mod tests {
         net.partition(&spokes, &spokes, true);
         net.run_ms(10_000);
         let (_, members, transport) = net.parts(9);
-        transport.cx.now = transport.cx.now + Duration::from_secs(3);
+        transport.cx.now = transport.cx.now + Duration::from_millis(1_500);
         transport.stand(Standing::NotHeard);
         while transport.cx.outbox.poll().is_some() {}
         check_unheard(members, transport);

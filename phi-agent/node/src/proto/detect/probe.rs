@@ -143,7 +143,7 @@ fn search_spacing(members: &Membership, cx: &Context) -> Duration {
     // The more members ask, the less often each of them needs to.
     let askers = u32::try_from(members.present_count() + 1).unwrap_or(u32::MAX);
     let usual = (interval * askers / DEAD_ASKED_BY).max(interval);
-    if majority::count(members, cx).is_held() {
+    if majority::may_judge(members, cx) {
         return usual;
     }
     // One healed link can bring the majority back, and no other member would find it.

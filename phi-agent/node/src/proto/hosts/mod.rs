@@ -149,7 +149,7 @@ impl HostChecks {
             records.neighbours().filter(|id| is_witness || has_services(*id)).collect();
         self.witness.review(&hosts, members);
         self.witness.volunteer(read);
-        if !majority::count(members, &net.cx).is_held() {
+        if !majority::may_judge(members, &net.cx) {
             self.witness.abstain();
         }
         let mut round = Round::default();

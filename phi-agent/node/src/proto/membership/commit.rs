@@ -399,7 +399,8 @@ impl Membership {
     pub(super) fn footing(&self, net: &Transport) -> Footing {
         Footing {
             is_synced: net.join.is_steady(),
-            majority_for: self.quorum.held_since().map(|since| net.cx.since(since)),
+            majority_for: super::majority::judges_since(self, &net.cx)
+                .map(|since| net.cx.since(since)),
             proved_since: self.tally.proved_since(),
         }
     }
@@ -421,10 +422,6 @@ impl Membership {
 
     pub(crate) const fn expected(&self) -> &Expected {
         &self.expected
-    }
-
-    pub(crate) const fn quorum(&self) -> &Quorum {
-        &self.quorum
     }
 
     pub(crate) const fn sources(&self) -> &Sources {

@@ -30,7 +30,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
     };
     let mut footing = members.footing(net);
     // The majority may have been lost since the last beat.
-    footing.majority_for.take_if(|_| !majority::count(members, &net.cx).is_held());
+    footing.majority_for.take_if(|_| !majority::may_judge(members, &net.cx));
     if !absence::may_expire(member, members, footing, &net.cx) {
         return net.cx.timers.set(Timer::Gone(id), net.cx.now + LOOK_AGAIN);
     }
@@ -50,7 +50,7 @@ pub(crate) fn check(
         Err(ForgetError::Present)
     } else if members.get(id).is_none() {
         Err(ForgetError::Unknown)
-    } else if !without_majority && !majority::count(members, cx).is_held() {
+    } else if !without_majority && !majority::may_judge(members, cx) {
         Err(ForgetError::NoMajority)
     } else {
         Ok(())
@@ -59,7 +59,8 @@ pub(crate) fn check(
 
 /// Returns a dead member whose place this node may take.
 pub(crate) fn predecessor(members: &Membership, cx: &Context) -> Option<NodeId> {
-    absence::predecessor(members, (majority::count(members, cx), members.tally.proved_since()), cx)
+    let proved_since = members.tally.proved_since().filter(|_| !is_cut_off(cx));
+    absence::predecessor(members, (majority::count(members, cx), proved_since), cx)
 }
 
 /// Forgets `id` here and on all other members.

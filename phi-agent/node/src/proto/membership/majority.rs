@@ -10,13 +10,13 @@ use phi_core::Timestamp;
 
 use super::commit::Membership;
 use super::tally::Tally;
-use super::tally::poll::Goal;
+use super::tally::poll::{Facts, Goal};
 pub(crate) use super::tally::proof::Vouch;
 use super::tally::proof::{Relayed, Terms};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::io::{Change, Majority};
+use crate::proto::io::{Change, Majority, Standing};
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::timing;
@@ -36,13 +36,27 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
     Majority { present: listed.present.min(answered), ..listed }
 }
 
+/// Returns whether this node may judge others, or forget them. The [`count`] outlasts a short
+/// cut-off, because the proof still holds. What this node knows of the others does not.
+pub(crate) fn may_judge(members: &Membership, cx: &Context) -> bool {
+    cx.health.is_connected_since(cx.now) && count(members, cx).is_held()
+}
+
+/// Returns since when this node [`may_judge`], as of its last count.
+pub(crate) fn judges_since(members: &Membership, cx: &Context) -> Option<Timestamp> {
+    let (standing, since) = cx.health.standing();
+    let held_since = members.quorum.held_since()?;
+    (standing == Standing::Connected).then(|| held_since.max(since))
+}
+
 /// Returns until when the [`count`] holds without a further answer. From then on, this node counts
 /// only itself.
 pub(crate) fn count_expires_at(members: &Membership, cx: &Context) -> Timestamp {
     let (proofs, terms) = (&members.tally.proofs, terms(members, cx));
     let proved_since = proofs.current(terms).map(|proof| proof.since);
     let date = proved_since.or_else(|| proofs.last_answer());
-    date.filter(|_| needs_proof(terms, cx)).map_or(Timestamp::MAX, |date| date + terms.lease)
+    let date = date.filter(|_| needs_proof(terms, cx));
+    date.map_or(Timestamp::MAX, |date| (date + terms.lease).min(alone_from(cx)))
 }
 
 /// Returns how long a proof counts.
@@ -50,17 +64,23 @@ pub(crate) fn lease(members: &Membership, cx: &Context) -> Duration {
     terms(members, cx).lease
 }
 
-/// Returns whether it is this node's turn to collect proofs for all.
+/// Returns whether this node is collecting a proof for all.
 #[cfg(feature = "sim")]
-pub(crate) const fn has_turn(members: &Membership) -> bool {
-    members.tally.poll.has_turn()
+pub(crate) const fn is_collecting(members: &Membership) -> bool {
+    members.tally.poll.is_collecting()
 }
 
 /// Returns what the table says.
 fn listed(members: &Membership, cx: &Context) -> Majority {
     // A node that is cut off accuses no member, so its table still shows them all as up.
-    let others = if cx.health.is_connected_since(cx.now) { members.count(Liveness::Up) } else { 0 };
+    let others = if cx.now < alone_from(cx) { members.count(Liveness::Up) } else { 0 };
     Majority { present: 1 + others, known: known(members) }
+}
+
+/// Returns from when this node counts only itself, unless its standing changes.
+fn alone_from(cx: &Context) -> Timestamp {
+    let config = cx.me.config();
+    cx.health.alone_from(config.detection.patience(config.identity.interval))
 }
 
 fn known(members: &Membership) -> usize {
@@ -90,8 +110,13 @@ pub(crate) fn on_answer(id: NodeId, sent: Timestamp, members: &mut Membership, c
     if is_known(id, members) {
         let terms = terms(members, cx);
         members.tally.proofs.on_answer(id, sent, terms);
-        members.tally.poll.on_answer(id, terms);
+        members.tally.poll.on_answer(id);
     }
+}
+
+/// Records a handshake with a new process of `id`.
+pub(crate) fn on_met(id: NodeId, members: &mut Membership) {
+    members.tally.spares.on_change(id);
 }
 
 /// Records that a member has answered `helper`.
@@ -149,12 +174,18 @@ pub(crate) fn on_shared(
     }
 }
 
-/// Drops all answers if none has come for a whole lease. This is due whenever time has passed,
-/// because a program may ask before the timers fire.
+/// Drops the answers that are older than a lease. This is due whenever time has passed, because a
+/// program may ask before the timers fire.
 pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
-    let expired = cx.now - lease(members, cx);
-    if members.tally.proofs.last_answer().is_some_and(|date| date < expired) {
-        members.tally.proofs.void_before(expired);
+    let terms = terms(members, cx);
+    let expired = cx.now - terms.lease;
+    let Tally { proofs, was_listed, .. } = &mut members.tally;
+    if *was_listed && !proofs.is_proved(terms) {
+        // What expires within an interval would only make the majority flicker.
+        proofs.void_before(cx.now + terms.interval - terms.lease);
+    } else if proofs.last_answer().is_some_and(|date| date < expired) {
+        // A headcount asks each member only once, so its answers stay while any member answers.
+        proofs.void_before(expired);
     }
 }
 
@@ -162,18 +193,19 @@ pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
 pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mut Context) {
     members.tally.echo_interval = Some(echo_interval);
     let (goal, terms) = (goal(members, cx), terms(members, cx));
-    let (tally, table) = members.tally_mut();
-    tally.poll.on_beat(goal, terms, table, cx);
+    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
+    poll.on_beat(Facts { goal, proofs, terms, table }, cx);
     // The first count waits for the first beat, because members are still joining.
     review(members, cx);
 }
 
-/// Reads the clocks of the members that may have to pass a proof on. This is due once in each beat.
+/// Reads the clocks of the members that may have to pass a proof on. This is due at the end of each
+/// beat, because it gets only the questions that the poll has left.
 pub(crate) fn probe_spares(members: &mut Membership, net: &mut Transport) {
     if goal(members, &net.cx) == Goal::Proof {
         let terms = terms(members, &net.cx);
         let (tally, table) = members.tally_mut();
-        tally.spares.on_beat(terms, table, net);
+        tally.spares.probe(tally.poll.questions_left(), terms, table, net);
     }
 }
 
@@ -181,7 +213,7 @@ pub(crate) fn probe_spares(members: &mut Membership, net: &mut Transport) {
 pub(crate) fn on_due(members: &mut Membership, net: &mut Transport) {
     let (goal, terms) = (goal(members, &net.cx), terms(members, &net.cx));
     let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    poll.proceed(goal, (proofs, terms), table, net);
+    poll.proceed(Facts { goal, proofs, terms, table }, net);
 }
 
 /// Reports when the majority is held or lost, and sets the timer. This is due after each input.
@@ -193,11 +225,13 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
     if members.quorum.is_counted() {
         review(members, cx);
     }
-    if !cx.health.is_connected_since(cx.now) {
+    if cx.now >= alone_from(cx) {
         members.tally.void(cx.now);
+    } else if !cx.health.is_connected_since(cx.now) {
+        members.tally.poll.restart();
     }
     let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    let ask_at = poll.plan(goal, (proofs, terms), table, cx);
+    let ask_at = poll.plan(Facts { goal, proofs, terms, table });
     let is_held = members.quorum.held_since().is_some() && cx.me.is_running();
     let lost_at = if is_held { count_expires_at(members, cx) } else { Timestamp::MAX };
     match ask_at.min(lost_at) {
@@ -208,7 +242,8 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
 
 fn goal(members: &Membership, cx: &Context) -> Goal {
     let listed = listed(members, cx);
-    if listed.present == 1 || !cx.me.is_running() || !cx.has(Safeguard::RollCall) {
+    let is_alone = listed.present == 1 || !cx.health.is_connected_since(cx.now);
+    if is_alone || !cx.me.is_running() || !cx.has(Safeguard::RollCall) {
         Goal::Nothing
     } else if listed.is_held() {
         Goal::Proof
@@ -220,12 +255,14 @@ fn goal(members: &Membership, cx: &Context) -> Goal {
 /// Counts the members, and reports when the majority is held or lost.
 fn review(members: &mut Membership, cx: &mut Context) {
     let majority = count(members, cx);
-    if !members.quorum.record(majority.is_held(), cx.now) {
-        return;
+    if members.quorum.record(majority.is_held(), cx.now) {
+        cx.emit_own(Change::Majority(majority));
     }
-    cx.emit_own(Change::Majority(majority));
-    if !majority.is_held() {
-        // Otherwise a proof from before the partition could bring the majority back for a moment.
+    let is_listed = listed(members, cx).is_held();
+    // A proof from before the partition must not bring the majority back for a moment. A lease that
+    // merely expires voids nothing, because a newer proof may be waiting in the socket.
+    if members.tally.was_listed && !is_listed {
         members.tally.void(cx.now);
     }
+    members.tally.was_listed = is_listed;
 }

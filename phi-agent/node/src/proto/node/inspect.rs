@@ -38,9 +38,9 @@ impl Node {
         Ok(())
     }
 
-    /// Returns whether it is this node's turn to collect proofs of the majority for all.
-    pub(crate) const fn has_turn(&self) -> bool {
-        majority::has_turn(&self.members)
+    /// Returns whether this node is collecting a proof of the majority for all.
+    pub(crate) const fn is_collecting(&self) -> bool {
+        majority::is_collecting(&self.members)
     }
 
     /// Returns how the waits have changed since the last call. The first call begins the record.

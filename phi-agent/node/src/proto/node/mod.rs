@@ -316,9 +316,14 @@ impl Node {
         majority::lease(&self.members, &self.net.cx)
     }
 
-    /// Returns since when this node holds the majority.
+    /// Returns whether this node holds the majority, and is not even briefly cut off.
+    pub(crate) fn may_judge(&self) -> bool {
+        majority::may_judge(&self.members, &self.net.cx)
+    }
+
+    /// Returns since when that is so.
     pub(crate) fn majority_since(&self) -> Option<Timestamp> {
-        self.members.quorum().held_since()
+        majority::judges_since(&self.members, &self.net.cx)
     }
 
     /// Returns the members from before its start that this node has not met since.

@@ -84,8 +84,8 @@ impl Node {
         memory::review(members, net);
         memory::miss(members, net);
         search::on_beat(members, net);
-        majority::on_beat(isolation::echo_interval(members, &net.cx), members, &mut net.cx);
         majority::probe_spares(members, net);
+        majority::on_beat(isolation::echo_interval(members, &net.cx), members, &mut net.cx);
         lookup::on_beat(members, net);
         memory::on_beat(members, &mut net.cx);
     }

@@ -388,6 +388,7 @@ fn meet(
     }
     if is_new {
         members.supersede(id, &mut net.cx);
+        majority::on_met(id, members);
         if !was_announced {
             net.announce(id, None);
         }

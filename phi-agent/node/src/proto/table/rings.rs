@@ -171,7 +171,7 @@ impl Rings {
 }
 
 /// Returns the place of `id` on a ring. It is the same on every host and in every version.
-fn hash(ring: u64, id: NodeId) -> u64 {
+pub(crate) fn hash(ring: u64, id: NodeId) -> u64 {
     let bits = id.to_bits();
     #[expect(clippy::cast_possible_truncation, reason = "both halves go in")]
     let (high, low) = ((bits >> 64) as u64, bits as u64);

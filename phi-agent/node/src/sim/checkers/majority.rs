@@ -7,7 +7,7 @@
 //!
 //! A host whose links have just broken may need some time to find its hub. Until then, it hears the
 //! same as a host that is cut off, which must give up its majority. Only a probe of every member
-//! could tell the two apart at once. `docs/reference/limits.md` names this limit.
+//! could tell the two apart at once. `docs/design/corner-cases.md` names this limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -5,8 +5,8 @@
 //! A host that was suspended gets the whole limit again, because its clock has stood still. A pause
 //! or an overload is no excuse, because the clock shows the process what it has missed.
 //!
-//! A member that has noticed that it is cut off gets no time for its verdicts: at no step may it
-//! claim the majority again while it can only reach a minority.
+//! A member that has noticed that it is cut off keeps its majority only until the silence timeout.
+//! At no later step may it claim the majority while it can only reach a minority.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,6 +30,8 @@ pub(super) struct SplitBrain {
     converged: Option<u64>,
     /// When each member last held a majority, and when it was last cut off after that.
     held: BTreeMap<usize, (Timestamp, Option<Timestamp>)>,
+    /// Since when each member has been cut off.
+    cut_off_since: BTreeMap<usize, Timestamp>,
     /// The members that held a majority in their last turn, and have not been paused since.
     holders: BTreeSet<usize>,
     /// The side of each host, …
@@ -44,6 +46,7 @@ impl SplitBrain {
             bounds,
             converged: None,
             held: BTreeMap::new(),
+            cut_off_since: BTreeMap::new(),
             holders: BTreeSet::new(),
             sides: Vec::new(),
             sides_at: Timestamp::ORIGIN,
@@ -87,7 +90,15 @@ impl SplitBrain {
         majority: Majority,
         truth: &Truth,
     ) -> bool {
-        if !is_connected {
+        if is_connected {
+            self.cut_off_since.remove(&host);
+        } else {
+            let since = *self.cut_off_since.entry(host).or_insert(truth.now);
+            if is_claim(majority) {
+                // With the default settings, this is 1.5 s, and the timeout ends after 1.3 s.
+                let rest = self.bounds.down_within / 10;
+                return truth.has_lasted(since, rest) && truth.is_awake(host, rest);
+            }
             self.held.entry(host).and_modify(|(_, cut_off)| *cut_off = Some(truth.now));
         }
         let before = is_claim(majority).then(|| self.held.insert(host, (truth.now, None)));
@@ -184,6 +195,15 @@ mod tests {
             event(&mut stage.show(&claim(2, 1)).wait(20).truth);
             assert_eq!(stage.show(&claim(2, 2)).show(&claim(2, 1)).found.len(), violations);
         }
+    }
+
+    #[test]
+    fn a_member_that_is_cut_off_keeps_its_majority_only_for_a_moment() {
+        let majority = Majority { present: 3, known: 3 };
+        let cut_off = Observation::Count { host: 2, is_connected: false, majority };
+        let mut stage = Stage::new(3, SplitBrain::new(Bounds::default()));
+        assert!(stage.wait(9).show(&cut_off).wait(1).show(&cut_off).found.is_empty());
+        assert_eq!(stage.wait(1).show(&cut_off).found.len(), 1);
     }
 
     #[test]

@@ -1,98 +1,17 @@
 //! Goal: a large cluster keeps its majority when the members that collect the proofs fail, and
 //! asking never becomes a storm.
 //!
-//! Method: aim each fault at the first members in line, and look at all members ten times a second.
-//! `PHI_MEMBERS` sets the size, which `.ci/full large` draws, or sets to 1,000.
+//! Method: aim each fault at the first members in line. `PHI_MEMBERS` and `PHI_SEED` set the size
+//! and the seed, which `.ci/full large` draws.
 
-use std::collections::BTreeSet;
+mod watching;
+
 use std::time::Duration;
 
-use super::{START, World};
 use crate::proto::{Config, Detection, Profile, Safeguard};
-use crate::sim::place::HostId;
-use crate::sim::scenario::Scenario;
+use crate::sim::rng::SimRng;
 use crate::wire::Interval;
-
-const STEP: Duration = Duration::from_millis(100);
-
-/// Three members have a turn on each side of a partition, and as many while they hand it over.
-const TURNS_MAX: usize = 9;
-
-fn size() -> usize {
-    std::env::var("PHI_MEMBERS").map_or(40, |count| count.parse().unwrap())
-}
-
-/// Returns the hosts in the order of their ids.
-fn line(size: usize) -> Vec<usize> {
-    let ids = World::new(&Scenario::quiet("ids", size, STEP), 0, false).ids();
-    let mut hosts: Vec<usize> = (0..size).collect();
-    hosts.sort_by_key(|host| ids[*host]);
-    hosts
-}
-
-fn new_world(size: usize, faults: &[String]) -> World {
-    let text =
-        format!("title = 't'\nnodes = {size}\nduration = '1h'\nfault = [{}]", faults.join(",\n"));
-    World::new(&Scenario::parse("test", &text).unwrap(), 0, false)
-}
-
-/// What the members have done during some time.
-#[derive(Debug, Default)]
-struct Seen {
-    /// The members that have lacked a majority at any moment.
-    lacking: BTreeSet<usize>,
-    /// When any of them last did (s).
-    last_lack: f64,
-    turns_max: usize,
-    /// The mean traffic of all members, and that of the busiest one (B/s).
-    bytes: (u64, u64),
-}
-
-/// Runs until `end_s`. Only members that run, and for which `is_watched` holds, count as lacking.
-fn watch(
-    world: &mut World,
-    end_s: u64,
-    what: &str,
-    is_watched: impl Fn(usize, Duration) -> bool,
-) -> Seen {
-    let (mut seen, began) = (Seen::default(), world.elapsed());
-    for host in &mut world.hosts {
-        host.sent_bytes = 0;
-    }
-    while world.now < START + Duration::from_secs(end_s) {
-        world.run_until(world.now + STEP);
-        let mut turns = 0;
-        for (host, fact) in world.truth.facts() {
-            let Some(process) = world.process(HostId::new(host)) else { continue };
-            turns += usize::from(process.node().has_turn());
-            if !process.node().majority().is_held() && is_watched(host, world.now - fact.since) {
-                seen.lacking.insert(host);
-                seen.last_lack = world.elapsed().as_secs_f64();
-            }
-        }
-        seen.turns_max = seen.turns_max.max(turns);
-    }
-    let sent = world.hosts.iter().map(|host| host.sent_bytes / (end_s - began.as_secs()));
-    seen.bytes = (sent.clone().sum::<u64>() / world.hosts.len() as u64, sent.max().unwrap());
-    let Seen { lacking, last_lack, turns_max, bytes } = &seen;
-    let lacking = lacking.len();
-    println!("{what}: {lacking} lacking until {last_lack} s, {turns_max} turns, {bytes:?} B/s");
-    seen
-}
-
-#[track_caller]
-fn assert_undisturbed(seen: &Seen) {
-    assert!(seen.lacking.is_empty() && seen.turns_max <= TURNS_MAX, "{seen:?}");
-}
-
-#[track_caller]
-fn assert_no_findings(world: World) {
-    assert_eq!(world.finish().0.findings, []);
-}
-
-const fn all(_host: usize, _runs_for: Duration) -> bool {
-    true
-}
+use watching::*;
 
 #[test]
 #[ignore = "long: .ci/run"]
@@ -143,12 +62,22 @@ fn long_the_majority_outlasts_a_wave_of_joins_and_returns_after_a_blackout() {
     assert_no_findings(world);
 }
 
+/// Returns a random 40 % of the hosts that include the `first` ones in line, and the rest.
+fn split_with_first(first: usize, line: &[usize]) -> (Vec<usize>, Vec<usize>) {
+    let further = (line.len() * 4 / 10).saturating_sub(first);
+    let drawn = SimRng::new(seed(), 0).choose(further, line.len() - first);
+    let places = (0..first).chain(drawn.into_iter().map(|place| first + place));
+    let smaller: Vec<usize> = places.map(|place| line[place]).collect();
+    let larger = line.iter().copied().filter(|host| !smaller.contains(host)).collect();
+    (smaller, larger)
+}
+
 /// Method: the first members in line are on the smaller side, and every third host stalls.
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     let (size, line) = (size(), line(size()));
-    let (smaller, larger) = line.split_at(size * 4 / 10);
+    let (smaller, larger) = split_with_first(3, &line);
     let mut faults =
         vec![format!("{{ at = '20s', for = '20s', fault = 'partition', nodes = {smaller:?} }}")];
     for group in 0..5 {
@@ -162,7 +91,7 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     let mut world = new_world(size, &faults);
     watch(&mut world, 19, "forming", all);
     let split = watch(&mut world, 35, "split", all);
-    assert!(smaller.iter().all(|host| split.lacking.contains(host)), "{split:?}");
+    assert_eq!(split.lacking, smaller.iter().copied().collect());
     assert!(split.turns_max <= 3 * TURNS_MAX, "{split:?}");
     assert_undisturbed(&watch(&mut world, 40, "larger side", |host, _| larger.contains(&host)));
     let healed = watch(&mut world, 60, "heal", all);
@@ -171,19 +100,18 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     assert_no_findings(world);
 }
 
-/// Upgrades three more members, when so many `percent` are upgraded already. They are the first
+/// Upgrades three more members, when so many `others` are upgraded already. They are the first
 /// three in line, in reverse, so that each one takes the turn over.
 ///
 /// Method: first processes pass no proofs on and trust their tables, like agents up to 0.8.0.
-fn assert_upgrade_keeps_majority(percent: usize) {
+fn assert_upgrade_keeps_majority(others: usize) {
     let (size, line) = (size(), line(size()));
     let restarted = &line[..3];
     let restart = |(host, at)| format!("{{ at = '{at}s', fault = 'restart', nodes = [{host}] }}");
     let faults: Vec<String> = restarted.iter().zip([31, 29, 15]).map(restart).collect();
     let mut world = new_world(size, &faults);
     // Hundreds of restarts would take too long, so these hosts begin with their second process.
-    let others = (0..size).filter(|host| !restarted.contains(host));
-    for host in others.take(size * percent / 100) {
+    for host in (0..size).filter(|host| !restarted.contains(host)).take(others) {
         world.hosts[host].starts = 1;
     }
     world.configure = |_, config| {
@@ -195,24 +123,26 @@ fn assert_upgrade_keeps_majority(percent: usize) {
     watch(&mut world, 15, "forming", all);
     // More than a lease follows the first restart, and the last one.
     let is_running = |_, runs_for| runs_for > Duration::from_secs(3);
-    let seen = watch(&mut world, 45, &format!("{percent} % upgraded"), is_running);
+    let seen = watch(&mut world, 45, &format!("{} upgraded", others + 3), is_running);
     assert!(seen.lacking.is_empty(), "{seen:?}");
-    assert!((1..=3 * TURNS_MAX).contains(&seen.turns_max), "{seen:?}");
+    assert!(seen.turns_max <= 3 * TURNS_MAX, "{seen:?}");
     assert_no_findings(world);
 }
 
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_no_running_member_loses_its_majority_early_in_an_upgrade() {
-    assert_upgrade_keeps_majority(0);
-    assert_upgrade_keeps_majority(10);
+    // With 17, one member is not in line.
+    for upgraded in [3, 17, size() / 20, size() / 10].into_iter().filter(|count| *count >= 3) {
+        assert_upgrade_keeps_majority(upgraded - 3);
+    }
 }
 
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_no_running_member_loses_its_majority_later_in_an_upgrade() {
     for percent in [30, 60, 90] {
-        assert_upgrade_keeps_majority(percent);
+        assert_upgrade_keeps_majority(size() * percent / 100);
     }
 }
 
@@ -238,5 +168,93 @@ fn long_the_lease_follows_the_slower_of_a_member_and_its_neighbours() {
         (world.hosts[0].id, world.hosts[line[place]].id) = (other, odd);
         watch(&mut world, 5, "forming", all);
         assert_undisturbed(&watch(&mut world, 30, "one odd member", all));
+    }
+}
+
+/// Method: the first three have the profile `wan`, so they answer, but bring no proof in time.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_slow_members_first_in_line_add_little_traffic() {
+    let line = line(100);
+    let settings: [fn(usize, &mut Config); 2] = [
+        |_, _| {},
+        |host, config| set_profile(if host < 3 { Profile::Wan } else { Profile::Lan }, config),
+    ];
+    let [usual, with_slow] = settings.map(|configure| {
+        let mut world = new_world(100, &[]).without_checkers();
+        world.configure = configure;
+        let ids = world.ids();
+        for (host, lowest) in world.hosts.iter_mut().zip(&line) {
+            host.id = ids[*lowest];
+        }
+        watch(&mut world, 30, "forming", all);
+        let idle = watch(&mut world, 60, "idle", all);
+        assert_undisturbed(&idle);
+        idle.bytes.0
+    });
+    assert!(with_slow <= usual * 11 / 10, "{with_slow} B/s, and usually {usual}");
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_single_hub_outside_the_line_keeps_the_majority_of_its_spokes() {
+    let size = size().min(301);
+    let spokes = &line(size)[..size - 1];
+    let cut = format!("{{ at = '20s', fault = 'cut', from = {spokes:?}, to = {spokes:?} }}");
+    // The traffic of such a hub is a documented limit.
+    let mut world = new_world(size, &[cut]).without_checkers();
+    watch(&mut world, 20, "forming", all);
+    watch(&mut world, 60, "finding the hub", all);
+    assert!(watch(&mut world, 100, "one hub", all).lacking.is_empty());
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_the_larger_side_forms_a_new_line_if_the_whole_line_is_cut_off() {
+    let size = size().max(40);
+    let (smaller, larger) = split_with_first(16, &line(size));
+    let cut = format!("{{ at = '20s', fault = 'partition', nodes = {smaller:?} }}");
+    let mut world = new_world(size, &[cut]);
+    watch(&mut world, 20, "forming", all);
+    let split = watch(&mut world, 40, "without the line", |host, _| larger.contains(&host));
+    assert!(split.last_lack < 35.0, "{split:?}");
+    assert_no_findings(world);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_blackout_costs_the_majority_only_if_it_outlasts_the_silence_timeout() {
+    let mut rng = SimRng::new(seed(), 0);
+    for size in [3, 5, 12, size()] {
+        let blackouts = [(20, 2), (35, 2), (50, 2), (65, 5)].map(|(second, length)| {
+            let at = 1_000 * second + rng.below(3_000);
+            format!("{{ at = '{at}ms', for = '{length}s', fault = 'cut' }}")
+        });
+        let mut world = new_world(size, &blackouts);
+        watch(&mut world, 20, "forming", all);
+        assert!(watch(&mut world, 65, "short blackouts", all).lacking.is_empty());
+        let long = watch(&mut world, 85, "long blackout", all);
+        assert!(long.lacking.len() == size && long.last_lack < 80.0, "{long:?}");
+        assert_no_findings(world);
+    }
+}
+
+/// Method: the cut has one direction, and the larger side stalls, so no verdict ends the majority.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_short_suspend_extends_the_majority_of_no_other_host() {
+    for suspend_at in (36_000..42_000).step_by(500) {
+        let mut faults = vec![
+            "{ at = '30s', fault = 'cut', from = '0..4', to = '4..9' }".to_owned(),
+            format!("{{ at = '{suspend_at}ms', for = '2500ms', fault = 'suspend', nodes = [0] }}"),
+        ];
+        for (at, host) in (24_000..50_000).step_by(2_800).zip((4..9).cycle()) {
+            faults.push(format!(
+                "{{ at = '{at}ms', for = '4500ms', fault = 'pause', nodes = [{host}] }}"
+            ));
+        }
+        let mut world = new_world(9, &faults);
+        watch(&mut world, 54, "suspend", all);
+        assert_no_findings(world);
     }
 }

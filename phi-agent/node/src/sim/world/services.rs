@@ -126,7 +126,7 @@ impl World {
         let Some(process) = &mut asked.process else { return };
         // A question can only bring events of services.
         let mut outputs = Outputs::default();
-        let has_majority = process.node().majority().is_held();
+        let has_majority = process.node().may_judge();
         for (host, services) in hosts.iter().enumerate() {
             let mut who = Who { host: format!("n{host}").parse().ok(), service: None };
             let host_failed = process.has_failed(&who, now, &mut outputs);

@@ -185,7 +185,7 @@ impl World {
         if let Some(node) = host.process.as_ref().map(Process::node) {
             let (incarnation, majority) = (node.incarnation(), node.majority());
             let is_connected = node.standing().0 == proto::Standing::Connected;
-            if node.has_turn() {
+            if node.is_collecting() {
                 self.check(Observation::Collects { host: index });
             }
             self.truth.in_incarnation(index, incarnation);

@@ -1,5 +1,6 @@
 //! What this node has collected towards its majority: the [`proof`], and the [`poll`] for it.
 
+mod line;
 pub(super) mod poll;
 pub(super) mod proof;
 mod spares;
@@ -21,11 +22,14 @@ pub(super) struct Tally {
     pub(super) spares: Spares,
     /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
     pub(super) echo_interval: Option<Interval>,
+    /// Whether the table listed a majority at the last count.
+    pub(super) was_listed: bool,
 }
 
 impl Tally {
     /// Records the new state of `id`. A member that is no longer up must answer again.
     pub(super) fn on_state(&mut self, id: NodeId, liveness: Liveness) {
+        self.spares.on_change(id);
         if liveness != Liveness::Up {
             self.proofs.drop_answer(id);
             self.poll.forget(id);
@@ -35,6 +39,7 @@ impl Tally {
     /// Drops all about a member that has left the table.
     pub(super) fn forget(&mut self, id: NodeId) {
         self.proofs.forget(id);
+        self.spares.on_change(id);
         self.poll.forget(id);
     }
 

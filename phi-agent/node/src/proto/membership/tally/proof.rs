@@ -14,11 +14,15 @@
 //! cannot both have more than half. That holds if both sides have known the same members for a
 //! lease, and no member lies.
 //!
-//! Each date is a time on this node's clock, and never later than the truth. There are two
-//! exceptions. A vouch has no echo, so its time on the way extends the lease. So does a sender's
-//! clock that has stood still, by at most [`CLOCK_STOP_MAX`]. A longer stop shows in the clock that
-//! comes with a proof, less what that clock has gained by drift since this node last read it. A
-//! vouch has no clock, but the stop leaves a gap in the answers of its helper.
+//! Each date is a time on this node's clock, and never later than the truth, with two exceptions:
+//!
+//! - A vouch has no echo, so its time on the way extends the lease. So does a stop of its helper's
+//!   clock, by at most [`HELPER_GAP_MAX`]: a longer one leaves a gap in the helper's answers.
+//! - A host whose clock has stood still takes its proof for younger than it is. Others refuse that
+//!   proof if the stop shows in the clock that comes with it. A stop that is too short for that, or
+//!   hidden by drift, can be added again each time the proof passes that host, because heartbeats
+//!   still echo questions from before the stop. But no date gets later than such a question. So at
+//!   worst the lease starts again when that host resumes.
 //!
 //! Nothing here depends on a verdict, a stall or a watch. Dropping an answer is always safe.
 
@@ -28,7 +32,10 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::timing::CLOCK_STOP_MAX;
+use crate::proto::timing::HELPER_GAP_MAX;
+
+/// Changing delays make a clock seem to stand still, and they do not shrink with the interval.
+const DELAY_CHANGE_MAX: Duration = Duration::from_millis(500);
 
 /// So many `members`, this node included, are linked `since` then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,8 +71,13 @@ impl Terms {
         self.needed() + self.needed().div_ceil(10)
     }
 
+    fn helper_gap_max(self) -> Duration {
+        HELPER_GAP_MAX.of(self.interval)
+    }
+
+    /// Returns how far the clock of a member may fall behind, if its proof is to count.
     fn clock_stop_max(self) -> Duration {
-        CLOCK_STOP_MAX.of(self.interval)
+        (self.interval / 2).max(DELAY_CHANGE_MAX)
     }
 }
 
@@ -155,7 +167,7 @@ impl Proofs {
             return;
         }
         let gap_end = match self.answers.get(&id) {
-            Some(link) if terms.now <= link.since + terms.clock_stop_max() => link.gap_end,
+            Some(link) if terms.now <= link.since + terms.helper_gap_max() => link.gap_end,
             Some(_) | None => terms.now,
         };
         if let Some(before) = self.answers.insert(id, Link { since: asked, gap_end }) {
@@ -171,7 +183,7 @@ impl Proofs {
         let Some(&link) = self.answers.get(&helper) else { return };
         // A host that resumes from a suspend takes its old answers for new ones. So the whole age
         // must lie after the helper's last gap, and before the one that may have begun since.
-        let sent = vouch.arrived.min(link.since + terms.clock_stop_max());
+        let sent = vouch.arrived.min(link.since + terms.helper_gap_max());
         let asked = sent - vouch.age;
         if asked > link.gap_end {
             self.on_answer(vouch.subject, asked.min(link.since), terms);

@@ -9,52 +9,60 @@ use std::collections::BTreeMap;
 
 use phi_core::Timestamp;
 
-use super::poll::needs_turn;
+use super::line;
 use super::proof::Terms;
 use crate::ident::NodeId;
 use crate::proto::send::{Transport, messages};
-use crate::proto::state::Liveness;
-use crate::proto::table::{Member, Table};
+use crate::proto::table::{Table, rings};
 use crate::proto::timing::Permille;
 
 /// If half of the members are cut off, one node in 65,536 loses all its spares.
 const SPARES: usize = 16;
 
-/// Between two probes of a spare. Its clock drifts, and starts again when its agent restarts.
+/// Between two probes of a spare, because its clock drifts.
 const SPACING: Permille = Permille::new(600_000);
 
-/// Some members that are drawn at random, and kept while they are up.
+/// The sources that come first in this node's [`preference`], whenever it has met them.
 #[derive(Debug, Default)]
 pub(crate) struct Spares {
     /// When each one gets its next probe, whose answer shows its clock.
     due_at: BTreeMap<NodeId, Timestamp>,
+    /// Whether no member has changed since the choice, which takes a walk through the table.
+    is_current: bool,
 }
 
 impl Spares {
-    /// Replaces the spares that are gone, and sends the probes that are due.
-    pub(crate) fn on_beat(&mut self, terms: Terms, table: &Table, net: &mut Transport) {
+    /// Records that `id` has come or gone, or has a new process with a new clock.
+    pub(crate) fn on_change(&mut self, id: NodeId) {
+        self.due_at.remove(&id);
+        self.is_current = false;
+    }
+
+    /// Sends the probes that are due, but no more than `most`.
+    pub(crate) fn probe(&mut self, most: usize, terms: Terms, table: &Table, net: &mut Transport) {
         // If this node is far behind, the answers would only add to the backlog.
-        if !needs_turn(terms, &net.cx) || net.is_far_behind() {
+        if terms.known <= net.cx.limit(line::LENGTH) || net.is_far_behind() {
             return;
         }
-        self.due_at.retain(|id, _| table.get(*id).is_some_and(can_be_spare));
-        while self.due_at.len() < SPARES {
-            let is_new = |it: &Member| can_be_spare(it) && !self.due_at.contains_key(&it.id);
-            // Early in an upgrade, only a few members pass proofs on.
-            let Some(id) = table.draw(1, &mut net.cx.rng, is_new).pop() else { break };
-            self.due_at.insert(id, terms.now);
+        if !self.is_current {
+            let sources = table.iter().filter(|member| line::is_source(member));
+            let mut ids: Vec<NodeId> = sources.map(|member| member.id).collect();
+            ids.sort_by_cached_key(|id| preference(net.cx.me.id(), *id));
+            let with_time = |id| (id, self.due_at.get(&id).copied().unwrap_or(terms.now));
+            self.due_at = ids.into_iter().take(SPARES).map(with_time).collect();
+            self.is_current = true;
         }
-        for (id, due_at) in &mut self.due_at {
-            if terms.now >= *due_at {
-                *due_at = terms.now + SPACING.of(terms.interval);
-                messages::send_probe(*id, table, net);
-            }
+        let due = self.due_at.iter_mut().filter(|(_, due_at)| terms.now >= **due_at);
+        for (id, due_at) in due.take(most) {
+            *due_at = terms.now + SPACING.of(terms.interval);
+            messages::send_probe(*id, table, net);
         }
     }
 }
 
-fn can_be_spare(member: &Member) -> bool {
-    member.state.liveness == Liveness::Up && member.passes_proofs()
+/// Returns the place of `other` in an order that is random, and different for each node `own`.
+pub(super) fn preference(own: NodeId, other: NodeId) -> u64 {
+    rings::hash(rings::hash(0, own), other)
 }
 
 #[cfg(test)]
@@ -86,6 +94,7 @@ mod tests {
     /// Returns the members that are probed in the next beat.
     fn beat((members, net): &mut (Membership, Transport)) -> BTreeSet<NodeId> {
         net.cx.now = net.cx.now + Duration::from_secs(1);
+        majority::on_beat(net.cx.me.config().identity.interval, members, &mut net.cx);
         majority::probe_spares(members, net);
         let subject = |message| {
             let Message::Probe(probe) = message else { panic!("{message:?}") };
@@ -118,8 +127,20 @@ mod tests {
     }
 
     #[test]
+    fn spares_do_not_depend_on_which_members_were_met_first() {
+        let mut node = member(400, 20);
+        let mut probed = beat(&mut node);
+        for id in node.0.iter().map(|member| member.id).skip(20).collect::<Vec<_>>() {
+            *node.0.get_mut(id).unwrap().offers_proofs_mut() = true;
+            majority::on_met(id, &mut node.0);
+        }
+        probed.extend(beat(&mut node));
+        assert!(probed.is_superset(&beat(&mut member(400, 400))));
+    }
+
+    #[test]
     fn none_are_probed_in_a_small_cluster_or_among_older_agents() {
-        for (size, upgraded, probes) in [(200, 200, 0), (400, 0, 0), (400, 3, 3)] {
+        for (size, upgraded, probes) in [(15, 15, 0), (16, 16, 16), (400, 0, 0), (400, 3, 3)] {
             let mut node = member(size, upgraded);
             assert_eq!((0..500).map(|_| beat(&mut node).len()).sum::<usize>(), probes);
         }

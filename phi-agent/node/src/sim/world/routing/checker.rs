@@ -1,5 +1,5 @@
 //! Compares a list with the truth, in both directions. Each exception is under "The list to route
-//! by" in `docs/reference/limits.md`.
+//! by" in `docs/reference/limits.md` and `docs/design/corner-cases.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
