@@ -3,6 +3,7 @@ name: CI
 on:
   push:
     branches: [main]
+    tags: ["v*"]
   pull_request:
   schedule:
     - cron: "17 4 * * 1" # advisories appear without a commit
@@ -13,7 +14,7 @@ permissions:
 jobs:
   checks:
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 75
     # Debian as root, with the right to create network namespaces, and with IPv6 on loopback.
     container:
       image: rust:1.95-bookworm
@@ -29,12 +30,13 @@ jobs:
 
   full:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     container: rust:1.95-bookworm
     strategy:
       fail-fast: false
       matrix:
-        part: [released, sweeps, safeguards, builds]
+        # Other findings need a person to trace them, so they block only a release.
+        part: [released, explore 30 --only-fatal, sweeps, figures, safeguards, builds]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -42,6 +44,36 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: rustup component add clippy
       - run: .ci/full ${{ matrix.part }}
+
+  package:
+    if: startsWith(github.ref, 'refs/tags/')
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v5
+      - run: phi-agent/packaging/build
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: |
+            target/package-deb/*.deb
+            target/package-deb/*.tar.gz
+
+  release:
+    needs: [checks, package]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: packages
+      - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md."
+      - run: gh release upload "$GITHUB_REF_NAME" --clobber ./*.deb ./*.tar.gz
 
   controller:
     runs-on: ubuntu-latest
