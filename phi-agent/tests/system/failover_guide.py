@@ -121,4 +121,48 @@ def primary_reboots(program: Path) -> Figures:
     }
 
 
-FAILOVER_GUIDE = (primary_hangs, primary_rejects, primary_is_cut_off, primary_reboots)
+def check_from_outside(pair: Pair) -> None:
+    """Starts the guide's recipe for a primary that freezes or stays dead."""
+    check = command("```sh\n(phi beat seen .*)").replace("-h n1", f"-h {pair.primary.ip}")
+    for host in pair.bed.hosts[1:]:
+        host.start("seen.log", check)
+    loop = command("```sh\n(until phi wait /seen .*)")
+    pair.standby.start("outside.log", f"sh -c '{loop}; touch fence'")
+
+
+@contextlib.contextmanager
+def checked_pair(program: Path) -> Iterator[Pair]:
+    with database_pair(program) as pair:
+        check_from_outside(pair)
+        pair.bed.until_all("/seen", "up")
+        yield pair
+
+
+def primary_freezes(program: Path) -> Figures:
+    """First only the agent hangs, which is no reason to fail over."""
+    with checked_pair(program) as pair:
+        pair.primary.process.send_signal(signal.SIGSTOP)
+        early = math.isfinite(seconds_until(pair.standby, "fence", HOLD_S + 25))
+        pair.primary.signal_all(signal.SIGSTOP)
+        failover_s = seconds_until(pair.standby, "fence")
+    return {"early": (early, 0), "failover_s": (failover_s, HOLD_S + 25)}
+
+
+def primary_stays_dead(program: Path) -> Figures:
+    with checked_pair(program) as pair:
+        pair.bed.power_off(*pair.bed.hosts)
+        pair.bed.cut_off(pair.primary)
+        for host in pair.bed.hosts[1:]:
+            host.start_agent()
+        check_from_outside(pair)
+        return {"failover_s": (seconds_until(pair.standby, "fence", 400), 300 + HOLD_S + 25)}
+
+
+FAILOVER_GUIDE = (
+    primary_hangs,
+    primary_rejects,
+    primary_is_cut_off,
+    primary_reboots,
+    primary_freezes,
+    primary_stays_dead,
+)
