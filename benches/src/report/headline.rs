@@ -29,7 +29,7 @@ pub(super) struct Headline<'a> {
     pub(super) kinds: Vec<KindTimes>,
     pub(super) recordings: &'a [Recording],
     pub(super) is_elsewhere: bool,
-    results: &'a Results,
+    pub(super) results: &'a Results,
     /// The less known detectors that are fit for the recordings. Kinds have no figures for them.
     pub(super) others: Vec<&'a Detector>,
 }
