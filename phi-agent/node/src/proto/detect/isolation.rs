@@ -141,7 +141,9 @@ mod tests {
     /// Method: vouches keep all its neighbours up, so no doubt makes it send a probe.
     #[test]
     fn a_spoke_that_is_not_heard_keeps_asking_its_hub() {
-        let mut net = crate::proto::test_network::Net::agents(9, |_| true);
+        use crate::proto::test_network::{Net, id};
+
+        let mut net = Net::agents(9, |_| true);
         let spokes: Vec<u16> = (2..=9).collect();
         net.partition(&spokes, &spokes, true);
         net.run_ms(10_000);
