@@ -84,6 +84,7 @@ impl Node {
         memory::review(members, net);
         memory::miss(members, net);
         search::on_beat(members, net);
+        // The spares get what is left of the last beat's questions, so they come first.
         majority::probe_spares(members, net);
         majority::on_beat(isolation::echo_interval(members, &net.cx), members, &mut net.cx);
         lookup::on_beat(members, net);

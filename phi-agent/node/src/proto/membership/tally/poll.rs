@@ -299,12 +299,13 @@ impl Poll {
                 break;
             }
             self.probe(member.id, table, net);
-            if net.cx.has(Safeguard::RelayedAnswers) {
-                // Only a helper that has answered itself can link others.
-                for helper in helpers::choose(member.id, help, has_answered, table, net) {
-                    self.spent += 1;
-                    messages::send_relay(helper, member.id, table, net);
-                }
+            if !net.cx.has(Safeguard::RelayedAnswers) {
+                continue;
+            }
+            // Only a helper that has answered itself can link others.
+            for helper in helpers::choose(member.id, help, has_answered, table, net) {
+                self.spent += 1;
+                messages::send_relay(helper, member.id, table, net);
             }
         }
     }

@@ -22,6 +22,10 @@ const SPARES: usize = 16;
 /// Between two probes of a spare, because its clock drifts.
 const SPACING: Permille = Permille::new(600_000);
 
+/// Before the first probe of a spare. A member that keeps changing would otherwise draw probes in
+/// each interval, just when the cluster is busy with its news.
+const SETTLED_AFTER: Permille = Permille::new(5_000);
+
 /// The sources that come first in this node's [`preference`], whenever it has met them.
 #[derive(Debug, Default)]
 pub(crate) struct Spares {
@@ -48,7 +52,8 @@ impl Spares {
             let sources = table.iter().filter(|member| line::is_source(member));
             let mut ids: Vec<NodeId> = sources.map(|member| member.id).collect();
             ids.sort_by_cached_key(|id| preference(net.cx.me.id(), *id));
-            let with_time = |id| (id, self.due_at.get(&id).copied().unwrap_or(terms.now));
+            let settled_at = terms.now + SETTLED_AFTER.of(terms.interval);
+            let with_time = |id| (id, self.due_at.get(&id).copied().unwrap_or(settled_at));
             self.due_at = ids.into_iter().take(SPARES).map(with_time).collect();
             self.is_current = true;
         }
@@ -103,10 +108,28 @@ mod tests {
         drain(net).0.into_iter().map(subject).collect()
     }
 
+    /// Returns the members that are probed once the last change has settled.
+    fn settle(node: &mut (Membership, Transport)) -> BTreeSet<NodeId> {
+        assert!((0..5).all(|_| beat(node).is_empty()));
+        beat(node)
+    }
+
+    #[test]
+    fn a_spare_that_keeps_restarting_is_probed_only_once_it_has_settled() {
+        let mut node = member(400, 400);
+        let restless = settle(&mut node).pop_first().unwrap();
+        for _ in 0..20 {
+            majority::on_met(restless, &mut node.0);
+            assert!((0..4).all(|_| beat(&mut node).is_empty()));
+        }
+        majority::on_met(restless, &mut node.0);
+        assert_eq!(settle(&mut node), BTreeSet::from([restless]));
+    }
+
     #[test]
     fn the_same_spares_are_probed_every_ten_minutes() {
         let mut node = member(400, 400);
-        let spares = beat(&mut node);
+        let spares = settle(&mut node);
         assert_eq!(spares.len(), SPARES);
         assert!((1..600).all(|_| beat(&mut node).is_empty()));
         assert_eq!(beat(&mut node), spares);
@@ -116,11 +139,11 @@ mod tests {
     fn spares_that_are_gone_are_replaced() {
         for gone in [1, SPARES] {
             let mut node = member(400, 400);
-            let spares = beat(&mut node);
+            let spares = settle(&mut node);
             for id in spares.iter().take(gone) {
                 node.0.release(*id, Change::Forgotten, &mut node.1.cx);
             }
-            let replacements = beat(&mut node);
+            let replacements = settle(&mut node);
             assert_eq!(replacements.len(), gone);
             assert!(replacements.is_disjoint(&spares));
         }
@@ -129,13 +152,13 @@ mod tests {
     #[test]
     fn spares_do_not_depend_on_which_members_were_met_first() {
         let mut node = member(400, 20);
-        let mut probed = beat(&mut node);
+        let mut probed = settle(&mut node);
         for id in node.0.iter().map(|member| member.id).skip(20).collect::<Vec<_>>() {
             *node.0.get_mut(id).unwrap().offers_proofs_mut() = true;
             majority::on_met(id, &mut node.0);
         }
-        probed.extend(beat(&mut node));
-        assert!(probed.is_superset(&beat(&mut member(400, 400))));
+        probed.extend(settle(&mut node));
+        assert!(probed.is_superset(&settle(&mut member(400, 400))));
     }
 
     #[test]
