@@ -80,7 +80,7 @@ def cause_of(finding: Finding, scenario: str, causes: list[Cause]) -> Cause | No
     """A seed that was traced has its cause. Any other one has the first whose symptom fits."""
     line = f"{scenario} {finding.checker}: {finding.text}"
     traced = [cause for cause in causes if finding.seed in cause.seeds]
-    alike = [cause for cause in causes if any(re.match(it, line) for it in cause.symptoms)]
+    alike = [cause for cause in causes if any(re.search(it, line) for it in cause.symptoms)]
     return next(iter(traced + alike), None)
 
 
