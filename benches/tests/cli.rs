@@ -94,7 +94,7 @@ fn a_recording_gives_a_page_and_a_threshold() {
     assert_eq!(run().1, results);
     let results: Results = serde_json::from_str(&results).expect("JSON");
     let names: Vec<&str> = results.detectors.iter().map(|one| one.name.as_str()).collect();
-    assert_eq!(names, ["constant", "calibrated", "akka"]);
+    assert_eq!(names, ["constant", "calibrated", "akka", "akka-pause0"]);
     let rates: Vec<f64> = results.detectors[1].known.iter().map(|at| at.rate).collect();
     assert_eq!(rates, [1e-2], "1,450 heartbeats are too few for other rates");
 }

@@ -3,11 +3,10 @@
 //! A mean over kinds depends on which kinds are in it, so someone with other networks cannot repeat
 //! it. The headline therefore takes each kind alone, with the best thresholds for it.
 
-use phi_bench::results::{Detector, RATES, Recording, Results};
+use phi_bench::results::{At, Detector, RATES, Recording, Results};
 use serde::{Deserialize, Serialize};
 
 use super::Findings;
-use super::kinds::fastest_variants;
 use super::table::{Table, one_in};
 use crate::course::WARM_UP_BEATS;
 use crate::detectors::family;
@@ -260,6 +259,24 @@ impl<'a> Headline<'a> {
 
 fn at(figures: &[(f64, f64)], rate: f64) -> Option<f64> {
     figures.iter().find(|(other, _)| *other == rate).map(|(_, figure)| *figure)
+}
+
+/// Returns, for each rate, the fastest variant of the detector `name` on a whole set.
+pub(super) fn fastest_variants<'a>(
+    name: &str,
+    results: &'a Results,
+    is_elsewhere: bool,
+) -> Vec<(&'a str, &'a At)> {
+    let fastest = |rate: f64| {
+        let all = results.detectors.iter();
+        let variants = all.filter(|it| it.name == name || family(&it.name) == name);
+        let at_rate = variants.filter_map(|variant| {
+            let figures = if is_elsewhere { &variant.elsewhere } else { &variant.known };
+            Some((variant.name.as_str(), figures.iter().find(|at| at.rate == rate)?))
+        });
+        at_rate.min_by(|(_, a), (_, b)| a.periods.total_cmp(&b.periods))
+    };
+    RATES.into_iter().filter_map(fastest).collect()
 }
 
 #[cfg(test)]

@@ -1,11 +1,12 @@
 //! Measures each kind of network alone, so that a mean cannot hide where a detector does not pay.
 
 use anyhow::{Context as _, Result};
-use phi_bench::results::{At, Cost, Detector, RATES, Results};
+use phi_bench::results::{At, Cost, Detector, Results};
 use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use super::defaults;
+use super::headline::fastest_variants;
 use crate::detectors::{Entry, family};
 use crate::networks::{Set, was_tuned_on};
 use crate::output::six_digits;
@@ -86,24 +87,6 @@ pub(super) fn measure(entries: &[Entry], results: &Results, sets: [&Set; 2]) -> 
         })
     });
     kinds.collect()
-}
-
-/// Returns, for each rate, the fastest variant of the detector `name` on a whole set.
-pub(super) fn fastest_variants<'a>(
-    name: &str,
-    results: &'a Results,
-    is_elsewhere: bool,
-) -> Vec<(&'a str, &'a At)> {
-    let fastest = |rate: f64| {
-        let all = results.detectors.iter();
-        let variants = all.filter(|it| it.name == name || family(&it.name) == name);
-        let at_rate = variants.filter_map(|variant| {
-            let figures = if is_elsewhere { &variant.elsewhere } else { &variant.known };
-            Some((variant.name.as_str(), figures.iter().find(|at| at.rate == rate)?))
-        });
-        at_rate.min_by(|(_, a), (_, b)| a.periods.total_cmp(&b.periods))
-    };
-    RATES.into_iter().filter_map(fastest).collect()
 }
 
 impl OnKind {

@@ -214,7 +214,7 @@ mod tests {
         let mut findings = Findings::of(&all(), &set, &Set::default()).expect("legal");
         let published = panels(&committed().expect("valid"))[0].draw(false);
         let mut wanted = labels(&published);
-        assert_eq!(wanted.len(), 6);
+        assert_eq!(wanted.len(), 7, "six detectors, and Akka without its pause");
         for narrow in [true, false] {
             let chart = panels(&findings)[0].draw(narrow);
             assert_eq!(labels(&chart), wanted);

@@ -101,6 +101,7 @@ fn a_restarted_server_waits_for_its_port_and_the_commands_say_so() {
     let addr = server.local_addr().expect("bound");
     let flags = format!("--port {} -- sleep", addr.port());
     let first_run = host.beat(&flags, "600");
+    host.until("up");
     host.stays("up"); // meanwhile, the agent finds the port open
     assert!(!said(&host, "status")[0].contains("Refuses"));
     assert_eq!(said(&host, "available /job")[1], "");
@@ -125,7 +126,7 @@ fn a_restarted_server_waits_for_its_port_and_the_commands_say_so() {
 #[test]
 fn the_commands_say_which_server_of_a_pattern_flaps() {
     let host = Host::start();
-    for name in ["job-1", "job-2", "job-3"] {
+    for name in ["job-2", "job-3"] {
         assert_eq!(host.code(&format!("beat {name} --every 1h")), 0);
     }
     let follower = Run::start(&mut host.phi("available /job-* -f --exec true"));
@@ -133,11 +134,15 @@ fn the_commands_say_which_server_of_a_pattern_flaps() {
     let is_first = |state: &str| said(&host, "status db/job-1")[0].contains(state);
     for _ in 0..3 {
         assert!(!said(&host, "status")[0].contains("Flaps"));
-        assert_eq!(host.code("beat job-1 -- false"), 1);
-        until("it is down", || is_first("job-1  DOWN"));
-        assert_eq!(host.code("beat job-1 --every 1h"), 0);
+        // Only the crash of a run that was up counts as an outage.
+        let mut run = Run::start(host.phi("beat job-1 -- sh -c").arg("read line; exit 1"));
         until("it is up", || is_first("job-1  up"));
+        run.say("crash");
+        assert_eq!(run.end().code(), Some(1));
+        until("it is down", || is_first("job-1  DOWN"));
     }
+    assert_eq!(host.code("beat job-1 --every 1h"), 0);
+    until("it is up", || is_first("job-1  up"));
     follower.warning("left the list: db/job-1");
     let [table, why] = said(&host, "available /job-*");
     assert!(table.contains("db/job-2") && !table.contains("job-1"), "{table}");

@@ -72,7 +72,7 @@ fn a_warning_leaves_a_trace_in_the_status_and_the_metrics() {
     send(&two.child, Signal::SIGSTOP);
     await_output(&one, "status two", "and it still stands");
     send(&two.child, Signal::SIGCONT);
-    await_output(&one, "status two", ", for ");
+    await_output(&one, "status two", ", silent for ");
     assert!(one.member("two")["warnings"]["count"].as_u64() >= Some(1));
     let metrics = request(&one, "GET /metrics", "");
     let total = metrics.lines().find(|line| line.starts_with("phi_warnings_total"));

@@ -52,15 +52,15 @@
 //! must be able to join. At the end, only tombstones may remain of the past. Idle traffic may be at
 //! most 25 % higher than at the start, and detection at most one interval slower.
 //!
-//! `routing` checks the list that clients route by, on 2 to 16 hosts with one to four servers. Hosts hang
-//! while their kernel answers, lose power, shut down with agent and server in either order, and
-//! take over addresses. Servers fail their checks, flap, warm up, and open their ports late. Meanwhile, agents
-//! restart alone or all at once, and links break. Some sites drop ICMP, lose packets, or limit the
-//! rate of connections. Ten times a second, the checker reads the list of each agent that is not
-//! stale, with `below=2`, and on some sites with a label or a floor. A server that cannot serve
-//! must leave it within 20 s, and must not return before it serves again. A healthy one must stay.
-//! `docs/reference/limits.md` and `docs/design/corner-cases.md` have the exceptions.
-//! The limits are those of the default profile.
+//! `routing` checks the list that clients route by, on 2 to 16 hosts with one to four servers.
+//! Hosts hang while their kernel answers, lose power, shut down with agent and server in either
+//! order, and take over addresses. Servers fail their checks, flap, warm up, and open their ports
+//! late. Meanwhile, agents restart alone or all at once, and links break. Some sites drop ICMP,
+//! lose packets, or limit the rate of connections. Ten times a second, the checker reads the list
+//! of each agent that is not stale, with `below=2`, and on some sites with a label or a floor. A
+//! server that cannot serve must leave it within 20 s, and must not return before it serves again.
+//! A healthy one must stay. `docs/reference/limits.md` and `docs/design/corner-cases.md` have the
+//! exceptions. The limits are those of the default profile.
 //!
 //! # Checkers
 //!

@@ -16,7 +16,7 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::config::Detection;
 use crate::proto::context::{Context, Timer};
-use crate::proto::io::Change;
+use crate::proto::io::{Change, Standing};
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State, is_far_ahead};
 use crate::proto::stats::DropReason;
@@ -399,8 +399,7 @@ impl Membership {
     pub(super) fn footing(&self, net: &Transport) -> Footing {
         Footing {
             is_synced: net.join.is_steady(),
-            majority_for: super::majority::judges_since(self, &net.cx)
-                .map(|since| net.cx.since(since)),
+            majority_for: self.judges_since(&net.cx).map(|since| net.cx.since(since)),
             proved_since: self.tally.proved_since(),
         }
     }
@@ -422,6 +421,13 @@ impl Membership {
 
     pub(crate) const fn expected(&self) -> &Expected {
         &self.expected
+    }
+
+    /// Returns since when this node has both its majority and a connection, as of its last count.
+    pub(crate) fn judges_since(&self, cx: &Context) -> Option<Timestamp> {
+        let (standing, since) = cx.health.standing();
+        let held_since = self.quorum.held_since()?;
+        (standing == Standing::Connected).then(|| held_since.max(since))
     }
 
     pub(crate) const fn sources(&self) -> &Sources {

@@ -16,7 +16,7 @@ use super::tally::proof::{Relayed, Terms};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::io::{Change, Majority, Standing};
+use crate::proto::io::{Change, Majority};
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::timing;
@@ -40,13 +40,6 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
 /// cut-off, because the proof still holds. What this node knows of the others does not.
 pub(crate) fn may_judge(members: &Membership, cx: &Context) -> bool {
     cx.health.is_connected_since(cx.now) && count(members, cx).is_held()
-}
-
-/// Returns since when this node [`may_judge`], as of its last count.
-pub(crate) fn judges_since(members: &Membership, cx: &Context) -> Option<Timestamp> {
-    let (standing, since) = cx.health.standing();
-    let held_since = members.quorum.held_since()?;
-    (standing == Standing::Connected).then(|| held_since.max(since))
 }
 
 /// Returns until when the [`count`] holds without a further answer. From then on, this node counts

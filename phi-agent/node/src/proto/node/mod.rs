@@ -323,7 +323,7 @@ impl Node {
 
     /// Returns since when that is so.
     pub(crate) fn majority_since(&self) -> Option<Timestamp> {
-        majority::judges_since(&self.members, &self.net.cx)
+        self.members.judges_since(&self.net.cx)
     }
 
     /// Returns the members from before its start that this node has not met since.
