@@ -17,6 +17,7 @@ fn the_guide_registers_a_job_by_hand_and_allows_for_a_night_of_25_hours() {
     assert_eq!(host.code(&by_hand.expect("a command").replace("backup", "job")), 0);
     until("it is due", || status(&host).contains("Due   its next heartbeat, by "));
     let due = humantime::parse_rfc3339(host.job()["due"].as_str().expect("text")).expect("a time");
+    #[expect(clippy::disallowed_methods, reason = "the API gives that time on the wall clock")]
     let minutes = due.duration_since(SystemTime::now()).expect("ahead").as_secs() / 60;
     assert!((25 * 60 + 30..=26 * 60).contains(&minutes), "{minutes}");
 }

@@ -498,8 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_in_line_that_reaches_only_a_few_takes_no_turn_until_it_has_forgotten_their_silence()
-     {
+    fn the_first_in_line_that_reaches_only_a_few_takes_no_turn_until_it_forgets_their_silence() {
         let mut first = member(1, 400);
         let seconds = run(&mut first, 14, |other| other < 9);
         assert!(seconds[5..].iter().all(|probed| probed.len() <= 64));
