@@ -140,7 +140,7 @@ fn settings_out_of_range_are_errors() {
 
 #[test]
 fn phi_is_exactly_zero_for_as_long_as_akka_rounds_it_to_that() {
-    let (mut detector, start) = (AkkaDetector::new(SECOND), std::time::Instant::now());
+    let (mut detector, start) = (AkkaDetector::new(SECOND), Instant::now());
     detector.heartbeat_at(start);
     for millis in (0..4_000).step_by(50) {
         let y = (millis as f64 - 4_000.0) / 250.0;

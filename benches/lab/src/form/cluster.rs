@@ -133,17 +133,8 @@ impl Cluster {
     /// Reads the new events. Returns whether all agents see each other.
     pub(super) fn read(&mut self) -> Result<bool> {
         for (node, agent) in (1..).zip(&mut self.agents).take(self.started) {
-            agent.read(|bytes| {
-                let (line, incidents) = ((self.parse)(bytes), self.views.false_down_incidents);
-                self.views.record(node, line);
-                match line {
-                    Line::Report { subject, .. } if self.views.false_down_incidents > incidents => {
-                        self.stalls.on_incident(subject, bytes);
-                    }
-                    Line::Other => self.stalls.on_event(node, bytes),
-                    Line::Report { .. } | Line::Unreadable => {}
-                }
-            })?;
+            let (views, stalls) = (&mut self.views, &mut self.stalls);
+            agent.read(|bytes| record(node, (self.parse)(bytes), bytes, views, stalls))?;
         }
         Ok(self.views.is_full())
     }
@@ -207,4 +198,17 @@ fn cpu_s(pid: u32) -> Result<f64> {
 /// A container may forbid this. Times can then only come out longer.
 fn set_own_nice(nice: &str) {
     tool::run("renice", &["--priority", nice, "-p", &id().to_string()], "").ok();
+}
+
+/// Records a `line` of `node`, which was parsed from `bytes`.
+fn record(node: u16, line: Line, bytes: &[u8], views: &mut Views, stalls: &mut Stalls) {
+    let incidents_before = views.false_down_incidents;
+    views.record(node, line);
+    match line {
+        Line::Report { subject, .. } if views.false_down_incidents > incidents_before => {
+            stalls.on_incident(subject, bytes);
+        }
+        Line::Other => stalls.on_event(node, bytes),
+        Line::Report { .. } | Line::Unreadable => {}
+    }
 }

@@ -18,7 +18,7 @@ struct Fields<'a> {
 pub(super) struct Stalls {
     timeout_s: f64,
     /// When each agent did not run, if that was longer than the timeout.
-    stalls_s: BTreeMap<u16, Vec<Range<f64>>>,
+    pauses_s: BTreeMap<u16, Vec<Range<f64>>>,
     /// The subject and the time of each incident.
     incidents: Vec<(u16, f64)>,
 }
@@ -30,7 +30,7 @@ impl Stalls {
             "wan" => 12.75,
             _ => 3.25,
         };
-        Self { timeout_s, stalls_s: BTreeMap::new(), incidents: Vec::new() }
+        Self { timeout_s, pauses_s: BTreeMap::new(), incidents: Vec::new() }
     }
 
     /// Records an event of `node` that is about no other agent.
@@ -38,7 +38,7 @@ impl Stalls {
         if let Some((end_s, Some(length_s))) = parse(line)
             && length_s > self.timeout_s
         {
-            self.stalls_s.entry(node).or_default().push(end_s - length_s..end_s);
+            self.pauses_s.entry(node).or_default().push(end_s - length_s..end_s);
         }
     }
 
@@ -50,7 +50,7 @@ impl Stalls {
     /// Returns how many incidents began during such a stall, or before its end could be known.
     pub(super) fn explained(&self) -> u64 {
         let is_explained = |(subject, at_s): &&(u16, f64)| {
-            let mut stalls = self.stalls_s.get(subject).into_iter().flatten();
+            let mut stalls = self.pauses_s.get(subject).into_iter().flatten();
             stalls.any(|stall| (stall.start..stall.end + self.timeout_s).contains(at_s))
         };
         self.incidents.iter().filter(is_explained).count() as u64

@@ -413,12 +413,11 @@ mod tests {
         let mut probed = Vec::new();
         for _ in 0..100 {
             majority::on_due(members, net);
-            for subject in drain(net).0.iter().filter_map(probed_member) {
-                probed.push(subject);
-                if answers(subject) {
-                    majority::on_answer(NodeId::from_bits(subject), net.cx.now, members, &net.cx);
-                }
+            let subjects: Vec<u128> = drain(net).0.iter().filter_map(probed_member).collect();
+            for subject in subjects.iter().filter(|subject| answers(**subject)) {
+                majority::on_answer(NodeId::from_bits(*subject), net.cx.now, members, &net.cx);
             }
+            probed.extend(subjects);
             net.cx.now = net.cx.now + Duration::from_millis(10);
         }
         probed
