@@ -83,13 +83,16 @@ pub(crate) fn pass_on(
 }
 
 /// Says hello at `joiner` for a seed. It does so only once, because the address is not proven.
+///
+/// Even a node that is behind does so. If all members are, the joining node would otherwise stay
+/// outside for as long as the overload lasts.
 pub(crate) fn on_introduction(
     joiner: SocketAddr,
     table: &Table,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     let now = net.cx.now;
-    if net.budget.is_behind(now) || net.addresses.free_at(now) > now {
+    if net.addresses.free_at(now) > now {
         return Err(DropReason::Busy);
     }
     if !table.is_met_at(joiner) && net.contacts.add(joiner, Purpose::Unproven, now) {
@@ -148,12 +151,16 @@ mod tests {
     }
 
     #[test]
-    fn an_introduced_address_gets_one_hello() {
-        let (members, mut net) = layers(3);
-        for addr in [peer(1), peer(1), presence(2).addr] {
-            assert_eq!(on_introduction(addr, &members, &mut net), Ok(()));
+    fn an_introduced_address_gets_one_hello_even_from_a_busy_node() {
+        for backlog in [Duration::ZERO, Duration::from_millis(500)] {
+            let (members, mut net) = layers(3);
+            net.on_datagram(NOW - backlog);
+            assert_eq!(net.budget.is_behind(NOW), !backlog.is_zero());
+            for addr in [peer(1), peer(1), presence(2).addr] {
+                assert_eq!(on_introduction(addr, &members, &mut net), Ok(()));
+            }
+            assert_eq!(kinds(&mut net), [Kind::Hello]);
+            assert!(!net.cx.timers.contains(crate::proto::context::Timer::Contact(peer(1))));
         }
-        assert_eq!(kinds(&mut net), [Kind::Hello]);
-        assert!(!net.cx.timers.contains(crate::proto::context::Timer::Contact(peer(1))));
     }
 }
