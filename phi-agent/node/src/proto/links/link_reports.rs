@@ -14,6 +14,8 @@ use crate::proto::config::SizeLimit;
 use crate::proto::context::Context;
 use crate::proto::membership::Membership;
 use crate::proto::records::Records;
+use crate::proto::state::Liveness;
+use crate::proto::table::Table;
 use crate::proto::watch::{Sighting, Watch};
 use crate::wire::link_report::{
     Ages, CROWD, CURRENT, LINK_REPORTS_MAX, LinkReport, Symptom, TOGETHER,
@@ -21,6 +23,8 @@ use crate::wire::link_report::{
 
 /// The members that report faults at one time.
 const REPORTERS: SizeLimit = SizeLimit { usual: CROWD, shrunk: 6 };
+/// A neighbour that declares such a stall is short of CPU time.
+const STARVED: Duration = Duration::from_millis(500);
 /// The least time between two records for a new link report, and for the same ones.
 const NEWS_SPACING: Duration = Duration::from_secs(10);
 const REPEAT_SPACING: Duration = Duration::from_secs(20);
@@ -117,11 +121,17 @@ impl LinkReports {
 
     /// Returns whether the record must be written now. `others` counts the members with link
     /// reports.
-    pub(super) fn take_turn(&mut self, others: impl FnOnce() -> usize, cx: &Context) -> bool {
+    pub(super) fn take_turn(
+        &mut self,
+        others: impl FnOnce() -> usize,
+        table: &Table,
+        cx: &Context,
+    ) -> bool {
         self.faults.retain(|_, it| cx.since(it.seen) < CURRENT + TOGETHER);
         let rested = self.written.map_or(Duration::MAX, |at| cx.since(at));
         let is_seen = self.faults.values().any(|it| it.seen == cx.now);
-        if !(self.has_news && rested >= NEWS_SPACING || is_seen && rested >= REPEAT_SPACING) {
+        let is_due = self.has_news && rested >= NEWS_SPACING || is_seen && rested >= REPEAT_SPACING;
+        if !is_due || is_one_of_a_crowd(table, cx) {
             return false;
         }
         self.has_news = false;
@@ -169,6 +179,21 @@ impl Fault {
         let [began, raised, seen] = [since, self.raised, self.seen].map(|at| cx.since(at));
         LinkReport { peer, symptom, amount, ages: Ages { began, raised, seen } }
     }
+}
+
+/// Returns whether this node leaves the reports to the lowest ids, because the overload is general.
+///
+/// If all members stall at once, all of them want to report it. Their records then arrive too late
+/// to show that a crowd has reported already, and flooding them adds to the overload.
+fn is_one_of_a_crowd(table: &Table, cx: &Context) -> bool {
+    let watches = table.neighbours().filter_map(|member| member.active_watch());
+    let starved = watches.filter(|watch| watch.stall >= STARVED).count();
+    if 2 * starved <= table.neighbours().count() {
+        return false;
+    }
+    let lower_ids = table.iter().take_while(|member| member.id < cx.me.id());
+    let mut may_report = lower_ids.filter(|member| member.state.liveness == Liveness::Up);
+    may_report.nth(cx.limit(REPORTERS) - 1).is_some()
 }
 
 /// Returns since when nothing has arrived from a neighbour that others still hear.

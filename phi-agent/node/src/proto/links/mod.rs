@@ -50,7 +50,7 @@ impl LinkProbes {
         self.link_reports.look(&self.probes, records, table, &net.cx);
         let (now, own) = (net.cx.now, net.cx.me.id());
         let others = || records.store().reporters(now).filter(|id| *id != own).count();
-        self.link_reports.take_turn(others, &net.cx)
+        self.link_reports.take_turn(others, table, &net.cx)
     }
 
     /// Returns the link reports for a record that is written now. Their ages count from then.

@@ -34,6 +34,38 @@ fn a_cut_link_is_reported_by_its_receiver_and_a_healthy_cluster_reports_nothing(
     assert_eq!(link_reports(&net), [(id(4), id(1), Symptom::Silent)]);
 }
 
+/// Method: with shrunk limits, six of twelve members may report.
+#[cfg(feature = "sim")]
+#[test]
+fn only_the_lowest_ids_report_stalls_if_all_stall_but_any_member_does_if_few_stall() {
+    use std::collections::BTreeSet;
+    use std::time::Duration;
+
+    use crate::proto::test_network::{addr, config};
+    use crate::seal::Ring;
+
+    for (stalling, reporting) in [(1..=12, 1..=6), (12..=12, 12..=12), (11..=12, 11..=12)] {
+        let mut net = Net::agents(0, |_| true);
+        for number in 1..=12 {
+            let mut config = config(number, 1);
+            config.safeguards = config.safeguards.with_shrunk_limits();
+            net.start_from_disk(config, &Ring::plaintext(), &[addr(2)], true);
+        }
+        net.run_ms(15_000);
+        for _ in 0..4 {
+            // The highest ids stall first, so they would otherwise be the first to report.
+            for number in stalling.clone().rev() {
+                net.pause(number, Duration::from_millis(2_100));
+                net.run_ms(300);
+            }
+            net.run_ms(5_000);
+        }
+        let all = net.nodes[&1].records().link_reports(net.now);
+        let reporters: BTreeSet<_> = all.map(|(owner, _)| owner).collect();
+        assert_eq!(reporters, reporting.map(id).collect(), "{stalling:?} stall");
+    }
+}
+
 /// Method: all links lose 5 %, and only member 3 calls that normal.
 #[test]
 fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
