@@ -81,7 +81,7 @@ impl Cluster {
         set_own_nice("-20");
         let (views, own_cpu_before_s) = (Views::new(nodes), cpu_s(id())?);
         let (parse, folder) = (program.parse, folder.to_owned());
-        let stalls = Stalls::new(profile);
+        let stalls = Stalls::new(profile)?;
         Ok(Self { agents, started: 0, parse, views, stalls, own_cpu_before_s, nice, folder })
     }
 

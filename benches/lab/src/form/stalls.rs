@@ -6,6 +6,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use anyhow::{Context as _, Result};
+use phi_node::proto::{Detection, Profile};
+use phi_node::wire::Interval;
 use serde::Deserialize;
 
 /// The fields of phi's events that matter here.
@@ -24,13 +27,14 @@ pub(super) struct Stalls {
 }
 
 impl Stalls {
-    pub(super) fn new(profile: &str) -> Self {
-        let timeout_s = match profile {
-            "local" => 1.25,
-            "wan" => 12.75,
-            _ => 3.25,
-        };
-        Self { timeout_s, pauses_s: BTreeMap::new(), incidents: Vec::new() }
+    pub(super) fn new(profile: &str) -> Result<Self> {
+        let named = Profile::ALL.into_iter().find(|it| it.as_str() == profile);
+        let profile = named.context("phi has no such profile")?;
+        let detection =
+            Detection::default().with_tolerated_intervals(profile.tolerated_intervals());
+        let interval = Interval::new(profile.interval()).context("its interval is out of range")?;
+        let timeout_s = detection.patience(interval).as_secs_f64();
+        Ok(Self { timeout_s, pauses_s: BTreeMap::new(), incidents: Vec::new() })
     }
 
     /// Records an event of `node` that is about no other agent.
@@ -68,7 +72,7 @@ fn only_a_long_stall_of_the_subject_at_that_time_explains_an_incident() {
     for (node, end_s, stall_s, explained) in
         [(7, 105, 20, 1), (8, 105, 20, 0), (7, 105, 9, 0), (7, 60, 20, 0), (7, 130, 20, 0)]
     {
-        let mut stalls = Stalls::new("wan");
+        let mut stalls = Stalls::new("wan").unwrap();
         stalls.on_incident(7, br#"{"event":"down","mono_ns":"100000000000"}"#);
         let event = format!(r#"{{"mono_ns":"{end_s}000000000","stall_s":{stall_s}}}"#);
         stalls.on_event(node, event.as_bytes());
