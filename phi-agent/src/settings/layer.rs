@@ -285,12 +285,12 @@ impl Layer {
         let model = or_default(&mut self.model, ModelName::default());
         let normal =
             or_default(&mut self.normal_loss, Loss(Detection::default().normal_loss_ppm()));
-        let mut detection = Detection::default()
+        let mut detection = profile
+            .detection()
             .with_normal_loss_ppm(normal.0)
             .with_roving_probes(or_default(&mut self.roving_probes, true))
             .with_model(model.into())
-            .with_trusted_refusals(or_default(&mut self.trust_refusals, true))
-            .with_tolerated_intervals(profile.tolerated_intervals());
+            .with_trusted_refusals(or_default(&mut self.trust_refusals, true));
         if let Some(Level(threshold)) = self.threshold {
             detection = detection.with_threshold(threshold);
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use anyhow::{Context as _, Result};
-use phi_node::proto::{Detection, Profile};
+use phi_node::proto::Profile;
 use phi_node::wire::Interval;
 use serde::Deserialize;
 
@@ -30,10 +30,8 @@ impl Stalls {
     pub(super) fn new(profile: &str) -> Result<Self> {
         let named = Profile::ALL.into_iter().find(|it| it.as_str() == profile);
         let profile = named.context("phi has no such profile")?;
-        let detection =
-            Detection::default().with_tolerated_intervals(profile.tolerated_intervals());
         let interval = Interval::new(profile.interval()).context("its interval is out of range")?;
-        let timeout_s = detection.patience(interval).as_secs_f64();
+        let timeout_s = profile.detection().patience(interval).as_secs_f64();
         Ok(Self { timeout_s, pauses_s: BTreeMap::new(), incidents: Vec::new() })
     }
 

@@ -120,7 +120,7 @@ impl CatchUp {
         if self.awaited.iter().rev().all(|id| is_accounted_for(*id, node)) {
             return false;
         }
-        let (since, wait) = match node.majority_since() {
+        let (since, wait) = match node.judges_since() {
             Some(since) => (since, WAIT_IN_MAJORITY),
             None => (self.cut_at, WAIT_IN_MINORITY),
         };

@@ -79,7 +79,7 @@ impl Readiness<'_> {
     /// Returns from when a failure in the record of another member counts.
     pub(super) fn for_failures_from(node: &Node) -> Timestamp {
         // A new process can hold the majority before it has first counted the members.
-        Freshness::records_count_from(node.majority_since().unwrap_or_else(|| node.started()))
+        Freshness::records_count_from(node.judges_since().unwrap_or_else(|| node.started()))
     }
 }
 

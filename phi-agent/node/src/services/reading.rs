@@ -90,7 +90,7 @@ fn may_be_gone(member: &Member, node: &Node) -> bool {
     // If all members were cut off, none has a verdict to tell. Only the long silence shows it.
     let last_sign = member.active_watch().and_then(|watch| watch.signs.true_last());
     let overdue_at = last_sign.map(|last| last + 2 * member.interval.get());
-    let is_unheard = overdue_at.is_some() && overdue_at < node.majority_since();
+    let is_unheard = overdue_at.is_some() && overdue_at < node.judges_since();
     is_unheard || member.is_said_to_be_down()
 }
 

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+use super::Detection;
+
 /// A kind of network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::exhaustive_enums, reason = "the profiles that can be named in the settings")]
@@ -62,5 +64,11 @@ impl Profile {
             Self::Lan => 2,
             Self::Wan => 3,
         }
+    }
+
+    /// Returns the default detection, with the pause that this profile tolerates.
+    #[must_use]
+    pub fn detection(self) -> Detection {
+        Detection::default().with_tolerated_intervals(self.tolerated_intervals())
     }
 }

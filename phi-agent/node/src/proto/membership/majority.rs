@@ -10,7 +10,7 @@ use phi_core::Timestamp;
 
 use super::commit::Membership;
 use super::tally::Tally;
-use super::tally::poll::{Facts, Goal};
+use super::tally::poll::{Facts, Goal, Poll};
 pub(crate) use super::tally::proof::Vouch;
 use super::tally::proof::{Relayed, Terms};
 use crate::ident::NodeId;
@@ -185,9 +185,8 @@ pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
 /// Does what is due once in each beat. The neighbours answer once in each `echo_interval`.
 pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mut Context) {
     members.tally.echo_interval = Some(echo_interval);
-    let (goal, terms) = (goal(members, cx), terms(members, cx));
-    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    poll.on_beat(Facts { goal, proofs, terms, table }, cx);
+    let (poll, facts) = poll(members, cx);
+    poll.on_beat(facts, cx);
     // The first count waits for the first beat, because members are still joining.
     review(members, cx);
 }
@@ -204,14 +203,13 @@ pub(crate) fn probe_spares(members: &mut Membership, net: &mut Transport) {
 
 /// Asks for answers or for a proof.
 pub(crate) fn on_due(members: &mut Membership, net: &mut Transport) {
-    let (goal, terms) = (goal(members, &net.cx), terms(members, &net.cx));
-    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    poll.proceed(Facts { goal, proofs, terms, table }, net);
+    let (poll, facts) = poll(members, &net.cx);
+    poll.proceed(facts, net);
 }
 
 /// Reports when the majority is held or lost, and sets the timer. This is due after each input.
 pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
-    let (goal, terms) = (goal(members, cx), terms(members, cx));
+    let terms = terms(members, cx);
     if !members.tally.proofs.is_proved(terms) {
         members.tally.proofs.conclude(terms); // fewer members may be known now
     }
@@ -223,14 +221,21 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
     } else if !cx.health.is_connected_since(cx.now) {
         members.tally.poll.restart();
     }
-    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
-    let ask_at = poll.plan(Facts { goal, proofs, terms, table });
+    let (poll, facts) = poll(members, cx);
+    let ask_at = poll.plan(facts);
     let is_held = members.quorum.held_since().is_some() && cx.me.is_running();
     let lost_at = if is_held { count_expires_at(members, cx) } else { Timestamp::MAX };
     match ask_at.min(lost_at) {
         Timestamp::MAX => cx.timers.cancel(Timer::Majority),
         due => cx.timers.set(Timer::Majority, due.max(cx.now)),
     }
+}
+
+/// Returns the poll, and what it decides by.
+fn poll<'a>(members: &'a mut Membership, cx: &Context) -> (&'a mut Poll, Facts<'a>) {
+    let (goal, terms) = (goal(members, cx), terms(members, cx));
+    let (Tally { proofs, poll, .. }, table) = members.tally_mut();
+    (poll, Facts { goal, proofs, terms, table })
 }
 
 fn goal(members: &Membership, cx: &Context) -> Goal {

@@ -322,7 +322,7 @@ impl Node {
     }
 
     /// Returns since when that is so.
-    pub(crate) fn majority_since(&self) -> Option<Timestamp> {
+    pub(crate) fn judges_since(&self) -> Option<Timestamp> {
         self.members.judges_since(&self.net.cx)
     }
 

@@ -22,7 +22,7 @@ use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
 use super::rng::SimRng;
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::{Config, Detection, FORGET_AFTER, Profile};
+use crate::proto::{Config, FORGET_AFTER, Profile};
 use crate::sim::spelling::nearest;
 use crate::wire::Labels;
 pub(super) use deploys::{Deploys, Step, Stop};
@@ -233,8 +233,7 @@ impl Scenario {
 
     /// Returns the settings of the member on the host `index`, for its `start`.
     pub(super) fn config(&self, index: usize, id: NodeId, start: Incarnation) -> Option<Config> {
-        let usual =
-            Detection::default().with_tolerated_intervals(self.profile.tolerated_intervals());
+        let usual = self.profile.detection();
         let detection = self.tolerate_pause.map_or(usual, |it| usual.with_tolerated_pause(it));
         let config =
             Config::new(id, format!("n{index}").parse().ok()?, start, self.interval).ok()?;

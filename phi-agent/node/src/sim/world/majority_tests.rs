@@ -8,7 +8,7 @@ mod watching;
 
 use std::time::Duration;
 
-use crate::proto::{Config, Detection, Profile, Safeguard};
+use crate::proto::{Config, Profile, Safeguard};
 use crate::sim::rng::SimRng;
 use crate::wire::Interval;
 use watching::*;
@@ -148,7 +148,7 @@ fn long_no_running_member_loses_its_majority_later_in_an_upgrade() {
 
 fn set_profile(profile: Profile, config: &mut Config) {
     config.identity.interval = Interval::new(profile.interval()).unwrap();
-    config.detection = Detection::default().with_tolerated_intervals(profile.tolerated_intervals());
+    config.detection = profile.detection();
 }
 
 /// Method: the odd member is the first in line in one run, and the last in another.
