@@ -88,9 +88,7 @@ impl Board {
         if now < self.next_update {
             return Vec::new();
         }
-        // The work grows with the cluster. A starved agent needs its time for heartbeats.
-        let per_member = if node.longest_stall() < STARVED { 1 } else { 8 };
-        let pause = Duration::from_millis(900 + per_member * node.majority().known as u64);
+        let pause = pause(node.majority().known, node.longest_stall());
         self.next_update = now + pause;
         self.flaps.expire(now);
         self.flaps.note_declared_stalls(node, now);
@@ -220,6 +218,15 @@ impl Board {
         }
         ended
     }
+}
+
+/// Returns the least time between two updates, whose work grows with the number of `members`.
+///
+/// An agent that has stalled needs its time for heartbeats. In a general overload, the stalls are
+/// evidence themselves, so that frequent updates would prolong it.
+fn pause(members: usize, longest_stall: Duration) -> Duration {
+    let per_member_ms = if longest_stall < STARVED { 1 } else { 32 };
+    Duration::from_millis(900 + per_member_ms * members as u64)
 }
 
 impl Entry {

@@ -89,6 +89,25 @@ fn a_lost_zone_is_named_however_late_the_next_update_comes() {
 }
 
 #[test]
+fn only_an_agent_that_has_stalled_judges_less_often_and_it_names_the_same_fault() {
+    for (has_stalled, expected_updates) in [(false, 30), (true, 15)] {
+        let mut it = Watched::new(7, 5, &[("zone", "b")]);
+        if has_stalled {
+            it.net.pause(1, Duration::from_secs(2));
+        }
+        it.net.run_ms(4_000);
+        it.power_off(&[6, 7]);
+        let (mut events, mut updates) = (Vec::new(), BTreeSet::new());
+        for _ in 0..30 {
+            events.extend(it.run(1));
+            updates.insert(it.board.next_update);
+        }
+        assert_eq!(updates.len(), expected_updates);
+        assert_eq!(events, ["+lost zone=b"]);
+    }
+}
+
+#[test]
 #[ignore = "long: .ci/run"]
 fn long_an_earlier_death_counts_neither_for_nor_against_a_loss() {
     for (count, right) in [(9, &[][..]), (10, &["+lost zone=b"])] {
