@@ -11,7 +11,7 @@ use super::agents::{LIMIT, serve, start, until_up};
 use crate::launcher;
 use phi_agent::driver::Handle;
 use phi_agent::proto::Liveness;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 use tokio::process::Command;
@@ -40,7 +40,7 @@ pub(crate) fn check(name: &str, answer: &Value) {
     let answers = schemas.expect("schemas").iter_mut().filter(|it| !it.0.ends_with("Request"));
     answers.for_each(|(_, schema)| close(schema));
     let reference = format!("#/components/schemas/{name}");
-    let schema = json!({ "$ref": reference, "components": document.get("components") });
+    let schema = serde_json::json!({ "$ref": reference, "components": document.get("components") });
     let validator = jsonschema::validator_for(&schema).expect("a schema");
     let errors: Vec<String> = validator
         .iter_errors(answer)
