@@ -185,7 +185,7 @@ pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
 /// Does what is due once in each beat. The neighbours answer once in each `echo_interval`.
 pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mut Context) {
     members.tally.echo_interval = Some(echo_interval);
-    let (poll, facts) = poll(members, cx);
+    let (poll, facts) = poll(terms(members, cx), members, cx);
     poll.on_beat(facts, cx);
     // The first count waits for the first beat, because members are still joining.
     review(members, cx);
@@ -203,7 +203,7 @@ pub(crate) fn probe_spares(members: &mut Membership, net: &mut Transport) {
 
 /// Asks for answers or for a proof.
 pub(crate) fn on_due(members: &mut Membership, net: &mut Transport) {
-    let (poll, facts) = poll(members, &net.cx);
+    let (poll, facts) = poll(terms(members, &net.cx), members, &net.cx);
     poll.proceed(facts, net);
 }
 
@@ -221,7 +221,7 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
     } else if !cx.health.is_connected_since(cx.now) {
         members.tally.poll.restart();
     }
-    let (poll, facts) = poll(members, cx);
+    let (poll, facts) = poll(terms, members, cx);
     let ask_at = poll.plan(facts);
     let is_held = members.quorum.held_since().is_some() && cx.me.is_running();
     let lost_at = if is_held { count_expires_at(members, cx) } else { Timestamp::MAX };
@@ -232,8 +232,8 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
 }
 
 /// Returns the poll, and what it decides by.
-fn poll<'a>(members: &'a mut Membership, cx: &Context) -> (&'a mut Poll, Facts<'a>) {
-    let (goal, terms) = (goal(members, cx), terms(members, cx));
+fn poll<'a>(terms: Terms, members: &'a mut Membership, cx: &Context) -> (&'a mut Poll, Facts<'a>) {
+    let goal = goal(members, cx);
     let (Tally { proofs, poll, .. }, table) = members.tally_mut();
     (poll, Facts { goal, proofs, terms, table })
 }
