@@ -14,12 +14,10 @@ use super::signs::{NOTICE, Signs, quiet_time};
 use crate::event_log::{EventLog, Logged};
 use crate::proto::{Change, Event, Liveness, Node, Standing};
 use crate::services::ServiceObservation;
-use crate::wire::link_report::{CURRENT, Symptom};
+use crate::wire::link_report::{CURRENT, STARVED, Symptom};
 
 /// The most findings that are kept.
 const FINDINGS_MAX: usize = 128;
-/// An agent with such a stall is short of processor time.
-const STARVED: Duration = Duration::from_millis(500);
 /// The time between two updates while the evidence does not change.
 const STEADY: Duration = Duration::from_secs(5);
 /// A member repeats its link reports every 20 s, so a steady fault seems to pause for up to this.

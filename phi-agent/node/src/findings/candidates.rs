@@ -224,5 +224,5 @@ pub(crate) fn could_be_named(
     let sign = Sign::of_verdicts(0, crate::wire::link_report::Ages::default());
     let link = |&ends: &_| Link { ends, is_probed: false, sign: bad(ends).then_some(sign) };
     let links: Vec<Link> = watched.iter().map(link).collect();
-    all(&Map::new(hosts), &links, |_| false).iter().any(|it| it.is_plausible)
+    all(&Map::new(hosts.to_vec()), &links, |_| false).iter().any(|it| it.is_plausible)
 }

@@ -76,7 +76,7 @@ impl Evidence {
         let mut hosts: Vec<_> =
             hosts.map(|(id, name, labels)| (Who { name: name.clone(), id }, labels)).collect();
         hosts.sort_by_key(|(who, _)| who.id);
-        let (map, watched, speakers) = (Map::new(&hosts), Vec::new(), Vec::new());
+        let (map, watched, speakers) = (Map::new(hosts), Vec::new(), Vec::new());
         let mut it = Self { map, link_reports: Vec::new(), watched, speakers };
 
         let is_present = |id| id == own.id || node.member(id).is_some_and(Member::is_present);
@@ -94,7 +94,8 @@ impl Evidence {
         it.speakers = if 4 * owners.len() >= 3 * CROWD {
             owners.into_iter().collect()
         } else {
-            (0..).zip(&hosts).filter(|(_, (who, _))| measures(who.id)).map(|it| it.0).collect()
+            let numbered = it.map.hosts.iter().enumerate();
+            numbered.filter(|(_, host)| measures(host.who.id)).map(|(number, _)| number).collect()
         };
         let watched = links.iter().filter_map(|(from, to)| it.host(*from).zip(it.host(*to)));
         it.watched = watched.filter(|(_, to)| it.speakers.binary_search(to).is_ok()).collect();

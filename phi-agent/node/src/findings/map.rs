@@ -48,16 +48,16 @@ pub(super) enum Side {
 
 impl Map {
     /// The hosts must be sorted by id.
-    pub(super) fn new(hosts: &[(Who, &Labels)]) -> Self {
+    pub(super) fn new(hosts: Vec<(Who, &Labels)>) -> Self {
         let mut members: BTreeMap<(&Name, &str), Vec<usize>> = BTreeMap::new();
-        for (host, (_, labels)) in hosts.iter().enumerate() {
+        for (host, &(_, labels)) in hosts.iter().enumerate() {
             // The labels of phi say how to treat a member, not what it shares with others.
             for label in labels.iter().filter(|(key, _)| !key.as_str().starts_with("phi.")) {
                 members.entry(label).or_default().push(host);
             }
         }
-        let host = |(who, _): &(Who, &Labels)| Host { who: who.clone(), groups: Vec::new() };
-        let mut map = Self { hosts: hosts.iter().map(host).collect(), groups: Vec::new() };
+        let host = |(who, _)| Host { who, groups: Vec::new() };
+        let mut map = Self { hosts: hosts.into_iter().map(host).collect(), groups: Vec::new() };
         for (group, ((key, value), members)) in members.into_iter().enumerate() {
             let family =
                 map.groups.last().filter(|it| it.key == *key).map_or(group, |it| it.family);

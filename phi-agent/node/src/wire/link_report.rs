@@ -15,6 +15,8 @@ pub(crate) const CURRENT: Duration = Duration::from_secs(60);
 pub(crate) const TOGETHER: Duration = Duration::from_secs(75);
 /// While so many members report faults, further ones keep quiet. So traffic is bounded at any size.
 pub(crate) const CROWD: usize = 48;
+/// A member that has stalled for so long is short of CPU time.
+pub(crate) const STARVED: Duration = Duration::from_millis(500);
 
 /// Peer, symptom, amount, and three ages in seconds.
 pub(super) type Encoded = (NodeId, u8, u32, u32, u32, u32);

@@ -22,7 +22,7 @@ fn named(
     };
     let labels: Vec<_> = (0..hosts).map(labels).map(parse).collect();
     let who = |id: u128| Who { name: format!("n{id}").parse().unwrap(), id: NodeId::from_bits(id) };
-    let map = Map::new(&(0..).map(who).zip(&labels).collect::<Vec<_>>());
+    let map = Map::new((0..).map(who).zip(&labels).collect());
     let steps = [1, 2, hosts - 2, hosts - 1];
     let ends = (0..hosts).flat_map(|from| steps.map(|step| (from, (from + step) % hosts)));
     let sign = |age| Sign {

@@ -18,13 +18,11 @@ use crate::proto::state::Liveness;
 use crate::proto::table::Table;
 use crate::proto::watch::{Sighting, Watch};
 use crate::wire::link_report::{
-    Ages, CROWD, CURRENT, LINK_REPORTS_MAX, LinkReport, Symptom, TOGETHER,
+    Ages, CROWD, CURRENT, LINK_REPORTS_MAX, LinkReport, STARVED, Symptom, TOGETHER,
 };
 
 /// The members that report faults at one time.
 const REPORTERS: SizeLimit = SizeLimit { usual: CROWD, shrunk: 6 };
-/// A neighbour that declares such a stall is short of CPU time.
-const STARVED: Duration = Duration::from_millis(500);
 /// The least time between two records for a new link report, and for the same ones.
 const NEWS_SPACING: Duration = Duration::from_secs(10);
 const REPEAT_SPACING: Duration = Duration::from_secs(20);
