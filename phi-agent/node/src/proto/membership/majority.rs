@@ -173,7 +173,10 @@ pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
     let terms = terms(members, cx);
     let expired = cx.now - terms.lease;
     let Tally { proofs, was_listed, .. } = &mut members.tally;
-    if *was_listed && !proofs.is_proved(terms) {
+    if *was_listed && proofs.is_proved(terms) {
+        return; // the count rests on the proof, and expired answers cannot make a newer one
+    }
+    if *was_listed {
         // What expires within an interval would only make the majority flicker.
         proofs.void_before(cx.now + terms.interval - terms.lease);
     } else if proofs.last_answer().is_some_and(|date| date < expired) {

@@ -8,6 +8,8 @@ use super::member::Member;
 use crate::ident::{Name, NodeId, SessionId};
 use crate::proto::state::Liveness;
 
+const STATE_COUNT: usize = Liveness::Left as usize + 1;
+
 /// All members except this node itself.
 #[derive(Debug)]
 pub(super) struct Entries {
@@ -17,8 +19,9 @@ pub(super) struct Entries {
     by_source: BTreeSet<(SocketAddr, NodeId)>,
     /// The few members whose address differs from their source.
     by_other_addr: BTreeSet<(SocketAddr, NodeId)>,
-    /// The number of members in each state.
-    counts: BTreeMap<Liveness, usize>,
+    /// The number of members in each state. The majority reads it after each input, so it is
+    /// inline: an idle agent wakes with cold caches, and pays for each pointer that it follows.
+    counts: [usize; STATE_COUNT],
     len_max: usize,
 }
 
@@ -35,7 +38,7 @@ impl Entries {
             by_name,
             by_source: BTreeSet::new(),
             by_other_addr: BTreeSet::new(),
-            counts: BTreeMap::new(),
+            counts: [0; STATE_COUNT],
             len_max,
         }
     }
@@ -135,16 +138,16 @@ impl Entries {
 
     /// Returns the number of members in this state.
     pub(super) fn count(&self, liveness: Liveness) -> usize {
-        self.counts.get(&liveness).copied().unwrap_or(0)
+        self.counts.get(liveness as usize).copied().unwrap_or(0)
     }
 
     /// Records that a member has left the state `old`, and entered the state `new`.
     pub(super) fn recount(&mut self, old: Option<Liveness>, new: Option<Liveness>) {
-        if let Some(count) = old.and_then(|old| self.counts.get_mut(&old)) {
+        if let Some(count) = old.and_then(|old| self.counts.get_mut(old as usize)) {
             *count = count.saturating_sub(1);
         }
-        if let Some(new) = new {
-            *self.counts.entry(new).or_default() += 1;
+        if let Some(count) = new.and_then(|new| self.counts.get_mut(new as usize)) {
+            *count += 1;
         }
     }
 
