@@ -186,12 +186,12 @@ pub(crate) fn on_wake(members: &mut Membership, cx: &Context) {
 }
 
 /// Does what is due once in each beat. The neighbours answer once in each `echo_interval`.
-pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, cx: &mut Context) {
+pub(crate) fn on_beat(echo_interval: Interval, members: &mut Membership, net: &mut Transport) {
     members.tally.echo_interval = Some(echo_interval);
-    let (poll, facts) = poll(terms(members, cx), members, cx);
-    poll.on_beat(facts, cx);
+    let (poll, facts) = poll(terms(members, &net.cx), members, &net.cx);
+    poll.on_beat(facts, net);
     // The first count waits for the first beat, because members are still joining.
-    review(members, cx);
+    review(members, &mut net.cx);
 }
 
 /// Reads the clocks of the members that may have to pass a proof on. This is due at the end of each

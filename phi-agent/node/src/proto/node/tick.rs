@@ -86,7 +86,7 @@ impl Node {
         search::on_beat(members, net);
         // The spares get what is left of the last beat's questions, so they come first.
         majority::probe_spares(members, net);
-        majority::on_beat(isolation::echo_interval(members, &net.cx), members, &mut net.cx);
+        majority::on_beat(isolation::echo_interval(members, &net.cx), members, net);
         lookup::on_beat(members, net);
         memory::on_beat(members, &mut net.cx);
     }

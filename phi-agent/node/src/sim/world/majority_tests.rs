@@ -8,7 +8,8 @@ mod watching;
 
 use std::time::Duration;
 
-use crate::proto::{Config, Profile, Safeguard};
+use crate::proto::{Config, Majority, Profile, Safeguard};
+use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::wire::Interval;
 use watching::*;
@@ -206,6 +207,38 @@ fn long_a_single_hub_outside_the_line_keeps_the_majority_of_its_spokes() {
     watch(&mut world, 20, "forming", all);
     watch(&mut world, 60, "finding the hub", all);
     assert!(watch(&mut world, 100, "one hub", all).lacking.is_empty());
+}
+
+/// Method: the hub passes no proofs on, like agents up to 0.8.0. So each spoke needs its vouches.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_spokes_keep_their_majority_behind_a_hub_that_passes_no_proofs_on() {
+    let size = size().min(101);
+    let cut = format!("{{ at = '10s', fault = 'cut', from = '1..{size}', to = '1..{size}' }}");
+    // The traffic of such a hub is a documented limit.
+    let mut world = new_world(size, &[cut]).without_checkers();
+    world.configure = |host, config| {
+        if host == 0 {
+            config.safeguards = config.safeguards.without(Safeguard::SharedProofs);
+        }
+    };
+    watch(&mut world, 50, "finding the hub", all);
+    assert!(watch(&mut world, 90, "an old hub", all).lacking.is_empty());
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_spokes_in_a_minority_count_each_other_as_present() {
+    let faults = [
+        "{ at = '10s', fault = 'cut', from = '1..11', to = '1..11' }",
+        "{ at = '30s', fault = 'host-death', nodes = '11..24' }",
+    ];
+    let mut world = new_world(24, &faults.map(str::to_owned));
+    watch(&mut world, 70, "a minority behind a hub", all);
+    for host in 0..11 {
+        let count = world.process(HostId::new(host)).unwrap().node().majority();
+        assert_eq!(count, Majority { present: 11, known: 24 }, "n{host}");
+    }
 }
 
 #[test]

@@ -24,7 +24,7 @@ use crate::proto::timing::{self, Permille};
 
 /// The most questions in one beat, …
 const QUESTIONS_MAX: SizeLimit = SizeLimit { usual: 8, shrunk: 4 };
-/// … and for a node that counts heads or stands in line. The probes of a turn do not count.
+/// … and for a node that cannot count on picking a proof up. The probes of a turn do not count.
 const MORE_QUESTIONS_MAX: SizeLimit = SizeLimit { usual: 64, shrunk: 16 };
 
 /// A node whose turn it is sends so many probes at once, …
@@ -140,12 +140,12 @@ impl Poll {
         self.budget.saturating_sub(self.spent)
     }
 
-    pub(crate) fn on_beat(&mut self, facts: Facts<'_>, cx: &Context) {
-        self.beat_at = cx.now;
+    pub(crate) fn on_beat(&mut self, facts: Facts<'_>, net: &Transport) {
+        self.beat_at = net.cx.now;
         self.spent = 0;
         // Probes skip silent members, so nothing else would show that a link is back.
-        self.asked.retain(|_, asked| cx.now < asked.last + facts.terms.lease);
-        self.find_place(facts, cx);
+        self.asked.retain(|_, asked| net.cx.now < asked.last + facts.terms.lease);
+        self.find_place(facts, net);
     }
 
     /// Returns when to [`proceed`](Self::proceed).
@@ -195,7 +195,7 @@ impl Poll {
 
     fn pass(&mut self, facts: Facts<'_>, net: &mut Transport) {
         let Facts { goal, proofs, terms, table } = facts;
-        self.find_place(facts, &net.cx);
+        self.find_place(facts, net);
         if goal == Goal::Headcount {
             return self.collect(table.count(Liveness::Up), Timestamp::ORIGIN, facts, net);
         }
@@ -212,12 +212,15 @@ impl Poll {
     }
 
     /// Works out this node's turn and its budget.
-    fn find_place(&mut self, Facts { goal, terms, table, .. }: Facts<'_>, cx: &Context) {
-        let place = line::ahead(table, cx).map(|ahead| ahead.len());
+    fn find_place(&mut self, Facts { goal, terms, table, .. }: Facts<'_>, net: &Transport) {
+        let place = line::ahead(table, &net.cx).map(|ahead| ahead.len());
         let reached = up(table).filter(|member| !self.is_silent(member)).take(terms.needed());
         self.turn = place.filter(|_| goal == Goal::Proof && reached.count() == terms.needed());
-        let may_ask_more = place.is_some() || goal == Goal::Headcount;
-        self.budget = cx.limit(if may_ask_more { MORE_QUESTIONS_MAX } else { QUESTIONS_MAX });
+        // No proof crosses a hub of 0.8.0 or earlier, so each of its spokes must collect its own.
+        let hub = net.bridge(table).and_then(|id| table.get(id));
+        let has_old_hub = hub.is_some_and(|hub| hub.is_met() && !hub.passes_proofs());
+        let may_ask_more = place.is_some() || goal == Goal::Headcount || has_old_hub;
+        self.budget = net.cx.limit(if may_ask_more { MORE_QUESTIONS_MAX } else { QUESTIONS_MAX });
     }
 
     /// Probes this node's hub, and a few other members that may have a newer proof.
@@ -386,6 +389,7 @@ mod tests {
     use super::*;
     use crate::proto::fixture::{NOW, config, drain, id, layers};
     use crate::proto::membership::{Membership, majority};
+    use crate::proto::test_network::Net;
     use crate::wire::Message;
     use crate::wire::extension::SharedProof;
 
@@ -409,7 +413,7 @@ mod tests {
 
     /// Runs for a second, and returns the subjects of all probes.
     fn run_a_second((members, net): &mut Node, answers: fn(u128) -> bool) -> Vec<u128> {
-        majority::on_beat(net.cx.me.config().identity.interval, members, &mut net.cx);
+        majority::on_beat(net.cx.me.config().identity.interval, members, net);
         let mut probed = Vec::new();
         for _ in 0..100 {
             majority::on_due(members, net);
@@ -459,6 +463,20 @@ mod tests {
                 assert_eq!(seconds[..7].concat(), []);
                 assert_eq!(seconds.iter().map(Vec::len).max(), Some(8), "{own} of {size}");
             }
+        }
+    }
+
+    #[test]
+    fn a_spoke_asks_more_only_if_its_hub_passes_no_proofs_on() {
+        for (offers_proofs, budget) in [(true, 8), (false, 64)] {
+            let mut cluster = Net::cluster(20);
+            let (_, members, net) = cluster.parts(20);
+            *members.get_mut(id(1)).unwrap().offers_proofs_mut() = offers_proofs;
+            net.cx.now = net.cx.now + Duration::from_secs(3); // all its neighbours are silent
+            net.detours.on_vouch(id(1), net.cx.now);
+            assert_eq!(net.bridge(members), Some(id(1)));
+            majority::on_beat(net.cx.me.config().identity.interval, members, net);
+            assert_eq!(members.tally.poll.questions_left(), budget);
         }
     }
 

@@ -99,7 +99,7 @@ mod tests {
     /// Returns the members that are probed in the next beat.
     fn beat((members, net): &mut (Membership, Transport)) -> BTreeSet<NodeId> {
         net.cx.now = net.cx.now + Duration::from_secs(1);
-        majority::on_beat(net.cx.me.config().identity.interval, members, &mut net.cx);
+        majority::on_beat(net.cx.me.config().identity.interval, members, net);
         majority::probe_spares(members, net);
         let subject = |message| {
             let Message::Probe(probe) = message else { panic!("{message:?}") };
