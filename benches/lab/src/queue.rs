@@ -17,8 +17,11 @@ use crate::results::{Cell, ScenarioName, Trial};
 use crate::stand::{Ground, Stand};
 use crate::table::word;
 
-/// The time between the full view and the fault.
+/// The time between the full view and the fault, …
 const SETTLE: Duration = Duration::from_secs(15);
+/// … and before idle costs are measured. With a long interval, an agent takes longer to finish the
+/// work that follows a join.
+const SETTLE_IDLE: Duration = Duration::from_secs(30);
 
 /// The trials of one agent in one scenario.
 pub(crate) struct Job<'a> {
@@ -52,7 +55,8 @@ pub(crate) fn run(jobs: &[Job<'_>], nodes: u8, at_once: u8) -> Result<Vec<Cell>>
         let mut done = Vec::new();
         while let Some(((index, &Job { program, scenario, .. }, rep), start)) = next() {
             let held = leftovers::run_folder(RunName::own())?;
-            let (folder, settle) = (held.path(), SETTLE);
+            let folder = held.path();
+            let settle = if scenario == ScenarioName::Steady { SETTLE_IDLE } else { SETTLE };
             let ground = Ground { network, program, folder, interrupt, settle, short: false };
             let mut stand = Stand::new(&ground, nodes);
             stand.watch(start.saturating_duration_since(Instant::now()))?;
