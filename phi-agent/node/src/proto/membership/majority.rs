@@ -124,7 +124,7 @@ pub(crate) fn on_vouch(
     }
     let terms = terms(members, &net.cx);
     members.tally.proofs.on_vouch(helper, vouch, terms);
-    if members.tally.poll.on_vouch(vouch.subject) {
+    if members.tally.poll.awaits(vouch.subject) {
         net.detours.on_vouch(helper, net.cx.now);
     }
 }

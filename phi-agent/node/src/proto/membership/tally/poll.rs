@@ -47,9 +47,6 @@ const SILENT_ASKED: usize = 4;
 /// The random helpers that are asked about each of them.
 const HELPERS: usize = 2;
 
-/// After so many passes without success, they come only once in an interval.
-const FAST_PASSES: u32 = 20;
-
 /// What a node asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
@@ -76,7 +73,8 @@ pub(crate) struct Poll {
     turn: Option<usize>,
     /// The members that it has asked within the last lease.
     asked: BTreeMap<NodeId, Asked>,
-    round: Option<Round>,
+    /// When this attempt to collect began. Each pass asks for the answers that are still missing.
+    round_began: Option<Timestamp>,
     /// The members that get a probe with the next batches.
     queue: VecDeque<NodeId>,
     /// When the next pass or batch may go out.
@@ -87,8 +85,6 @@ pub(crate) struct Poll {
     budget: usize,
     /// … and how many it has asked.
     spent: usize,
-    /// How many members were up after the last input.
-    up_count: usize,
 }
 
 /// The questions to one member.
@@ -99,17 +95,10 @@ struct Asked {
     unanswered: u32,
 }
 
-/// One attempt to collect answers. Each pass asks for those that are still missing.
-#[derive(Clone, Copy, Debug)]
-struct Round {
-    began: Timestamp,
-    passes: u32,
-}
-
 impl Poll {
     #[cfg(feature = "sim")]
     pub(crate) const fn is_collecting(&self) -> bool {
-        self.turn.is_some() && self.round.is_some()
+        self.turn.is_some() && self.round_began.is_some()
     }
 
     /// Records a direct answer of `id`, such as the echo in a heartbeat.
@@ -117,13 +106,9 @@ impl Poll {
         self.asked.entry(id).and_modify(|asked| asked.unanswered = 0);
     }
 
-    /// Records that a helper has reached `id`. Returns whether this node has asked for that.
-    pub(crate) fn on_vouch(&mut self, id: NodeId) -> bool {
-        let Some(asked) = self.asked.get_mut(&id) else { return false };
-        let was_awaited = self.round.is_some_and(|round| asked.last >= round.began);
-        // It stays silent, but comes before those that no helper reaches.
-        asked.unanswered = asked.unanswered.min(UNANSWERED_MAX);
-        was_awaited && asked.unanswered > 0
+    /// Returns whether `id` has left the last question unanswered.
+    pub(crate) fn awaits(&self, id: NodeId) -> bool {
+        self.asked(id).unanswered > 0
     }
 
     pub(crate) fn forget(&mut self, id: NodeId) {
@@ -151,22 +136,18 @@ impl Poll {
     /// Returns when to [`proceed`](Self::proceed).
     pub(crate) fn plan(&mut self, facts: Facts<'_>) -> Timestamp {
         let Facts { goal, proofs, terms, table } = facts;
-        let up_count = table.count(Liveness::Up);
-        // When a partition heals, the members that are back should not wait for the next pass.
-        if up_count > self.up_count && self.questions_left() > 0 {
-            self.next_at = self.next_at.min(terms.now + BATCH_SPACING);
-        }
-        self.up_count = up_count;
         let wanted_at = match goal {
             Goal::Proof => reaches_age(Ages::of(self.turn, terms.interval).pick_up, proofs),
-            Goal::Headcount if proofs.answer_count() < up_count => terms.now,
+            Goal::Headcount if proofs.answer_count() < table.count(Liveness::Up) => terms.now,
             Goal::Headcount | Goal::Nothing => Timestamp::MAX,
         };
         if wanted_at > terms.now {
-            self.round = None;
+            self.round_began = None;
         }
-        // The rest of the queue brings the spare answers.
-        if self.queue.is_empty() { wanted_at.max(self.next_at) } else { self.next_at }
+        if !self.queue.is_empty() {
+            return self.next_at; // even if there is a proof now: the rest brings the spare answers
+        }
+        if self.may_ask() { wanted_at.max(self.next_at) } else { Timestamp::MAX }
     }
 
     /// Sends the questions that are due.
@@ -184,12 +165,8 @@ impl Poll {
         for id in self.queue.drain(..batch).collect::<Vec<_>>() {
             self.probe(id, table, net);
         }
-        let is_in_vain = self.round.is_some_and(|round| round.passes > FAST_PASSES);
-        let wait = match self.queue.front() {
-            Some(_) => BATCH_SPACING,
-            None if is_in_vain => terms.interval,
-            None => answer_wait(terms, net).min(terms.interval),
-        };
+        let pass_spacing = answer_wait(terms, net).min(terms.interval);
+        let wait = if self.queue.is_empty() { pass_spacing } else { BATCH_SPACING };
         self.next_at = terms.now + wait;
     }
 
@@ -201,12 +178,12 @@ impl Poll {
         }
         self.pick_up(facts, net);
         if terms.now < reaches_age(Ages::of(self.turn, terms.interval).collect, proofs) {
-            self.round = None;
+            self.round_began = None;
             return;
         }
         let too_old = terms.now - ANSWER_AGE_MAX.of(terms.interval);
         // Without a proof, each answer helps. A renewal needs new ones, or it would gain little.
-        let began = self.round.map_or(terms.now, |round| round.began);
+        let began = self.round_began.unwrap_or(terms.now);
         let since = if proofs.is_proved(terms) { began.max(too_old) } else { too_old };
         self.collect(terms.wanted(), since, facts, net);
     }
@@ -225,15 +202,13 @@ impl Poll {
 
     /// Probes this node's hub, and a few other members that may have a newer proof.
     fn pick_up(&mut self, facts: Facts<'_>, net: &mut Transport) {
-        let Facts { terms, table, .. } = facts;
         let sources = self.sources(facts, &net.cx);
-        for id in net.bridge(table).into_iter().chain(sources) {
-            let Asked { last, unanswered } = self.asked(id);
-            // The member just ahead gets its proof only a moment before this node's turn.
-            let is_urgent = self.turn.is_some() || unanswered > 0;
-            let is_due = terms.now >= last + answer_wait(terms, net) && is_urgent;
-            if (is_due || last < self.beat_at) && self.spend() {
-                self.probe(id, table, net);
+        for id in net.bridge(facts.table).into_iter().chain(sources) {
+            // The member just ahead gets its proof only a moment before this node's turn, so the
+            // line asks in each pass. For all others, once in a beat is enough.
+            let is_due = self.turn.is_some() || self.asked(id).last < self.beat_at;
+            if is_due && self.spend() {
+                self.probe(id, facts.table, net);
             }
         }
     }
@@ -261,14 +236,10 @@ impl Poll {
     /// Asks for what is missing of `wanted` answers to questions that were sent `since` then.
     fn collect(&mut self, wanted: usize, since: Timestamp, facts: Facts<'_>, net: &mut Transport) {
         let Facts { proofs, terms, table, .. } = facts;
-        let round = self.round.get_or_insert(Round { began: terms.now, passes: 0 });
-        round.passes = round.passes.saturating_add(1);
-        let is_retry = round.passes > 1;
+        let is_retry = self.round_began.is_some();
         if !is_retry {
+            self.round_began = Some(terms.now);
             log!(debug, wanted, "Asking members for their answers");
-        }
-        if self.turn.is_none() && self.questions_left() == 0 {
-            return;
         }
         let has_answered = |member: &Member| proofs.linked_since(member.id) >= Some(since);
         let lost_before = terms.now - answer_wait(terms, net);
@@ -335,6 +306,11 @@ impl Poll {
         }
     }
 
+    /// Returns whether this node may ask anything more before its next beat.
+    const fn may_ask(&self) -> bool {
+        self.turn.is_some() || self.questions_left() > 0
+    }
+
     /// Returns whether this beat has another question left, and counts it.
     fn spend(&mut self) -> bool {
         let may = self.questions_left() > 0;
@@ -389,7 +365,7 @@ mod tests {
     use super::*;
     use crate::proto::fixture::{NOW, config, drain, id, layers};
     use crate::proto::membership::{Membership, majority};
-    use crate::proto::test_network::Net;
+    use crate::proto::test_network::{self, Net};
     use crate::wire::Message;
     use crate::wire::extension::SharedProof;
 
@@ -467,14 +443,29 @@ mod tests {
     }
 
     #[test]
+    fn only_a_member_with_a_turn_wakes_again_after_it_has_spent_its_questions() {
+        for (own, seconds, wakes_again) in [(1, 3, true), (300, 8, false)] {
+            let mut node = member(own, 300);
+            run(&mut node, seconds, |_| false);
+            let (members, net) = &mut node;
+            majority::on_beat(net.cx.me.config().identity.interval, members, net);
+            members.tally.poll.spent = members.tally.poll.budget;
+            majority::keep_up(members, &mut net.cx);
+            let next_beat = net.cx.now + Duration::from_secs(1);
+            assert_eq!(net.cx.timers.next().is_some_and(|due| due < next_beat), wakes_again);
+        }
+    }
+
+    #[test]
     fn a_spoke_asks_more_only_if_its_hub_passes_no_proofs_on() {
         for (offers_proofs, budget) in [(true, 8), (false, 64)] {
             let mut cluster = Net::cluster(20);
+            let hub = test_network::id(1);
             let (_, members, net) = cluster.parts(20);
-            *members.get_mut(id(1)).unwrap().offers_proofs_mut() = offers_proofs;
+            *members.get_mut(hub).unwrap().offers_proofs_mut() = offers_proofs;
             net.cx.now = net.cx.now + Duration::from_secs(3); // all its neighbours are silent
-            net.detours.on_vouch(id(1), net.cx.now);
-            assert_eq!(net.bridge(members), Some(id(1)));
+            net.detours.on_vouch(hub, net.cx.now);
+            assert_eq!(net.bridge(members), Some(hub));
             majority::on_beat(net.cx.me.config().identity.interval, members, net);
             assert_eq!(members.tally.poll.questions_left(), budget);
         }
