@@ -85,6 +85,8 @@ pub(crate) struct Poll {
     budget: usize,
     /// … and how many it has asked.
     spent: usize,
+    /// How many members were up after the last input.
+    up_count: usize,
 }
 
 /// The questions to one member.
@@ -136,9 +138,15 @@ impl Poll {
     /// Returns when to [`proceed`](Self::proceed).
     pub(crate) fn plan(&mut self, facts: Facts<'_>) -> Timestamp {
         let Facts { goal, proofs, terms, table } = facts;
+        let up_count = table.count(Liveness::Up);
+        // A member that is back may complete the majority, so it should not wait for the next pass.
+        if up_count > self.up_count {
+            self.next_at = self.next_at.min(terms.now + BATCH_SPACING);
+        }
+        self.up_count = up_count;
         let wanted_at = match goal {
             Goal::Proof => reaches_age(Ages::of(self.turn, terms.interval).pick_up, proofs),
-            Goal::Headcount if proofs.answer_count() < table.count(Liveness::Up) => terms.now,
+            Goal::Headcount if proofs.answer_count() < up_count => terms.now,
             Goal::Headcount | Goal::Nothing => Timestamp::MAX,
         };
         if wanted_at > terms.now {
@@ -202,13 +210,14 @@ impl Poll {
 
     /// Probes this node's hub, and a few other members that may have a newer proof.
     fn pick_up(&mut self, facts: Facts<'_>, net: &mut Transport) {
+        let Facts { terms, table, .. } = facts;
         let sources = self.sources(facts, &net.cx);
-        for id in net.bridge(facts.table).into_iter().chain(sources) {
-            // The member just ahead gets its proof only a moment before this node's turn, so the
-            // line asks in each pass. For all others, once in a beat is enough.
-            let is_due = self.turn.is_some() || self.asked(id).last < self.beat_at;
-            if is_due && self.spend() {
-                self.probe(id, facts.table, net);
+        for id in net.bridge(table).into_iter().chain(sources) {
+            let last = self.asked(id).last;
+            // The member just ahead gets its proof only a moment before this node's turn.
+            let is_urgent = self.turn.is_some() && terms.now >= last + answer_wait(terms, net);
+            if (is_urgent || last < self.beat_at) && self.spend() {
+                self.probe(id, table, net);
             }
         }
     }
@@ -457,11 +466,24 @@ mod tests {
     }
 
     #[test]
+    fn the_next_pass_comes_sooner_only_if_more_members_are_up() {
+        for (up_before, wait_ms) in [(38, 10), (39, 200), (40, 200)] {
+            let (mut members, mut net) = member(1, 40);
+            net.cx.now = net.cx.now + Duration::from_secs(3);
+            majority::on_beat(net.cx.me.config().identity.interval, &mut members, &mut net);
+            majority::on_due(&mut members, &mut net);
+            members.tally.poll.up_count = up_before;
+            majority::keep_up(&mut members, &mut net.cx);
+            assert_eq!(members.tally.poll.next_at, net.cx.now + Duration::from_millis(wait_ms));
+        }
+    }
+
+    #[test]
     fn a_spoke_asks_more_only_if_its_hub_passes_no_proofs_on() {
         for (offers_proofs, budget) in [(true, 8), (false, 64)] {
             let mut cluster = Net::cluster(20);
             let hub = test_network::id(1);
-            let (_, members, net) = cluster.parts(20);
+            let (_, members, net) = cluster.parts(15); // it has the highest id
             *members.get_mut(hub).unwrap().offers_proofs_mut() = offers_proofs;
             net.cx.now = net.cx.now + Duration::from_secs(3); // all its neighbours are silent
             net.detours.on_vouch(hub, net.cx.now);
