@@ -250,6 +250,9 @@ impl Poll {
             self.round_began = Some(terms.now);
             log!(debug, wanted, "Asking members for their answers");
         }
+        if !self.may_ask() {
+            return; // picking up took the last question, so sorting the table would be in vain
+        }
         let has_answered = |member: &Member| proofs.linked_since(member.id) >= Some(since);
         let lost_before = terms.now - answer_wait(terms, net);
         let may_still_answer = |member: &Member| {
