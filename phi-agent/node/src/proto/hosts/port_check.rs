@@ -21,6 +21,8 @@ pub(super) struct PortCheck {
     pub(super) series: Series,
     /// Whether another witness reports that the port answers.
     pub(super) answers_another: bool,
+    /// The pause after an answer lasts at least until then, unless it is ended for a reason.
+    pub(super) waits_until: Timestamp,
     pause_ends: Timestamp,
     /// When the last two early connects leave the window, the older one first.
     early_until: [Timestamp; 2],
@@ -52,7 +54,10 @@ impl PortCheck {
     }
 
     pub(super) fn due_at(self, spacing: Spacing, other_misses: u8) -> Timestamp {
-        let wanted = self.series.due_at(spacing);
+        let mut wanted = self.series.due_at(spacing);
+        if self.series.answered_at().is_some() {
+            wanted = wanted.max(self.waits_until);
+        }
         // A dead host or a closed port must be found quickly. One miss is common under loss.
         let misses = self.series.streak.unanswered().saturating_add(other_misses);
         let may_be_dead = misses > 1 || self.series.streak.is_refused();

@@ -23,6 +23,11 @@ impl PortSchedule {
         self.offset = PAUSE * rank / count.max(1);
     }
 
+    /// Returns the first turn of this witness, or `now` if that has passed.
+    pub(super) fn first_turn(&self, absent_for: Duration, now: Timestamp) -> Timestamp {
+        now + self.offset.saturating_sub(absent_for)
+    }
+
     /// Returns when to connect early, if the `last` connect was out of turn. At `now`, the member
     /// has been `absent_for` some time, which is about the same for all witnesses.
     pub(super) fn shift_at(

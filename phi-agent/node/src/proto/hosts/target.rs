@@ -180,6 +180,7 @@ impl Target {
         }
         let last = self.ports.values().filter_map(|check| check.series.answered_at()).max();
         let Some(last) = last.filter(|_| !member.is_present()) else { return Timestamp::MAX };
+        self.wait_for_first_turn(member, now);
         let must_recheck = is_in_question && !was_in_question;
         if !must_recheck {
             // Getting into turn can wait, so it must leave some of the budget for a retry.
@@ -192,6 +193,18 @@ impl Target {
         }
         self.hurry_ports();
         Timestamp::MAX
+    }
+
+    /// All witnesses connect when an absence begins, and get into turn with an early connect. One
+    /// that cannot afford that leaves out the first of the two.
+    ///
+    /// A server that opens its port late costs all witnesses retries. Without this rule, they would
+    /// then connect at the same moments, and leave the port unchecked for a whole pause.
+    fn wait_for_first_turn(&mut self, member: &Member, now: Timestamp) {
+        let turn = self.schedule.first_turn(member.lasted(now), now);
+        if self.ports.values().any(|check| turn < check.rested_at()) {
+            self.ports.values_mut().for_each(|check| check.waits_until = turn);
+        }
     }
 
     fn hurry_ports(&mut self) {

@@ -148,6 +148,58 @@ fn long_an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
     }
 }
 
+/// Returns a cluster in which the port of host 1 has opened late, and has been open for `open_ms`.
+fn with_slow_server(size: u16, open_ms: u64) -> Net {
+    let mut net = Net::agents(size, |_| true);
+    net.report(1, Alive);
+    net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = 22.try_into().ok();
+    net.refuses_connects = true;
+    net.run_ms(1_500);
+    net.is_open = true;
+    net.run_ms(open_ms);
+    net.connections.clear();
+    net
+}
+
+/// Stops the agent of host 1 as planned. The host still answers.
+fn stop_agent(net: &mut Net) {
+    net.restart(1, Duration::from_secs(60));
+    net.run_ms(100);
+    net.nodes.remove(&1);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_the_witnesses_take_turns_whether_or_not_a_slow_server_has_used_up_their_budget() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for (open_ms, all_begin_at_once) in [(11_000..20_000, false), (45_000..55_000, true)] {
+        for size in 6..=8 {
+            let mut net = with_slow_server(size, rng.u64(open_ms.clone()));
+            stop_agent(&mut net);
+            let seconds = connections(&mut net, 35);
+            let have_all_begun = (2..=size).all(|witness| seconds[0].contains(&witness));
+            assert_eq!(have_all_begun, all_begin_at_once, "{seconds:?}");
+            assert!(seconds.windows(3).all(|three| !three.concat().is_empty()), "{seconds:?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_witness_stops_waiting_for_its_turn_if_the_server_or_the_host_is_gone_too() {
+    for does_host_die in [false, true] {
+        let mut net = with_slow_server(7, 15_000);
+        net.is_open = false;
+        net.refuses_connects = !does_host_die;
+        net.blocked.extend((2..=7).filter(|_| does_host_die).map(|witness| (witness, 1)));
+        stop_agent(&mut net);
+        net.run_ms(5_000);
+        let node = &net.nodes[&2];
+        let results = CheckResults::of(node.member(id(1)).unwrap(), node.records());
+        assert!(results.is_lost(22.try_into().ok()), "{does_host_die}");
+    }
+}
+
 #[test]
 fn good_news_is_out_before_the_other_witnesses_have_given_up() {
     let mut net = Net::agents(11, |_| true);

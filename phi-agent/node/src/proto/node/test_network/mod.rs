@@ -66,6 +66,8 @@ pub(crate) struct Net {
     pub(crate) tells_local_addr: bool,
     /// Whether the ports of services accept connections.
     pub(crate) is_open: bool,
+    /// Whether a port that is not open refuses them. Otherwise, they time out.
+    pub(crate) refuses_connects: bool,
 
     /// The pairs (from, to) between which all datagrams are lost.
     pub(crate) cuts: BTreeSet<(u16, u16)>,
@@ -231,9 +233,13 @@ impl Net {
         let Some(node) = self.nodes.get_mut(&number) else { return };
         let process = &self.processes[&number];
         process.give(node, input, asked_at.is_some(), now);
-        for to in node.take_connects().into_iter().filter(|_| self.is_open) {
-            self.connections.push(number);
-            node.on_connected(to, now);
+        for to in node.take_connects() {
+            if self.is_open {
+                self.connections.push(number);
+                node.on_connected(to, now);
+            } else if self.refuses_connects {
+                node.on_port_closed(to, now);
+            }
         }
         let mut checks = Vec::new();
         for output in process::drain(node) {
