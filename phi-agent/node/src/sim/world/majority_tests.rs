@@ -63,6 +63,18 @@ fn long_the_majority_outlasts_a_wave_of_joins_and_returns_after_a_blackout() {
     assert_no_findings(world);
 }
 
+#[test]
+fn a_request_without_an_input_sees_the_majority_as_it_is_now() {
+    for (stalled_until_s, is_held) in [(21, true), (45, false)] {
+        let pause = "{ at = '20s', for = '30s', fault = 'pause', nodes = [0] }";
+        let mut world = new_world(3, &[pause.to_owned()]);
+        watch(&mut world, stalled_until_s, "stalled", all);
+        world.with_process(HostId::new(0), |process, _, _| {
+            assert_eq!(process.node().majority().is_held(), is_held);
+        });
+    }
+}
+
 /// Returns a random 40 % of the hosts that include the `first` ones in line, and the rest.
 fn split_with_first(first: usize, line: &[usize]) -> (Vec<usize>, Vec<usize>) {
     let further = (line.len() * 4 / 10).saturating_sub(first);

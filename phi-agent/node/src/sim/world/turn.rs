@@ -164,6 +164,9 @@ impl World {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         let now = host.clock.shown(self.now);
         if let Some(process) = &mut host.process {
+            // The real driver does this before each request too. `act` may give no input, and the
+            // checkers would then take the count of the last turn for a claim that is made now.
+            process.engine_mut().wake(now);
             act(process, now, &mut self.outputs);
             self.finish_turn(id);
         }
