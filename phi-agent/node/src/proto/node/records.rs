@@ -124,7 +124,8 @@ impl Node {
     }
 
     /// Records that such a connection was refused.
-    pub(crate) fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp) {
+    #[doc(hidden)]
+    pub fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp) {
         let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.hosts.witness.on_port_closed(addr);
