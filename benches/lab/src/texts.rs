@@ -108,11 +108,6 @@ fn as_root_operators_get_the_right_reason_for_each_fault() {
         stand.agent(VICTIM).and_then(|agent| agent.signal(signal)).expect("it runs");
     };
 
-    signal(&mut stand, Signal::SIGSTOP);
-    desk.check("the host answers, but the agent hangs", 69, "did not respond");
-    signal(&mut stand, Signal::SIGCONT);
-    back(&mut stand);
-
     let silent = "silent: host down, cut off or blocked";
     let hears_none = "this host hears no other member";
     let deaf = Filter::Deaf(VICTIM).apply(&network).expect("nftables");
@@ -126,6 +121,13 @@ fn as_root_operators_get_the_right_reason_for_each_fault() {
     let cut = Cut::new(&network, VICTIM).expect("a link");
     desk.check(silent, 3, hears_none);
     drop(cut);
+    back(&mut stand);
+
+    // The hang must not come just before the deafness. A member that has stalled and then answers
+    // no more looks overloaded, and its observers wait up to a minute for it.
+    signal(&mut stand, Signal::SIGSTOP);
+    desk.check("the host answers, but the agent hangs", 69, "did not respond");
+    signal(&mut stand, Signal::SIGCONT);
     back(&mut stand);
 
     signal(&mut stand, Signal::SIGKILL);

@@ -51,6 +51,33 @@ fn long_a_pause_of_the_past_is_no_backlog() {
     }
 }
 
+/// Method: member 1 pauses, and becomes deaf at a random time after that. Until it has answered
+/// promptly, it looks like a member whose socket is full, and gains three times its pause.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_member_that_is_deaf_right_after_a_pause_gains_a_bounded_time() {
+    const PATIENCE_MAX_S: f64 = 9.25;
+    const DEAFNESS_AND_VOTES_S: f64 = 2.5;
+    const CAUGHT_UP_MS: u32 = 3_000;
+    for seed in super::sweep(160) {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let pause_s = rng.u32(4..=25);
+        let has_caught_up = seed % 2 == 0;
+        let awake_ms = rng.u32(0..1_000) + if has_caught_up { CAUGHT_UP_MS } else { 0 };
+        let deaf_at_ms = (10 + pause_s) * 1_000 + awake_ms;
+        let faults = format!(
+            "{{ at = '10s', for = '{pause_s}s', fault = 'pause', nodes = [1] }},
+             {{ at = '{deaf_at_ms}ms', fault = 'deaf', nodes = [1] }}"
+        );
+        let deaf_at_s = f64::from(deaf_at_ms) / 1e3;
+        let found_at_s = first_down(&scenario(5, 120, &faults), seed, deaf_at_s).expect("found");
+        let delay_s = found_at_s - deaf_at_s;
+        let gain_s = if has_caught_up { 0 } else { (3 * pause_s).min(60) };
+        let limit_s = PATIENCE_MAX_S + DEAFNESS_AND_VOTES_S + f64::from(gain_s);
+        assert!(delay_s <= limit_s, "seed {seed}: {delay_s} s after a pause of {pause_s} s");
+    }
+}
+
 /// Method: member 1 pauses for long, and the network holds its answers back until its host has
 /// died. They make it look busy. It may gain only the longest patience, of 9.25 s.
 #[test]
