@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::HostChecks;
 use super::results::{CheckResults, is_check_blocked, is_uncheckable, outsiders};
-use crate::proto::test_network::{Net, addr, id};
+use crate::proto::test_network::{Net, Ports, addr, id};
 use crate::wire::service::ServiceReason::Alive;
 
 /// Runs for some seconds, and returns the witnesses that have connected in each.
@@ -67,7 +67,7 @@ fn long_no_witness_trips_a_rate_limit_while_another_one_loses_its_link_again_and
     let mut rng = fastrand::Rng::with_seed(1);
     for size in [3, 6, 9] {
         let mut net = Net::agents(size, |_| true);
-        net.is_open = true;
+        net.ports = Ports::Open;
         net.report(1, Alive);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = 22.try_into().ok();
         let mut seconds = connections(&mut net, rng.u64(5..20));
@@ -130,7 +130,7 @@ fn long_an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
     let mut rng = fastrand::Rng::with_seed(1);
     for (does_host_die, within) in [(false, 13_500), (true, 5_000)].repeat(4) {
         let (mut net, port) = (Net::agents(8, |_| true), 22.try_into().ok());
-        net.is_open = true;
+        net.ports = Ports::Open;
         net.report(1, Alive);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = port;
         let mut seconds = connections(&mut net, 5);
@@ -140,7 +140,7 @@ fn long_an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
         assert_below_rate_limit(&seconds, 2..=8);
         net.run_ms(rng.u64(..10_000));
 
-        net.is_open = false;
+        net.ports = Ports::Silent;
         net.blocked.extend((2..=8).filter(|_| does_host_die).map(|witness| (witness, 1)));
         net.run_ms(within);
         let node = &net.nodes[&2];
@@ -153,9 +153,9 @@ fn with_slow_server(size: u16, open_ms: u64) -> Net {
     let mut net = Net::agents(size, |_| true);
     net.report(1, Alive);
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = 22.try_into().ok();
-    net.refuses_connects = true;
+    net.ports = Ports::Closed;
     net.run_ms(1_500);
-    net.is_open = true;
+    net.ports = Ports::Open;
     net.run_ms(open_ms);
     net.connections.clear();
     net
@@ -189,8 +189,7 @@ fn long_the_witnesses_take_turns_whether_or_not_a_slow_server_has_used_up_their_
 fn long_a_witness_stops_waiting_for_its_turn_if_the_server_or_the_host_is_gone_too() {
     for does_host_die in [false, true] {
         let mut net = with_slow_server(7, 15_000);
-        net.is_open = false;
-        net.refuses_connects = !does_host_die;
+        net.ports = if does_host_die { Ports::Silent } else { Ports::Closed };
         net.blocked.extend((2..=7).filter(|_| does_host_die).map(|witness| (witness, 1)));
         stop_agent(&mut net);
         net.run_ms(5_000);

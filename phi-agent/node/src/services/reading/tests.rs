@@ -7,7 +7,7 @@ use std::num::NonZeroU16;
 
 use super::ServiceReason::*;
 use super::*;
-use crate::proto::test_network::{Net, addr, id};
+use crate::proto::test_network::{Net, Ports, addr, id};
 use crate::proto::{Input, is_uncheckable};
 
 impl Net {
@@ -15,7 +15,7 @@ impl Net {
         let mut net = Self::agents(count, |_| true);
         let mut service = Service::new("a".parse().unwrap(), Alive);
         change(&mut service);
-        net.is_open = true;
+        net.ports = Ports::Open;
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
         net.run_ms(5_000);
         net
@@ -78,7 +78,7 @@ fn the_port_decides_when_the_agent_is_lost() {
     net.lose_host(1);
     net.run_ms(20_000);
     net.assert_verdict(AgentAbsent, false);
-    net.is_open = false;
+    net.ports = Ports::Silent;
     net.run_ms(15_000);
     net.assert_verdict(HostUnreachable, true);
     net.blocked.clear();

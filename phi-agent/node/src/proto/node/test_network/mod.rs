@@ -46,6 +46,18 @@ pub(crate) enum Nodes {
     Bare,
 }
 
+/// How the ports of services answer a connect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Ports {
+    /// Not at all, so it times out.
+    #[default]
+    Silent,
+    /// They refuse it.
+    Closed,
+    /// They accept it.
+    Open,
+}
+
 /// All hosts, and the datagrams between them. Tests change the public fields to inject faults.
 #[derive(Default)]
 pub(crate) struct Net {
@@ -64,10 +76,7 @@ pub(crate) struct Net {
     pub(crate) detection: Detection,
     /// Whether nodes are told the address that a datagram was sent to.
     pub(crate) tells_local_addr: bool,
-    /// Whether the ports of services accept connections.
-    pub(crate) is_open: bool,
-    /// Whether a port that is not open refuses them. Otherwise, they time out.
-    pub(crate) refuses_connects: bool,
+    pub(crate) ports: Ports,
 
     /// The pairs (from, to) between which all datagrams are lost.
     pub(crate) cuts: BTreeSet<(u16, u16)>,
@@ -234,11 +243,13 @@ impl Net {
         let process = &self.processes[&number];
         process.give(node, input, asked_at.is_some(), now);
         for to in node.take_connects() {
-            if self.is_open {
-                self.connections.push(number);
-                node.on_connected(to, now);
-            } else if self.refuses_connects {
-                node.on_port_closed(to, now);
+            match self.ports {
+                Ports::Silent => {}
+                Ports::Closed => node.on_port_closed(to, now),
+                Ports::Open => {
+                    self.connections.push(number);
+                    node.on_connected(to, now);
+                }
             }
         }
         let mut checks = Vec::new();
