@@ -11,6 +11,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 FATAL = ("split-brain", "invariants", "determinism", "crash")
+# A healthy service was reported as failed. That can start a failover, so no symptom excuses it.
+MUST_BE_TRACED = "false-failure"
+CAUSES = Path(__file__).resolve().parents[1] / "phi-agent/node/src/sim/known-seeds.txt"
 # A rate is clearly higher if chance alone would give so many findings less often than this.
 CHANCE_MAX = 0.01
 
@@ -80,6 +83,8 @@ def cause_of(finding: Finding, scenario: str, causes: list[Cause]) -> Cause | No
     """A seed that was traced has its cause. Any other one has the first whose symptom fits."""
     line = f"{scenario} {finding.checker}: {finding.text}"
     traced = [cause for cause in causes if finding.seed in cause.seeds]
+    if finding.checker == MUST_BE_TRACED:
+        return next(iter(traced), None)
     alike = [cause for cause in causes if any(re.search(it, line) for it in cause.symptoms)]
     return next(iter(traced + alike), None)
 
@@ -157,5 +162,26 @@ def test() -> None:
     assert counts(batch("new", "split-brain", 1, first=1_000_000)) == (1, 0), "it was not"
 
 
+def test_only_its_seed_clears_a_false_failure() -> None:
+    causes = read_causes("## Known\n symptom: .\n seed: 1000000")
+
+    def regressions(checker: str, seed: int) -> int:
+        batch = Batch("new", "services", "", seed, 1000, 1, [Finding(seed, checker, "n1/s0 works")])
+        return len(judge([batch], "new", [batch], causes).regressions)
+
+    assert regressions("false-failure", 2_000_000) == 1, "also at the rate of the last release"
+    assert regressions("false-failure", 1_000_000) == 0
+    assert regressions("completeness", 2_000_000) == 0
+
+
+def test_each_known_symptom_quotes_a_text() -> None:
+    for cause in read_causes(CAUSES.read_text()):
+        for symptom in cause.symptoms:
+            _, _, text = symptom.partition(": ")
+            assert not re.match(text, "something new"), f"this fits every finding: {symptom}"
+
+
 if __name__ == "__main__":
     test()
+    test_only_its_seed_clears_a_false_failure()
+    test_each_known_symptom_quotes_a_text()
