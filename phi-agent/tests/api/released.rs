@@ -66,6 +66,12 @@ fn settings_and_key_of_46e4bab_are_accepted() {
     assert_accepted_with_service(key, include_str!("../released/46e4bab/phi.toml"));
 }
 
+#[test]
+fn settings_and_key_of_ed8ff7f_are_accepted() {
+    let key = include_str!("../released/ed8ff7f/test.key");
+    assert_accepted_with_service(key, include_str!("../released/ed8ff7f/phi.toml"));
+}
+
 /// Method: the sample ends with the table of a service, whose lines are legal only together.
 fn assert_accepted_with_service(key: &str, sample: &str) {
     let (settings, table) = sample.split_once("#[services.web]\n").expect("a table");

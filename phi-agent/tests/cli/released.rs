@@ -277,3 +277,16 @@ fn members_and_services_of_46e4bab_open_whole() {
     }
     assert_members_and_services_open("46e4bab", &json!(services).to_string(), &[("web", "alive")]);
 }
+
+/// Method: the same cluster, with two more programs under `phi beat --port`. The port of one was
+/// open, and that of the other had closed. Their reporters have ended since, so the agent writes
+/// other reasons.
+#[test]
+fn members_and_services_of_ed8ff7f_open_whole() {
+    let text = include_str!("../released/ed8ff7f/services.json");
+    let mut services: Vec<Value> = serde_json::from_str(text).expect("a list");
+    for service in &mut services {
+        assert!(service.as_object_mut().expect("fields").remove("boot").is_some());
+    }
+    assert_members_and_services_open("ed8ff7f", &json!(services).to_string(), &[("web", "alive")]);
+}
