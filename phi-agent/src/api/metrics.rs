@@ -95,7 +95,8 @@ impl Metrics {
         let series = members.into_iter().take(DOWN_MAX).map(|it| {
             ([("member", it.name.to_string()), ("addr", it.addr.to_string())], it.suspicion.get())
         });
-        let help = "Level of suspicion of each other member, from 0 to 10; at most the 256 highest";
+        let help =
+            "Suspicion of each other member, from 0 to 10, which is not φ; at most the 256 highest";
         out.gauges("member_suspicion", help, None, series)?;
         let help = "Whether those levels may be wrong: the agent is starting, stalled or cut off";
         out.gauge("suspicion_stale", help, f64::from(self.seen.node.stale.is_some()))
@@ -167,7 +168,9 @@ impl Metrics {
             observed().filter_map(move |member| Some((labels(member), value(member)?)))
         };
         let phi = series(|member| member.phi.and_then(finite));
-        out.gauges("suspicion_level", "φ of each member that the agent observes", None, phi)?;
+        let help =
+            "φ of each member that the agent observes; the suspicion is phi_member_suspicion";
+        out.gauges("suspicion_level", help, None, phi)?;
         let rtt = series(|member| member.rtt.map(|rtt| rtt.as_secs_f64()));
         let help = "Round-trip time to each member that the agent observes";
         out.gauges("round_trip", help, Some(&Unit::Seconds), rtt)?;

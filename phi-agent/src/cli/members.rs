@@ -200,7 +200,7 @@ fn table(
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     let mut header = vec!["NAME", "STATE", "FOR", "SUSPICION", "ADDRESS"];
-    let more = ["φ", "LAST HEARTBEAT", "COUNTS AFTER", "INTERVAL ± σ", "LOST", "RTT", "AGENT RUNS"];
+    let more = ["φ", "LAST HEARTBEAT", "COUNTS AFTER", "INTERVAL", "LOST", "RTT", "AGENT RUNS"];
     if wide {
         header.extend(more);
     }
@@ -238,14 +238,13 @@ pub(super) fn suspicion(member: &MemberView) -> String {
 
 /// Returns the cells that only `--wide` shows.
 fn details(member: &MemberView) -> [String; 7] {
-    let spread = format!("{} ± {}", length(member.mean_s), length(member.std_dev_s));
     let age = member.last_heartbeat_age_s.map(|age| format!("{} ago", length(age)));
     let patience = member.patience.as_ref().map(|patience| length(patience.length_s));
     [
         member.phi.map_or_else(String::new, level),
         age.unwrap_or_default(),
         patience.unwrap_or_default(),
-        if member.observed && member.samples > 0 { spread } else { String::new() },
+        if member.observed && member.samples > 0 { length(member.mean_s) } else { String::new() },
         if member.observed { member.lost.to_string() } else { String::new() },
         member.rtt_s.filter(|_| member.observed).map_or_else(String::new, length),
         member.agent_age_s.map_or_else(String::new, coarse),

@@ -13,7 +13,7 @@ use crate::proto::Liveness;
 use crate::views::change::EventView;
 use crate::views::own::SelfView;
 use crate::views::services::ServiceView;
-use crate::views::terms::{EventKind, StallKind, Standing};
+use crate::views::terms::{EventKind, PatienceReason, Standing};
 use crate::views::value::short_id;
 use crate::views::view::{MemberView, MembersView};
 
@@ -187,15 +187,19 @@ fn wait(member: &MemberView) -> Option<String> {
     let patience = member.patience.as_ref().filter(|_| member.state == Liveness::Up)?;
     let (waits, stall) = (length(patience.length_s), length(patience.stall_s.unwrap_or(0.0)));
     match patience.reason()? {
-        StallKind::MemberStalled => Some(format!(
+        PatienceReason::MemberStalled => Some(format!(
             "if its host died, that would be noticed only after {waits}, because the member was \
              stalled for {stall}"
         )),
+        PatienceReason::Lapses => Some(format!(
+            "if its host died, it would be down only after {waits}, because it has repeatedly \
+             fallen silent and come back"
+        )),
         // The other observers are not more patient than usual.
-        StallKind::ObserverStalled => member.observed.then(|| {
+        PatienceReason::ObserverStalled => member.observed.then(|| {
             format!("this host waits {waits} before it accuses, because it was stalled for {stall}")
         }),
-        StallKind::Unknown(name) => Some(format!("silence counts only after {waits}: {name}")),
+        PatienceReason::Unknown(name) => Some(format!("silence counts only after {waits}: {name}")),
     }
 }
 

@@ -47,7 +47,10 @@ pub(super) fn what(it: &Finding) -> String {
         Kind::Flapping if it.hint == Some(Hint::IsOwn) => {
             format!("this host has lost contact with the majority {amount} times in ten minutes")
         }
-        Kind::Flapping => format!("{who} went down {amount} times in ten minutes"),
+        Kind::Flapping if matches!(it.subject, Subject::Service(..)) => {
+            format!("{who} went down {amount} times in ten minutes")
+        }
+        Kind::Flapping => format!("{who} went down or fell silent {amount} times in ten minutes"),
         Kind::Lossy => format!("{} % of {} is lost{links}", percent(amount), traffic(it)),
         Kind::Cut => format!("{} does not arrive{links}{}", traffic(it), others(it)),
         Kind::Slow if it.direction == Some(Direction::Within) => {

@@ -305,7 +305,7 @@ mod tests {
         let host = Subject::Host(Who { name: "db7".parse().unwrap(), id: NodeId::from_bits(7) });
         let flaps = Finding { amount: 3, ..finding(Kind::Flapping, host, None) };
         let view = FindingView::new(&flaps, flaps.seen);
-        assert_eq!(view.what, "it went down 3 times in ten minutes");
+        assert_eq!(view.what, "it went down or fell silent 3 times in ten minutes");
     }
 
     #[test]

@@ -77,9 +77,10 @@ terms! {
 
 terms! {
     /// Why a member may be silent for longer than usual.
-    StallKind {
+    PatienceReason {
         MemberStalled = "member-stalled",
         ObserverStalled = "observer-stalled",
+        Lapses = "lapses",
     }
 }
 
@@ -138,7 +139,7 @@ impl From<SeedProblem> for SeedFault<'_> {
     }
 }
 
-impl From<Staller> for StallKind<'_> {
+impl From<Staller> for PatienceReason<'_> {
     fn from(value: Staller) -> Self {
         match value {
             Staller::Member => Self::MemberStalled,

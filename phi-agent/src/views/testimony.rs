@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::terms::StallKind;
+use super::terms::PatienceReason;
 use super::value::seconds;
-use crate::driver::finite;
+use crate::driver::{MemberObservation, finite};
 use crate::ident::Name;
 use crate::wire::{Level, Sight, Stall};
 
@@ -17,9 +17,10 @@ pub struct PatienceView {
     /// The shortest silence that counts (s).
     pub length_s: f64,
     /// Why it is longer than usual, if it is. `member-stalled`: the member did not run for a while.
-    /// `observer-stalled`: its observer did not. Both count for a minute.
+    /// `observer-stalled`: its observer did not. Both count for a minute. `lapses`: the member has
+    /// repeatedly fallen silent and come back. That counts for an hour.
     pub reason: Option<String>,
-    /// How long that stall was (s).
+    /// How long that stall was (s). Null if the reason is no stall.
     pub stall_s: Option<f64>,
 }
 
@@ -38,26 +39,46 @@ pub struct TestimonyView {
 }
 
 impl PatienceView {
-    pub(crate) fn reason(&self) -> Option<StallKind<'_>> {
-        self.reason.as_deref().map(StallKind::parse)
+    pub(crate) fn reason(&self) -> Option<PatienceReason<'_>> {
+        self.reason.as_deref().map(PatienceReason::parse)
     }
 
-    pub(crate) fn of(length: Duration, stall: Option<Stall>) -> Self {
+    /// Describes the patience of this agent with `member`, if it is an observer.
+    pub(crate) fn own(member: &MemberObservation) -> Option<Self> {
+        let patience = member.patience?;
+        Some(Self::of(patience.length, patience.stall, patience.length > member.usual_patience))
+    }
+
+    /// Describes the patience of another observer with `member`.
+    fn told(sight: &Sight, member: &MemberObservation) -> Self {
+        let length = sight.patience.get();
+        // The answer has no field for lapses, and the observer may just have a longer
+        // `tolerate-pause`. But all members get the warning that each lapse causes.
+        let was_silent_twice = member.warnings.is_some_and(|warnings| warnings.count >= 2);
+        Self::of(length, sight.stall, length > member.usual_patience && was_silent_twice)
+    }
+
+    /// Unless a stall explains the `length`, `is_extended` says that lapses do.
+    fn of(length: Duration, stall: Option<Stall>, is_extended: bool) -> Self {
+        let reason = match stall {
+            Some(stall) => Some(PatienceReason::from(stall.of)),
+            None => is_extended.then_some(PatienceReason::Lapses),
+        };
         Self {
             length_s: seconds(length),
-            reason: stall.map(|stall| StallKind::from(stall.of).as_str().to_owned()),
+            reason: reason.map(|reason| reason.as_str().to_owned()),
             stall_s: stall.map(|stall| seconds(stall.length())),
         }
     }
 }
 
 impl TestimonyView {
-    pub(crate) fn of(by: &Name, sight: &Sight) -> Self {
+    pub(crate) fn of(by: &Name, sight: &Sight, member: &MemberObservation) -> Self {
         Self {
             by: by.clone(),
             phi: sight.phi.and_then(Level::get).and_then(finite),
             last_heartbeat_age_s: sight.last_heartbeat.map(|age| seconds(age.get())),
-            patience: PatienceView::of(sight.patience.get(), sight.stall),
+            patience: PatienceView::told(sight, member),
         }
     }
 }

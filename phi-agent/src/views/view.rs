@@ -110,7 +110,8 @@ pub struct MemberView {
     pub patience: Option<PatienceView>,
     /// The mean time between its heartbeats (s).
     pub mean_s: f64,
-    /// The standard deviation of that time (s).
+    /// The spread of that time that the model assumes (s). It has a lower limit, so it is no
+    /// measurement of the jitter.
     pub std_dev_s: f64,
     /// The number of intervals that both are computed from.
     pub samples: usize,
@@ -249,7 +250,7 @@ impl MemberView {
             // Figures from before would look like those of a member that is dying.
             phi: member.phi.filter(|_| member.observed).and_then(finite),
             last_heartbeat_age_s: member.last_heartbeat.filter(|_| member.observed).map(age),
-            patience: member.patience.map(|it| PatienceView::of(it.length, it.stall)),
+            patience: PatienceView::own(member),
             mean_s: seconds(member.mean),
             std_dev_s: seconds(member.std_dev),
             samples: member.samples,
@@ -270,7 +271,7 @@ impl MemberView {
         as_of: Timestamp,
     ) -> Self {
         let sights = || testimonies.iter().filter_map(|it| Some((&it.by, it.sight.as_ref()?)));
-        self.told_by = sights().map(|(by, sight)| TestimonyView::of(by, sight)).collect();
+        self.told_by = sights().map(|(by, sight)| TestimonyView::of(by, sight, member)).collect();
         self.told_by.sort_by(|a, b| a.by.cmp(&b.by));
         if self.observed || self.is_self {
             return self;

@@ -26,6 +26,7 @@ from failover_guide import FAILOVER_GUIDE
 from gray import GRAY
 from half_dead import HALF_DEAD
 from history import HISTORY
+from lapses import repeated_blackouts
 from majority import MAJORITY
 from nat import NAT
 from ordinary import ORDINARY
@@ -57,7 +58,7 @@ RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAU
 GROUPS = {
     "services": (*SERVICES, *FAILOVER),
     "guides": (*GUIDES, *PARTIAL),
-    "findings": GRAY,
+    "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,
 }
 TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}

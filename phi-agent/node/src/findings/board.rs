@@ -89,6 +89,8 @@ impl Board {
         let pause = pause(node.majority().known, node.longest_stall());
         self.next_update = now + pause;
         self.flaps.expire(now);
+        // A tolerated lapse causes no event, neither at its verdict's time nor at its end.
+        self.has_news |= self.flaps.note_lapses(node, now) > Some(self.last_update);
         self.flaps.note_declared_stalls(node, now);
         self.has_news |= self.signs.update(node, now);
         let is_ending = |it: &Entry| !it.found.finding.is_over && now >= it.ends_at();

@@ -1,4 +1,7 @@
 //! Counts the failures of hosts and services in the last ten minutes.
+//!
+//! A host fails when it goes down, crashes or has a lapse. One silence can lead to all three, and
+//! counts once.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -74,7 +77,14 @@ impl Flaps {
         let has_crashed =
             event.change == Change::Restarted || suspected.is_some_and(|it| it < start);
         if is_cut_off || is_outvoted || has_majority && (is_down || has_crashed) {
-            self.hosts.entry(event.id).or_default().add(event.at - event.before);
+            let failures = self.hosts.entry(event.id).or_default();
+            // The silence that ends in this event may have been counted while it was still a lapse.
+            let silence = node.warned_silence(event.id, event.at);
+            if !silence
+                .is_some_and(|last| last.end >= event.at && failures.has_any_since(last.start))
+            {
+                failures.add(event.at - event.before);
+            }
         }
         let cause = event.cause.as_ref().filter(|_| is_down);
         if cause.is_some_and(|cause| cause.reason == Reason::Silent && cause.host_answers) {
@@ -87,6 +97,27 @@ impl Flaps {
         if is_up || is_back || event.change == Change::Restarted {
             self.hosts.entry(event.id).and_modify(|it| it.is_failing = false);
         }
+    }
+
+    /// Counts the lapses, because observers that have learnt to expect them give no verdict. Each
+    /// counts from the moment of that verdict. Returns until when the latest one has lasted.
+    pub(super) fn note_lapses(&mut self, node: &Node, now: Timestamp) -> Option<Timestamp> {
+        if !node.may_judge() {
+            return None; // as for verdicts, the fault may be that of this host
+        }
+        let mut latest = None;
+        for (member, lapse) in node.warned_lapses(now) {
+            let at = lapse.start + node.config().detection.patience(member.interval);
+            if at + WINDOW <= now {
+                continue; // it has expired here, but warnings are remembered for longer
+            }
+            let failures = self.hosts.entry(member.id).or_default();
+            if !failures.has_any_since(lapse.start) {
+                failures.push(at);
+            }
+            latest = latest.max(Some(lapse.end));
+        }
+        latest
     }
 
     /// A long stall costs this host its majority for a moment. That is a stall, and no outage. The
@@ -184,9 +215,17 @@ impl ServiceFailures {
 impl Failures {
     fn add(&mut self, at: Timestamp) {
         if !std::mem::replace(&mut self.is_failing, true) {
-            self.times.drain(..(self.times.len() + 1).saturating_sub(COUNTED_MAX));
-            self.times.push_back(at);
+            self.push(at);
         }
+    }
+
+    fn push(&mut self, at: Timestamp) {
+        self.times.drain(..(self.times.len() + 1).saturating_sub(COUNTED_MAX));
+        self.times.push_back(at);
+    }
+
+    fn has_any_since(&self, then: Timestamp) -> bool {
+        self.times.back() >= Some(&then)
     }
 
     /// Drops the old failures. Returns whether any are left.

@@ -143,8 +143,12 @@ pub(crate) const FAULT_LASTS: Permille = Permille(1_000);
 /// long.
 pub(crate) const PHI_WAIT: Permille = Permille(5_000);
 
-/// How much stalls may add to the patience. It limits what a member can gain by declaring stalls.
+/// How much stalls and lapses may add to the patience. It limits what a member can gain by
+/// declaring stalls.
 pub(crate) const STRETCH_MAX: Permille = Permille(6_000);
+
+/// How long a lapse is remembered. A member that has had two in this time is expected to have more.
+pub(crate) const LAPSE_MEMORY: Permille = Permille(3_600_000);
 
 /// An answer that takes so long has waited in a socket. An echo can wait for one heartbeat anyway.
 pub(crate) const LATE_ANSWER: Permille = Permille(1_200);

@@ -21,6 +21,10 @@
 //! These scenarios generate their faults from the seed. `known-seeds.txt`, in this directory, lists
 //! seeds on which a checker has fired.
 //!
+//! Half of their runs begin with short blackouts of single hosts, from which the observers learn.
+//! That prelude adds to the duration. Runs of less than a minute, and those of `deploys`,
+//! `ordinary-days` and `long-life`, have none.
+//!
 //! - The default: a fault begins every 3 to 15 s, and hits up to a third of the members. The last
 //!   minute has no faults. Key changes, `forget`, `swap-addresses`, `copy-identity`, `lie`,
 //!   `late-copies`, `firewall` and ring faults are left out.

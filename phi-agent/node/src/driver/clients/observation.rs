@@ -134,6 +134,8 @@ pub struct MemberObservation {
     pub phi: Option<Phi>,
     /// How long it may be silent now before that counts.
     pub patience: Option<Patience>,
+    /// How long that is without stalls and lapses, also if this node does not observe it.
+    pub usual_patience: Duration,
     /// The fault of the link to this member while the member is alive.
     pub fault: Option<Fault>,
     /// When φ reaches the threshold if no heartbeat arrives.
@@ -142,7 +144,7 @@ pub struct MemberObservation {
     pub last_heartbeat: Option<Timestamp>,
     /// The mean time between its heartbeats.
     pub mean: Duration,
-    /// The standard deviation of that time.
+    /// The spread of that time that the model assumes. It has a lower limit, so it is no measurement.
     pub std_dev: Duration,
     /// The number of intervals that both are computed from.
     pub samples: usize,
@@ -184,6 +186,7 @@ impl SelfObservation {
             observed: false,
             phi: None,
             patience: None,
+            usual_patience: Duration::ZERO,
             fault: None,
             deadline: None,
             last_heartbeat: None,
@@ -247,6 +250,7 @@ impl MemberObservation {
             observed: member.is_observed(),
             phi: member.phi(now),
             patience: node.patience(member),
+            usual_patience: node.config().detection.patience(member.interval),
             fault: link.and_then(|link| link.fault),
             deadline: link.map(|link| {
                 link.detector.deadline(node.config().detection.threshold(link.interval))

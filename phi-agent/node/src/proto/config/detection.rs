@@ -95,7 +95,7 @@ enum Alarms {
     Default,
     /// This level.
     Threshold(Threshold),
-    /// The level that promises at most this many false alarms per day.
+    /// The level that the model expects a live member to reach so many times a day.
     PerDay(f64),
 }
 
@@ -135,8 +135,8 @@ impl Detection {
         self
     }
 
-    /// Sets the threshold to the level that promises at most `rate` false alarms per member and
-    /// day.
+    /// Sets the threshold to the φ that the model expects a live member to reach `rate` times a day.
+    /// That is no limit on false alarms, because φ delays an accusation only to five intervals.
     ///
     /// # Errors
     ///
@@ -329,7 +329,7 @@ impl Detection {
     }
 }
 
-/// Returns the φ that promises this many false alarms per day, or `None` if there is none.
+/// Returns the φ that stands for this many false alarms per day, or `None` if there is none.
 ///
 /// ```text
 /// φ = log₁₀(heartbeats per day / false alarms per day)

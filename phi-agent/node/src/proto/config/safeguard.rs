@@ -80,6 +80,8 @@ pub enum Safeguard {
     HelperPulls,
     /// Answers pass the newest proof of the majority on, so that only one member has to ask.
     SharedProofs,
+    /// Patience grows with a member that has repeatedly fallen silent and come back.
+    Lapses,
 }
 
 impl Safeguard {
@@ -108,7 +110,7 @@ impl Safeguard {
 
     /// The other safeguards. The length of [`ALL`](Self::ALL) is released, so it cannot grow.
     #[cfg(feature = "sim")]
-    const LATER: [(&'static str, Self); 16] = [
+    const LATER: [(&'static str, Self); 17] = [
         ("outsiders", Self::Outsiders),
         ("still-heard", Self::StillHeard),
         ("host-fact", Self::HostFact),
@@ -125,6 +127,7 @@ impl Safeguard {
         ("relayed-answers", Self::RelayedAnswers),
         ("verified-addresses", Self::VerifiedAddresses),
         ("helper-pulls", Self::HelperPulls),
+        ("lapses", Self::Lapses),
     ];
 
     /// Returns every safeguard with its name.

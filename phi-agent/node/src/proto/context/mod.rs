@@ -20,11 +20,11 @@ use crate::proto::io::{Change, Event, Output, Standing};
 use crate::proto::leave_token::{first_half, hashed, keyed, session_of};
 use crate::proto::rng::Rng;
 use crate::proto::state::Liveness;
-use crate::proto::table::Member;
+use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 use crate::proto::wait::Step;
-use crate::proto::watch::Watch;
-use crate::wire::{Farewell, Presence, SentAt, Span};
+use crate::proto::watch::{Silences, Watch};
+use crate::wire::{Farewell, Interval, Presence, SentAt, Span};
 
 pub(crate) use health::{Health, Neighbours};
 pub(crate) use leaving::Leaving;
@@ -45,6 +45,7 @@ pub(crate) struct Context {
     pub(crate) waited: Duration,
     pub(crate) me: Myself,
     pub(crate) health: Health,
+    pub(crate) silences: Silences,
     pub(crate) timers: Timers,
     pub(crate) waits: Waits,
     pub(crate) rng: Rng,
@@ -67,6 +68,7 @@ impl Context {
             waited: Duration::ZERO,
             me: Myself::new(config, now),
             health: Health::new(now),
+            silences: Silences::default(),
             timers: Timers::default(),
             waits: Waits::default(),
             rng: Rng::new(u64::from_be_bytes(jitter)),
@@ -145,6 +147,26 @@ impl Context {
     /// Returns the patience with the member that `watch` is for.
     pub(crate) fn patience(&self, watch: &Watch) -> Patience {
         Patience::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
+    }
+
+    /// Returns how long this node waits before it accuses `id`: the patience, or longer after
+    /// lapses. They delay only its own accusation, and not what it believes of others.
+    pub(crate) fn learnt_patience(&self, id: NodeId, watch: &Watch) -> Patience {
+        let patience = self.patience(watch);
+        match watch.lapses.expected(watch.interval, self.now) {
+            Some(lapse) if self.silences.is_only(id, watch.signs.last()) => {
+                patience.after_lapses(self.me.config(), watch.interval, lapse)
+            }
+            Some(_) | None => patience,
+        }
+    }
+
+    /// Returns the silence timeout by which this node judges its own isolation. It is the shortest
+    /// one, because a slow node would otherwise accuse its faster neighbours first.
+    pub(crate) fn isolation_timeout(&self, table: &Table) -> Duration {
+        let config = self.me.config();
+        let intervals = table.neighbours().map(|member| member.interval);
+        config.detection.patience(intervals.fold(config.identity.interval, Interval::min))
     }
 
     /// Ends a step of the verdict about `id`: its timer, and its wait.

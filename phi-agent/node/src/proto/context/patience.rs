@@ -3,6 +3,8 @@
 //! ```text
 //! patience = max(P, 1.2 η + 1.5 · longest stall of either side in the last 60 η) ≤ P + 6 η
 //! ```
+//!
+//! Before an accusation, a lapse that the observer expects counts like such a stall.
 
 use std::time::Duration;
 
@@ -16,7 +18,8 @@ use crate::wire::{Interval, Stall, Staller};
 pub struct Patience {
     /// The shortest silence that counts.
     pub length: Duration,
-    /// The stall that makes it longer than usual, if one does.
+    /// The stall that makes it longer than usual, if one does. If it is longer without a stall,
+    /// the member has repeatedly fallen silent and come back.
     pub stall: Option<Stall>,
 }
 
@@ -29,7 +32,6 @@ impl Patience {
         own: Duration,
         declared: Duration,
     ) -> Self {
-        let interval = promised.get();
         let usual = config.detection.patience(promised);
         let own = if config.safeguards.has(Safeguard::OwnStalls) { own } else { Duration::ZERO };
         let declared = if config.safeguards.has(Safeguard::DeclaredStalls) {
@@ -43,21 +45,34 @@ impl Patience {
             Stall::new(Staller::Member, declared)
         };
         let longest = own.max(declared);
-        let stretched =
-            timing::STALL_EXTRA.of(interval).saturating_add(longest.saturating_mul(3) / 2);
+        let stretched = stretched(usual, promised, longest);
         // Without stalls, the patience is exactly the configured one.
         if longest.is_zero() || stretched <= usual {
             return Self { length: usual, stall: None };
         }
-        let most = usual.saturating_add(timing::STRETCH_MAX.of(interval));
-        Self { length: stretched.min(most), stall: Some(stall) }
+        Self { length: stretched, stall: Some(stall) }
     }
 
-    /// Returns why it is longer than usual, if it is.
-    pub(crate) fn extension(&self) -> Option<WaitReason> {
-        self.stall.map(|stall| match stall.of {
-            Staller::Observer => WaitReason::OwnStall,
-            Staller::Member => WaitReason::DeclaredStall,
-        })
+    /// Returns the patience with a member that is expected to have another such `lapse`.
+    pub(super) fn after_lapses(self, config: &Config, promised: Interval, lapse: Duration) -> Self {
+        let length = stretched(config.detection.patience(promised), promised, lapse);
+        if length > self.length { Self { length, stall: None } } else { self }
     }
+
+    /// Returns why it is longer than `usual`, if it is.
+    pub(crate) fn extension(&self, usual: Duration) -> Option<WaitReason> {
+        match self.stall.map(|stall| stall.of) {
+            Some(Staller::Observer) => Some(WaitReason::OwnStall),
+            Some(Staller::Member) => Some(WaitReason::DeclaredStall),
+            None => (self.length > usual).then_some(WaitReason::Lapses),
+        }
+    }
+}
+
+/// Returns the patience that outlasts another such `stall`, as far as the limit allows.
+fn stretched(usual: Duration, promised: Interval, stall: Duration) -> Duration {
+    let interval = promised.get();
+    let wanted = timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
+    let most = usual.saturating_add(timing::STRETCH_MAX.of(interval));
+    wanted.min(most)
 }

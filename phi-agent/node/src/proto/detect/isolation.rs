@@ -21,10 +21,7 @@ const ISOLATED_PROBES: u32 = 3;
 pub(crate) fn is_mute(table: &Table, cx: &Context) -> bool {
     let watches: Vec<&Watch> =
         table.neighbours().filter_map(|member| member.active_watch()).collect();
-    let is_deaf = |watch: &&&Watch| {
-        cx.since(watch.signs.last_heard_us()) > timing::HEARD_MAX.of(watch.interval.get())
-    };
-    2 * watches.iter().filter(is_deaf).count() > watches.len()
+    2 * watches.iter().filter(|watch| watch.seems_deaf(cx.now)).count() > watches.len()
 }
 
 /// Looks whether it is this node that hears no other member. If that may be so, asks members at
@@ -35,9 +32,7 @@ pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
     // A deaf node takes over for its neighbours. Those watches are too young to be silent, and
     // would hide its isolation until it has accused healthy members.
     for watch in watches.filter(|watch| !watch.duty.is_takeover()) {
-        let silence = net.cx.since(watch.signs.last());
-        // One lost heartbeat is normal, so only longer silence counts.
-        let is_silent = silence > timing::ISOLATED_SILENCE.of(watch.interval.get());
+        let is_silent = watch.seems_silent(net.cx.now);
         let probes = watch.probing().map_or(0, Probing::since_sign);
         neighbours.all += 1;
         neighbours.silent += usize::from(is_silent);
@@ -54,8 +49,7 @@ pub(crate) fn check_isolation(table: &Table, net: &mut Transport) {
             messages::send_probe(id, table, net);
         }
     }
-    let config = net.cx.me.config();
-    let patience = config.detection.patience(config.identity.interval);
+    let patience = net.cx.isolation_timeout(table);
     // After a stall, the present datagram is old, and newer ones may still be unread.
     let read_until = net.cx.now - net.cx.waited;
     if net.cx.has(Safeguard::Isolation)

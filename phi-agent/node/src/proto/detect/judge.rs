@@ -32,6 +32,9 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     }
     // First the good news: a sign may have come since the accusation.
     accuse::retract_if_answered(id, members, net);
+    if let Some(watch) = members.watch_mut(id) {
+        note_silence(id, watch, &mut net.cx);
+    }
     let Some(case) = case(id, members, net) else {
         return net.cx.cancel(id, Step::Accusation);
     };
@@ -71,6 +74,26 @@ pub(crate) fn judge(id: NodeId, members: &mut Membership, net: &mut Transport) {
     match member.active_watch().and_then(|watch| obstacle(watch, &schedule, &case, &net.cx)) {
         Some(wait) => net.cx.waits.set(member, wait, net.cx.now),
         None => net.cx.waits.end(id, Step::Accusation),
+    }
+}
+
+/// Records whether `id` is silent now, and whether a silence that has ended was a lapse.
+fn note_silence(id: NodeId, watch: &mut Watch, cx: &mut Context) {
+    // Only a second probe shows that the first one got no answer.
+    let is_unanswered = watch.probing().is_some_and(|probing| probing.since_answer() >= 2);
+    // In a one-way partition, the members on the other side are deaf instead of silent.
+    if is_unanswered && (watch.seems_silent(cx.now) || watch.seems_deaf(cx.now)) {
+        cx.silences.record(id, cx.now);
+        // This node may have no other neighbour, or only slower ones that do not seem silent yet.
+        let lately = cx.now - timing::ISOLATED_SILENCE.of(watch.interval.get());
+        if !cx.health.has_heard_since(lately) {
+            cx.silences.record(cx.me.id(), cx.now);
+        }
+    }
+    if let Some(silence) = watch.lapses.take_ended()
+        && cx.silences.is_lapse(id, watch.interval, &silence, cx.me.config())
+    {
+        watch.lapses.record(silence);
     }
 }
 
@@ -122,7 +145,8 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     // This node's own accusation must not confirm itself.
     let others = charges.filter(|(accuser, _)| *accuser != net.cx.me.id());
     let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();
-    let patience = net.cx.patience(watch);
+    let patience = net.cx.learnt_patience(id, watch);
+    let usual = net.cx.me.config().detection.patience(watch.interval);
     // A member that many others contact may have no address left for this node.
     let met = if member.is_met() {
         Wait { until: member.path.introduced, reason: WaitReason::Handshake }
@@ -135,7 +159,7 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     let storm = is_spared.then(|| storm::spared_until(member, watch, members, net));
     Some(Case {
         patience: patience.length,
-        extension: patience.extension(),
+        extension: patience.extension(usual),
         reachable: storm.map_or(met, |storm| met.or_later(storm)),
         storm_ends: storm.map_or(Timestamp::ORIGIN, |storm| storm.until),
         slack: net.slack_of(watch),

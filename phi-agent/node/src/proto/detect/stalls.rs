@@ -19,6 +19,13 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
     }
 }
 
+/// Records a stall that has just ended, before any datagram is read. Its end is no end of a lapse.
+pub(crate) fn note_own_silence(cx: &mut Context) {
+    if lateness(cx) > timing::CREDIT.of(cx.me.interval()) {
+        cx.silences.record(cx.me.id(), cx.now);
+    }
+}
+
 /// If this node was late by more than half an interval, credits that time to all members.
 ///
 /// What did not arrive meanwhile is not their fault. What did arrive was handled before, with its

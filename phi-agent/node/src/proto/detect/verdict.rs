@@ -68,6 +68,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
         members.apply(id, State::up(incarnation), None, net);
         return;
     }
+    net.cx.silences.record(id, net.cx.now);
     // A new suspicion has its own reason, also if the news of an earlier one came late.
     if member.cause.is_none() || member.state.liveness != Liveness::Suspect {
         cause::record(id, members, &net.cx);

@@ -55,7 +55,7 @@ pub(crate) fn on_query(
 /// Returns what this node knows about `member`, if it watches it or has done so.
 fn sight(member: &Member, cx: &Context) -> Option<Sight> {
     let watch = member.watch.as_deref()?;
-    let patience = cx.patience(watch);
+    let patience = cx.learnt_patience(member.id, watch);
     let ago = |mark| Span::of(cx.since(mark));
     Some(Sight {
         last_heartbeat: watch.last_heartbeat().map(ago),

@@ -152,6 +152,10 @@ impl Membership {
         let is_down = new.liveness == Liveness::Down;
         // Also one that was away can be asked whether it is back.
         self.is_review_due |= change.has_returned() || change.has_gone() || is_down;
+        // The member has just gone down, or was suspect until now.
+        if is_down && old.liveness != Liveness::Down || old.liveness == Liveness::Suspect {
+            cx.silences.record(id, cx.now);
+        }
         if change.ends_accusations() {
             cx.cancel(id, Step::Vote);
         }

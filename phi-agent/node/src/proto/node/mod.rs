@@ -23,7 +23,7 @@ use phi_core::Timestamp;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
 use crate::proto::context::{Context, Patience, Timer};
-use crate::proto::detect::{Relays, duties, probe};
+use crate::proto::detect::{Relays, duties, probe, stalls};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
 use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
@@ -84,6 +84,7 @@ impl Node {
     pub fn handle(&mut self, input: Input<'_>, now: Timestamp) -> Result<(), NotDrained> {
         self.net.cx.outbox.begin()?;
         self.wake(now);
+        stalls::note_own_silence(&mut self.net.cx);
         let is_from_network = matches!(input, Input::Datagram { .. } | Input::Unreachable { .. });
         if !self.net.cx.me.has_stopped() {
             self.route(input);
@@ -274,7 +275,7 @@ impl Node {
     /// Returns how long `member` may be silent now before that counts, if this node watches it.
     #[must_use]
     pub fn patience(&self, member: &Member) -> Option<Patience> {
-        member.active_watch().map(|watch| self.net.cx.patience(watch))
+        member.active_watch().map(|watch| self.net.cx.learnt_patience(member.id, watch))
     }
 
     /// Returns the longest stall of this node that it still remembers.

@@ -17,6 +17,7 @@ use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::proto::table::Member;
 use crate::proto::warnings::{RecentWarnings, Suspicion, Warnings};
+use crate::proto::watch::Silence;
 use crate::wire::link_report::RoundTrip;
 use crate::wire::record::Content;
 use crate::wire::{Labels, Message};
@@ -84,6 +85,23 @@ impl Node {
 
     pub(crate) fn recent_warnings(&self, id: NodeId) -> Option<RecentWarnings> {
         self.layers.warnings.history().recent(id)
+    }
+
+    /// Returns the silence that the last warning about `id` was about. It may still go on.
+    pub(crate) fn warned_silence(&self, id: NodeId, now: Timestamp) -> Option<Silence> {
+        self.layers.warnings.history().last_silence(id, now)
+    }
+
+    /// Returns the members for which that silence is a lapse, or will be one if it ends now. Only
+    /// warnings show the lapses of a member that this node does not watch.
+    pub(crate) fn warned_lapses(&self, now: Timestamp) -> impl Iterator<Item = (&Member, Silence)> {
+        self.layers.warnings.history().warned().filter_map(move |id| {
+            let member = self.members.get(id).filter(|member| member.is_present())?;
+            let silence = self.warned_silence(id, now)?;
+            let is_lapse =
+                self.net.cx.silences.is_lapse(id, member.interval, &silence, self.config());
+            is_lapse.then_some((member, silence))
+        })
     }
 
     /// Returns a number that changes when a member, a record or a warning does.

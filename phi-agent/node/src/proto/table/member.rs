@@ -209,7 +209,7 @@ impl Member {
         let (Transition { old, new }, now) = (change, origin.now);
         self.state = new;
         self.claims.exists |= new.liveness.is_present();
-        self.since_verdict.heard_again = None;
+        let heard_again = self.since_verdict.heard_again.take();
         if new.liveness != Liveness::Down || change.is_renewed() {
             self.history.has_announced_leave = is_graceful_leave(new.finding(now), self.session);
         }
@@ -229,6 +229,10 @@ impl Member {
         }
         if let Some(watch) = &mut self.watch {
             if change.has_returned() {
+                // The verdict has ended the watch, so it has not seen the silence end.
+                if old.liveness == Liveness::Down && !change.has_restarted() {
+                    watch.end_silence(heard_again.unwrap_or(now));
+                }
                 watch.fault = None;
                 watch.resume(now);
             } else if change.is_renewed() {

@@ -11,6 +11,7 @@ use crate::proto::state::Liveness;
 use crate::proto::stats::Stats;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
+use crate::proto::watch::Silence;
 
 /// How long a warning is recent: long enough to ask about last night.
 const RECENT: Duration = Duration::from_secs(24 * 3_600);
@@ -140,6 +141,18 @@ impl History {
             last_length: warned.last_length,
             last_silence: warned.heard_again.map(|at| at - warned.silent_from),
         })
+    }
+
+    /// Returns the members that have had a warning.
+    pub(crate) fn warned(&self) -> impl Iterator<Item = NodeId> {
+        self.recent.keys().copied()
+    }
+
+    /// Returns the silence of `id` until its last warning ended, or else until `now`.
+    pub(crate) fn last_silence(&self, id: NodeId, now: Timestamp) -> Option<Silence> {
+        let warned = self.recent.get(&id)?;
+        let end = warned.last_length.map_or(now, |length| warned.last_began + length);
+        Some(warned.silent_from..end)
     }
 
     pub(crate) const fn write_totals(&self, stats: &mut Stats) {

@@ -7,8 +7,9 @@
 //! ```
 //!
 //! The second observer keeps loss on one link from causing warnings. No verdict about a member, no
-//! majority and no alert depends on this layer, but the answer that a host has failed can wait for
-//! it. It sends nothing while all members are heard.
+//! majority and no alert needs this layer, but the answer that a host has failed can wait for it.
+//! A warning also shows that no other member is the only silent one. The layer sends nothing while
+//! all members are heard.
 
 mod budget;
 mod doubt;
@@ -115,6 +116,9 @@ impl Warnings {
                 continue;
             }
             let is_new = self.store(member, notice, Some(from), net.cx.now);
+            if is_new && notice.kind == NoteKind::Warning {
+                net.cx.silences.record(member.id, net.cx.now);
+            }
             let is_trusted = member.active_watch().is_some_and(|watch| watch.probing().is_none());
             // An observer without any doubt asks now, so that a false warning ends at once.
             if is_new && notice.kind == NoteKind::Warning && is_trusted {

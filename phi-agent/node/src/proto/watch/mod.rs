@@ -6,6 +6,7 @@ mod accusing;
 mod counts;
 mod duty;
 mod gauge;
+mod lapses;
 mod probing;
 mod schedule;
 mod signs;
@@ -25,6 +26,7 @@ pub(crate) use accusing::Accusing;
 pub use counts::Counts;
 pub(crate) use duty::Duty;
 pub(crate) use gauge::{Gauge, Sighting};
+pub(crate) use lapses::{Lapses, Silence, Silences};
 pub(crate) use probing::{ProbeWait, Probing};
 pub(crate) use schedule::{Case, PROBES_MIN, Schedule};
 pub(crate) use signs::Signs;
@@ -51,6 +53,7 @@ pub struct Watch {
     pub fault: Option<Fault>,
     pub(crate) signs: Signs,
     pub(crate) gauge: Gauge,
+    pub(crate) lapses: Lapses,
     /// This node's own accusation.
     pub(crate) accusing: Option<Accusing>,
     /// The longest stall that the member declared.
@@ -89,6 +92,7 @@ impl Watch {
             fault: None,
             signs: Signs::none_since(Timestamp::ORIGIN),
             gauge: Gauge::new(detection.normal_loss_ppm()),
+            lapses: Lapses::default(),
             accusing: None,
             stall: Duration::ZERO,
             answer_age: Duration::ZERO,
@@ -121,6 +125,7 @@ impl Watch {
     pub(crate) fn restart(&mut self, now: Timestamp) {
         self.detector.restart(now);
         self.newest = None;
+        self.lapses = Lapses::default();
         self.gauge.forget_round_trip();
         self.resume(now);
     }
@@ -202,6 +207,7 @@ impl Watch {
             Some(life) => (life, timing::AWAY),
             None => (self.signs.since(), timing::NEVER_HEARD),
         };
+        self.end_silence(arrived);
         self.signs.record_life(arrived);
         self.note_sign(arrived);
         let silence = arrived - silent_from;
@@ -211,8 +217,17 @@ impl Watch {
     /// Records that others had a sign of the member at `then`, and that it heard what they sent at
     /// `heard`.
     pub(crate) fn record_vouch(&mut self, then: Timestamp, heard: Option<Timestamp>) {
+        self.end_silence(then);
         if self.signs.record_vouch(then, heard) {
             self.note_sign(then);
+        }
+    }
+
+    /// Records that the silence since the last sign of life has ended `at` that time.
+    pub(crate) fn end_silence(&mut self, at: Timestamp) {
+        // Without an earlier sign, the member may not have known of this watch.
+        if !self.signs.has_no_sign() {
+            self.lapses.on_end(self.signs.last()..at);
         }
     }
 
@@ -321,6 +336,16 @@ impl Watch {
     pub(crate) fn credit(&mut self, stall: Duration, now: Timestamp) {
         self.detector.resume((self.detector.last() + stall).min(now));
         self.signs.credit(stall, now);
+    }
+
+    /// Returns whether the member has been silent for longer than one late heartbeat explains.
+    pub(crate) fn seems_silent(&self, now: Timestamp) -> bool {
+        now - self.signs.last() > timing::ISOLATED_SILENCE.of(self.interval.get())
+    }
+
+    /// Returns whether the member should have shown by now that it hears this node.
+    pub(crate) fn seems_deaf(&self, now: Timestamp) -> bool {
+        now - self.signs.last_heard_us() > timing::HEARD_MAX.of(self.interval.get())
     }
 
     /// Returns whether the member has ignored so many probes that others take over its duties.

@@ -7,6 +7,7 @@ mod named;
 mod outages;
 mod partial;
 mod partitions;
+mod prelude;
 mod scenario_error;
 mod scenario_file;
 
@@ -28,6 +29,7 @@ use crate::wire::Labels;
 pub(super) use deploys::{Deploys, Step, Stop};
 pub use mixed::random_faults;
 pub use named::{NAMED, Named};
+pub(super) use prelude::Prelude;
 pub use scenario_error::{SizeError, UnknownSafeguard, UnknownScenario};
 pub use scenario_file::ParseScenarioError;
 pub(super) use scenario_file::read_toml;
@@ -37,6 +39,9 @@ pub(super) const SEEDS: usize = 3;
 
 /// The longest simulation: a year.
 const DURATION_MAX: Duration = Duration::from_secs(366 * 86_400);
+
+/// In a shorter run, random faults begin before the members have met, so it gets no prelude.
+const PRELUDE_FROM: Duration = Duration::from_secs(60);
 
 /// A scenario. Every value of this type can run.
 #[derive(Clone, Debug)]
@@ -70,6 +75,8 @@ pub struct Scenario {
     pub(super) recorded: RecordedLink,
     pub(super) drift_ppm_max: u32,
     pub(super) faults: Faults,
+    /// The blackouts before the random faults of one seed. `duration` includes their time.
+    pub(super) prelude: Prelude,
     /// The labels of the first members. The others have none.
     pub(super) labels: Vec<Labels>,
     /// The members whose log is part of the story, if that is [narrated](Self::narrated).
@@ -194,6 +201,7 @@ impl Scenario {
             tolerate_pause: None,
             drift_ppm_max: 50,
             faults: Faults::Planned(Vec::new()),
+            prelude: Prelude::default(),
             labels: Vec::new(),
             narrated: None,
         }
@@ -252,8 +260,21 @@ impl Scenario {
         if self.has_deploys() { hosts } else { SEEDS.min(self.nodes) }
     }
 
-    /// Returns this scenario with the size and the kind of partitions that `seed` gives it.
+    /// Returns this scenario with the size, the kind of partitions and the prelude that `seed` gives
+    /// it.
     pub(super) fn sized_by(&self, seed: u64) -> Cow<'_, Self> {
+        let mut sized = self.with_drawn_size(seed);
+        // A deploy replaces its pods, and so clears what was learnt about them.
+        let is_random = matches!(self.faults, Faults::Random(_)) && !self.has_deploys();
+        if is_random && self.duration >= PRELUDE_FROM {
+            let sized = sized.to_mut();
+            sized.prelude = Prelude::draw(sized.nodes, seed);
+            sized.duration += sized.prelude.length();
+        }
+        sized
+    }
+
+    fn with_drawn_size(&self, seed: u64) -> Cow<'_, Self> {
         if !matches!(self.faults, Faults::Random(Draw::Partitions)) {
             return Cow::Borrowed(self);
         }
@@ -395,29 +416,28 @@ impl Scenario {
         begin.as_secs_f64()..end.as_secs_f64()
     }
 
-    fn partitions(&self, partial_share: f64, rng: &mut SimRng) -> Vec<Fault> {
-        partitions::draw(self.nodes, self.duration, self.tolerated_pause(), partial_share, rng)
-    }
-
     /// Returns the faults of one seed, in order of time.
     pub(super) fn faults(&self, seed: u64) -> Vec<Fault> {
         let mut rng = SimRng::new(seed, 1);
+        let (nodes, duration) = (self.nodes, self.duration.saturating_sub(self.prelude.length()));
+        let mut partitions = |partial_share| {
+            partitions::draw(nodes, duration, self.tolerated_pause(), partial_share, &mut rng)
+        };
         let mut faults = match &self.faults {
-            Faults::Random(Draw::Mixed | Draw::Embedded) => {
-                mixed::draw(self.nodes, self.duration, &mut rng)
-            }
+            Faults::Random(Draw::Mixed | Draw::Embedded) => mixed::draw(nodes, duration, &mut rng),
             Faults::Random(Draw::Deploys) => self.deploys(seed).partitions,
-            Faults::Random(Draw::Handover) => handover::draw(self.nodes, self.duration, &mut rng),
-            Faults::Random(Draw::Partitions) => self.partitions(0.0, &mut rng),
-            Faults::Random(Draw::LargePartitions) => self.partitions(0.25, &mut rng),
-            Faults::Random(Draw::PartialPartitions) => self.partitions(0.8, &mut rng),
-            Faults::Random(Draw::Services) => outages::draw(self.nodes, self.duration, &mut rng),
+            Faults::Random(Draw::Handover) => handover::draw(nodes, duration, &mut rng),
+            Faults::Random(Draw::Partitions) => partitions(0.0),
+            Faults::Random(Draw::LargePartitions) => partitions(0.25),
+            Faults::Random(Draw::PartialPartitions) => partitions(0.8),
+            Faults::Random(Draw::Services) => outages::draw(nodes, duration, &mut rng),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing) => Vec::new(),
             Faults::Planned(planned) => {
                 let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut rng);
                 planned.iter().map(|fault| fault.map(&mut resolve)).collect()
             }
         };
+        self.prelude.insert(nodes, &mut faults);
         faults.sort_by_key(|fault| fault.at);
         faults
     }

@@ -7,6 +7,8 @@ mod faults;
 mod inspect;
 
 mod checks;
+#[cfg(test)]
+mod lapse_tests;
 pub(super) mod levels;
 pub(super) mod long_life;
 #[cfg(test)]

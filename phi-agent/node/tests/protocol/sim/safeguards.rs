@@ -41,6 +41,7 @@ cases! {
     flood: saves_time("two-thirds-die-32", 61, 1.02),
     own_stalls: spares_member_1(STALLS_IN_TURN),
     pause_credit: spares_member_1(ALL_FROZEN),
+    lapses: spares_member_1_from(THIRD_BLACKOUT_S, THREE_BLACKOUTS),
     notices: keeps_quiet("accuracy", SLOW_HEAL),
     outsiders: prevents_finding("false-failure", 40),
     still_heard: prevents_finding("false-failure", 40),
@@ -96,6 +97,18 @@ const ALL_FROZEN: &str = "
         { at = '20s', for = '15s', fault = 'pause', nodes = [0, 2] },
         { at = '20s', for = '20s', fault = 'pause', nodes = [1] },
     ]";
+
+/// The link of member 1 fails three times.
+const THREE_BLACKOUTS: &str = "
+    title = 'three blackouts'
+    nodes = 5
+    duration = '75s'
+    fault = [
+        { at = '20s', for = '5s', fault = 'partition', nodes = [1] },
+        { at = '40s', for = '5s', fault = 'partition', nodes = [1] },
+        { at = '60s', for = '5s', fault = 'partition', nodes = [1] },
+    ]";
+const THIRD_BLACKOUT_S: u64 = 60;
 
 /// The only other member has nobody to confirm a silence that is just longer than the patience.
 const PAIR_PAUSES: &str = "
@@ -225,8 +238,14 @@ fn protects_from_loss(safeguard: &str, name: &str, seeds: u64, text: &str) {
 }
 
 fn spares_member_1(safeguard: &str, text: &str) {
+    spares_member_1_from(safeguard, 0, text);
+}
+
+fn spares_member_1_from(safeguard: &str, from_s: u64, text: &str) {
     prevents(safeguard, text, |scenario, seed| {
-        let is_down = |it: &Change| (it.subject, it.state) == (1, State::Down);
+        let is_down = |it: &Change| {
+            (it.subject, it.state) == (1, State::Down) && it.at.as_nanos() >= from_s * 1_000_000_000
+        };
         let story = run_with_story(scenario, seed).1;
         story.iter().any(|moment| matches!(moment, Moment::Change(it) if is_down(it)))
     });

@@ -22,7 +22,7 @@ use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
 use crate::sim::rate_limit::RateLimit;
 use crate::sim::rng::SimRng;
-use crate::sim::scenario::Scenario;
+use crate::sim::scenario::{Prelude, Scenario};
 use crate::sim::workload::{Monitoring, Program, Watch};
 use checker::{Checker, List};
 use facts::Facts;
@@ -57,7 +57,12 @@ pub(in crate::sim) fn run(
 ) -> (Outcome, Vec<Moment>) {
     let layout = Layout::draw(scenario.nodes, &mut SimRng::new(seed, 6));
     let mut site = Site::new(scenario, layout, seed, with_story);
-    while site.world.elapsed() < scenario.duration && site.violation.is_none() {
+    let began = site.world.elapsed();
+    for blackout in Prelude::draw(layout.hosts, seed).blackouts {
+        site.blip(&[blackout.host], blackout.length);
+    }
+    let end = scenario.duration + site.world.elapsed().saturating_sub(began);
+    while site.world.elapsed() < end && site.violation.is_none() {
         site.episode();
     }
     let (mut outcome, story) = site.world.finish_script(scenario, layout.hosts, site.violation);

@@ -1,0 +1,180 @@
+//! Builds a history of faults, and runs it with and without the rule for lapses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use crate::findings::{Kind, Subject};
+use crate::proto::Node;
+use crate::sim::history::{Change, Moment, State};
+use crate::sim::place::HostId;
+use crate::sim::rng::SimRng;
+use crate::sim::scenario::Scenario;
+use crate::sim::world::{START, World};
+
+pub(super) const USUAL: Duration = Duration::from_millis(3_250);
+const STEP: Duration = Duration::from_millis(50);
+
+/// Returns so many seeds. `PHI_SEED` chooses another batch of them.
+pub(super) fn seeds(count: u64) -> Range<u64> {
+    let batch: u64 = std::env::var("PHI_SEED").map_or(0, |seed| seed.parse().unwrap());
+    batch * count..(batch + 1) * count
+}
+
+pub(super) struct History {
+    pub(super) seed: u64,
+    pub(super) nodes: usize,
+    /// When the next fault begins (s).
+    pub(super) now: f64,
+    /// Whether `SLOW_HOST` has an interval of 5 s.
+    pub(super) has_slow_host: bool,
+    pub(super) rng: SimRng,
+    faults: Vec<String>,
+}
+
+impl History {
+    pub(super) fn new(seed: u64, sizes: Range<usize>) -> Self {
+        let mut rng = SimRng::new(seed, 0);
+        let nodes = sizes.start + rng.below(sizes.len());
+        Self { seed, nodes, now: 15.0, has_slow_host: false, rng, faults: Vec::new() }
+    }
+
+    pub(super) fn draw(&mut self, seconds: Range<f64>) -> f64 {
+        let [least, most] = [seconds.start, seconds.end].map(Duration::from_secs_f64);
+        self.rng.between(least, most).as_secs_f64()
+    }
+
+    /// Adds a fault that lasts to the end.
+    pub(super) fn lasting(&mut self, keys: &str) {
+        self.faults.push(format!("{{ at = '{:.0}ms', {keys} }}", self.now * 1e3));
+    }
+
+    /// Adds a fault of a random length, so many times, each with a calm after it.
+    pub(super) fn repeat(&mut self, times: usize, keys: &str, seconds: Range<f64>) {
+        for _ in 0..times {
+            let length = self.draw(seconds.clone());
+            self.lasting(&format!("for = '{:.0}ms', {keys}", length * 1e3));
+            self.now += length + self.draw(10.0..14.0);
+        }
+    }
+
+    pub(super) fn blackouts(&mut self, times: usize, hosts: &[usize], seconds: Range<f64>) {
+        self.repeat(times, &format!("fault = 'partition', nodes = {hosts:?}"), seconds);
+    }
+
+    pub(super) fn run(&self) -> Run {
+        self.start(self.scenario())
+    }
+
+    /// Runs the same history with agents that learn nothing from lapses.
+    pub(super) fn run_without_rule(&self) -> Run {
+        self.start(self.scenario().without("lapses").unwrap())
+    }
+
+    fn scenario(&self) -> Scenario {
+        let (nodes, faults) = (self.nodes, self.faults.join(",\n"));
+        let text = format!("title = 't'\nnodes = {nodes}\nduration = '2h'\nfault = [{faults}]");
+        Scenario::parse("test", &text).unwrap()
+    }
+
+    /// Returns a run that has reached the time of the next fault.
+    fn start(&self, scenario: Scenario) -> Run {
+        let mut world = World::new(&scenario, self.seed, true).without_checkers();
+        if self.has_slow_host {
+            world.configure = |host, config| {
+                if host == SLOW_HOST {
+                    config.identity.interval = crate::wire::Interval::new(SLOW_INTERVAL).unwrap();
+                }
+            };
+        }
+        world.run_until(START + Duration::from_secs_f64(self.now));
+        Run { world }
+    }
+}
+
+pub(super) const SLOW_HOST: usize = 2;
+const SLOW_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(super) struct Run {
+    pub(super) world: World,
+}
+
+impl Run {
+    pub(super) fn node(&self, host: usize) -> &Node {
+        self.world.process(HostId::new(host)).unwrap().node()
+    }
+
+    /// Runs until `is_reached`. Returns how long that has taken (s).
+    #[track_caller]
+    pub(super) fn time_until(&mut self, is_reached: impl Fn(&Self) -> bool) -> f64 {
+        let began = self.world.now;
+        while !is_reached(self) {
+            assert!(self.world.now < began + Duration::from_secs(30), "seed {}", self.world.seed);
+            self.world.run_until(self.world.now + STEP);
+        }
+        (self.world.now - began).as_secs_f64()
+    }
+
+    fn others(&self, subject: usize) -> impl Iterator<Item = usize> {
+        (0..self.world.hosts.len()).filter(move |host| *host != subject)
+    }
+
+    pub(super) fn time_until_down(&mut self, subject: usize) -> f64 {
+        let id = self.world.hosts[subject].id;
+        self.time_until(|run| {
+            run.others(subject).all(|host| !run.node(host).member(id).unwrap().is_present())
+        })
+    }
+
+    pub(super) fn time_until_level(&mut self, subject: usize, level: f64) -> f64 {
+        let id = self.world.hosts[subject].id;
+        self.time_until(|run| {
+            run.others(subject).all(|host| {
+                let now = run.world.hosts[host].clock.shown(run.world.now);
+                run.node(host).suspicion(id, now).get() >= level
+            })
+        })
+    }
+
+    /// Returns the hosts for which any member has learnt a longer wait.
+    pub(super) fn learnt(&self) -> BTreeSet<usize> {
+        let hosts = self.world.hosts.iter().filter_map(|host| host.process.as_ref());
+        let members = hosts.flat_map(|process| process.node().members());
+        let learnt = members.filter(|member| {
+            // A time at which all lapses of a run are recent.
+            let now = phi_core::Timestamp::ORIGIN;
+            let watch = member.watch.as_ref();
+            watch.is_some_and(|watch| watch.lapses.expected(watch.interval, now).is_some())
+        });
+        learnt.map(|member| self.world.truth.home(member.id).unwrap()).collect()
+    }
+
+    /// Returns each time that a member has reported this `state`.
+    pub(super) fn reports(&self, state: State) -> Vec<Change> {
+        let changes = self.world.story.iter().flatten().filter_map(|moment| match moment {
+            Moment::Change(change) => Some(*change),
+            Moment::Fault { .. } => None,
+        });
+        changes.filter(|change| change.state == state).collect()
+    }
+
+    /// Returns the number of outages for which any member has given a verdict.
+    pub(super) fn verdicts(&self) -> usize {
+        let reports = self.reports(State::Down).into_iter();
+        reports.map(|report| (report.subject, report.incarnation)).collect::<BTreeSet<_>>().len()
+    }
+
+    /// Returns when each member has first named each subject, with the kind of its finding. A
+    /// subject that is no single host is `None`.
+    pub(super) fn named(&self) -> BTreeMap<(usize, Option<usize>), (Duration, Kind)> {
+        let mut first = BTreeMap::new();
+        for named in &self.world.named {
+            let host = match &named.finding.subject {
+                Subject::Host(who) => self.world.truth.home(who.id),
+                _ => None,
+            };
+            first.entry((named.observer, host)).or_insert((named.at, named.finding.kind));
+        }
+        first
+    }
+}
