@@ -21,6 +21,9 @@ pub(crate) const fn goals(scenario: ScenarioName) -> &'static [(Metric, Goal)] {
     match scenario {
         ScenarioName::Kill => &[(Metric::Last, AtMost(0.6)), NO_FALSE_ALARM],
         ScenarioName::HostDeath => &[(Metric::Last, AtMost(3.5)), NO_FALSE_ALARM],
+        ScenarioName::Blackouts => {
+            &[(Metric::BlackoutsReported, AtMost(3.0)), (Metric::Last, AtMost(9.5)), NO_FALSE_ALARM]
+        }
         ScenarioName::KillLoss30 => &[(Metric::Last, AtMost(1.5)), NO_FALSE_ALARM],
         ScenarioName::Loss1
         | ScenarioName::Loss10

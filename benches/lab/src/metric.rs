@@ -15,6 +15,7 @@ impl Metric {
             Self::Reporters
             | Self::Doubters
             | Self::FalseDowns
+            | Self::BlackoutsReported
             | Self::BlamedByFaulty
             | Self::DownsAfter
             | Self::LinkShown
@@ -33,6 +34,7 @@ impl Metric {
             self,
             Self::Reporters
                 | Self::FalseDowns
+                | Self::BlackoutsReported
                 | Self::BlamedByFaulty
                 | Self::DownsAfter
                 | Self::LinkShown
@@ -49,6 +51,7 @@ impl Metric {
             Self::PairsReported => "pairs reported",
             Self::Doubters => "observers that suspect",
             Self::FalseDowns => "false downs",
+            Self::BlackoutsReported => "blackouts reported as a death",
             Self::BlamedByFaulty => "healthy agents it reported down",
             Self::FullViewAfter => "full view after the fault",
             Self::FullView => "full view",

@@ -124,6 +124,8 @@ pub(crate) enum ScenarioName {
     Kill,
     /// the link of one host is cut
     HostDeath,
+    /// the link of one host fails ten times for 4 to 7 s, and is then cut
+    Blackouts,
     /// 1 % of all datagrams are lost, for 120 s
     #[value(name = "loss-1")]
     #[serde(rename = "loss-1")]
@@ -193,6 +195,8 @@ pub(crate) enum Metric {
     Doubters,
     /// The number of `down` reports about living and reachable members.
     FalseDowns,
+    /// The number of blackouts in which any agent reported the living host as down.
+    BlackoutsReported,
     /// The number of living members that the faulty agent reported as down.
     BlamedByFaulty,
     /// The time from the end of the fault until all agents saw each other alive (s).
