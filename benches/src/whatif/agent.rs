@@ -18,14 +18,22 @@ const PAUSES_S: [u64; 11] = [3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 /// How often the link is replayed, each time with other phases and random losses.
 const REPLAYS: u32 = 3;
 
+/// A longer recording takes too long for that, and has each phase many times anyway.
+const LONG: Duration = Duration::from_secs(4 * 3_600);
+
+/// Two lapses teach the agent. If both were short, a long one can still cause a third verdict.
+const VERDICTS_TO_LEARN: usize = 3;
+
 /// How many crashes are spread over the link.
 const CRASHES: u32 = 20;
 
 /// What the agent does on a link.
 #[derive(Debug, Serialize)]
 pub(super) struct Advice {
-    /// How much of the recordings was simulated (s).
+    /// The length of the worst parts of the recordings, on which the settings were tried (s).
     pub(super) simulated_s: f64,
+    /// The false verdicts of the defaults in those parts, if the agent learnt nothing.
+    pub(super) false_verdicts_without_learning: usize,
     pub(super) defaults: Trial,
     /// `None` if the defaults are good, or if no pause helps.
     pub(super) advised: Option<Trial>,
@@ -49,22 +57,25 @@ pub(super) struct Trial {
 }
 
 impl Advice {
-    pub(super) fn find(link: &Link) -> Result<Self> {
+    /// `worst` has the worst parts of all `recordings`.
+    pub(super) fn find(worst: &Link, recordings: &[Link]) -> Result<Self> {
         let default = default_pause();
-        let defaults = Trial::new(link, default, &replays(link, default))?;
-        let mut advised = None;
-        if defaults.false_verdicts > 0 {
-            let longer = PAUSES_S.map(Duration::from_secs).into_iter().filter(|it| *it > default);
-            // A pause that ends within a blackout could work only by luck.
-            let blackout = link.longest_blackout();
-            let longer = longer.filter(|pause| patience(*pause).is_ok_and(|it| it >= blackout));
-            let tried = longer.map(|pause| (pause, replays(link, pause)));
-            let working = tried.filter(|(_, all)| all.iter().all(|replay| replay.verdicts == 0));
-            // The second pause that works leaves a margin.
-            let chosen = working.take(2).last();
-            advised = chosen.map(|(pause, all)| Trial::new(link, pause, &all)).transpose()?;
+        let mut defaults = Trial::new(recordings, default, &replays(worst, default)?)?;
+        let false_verdicts_without_learning = defaults.false_verdicts;
+        // What the agent learns depends on the real time between the parts.
+        if false_verdicts_without_learning > 0 {
+            defaults.false_verdicts = verdicts_with_learning(recordings);
         }
-        Ok(Self { simulated_s: six_digits(link.length.as_secs_f64()), defaults, advised })
+        let advised =
+            if defaults.false_verdicts > 0 { Trial::of_longer_pause(worst, recordings)? } else { None };
+        let simulated_s = six_digits(worst.length.as_secs_f64());
+        Ok(Self { simulated_s, false_verdicts_without_learning, defaults, advised })
+    }
+
+    /// Returns whether the defaults give false verdicts only until the agent has learnt the link.
+    pub(super) fn is_learnt(&self) -> bool {
+        let verdicts = self.defaults.false_verdicts;
+        (1..=VERDICTS_TO_LEARN).contains(&verdicts) && self.false_verdicts_without_learning > VERDICTS_TO_LEARN
     }
 
     /// Returns the defaults, without any simulation.
@@ -78,7 +89,7 @@ impl Advice {
             detection_mean_s: None,
             detection_max_s: None,
         };
-        Ok(Self { simulated_s: 0.0, defaults, advised: None })
+        Ok(Self { simulated_s: 0.0, false_verdicts_without_learning: 0, defaults, advised: None })
     }
 
     /// Returns the results with the settings to use.
@@ -95,10 +106,30 @@ impl Advice {
 }
 
 impl Trial {
-    fn new(link: &Link, pause: Duration, replays: &[Replay]) -> Result<Self> {
+    /// Finds a pause that avoids all false verdicts, also before the agent has learnt anything.
+    fn of_longer_pause(worst: &Link, recordings: &[Link]) -> Result<Option<Self>> {
+        let mut working = Vec::new();
+        for pause in PAUSES_S.map(Duration::from_secs) {
+            // A pause that ends within a blackout could work only by luck.
+            if pause <= default_pause() || patience(pause)? < worst.longest_blackout() {
+                continue;
+            }
+            let all = replays(worst, pause)?;
+            if all.iter().all(|replay| replay.verdicts == 0) {
+                working.push((pause, all));
+            }
+            // The second pause that works leaves a margin.
+            if working.len() == 2 {
+                break;
+            }
+        }
+        working.last().map(|(pause, all)| Self::new(recordings, *pause, all)).transpose()
+    }
+
+    fn new(recordings: &[Link], pause: Duration, replays: &[Replay]) -> Result<Self> {
         let alarms_at =
             |level| replays.iter().map(|replay| replay.alarms_at(level)).max().unwrap_or(0);
-        let crashes = Crash::spread(link, pause, runs(CRASHES))?;
+        let crashes = Crash::spread(recordings, pause, runs(CRASHES))?;
         let times: Vec<f64> = crashes.iter().map(|crash| crash.verdict_s).collect();
         let max = times.iter().copied().reduce(f64::max);
         Ok(Self {
@@ -129,6 +160,18 @@ fn patience(pause: Duration) -> Result<Duration> {
     Ok(Detection::default().with_tolerated_pause(pause).patience(interval))
 }
 
-fn replays(link: &Link, pause: Duration) -> Vec<Replay> {
-    (0..runs(REPLAYS)).into_par_iter().map(|seed| Replay::run(link, pause, seed.into())).collect()
+fn replays(worst: &Link, pause: Duration) -> Result<Vec<Replay>> {
+    let replay = |seed: u32| Replay::without_learning(worst, pause, seed.into());
+    (0..runs(REPLAYS)).into_par_iter().map(replay).collect()
+}
+
+/// Returns the false verdicts of the default settings in the whole recordings, in the worst replay.
+fn verdicts_with_learning(recordings: &[Link]) -> usize {
+    let total: Duration = recordings.iter().map(|link| link.length).sum();
+    let count = if total > LONG { 1 } else { runs(REPLAYS) };
+    let verdicts = |seed: u32| {
+        let replay = |link| Replay::run(link, default_pause(), seed.into()).verdicts;
+        recordings.par_iter().map(replay).sum::<usize>()
+    };
+    (0..count).into_par_iter().map(verdicts).max().unwrap_or(0)
 }

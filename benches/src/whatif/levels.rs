@@ -54,9 +54,8 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 fn row(kind: &str, links: &[Link]) -> Result<[String; 5]> {
     let replay = |(seed, link): (usize, &Link)| Replay::run(link, default_pause(), seed as u64);
     let replays: Vec<Replay> = links.par_iter().enumerate().map(replay).collect();
-    let joined = Link::joined(links);
-    let crashes = Crash::spread(&joined, default_pause(), runs(CRASHES))?;
-    let hours = joined.length.as_secs_f64() / 3_600.0;
+    let crashes = Crash::spread(links, default_pause(), runs(CRASHES))?;
+    let hours = links.iter().map(|link| link.length.as_secs_f64()).sum::<f64>() / 3_600.0;
     let cell = |time_s: fn(&Crash) -> f64, alarms: fn(&Replay) -> usize| {
         let per_hour = replays.iter().map(alarms).sum::<usize>() as f64 / hours;
         if crashes.is_empty() {

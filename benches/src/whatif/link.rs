@@ -16,6 +16,16 @@ const PART: Duration = Duration::from_secs(300);
 /// This many parts with the longest stalls are simulated, and as many with the most losses.
 pub(super) const PARTS: usize = 6;
 
+/// Observers remember the lapses of a member for so long.
+const LAPSE_MEMORY: Duration = Duration::from_secs(3_600);
+
+/// A lapse needs a blackout or a delay of 2 s, or even more loss than this. Both have a margin.
+const ROUGH_STALL: Duration = Duration::from_millis(1_500);
+const ROUGH_LOSS: f64 = 0.4;
+
+/// The time in which the detectors get to know a link.
+const HISTORY_MIN: Duration = Duration::from_secs(120);
+
 /// Losses and delays over time.
 #[derive(Default)]
 pub(super) struct Link {
@@ -42,7 +52,7 @@ impl Link {
         Self::joined(&parts(course, base))
     }
 
-    pub(super) fn joined(parts: &[Self]) -> Self {
+    fn joined(parts: &[Self]) -> Self {
         let mut link = Self::default();
         for part in parts {
             link.samples.extend(part.starting_at(link.length, Duration::ZERO));
@@ -57,6 +67,26 @@ impl Link {
             Some(LinkSample::new(start + it.at.checked_sub(skipped)?, it.loss, it.delay))
         };
         self.samples.iter().filter_map(moved).collect()
+    }
+
+    /// Returns from when the history of the link can matter `at` that time: up to an hour before.
+    /// Observers learn nothing from its calm beginning, which would only take time to simulate.
+    pub(super) fn history_from(&self, at: Duration) -> Duration {
+        let latest = at.saturating_sub(HISTORY_MIN);
+        let remembered = at.saturating_sub(LAPSE_MEMORY)..latest;
+        let pairs = self.samples.iter().zip(self.samples.iter().skip(1));
+        let mut recent = pairs.filter(|(_, next)| remembered.contains(&next.at));
+        let first_rough = recent.find(|(sample, next)| {
+            let is_blackout = sample.loss >= 1.0;
+            if is_blackout {
+                return next.at.saturating_sub(sample.at) >= ROUGH_STALL;
+            }
+            sample.loss >= ROUGH_LOSS || sample.delay >= ROUGH_STALL
+        });
+        // A blackout may be under way at `latest`, and must not be cut off.
+        let before_latest = self.samples.iter().rev().find(|sample| sample.at <= latest);
+        let first = first_rough.map(|(sample, _)| sample).or(before_latest);
+        first.map_or(Duration::ZERO, |sample| sample.at)
     }
 
     /// Returns the longest time in which the link drops everything.
@@ -105,4 +135,22 @@ fn parts(course: &Course, base: Duration) -> Vec<Link> {
     }
     parts.push(part);
     parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_history_begins_with_the_first_blackout_of_the_last_hour() {
+        let mut link = Link::default();
+        while link.length.as_secs() < 10_000 {
+            match link.length.as_secs() {
+                1_000 | 2_000 => link.push(Duration::from_secs(5), 1.0, Duration::ZERO),
+                _ => link.push(Duration::from_secs(1), 0.01, Duration::ZERO),
+            }
+        }
+        let from = |at| link.history_from(Duration::from_secs(at)).as_secs();
+        assert_eq!([60, 900, 1_123, 4_000, 5_000, 6_000].map(from), [0, 780, 1_000, 1_000, 2_000, 5_880]);
+    }
 }

@@ -117,7 +117,9 @@ pub(crate) fn advice(
         None => error,
     })?;
     let outages = courses.iter().flat_map(outages).collect();
-    let link = Link::worst(courses.iter().zip(inputs.iter().map(|input| input.shortest_delay)));
+    let with_delays = || courses.iter().zip(inputs.iter().map(|input| input.shortest_delay));
+    let link = Link::worst(with_delays());
+    let whole: Vec<Link> = with_delays().map(|(course, base)| Link::whole(course, base)).collect();
     let ordinary_silence = courses.iter().map(Course::longest_silence).max().unwrap_or_default();
     // The figures must be those of the advised code, which has a plain number.
     for course in &mut courses {
@@ -126,7 +128,7 @@ pub(crate) fn advice(
     let peers = presets::Advice::find(&courses)?;
     let library = library::Advice::find(&courses, alarms_per)?;
     let agent =
-        if too_coarse.is_some() { agent::Advice::untried()? } else { agent::Advice::find(&link)? };
+        if too_coarse.is_some() { agent::Advice::untried()? } else { agent::Advice::find(&link, &whole)? };
     let traces = || inputs.iter().map(|input| &input.trace);
     let pairs = || traces().flat_map(|it| it.arrivals.iter().zip(it.arrivals.iter().skip(1)));
     let silences = || pairs().map(|(a, b)| seconds(b.at.saturating_since(a.at)));

@@ -33,12 +33,25 @@ pub(super) struct Replay {
 
 impl Replay {
     pub(super) fn run(link: &Link, pause: Duration, seed: u64) -> Self {
+        Self::of(&Self::scenario(link, pause), seed)
+    }
+
+    /// Runs agents that learn nothing from lapses. That suits a link whose parts were far apart.
+    pub(super) fn without_learning(link: &Link, pause: Duration, seed: u64) -> Result<Self> {
+        Ok(Self::of(&Self::scenario(link, pause).without("lapses")?, seed))
+    }
+
+    fn scenario(link: &Link, pause: Duration) -> Scenario {
         let mut samples = link.starting_at(WARM_UP, Duration::ZERO);
         samples.push(sim::LinkSample::new(WARM_UP + link.length, 0.0, Duration::ZERO));
         let scenario = Scenario::quiet("whatif", MEMBERS, link.length + 2 * WARM_UP);
         let mut scenario = scenario.with_recorded_link(samples);
         scenario.tolerate_pause = Some(pause);
-        let (_, story, levels) = sim::run_with_levels(&scenario, seed);
+        scenario
+    }
+
+    fn of(scenario: &Scenario, seed: u64) -> Self {
+        let (_, story, levels) = sim::run_with_levels(scenario, seed);
         // All members report the same verdict. The subject then starts a new incarnation.
         let verdicts = story.into_iter().filter_map(|moment| match moment {
             Moment::Change(it) if it.state == State::Down => Some((it.subject, it.incarnation)),
@@ -66,25 +79,38 @@ pub(super) struct Crash {
 }
 
 impl Crash {
-    /// Spreads `count` crashes over the link. Omits those of a host that already counted as down.
-    pub(super) fn spread(link: &Link, pause: Duration, count: u32) -> Result<Vec<Self>> {
-        let learning = link.length.min(Duration::from_secs(120));
-        let at_s = (WARM_UP + learning).as_secs();
+    /// Spreads `count` crashes evenly over the time of all `links`. Omits those of a host that
+    /// already counted as down.
+    pub(super) fn spread(links: &[Link], pause: Duration, count: u32) -> Result<Vec<Self>> {
+        let total: Duration = links.iter().map(|link| link.length).sum();
+        let run = |number: u32| {
+            let mut at = total * (2 * number + 1) / (2 * count);
+            for link in links {
+                match at.checked_sub(link.length) {
+                    Some(later) => at = later,
+                    None => return Self::run(link, at, pause, number.into()),
+                }
+            }
+            Ok(None) // the links are empty
+        };
+        (0..count).into_par_iter().filter_map(|number| run(number).transpose()).collect()
+    }
+
+    /// Lets the host die `at` that time of its link, after all that its observers would remember.
+    fn run(link: &Link, at: Duration, pause: Duration, seed: u64) -> Result<Option<Self>> {
+        let skipped = link.history_from(at);
+        let at_s = (WARM_UP + at.saturating_sub(skipped)).as_secs();
         let end_s = at_s + 60 + 2 * pause.as_secs();
         let text = format!(
             "title = 'crash'\nnodes = {MEMBERS}\nduration = '{end_s}s'\n\
              [[fault]]\nat = '{at_s}s'\nfault = 'host-death'\nnodes = [0]"
         );
-        let mut scenario = Scenario::parse("whatif", &text)?;
+        let samples = link.starting_at(WARM_UP, skipped);
+        let mut scenario = Scenario::parse("whatif", &text)?.with_recorded_link(samples);
         scenario.tolerate_pause = Some(pause);
-        let run = |number: u32| {
-            let skipped = link.length.saturating_sub(learning) * number / count;
-            let scenario = scenario.clone().with_recorded_link(link.starting_at(WARM_UP, skipped));
-            let (outcome, _, levels) = sim::run_with_levels(&scenario, number.into());
-            let verdict_s = outcome.deaths.first()?.last_s()?;
-            Some(Self { verdict_s, at: Duration::from_secs(at_s), levels })
-        };
-        Ok((0..count).into_par_iter().filter_map(run).collect())
+        let (outcome, _, levels) = sim::run_with_levels(&scenario, seed);
+        let verdict_s = outcome.deaths.first().and_then(sim::Death::last_s);
+        Ok(verdict_s.map(|verdict_s| Self { verdict_s, at: Duration::from_secs(at_s), levels }))
     }
 
     /// Returns the time until all members have reached `level`, and stay there (s).

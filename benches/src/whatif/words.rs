@@ -72,15 +72,17 @@ pub(super) fn answer(advice: &Advice) -> String {
     let (patience, silence) = (defaults.patience_s, three_digits(advice.ordinary_silence_s));
     if defaults.false_verdicts > 0 {
         let what = match advice.agent.advised {
+            _ if advice.agent.is_learnt() => "The agent learns this link.",
             Some(_) => "A change is needed.",
             None => "This network is too bad for any tolerate-pause up to a minute.",
         };
         let times = times(defaults.false_verdicts);
         return format!(
             "{what}{plain}With its defaults, the agent would have declared a live host down\n\
-             {times} in {}{apart}. The longest silence was {silence} s.{}",
-            simulated(advice),
-            other_causes(advice)
+             {times} in {}{apart}. The longest silence was {silence} s.{}{}",
+            span(advice.length_s),
+            other_causes(advice),
+            learning(advice).unwrap_or_default()
         );
     }
     let why = if advice.ordinary_silence_s < patience {
@@ -120,6 +122,15 @@ fn changes_beyond_the_agent(advice: &Advice) -> String {
     format!("The agent can keep its defaults, but {}.", changes.join(", and "))
 }
 
+/// Says what the agent learns with its defaults, and what that costs.
+fn learning(advice: &Advice) -> Option<String> {
+    let slowest_s = advice.agent.defaults.detection_max_s.filter(|_| advice.agent.is_learnt())?;
+    Some(format!(
+        "\nFrom then on, it waits longer for this host, and knows of its death after up to \
+         {slowest_s:.1} s.\nIt must learn again after a restart of the agents, or a calm hour."
+    ))
+}
+
 fn times(count: usize) -> String {
     if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }
@@ -154,6 +165,10 @@ fn outages(advice: &Advice) -> Option<String> {
 fn agent(advice: &Advice) -> String {
     let chosen = advice.agent.chosen();
     let which = match advice.agent.advised {
+        Some(_) if advice.agent.is_learnt() => {
+            "Agent: you can keep the defaults. These settings on all hosts avoid even the first \
+             false\nverdicts, but they delay the verdict about every host."
+        }
         Some(_) => "Agent: with these settings on all hosts, no live host is declared down.",
         None => "Agent: these are the defaults.",
     };

@@ -46,10 +46,36 @@ fn probes_and_quorum_bridge_random_losses() {
 #[test]
 fn blackouts_need_a_longer_pause_and_slow_down_detection() {
     let agent = &advice(|n| (100..107).contains(&(n % 200)))["agent"];
-    assert_eq!(agent["defaults"]["false_verdicts"], 3, "{agent}");
+    assert_eq!(agent["false_verdicts_without_learning"], 3, "{agent}");
+    assert_eq!(agent["defaults"]["false_verdicts"], 2, "{agent}");
     let figure = |key: &str| agent["advised"][key].as_f64().expect("a figure");
     assert!((7.0..=10.0).contains(&figure("tolerate_pause_s")), "{agent}");
     assert!((figure("detection_mean_s") - figure("patience_s")).abs() < 2.0, "{agent}");
+}
+
+/// Returns a ping log with a blackout of 6 s in the middle of each `period` (s).
+fn with_blackouts(period: u64, count: u64) -> String {
+    let line = |n| format!("[{n}.02] 64 bytes from 192.0.2.1: icmp_seq={n} ttl=57 time=20 ms\n");
+    let is_lost = |n: &u64| (period / 2..period / 2 + 6).contains(&(n % period));
+    (1..period * count).filter(|n| !is_lost(n)).map(line).collect()
+}
+
+/// Method: the death comes in the middle of the recording, over 120 s after its third blackout.
+#[test]
+fn frequent_blackouts_are_learnt_and_delay_the_verdict() {
+    let (_, said, _) = run_on(with_blackouts(280, 6), "whatif in");
+    assert!(said.starts_with("The agent learns this link."), "{said}");
+    assert!(said.contains("2 times in") && said.contains("keep the defaults"), "{said}");
+    let defaults = &json_of(with_blackouts(280, 6), "whatif in")["agent"]["defaults"];
+    assert!(defaults["detection_max_s"].as_f64() > Some(8.0), "{defaults}");
+}
+
+/// Method: the worst parts alone would put these blackouts five minutes apart.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_hourly_blackouts_are_not_learnt() {
+    let (_, said, _) = run_on(with_blackouts(3_000, 4), "whatif in");
+    assert!(said.starts_with("A change is needed.") && said.contains("4 times in"), "{said}");
 }
 
 #[test]
