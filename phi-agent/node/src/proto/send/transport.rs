@@ -281,3 +281,38 @@ impl Transport {
         (self.gossip, self.refusals) = (Broadcasts::default(), Refusals::default());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+    use crate::proto::fixture::{drain, id, layers};
+
+    /// Returns how many of 999 new addresses are contacted within 4 s.
+    fn contacted(mut contact: impl FnMut(SocketAddr, &Member, &mut Transport) -> bool) -> usize {
+        let (members, mut net) = layers(1);
+        let member = members.get(id(1)).unwrap();
+        let addrs = (1..=999_u32).map(|number| SocketAddr::from((Ipv4Addr::from(number), 1)));
+        let contacted = addrs.filter(|addr| {
+            net.cx.now = net.cx.now + Duration::from_millis(4);
+            contact(*addr, member, &mut net)
+        });
+        contacted.count()
+    }
+
+    #[test]
+    fn hellos_and_challenges_keep_to_the_budget_of_addresses() {
+        let has_sent = |net: &mut Transport| !drain(net).0.is_empty();
+        let handshakes = contacted(|addr, _, net| {
+            net.start_handshake(addr);
+            has_sent(net)
+        });
+        let probes = contacted(|addr, member, net| {
+            net.probe_address(addr, member);
+            has_sent(net)
+        });
+        let challenges = contacted(|addr, _, net| net.may_challenge(addr));
+        assert_eq!([handshakes, probes, challenges], [256; 3]);
+    }
+}
