@@ -35,16 +35,17 @@ pub(super) struct AvailableArgs {
     #[arg(value_name = "/SERVICE", value_parser = service)]
     service: Option<Selector>,
 
-    /// Leave out those whose suspicion has reached this level; 2 is the first warning
+    /// Leave out the servers whose suspicion has reached this level; 2 is the first warning
     #[arg(long, value_name = "LEVEL", value_parser = level)]
     below: Option<f64>,
 
-    /// If less than this percentage is usable, also list those that fail only their health check
+    /// If less than this percentage of the servers is usable, also list the servers that fail only
+    /// their health check
     #[arg(long, value_name = "PERCENT", requires = "service",
         value_parser = clap::value_parser!(u8).range(..=100))]
     floor: Option<u8>,
 
-    /// Show only those on hosts with this label
+    /// Show only the servers on hosts with this label
     #[arg(long, value_name = "KEY=VALUE", value_parser = members::pair)]
     label: Option<String>,
 

@@ -27,8 +27,8 @@ With --back-within, they show it as `away`, and raise an alert only if it is not
 
   phi leave --back-within 30s && systemctl restart phi
 
-The command fails if neither the disk nor another member has kept the maintenance of this host's
-services. The agent has stopped then too.
+The maintenance window of this host's services is saved on its disk, and on the other members. The
+command fails if it can save the window in neither place. The agent stops even then.
 
 Run this command as root or as the agent's user. Other users get exit code 77.";
 

@@ -63,8 +63,8 @@ Examples:
   phi wait /web up --timeout 1m
   phi wait --majority --timeout 0s
 
-/SERVICE is up if any instance is up, and down only if all instances are down or have ended. It has
-failed if it is down and the last instance that was up has failed.
+/SERVICE is up if any instance is up, and down only if all instances are down or have ended.
+/SERVICE has failed if it is down, and the last instance that was up has failed.
 
 If the host is renamed, the command prints a notice and continues with the new name.
 

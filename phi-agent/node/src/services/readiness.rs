@@ -63,7 +63,7 @@ impl Readiness<'_> {
     /// moment after the majority, so that alone would let an empty list pass.
     pub(super) fn for_services(self) -> bool {
         // A node that is alone has nothing to wait for, not even its first look for neighbours.
-        self.has_majority() && (self.is_alone() || self.has_records())
+        self.may_judge() && (self.is_alone() || self.has_records())
     }
 
     /// Returns `current` of the API, which must not contradict a list that is still starting.
@@ -90,7 +90,8 @@ impl Readiness<'_> {
         self.catch_up.cause(self.node, self.now)
     }
 
-    fn has_majority(self) -> bool {
+    /// Returns whether it holds the majority, and is not even briefly cut off.
+    fn may_judge(self) -> bool {
         self.node.may_judge()
     }
 

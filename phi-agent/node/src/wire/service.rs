@@ -223,7 +223,7 @@ impl ServiceReason {
     #[must_use]
     pub fn why(self, code: Option<u8>) -> String {
         let text = match self {
-            Self::Alive => "its heartbeats arrive, or its check passes",
+            Self::Alive => "it is healthy",
             Self::Ended => "it ended as planned",
             Self::Starting => "it is starting or stopping",
             Self::Failed => "it reported a failure",

@@ -66,8 +66,8 @@ pub(super) struct BeatArgs {
     #[arg(long, value_name = "TIME", value_parser = every)]
     every: Option<Duration>,
 
-    /// Grace period: a service that is still starting, ended or late after its interval plus this
-    /// time is down
+    /// Extra time for the service to start, or to send its next heartbeat. After its interval plus
+    /// this time, it is down
     #[arg(long, value_name = "TIME", value_parser = span, conflicts_with = "forget")]
     grace: Option<Duration>,
 
@@ -125,7 +125,7 @@ Examples:
   phi beat web --watchdog -- ./server       … and sends WATCHDOG=1
   phi beat web --forking -- nginx           up while its background processes run
   phi beat pg --while 'pg_isready -q'       up while this health check passes
-  phi beat backup --every 24h --grace 1h    one heartbeat; down if the next is an hour late
+  phi beat backup --every 24h --grace 2h    one heartbeat; down if the next is two hours late
   phi beat pg --back-within 30m             maintenance: no alerts for half an hour
 
 `phi beat` forwards signals to the program and returns its exit status. Exit status 0, SIGTERM and
