@@ -135,6 +135,7 @@ def checked_pair(program: Path) -> Iterator[Pair]:
     with database_pair(program) as pair:
         check_from_outside(pair)
         pair.bed.until_all("/seen", "up")
+        assert pair.standby.output(command("```sh\n(phi wait /seen up .*)") + " && echo passes").endswith("passes\n")
         yield pair
 
 
