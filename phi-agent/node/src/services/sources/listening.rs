@@ -1,8 +1,10 @@
 //! Whether the port of a running program accepts connections. Only the list to route by asks.
 //!
 //! A server opens its port some time after its start, and may close it long before its end, as
-//! nginx does while it drains. Regular connects could trip a rate limit or fill a log. So the agent
-//! reads the kernel's list of listening sockets, and connects only when that has changed.
+//! nginx does while it drains. Regular connects to an open port could trip a rate limit or fill a
+//! log. So the agent reads the kernel's list of listening sockets, and connects only when that has
+//! changed. A closed port gets a connect at each look, because it can open without a socket that
+//! the agent sees, as behind a container's NAT rule.
 
 use std::time::Duration;
 
@@ -13,10 +15,8 @@ use crate::services::check::{Checked, Trigger};
 use crate::services::listeners::Listeners;
 use crate::services::saved::PortState;
 
-/// Between two looks at the kernel's list.
+/// Between two looks at the port.
 const LOOK: Duration = Duration::from_secs(1);
-/// Between two connects to a closed port. A firewall or a NAT rule can open it without a socket.
-const RETRY: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Listening {
@@ -26,8 +26,6 @@ pub(super) struct Listening {
     /// The sockets at the last connect.
     listeners: Listeners,
     look_at: Timestamp,
-    /// When to connect again, if the port is closed and its sockets stay as they are.
-    retry_at: Timestamp,
 }
 
 impl Listening {
@@ -45,37 +43,31 @@ impl Listening {
         self.state
     }
 
-    pub(super) fn on_result(&mut self, checked: &Checked, now: Timestamp) {
+    pub(super) fn on_result(&mut self, checked: &Checked) {
         self.listeners.clone_from(&checked.listeners);
         // A timeout changes nothing: the queue of a busy server may only be full.
         if checked.result == CheckResult::Passed {
             self.state = Some(PortState::Open);
         } else if checked.is_refused() && self.state == Some(PortState::Open) {
             self.state = Some(PortState::Closed);
-            self.retry_at = now + RETRY;
         }
     }
 
-    /// Records that a connect begins, for whatever reason.
+    /// Records that a connect begins for another reason. It takes the place of a look.
     pub(super) fn on_connect(&mut self, now: Timestamp) {
-        self.retry_at = now + RETRY;
-    }
-
-    /// Tries a closed port at the next look, because the service has said that it is back.
-    pub(super) const fn hurry(&mut self) {
-        self.retry_at = Timestamp::ORIGIN;
+        self.look_at = now + LOOK;
     }
 
     /// Returns the condition for a connect, if a look is due.
     pub(super) fn take_look(&mut self, now: Timestamp) -> Option<Trigger> {
-        if self.state? == PortState::Closed && now >= self.retry_at {
-            self.on_connect(now);
-            return Some(Trigger::Always);
-        }
+        let state = self.state?;
         if now < self.look_at {
             return None;
         }
         self.look_at = now + LOOK;
-        Some(Trigger::OtherListeners(self.listeners.clone()))
+        Some(match state {
+            PortState::Open => Trigger::OtherListeners(self.listeners.clone()),
+            PortState::Closed => Trigger::Always,
+        })
     }
 }

@@ -89,7 +89,7 @@ impl Port {
             return;
         }
         self.was_open = Some(is_open);
-        self.listening.on_result(checked, now);
+        self.listening.on_result(checked);
         self.since_crash = match (self.since_crash, is_gone, is_open) {
             (_, None, _) => SinceCrash::Unknown,
             (SinceCrash::Unknown, Some(true), true) => SinceCrash::Outlives,
@@ -119,7 +119,6 @@ impl Port {
     /// Lets the next connect try all addresses, because the service is up again and may have moved.
     pub(super) const fn search_again(&mut self) {
         self.must_search = true;
-        self.listening.hurry();
     }
 
     /// Tries the port again at once if its address was a guess, which the agent can improve now.

@@ -3,6 +3,9 @@
 use super::*;
 use crate::services::Listeners;
 
+/// How often the registry looks at its services in a second.
+const TICKS_PER_S: u32 = 4;
+
 /// Returns a report of the run `token`.
 fn run(token: u32, word: ServiceReason) -> Beat {
     Beat { port: Some(PORT), is_last: word == Ended, ..reported(token, word) }
@@ -23,30 +26,36 @@ impl Host {
         self.is(Alive, false)
     }
 
-    /// Lets a second pass in which the kernel shows the agent no socket, as with a NAT rule.
-    fn wait_blindly(&mut self) {
-        for _ in 0..4 {
+    /// Repeats `beat` while the kernel shows the agent no socket, as with a NAT rule.
+    fn repeat_blindly(&mut self, beat: &Beat, ticks: u32) -> &mut Self {
+        for _ in 0..ticks {
             self.now = self.now + LOOK;
+            self.beat(beat.clone());
             self.registry.judge(self.now);
             let checks = self.registry.take_checks();
             for check in checks.iter().filter(|check| check.trigger.fires(Listeners::default)) {
                 let checked = Checked { listeners: Listeners::default(), ..self.answer(check) };
                 self.registry.on_checked(&checked, self.now);
+                self.checks += 1;
             }
         }
+        self
     }
 }
 
 #[test]
-fn a_running_program_that_closes_its_port_is_marked_with_few_connects_and_stays_up() {
+fn a_running_program_gets_a_connect_each_second_only_while_its_port_is_closed() {
     let alive = run(1, Alive);
     let mut host = Host::default();
     host.port(true).repeat(&alive, 9);
     host.checks = 0;
     assert_eq!(host.repeat(&alive, 300).is_port_closed(false).checks, 0);
     host.port(false).repeat(&alive, 1).is_port_closed(true);
-    assert_eq!(host.repeat(&alive, 35).is_port_closed(true).checks, 4);
+    host.checks = 0;
+    assert_eq!(host.repeat(&alive, 35).is_port_closed(true).checks, 35);
     host.port(true).repeat(&alive, 1).is_port_closed(false);
+    host.checks = 0;
+    assert_eq!(host.repeat(&alive, 300).is_port_closed(false).checks, 0);
 }
 
 #[test]
@@ -64,14 +73,22 @@ fn a_new_run_whose_port_is_open_at_once_does_not_wait() {
 }
 
 #[test]
-fn a_port_without_a_visible_socket_is_found_within_ten_seconds() {
-    for start_s in 0..80 {
-        let mut host = Host::after_first_run();
-        for second in 0..start_s + 10 {
-            host.port(second >= start_s).beat(run(2, Alive)).wait_blindly();
-        }
-        host.is_port_closed(false);
+fn a_port_without_a_visible_socket_is_found_within_a_second() {
+    for start_ticks in 0..80 * TICKS_PER_S {
+        let (mut host, alive) = (Host::after_first_run(), run(2, Alive));
+        host.beat(alive.clone()).repeat_blindly(&alive, start_ticks).is_port_closed(true);
+        host.port(true).repeat_blindly(&alive, TICKS_PER_S).is_port_closed(false);
+        host.checks = 0;
+        assert_eq!(host.repeat_blindly(&alive, 30 * TICKS_PER_S).checks, 0);
     }
+}
+
+#[test]
+fn a_port_that_has_never_accepted_gets_ever_fewer_connects() {
+    let (mut host, alive) = (Host::default(), run(1, Alive));
+    assert_eq!(host.repeat(&alive, 60).checks, 7);
+    host.checks = 0;
+    assert_eq!(host.repeat(&alive, 600).checks, 10);
 }
 
 #[test]
