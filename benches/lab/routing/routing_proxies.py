@@ -1,12 +1,13 @@
 """The proxies of a trial. They run on one host, and see the same faults of the same servers."""
 
+import json
 import re
 import shutil
 import textwrap
 from pathlib import Path
 from typing import Protocol
 
-from testbed import RECIPES, Host, until
+from testbed import RECIPES, Host, run, until
 
 # The guide leaves this to the site. With the default of 60 s, each hang would take minutes.
 READ_TIMEOUT = "5s"
@@ -38,6 +39,8 @@ defaults
 """
 TUNED = "default-server check inter 1s fall 2"
 BEST = f"balance leastconn\n{TUNED} observe layer7 error-limit 1 on-error mark-down"
+# Like nginx, it must not repeat a POST that a server has received.
+POST_ONCE = "http-request disable-l7-retry if METH_POST"
 RECIPE = "agent-check agent-addr 127.0.0.1 agent-port 1 agent-inter 1h"
 
 
@@ -62,9 +65,10 @@ def handlers(guide: str) -> dict[str, str]:
 
 
 class Nginx:
-    """An nginx with a handler, the command and the `location` of a routing guide."""
+    """An nginx with a handler and the `location` of a routing guide. It has no servers at first."""
 
-    def __init__(self, host: Host, name: str, guide: str) -> None:
+    def __init__(self, host: Host, name: str, guide: str, handler: str) -> None:
+        self.host = host
         self.name = name
         self.folder = host.folder / name
         self.socket = host.folder / f"{name}.sock"
@@ -79,10 +83,19 @@ class Nginx:
         until((self.folder / "nginx.pid").exists, "nginx runs")
 
         self._install("nginx", COUNTING_NGINX.format(folder=self.folder, nginx=shutil.which("nginx")))
-        self._install("handler", handlers(guide)[name].replace("/etc/nginx/conf.d", str(self.folder)))
+        self._install("handler", handler.replace("/etc/nginx/conf.d", str(self.folder)))
+
+    def follow_phi(self, guide: str) -> None:
+        """Starts the command of the guide, which runs the handler at each change of the list."""
         (command,) = re.findall(r"ExecStart=(.*)", guide)
         command = command.replace("/usr/local/bin/update-upstream", f"{self.folder}/handler")
-        host.start(f"{name}-list.log", f"env PATH={self.folder}:$PATH {command}")
+        self.host.start(f"{self.name}-list.log", f"env PATH={self.folder}:$PATH {command}")
+
+    def keep_fixed_list(self, webs: list[Host]) -> None:
+        """Runs the handler once, so that only the list differs from an nginx that follows phi."""
+        listed = {"available": [{"ip": web.ip, "port": 80} for web in webs]}
+        command = f"PATH={self.folder}:$PATH {self.folder}/handler 2>>{self.folder}-list.log"
+        run(*self.host.prefix, "sh", "-c", command, text=json.dumps(listed))
 
     def _install(self, name: str, script: str) -> None:
         (self.folder / name).write_text(script)
@@ -95,7 +108,20 @@ class Nginx:
         return (self.folder / "reloads").read_text().count("\n")
 
     def announce(self, web: Host, *, begins: bool) -> None:
-        """It learns that from phi."""
+        """It learns that from phi. With a fixed list, it relies on its retries."""
+
+
+def start_nginx_with_phi(host: Host, guide: str) -> list[Nginx]:
+    proxies = [Nginx(host, name, guide, handler) for name, handler in handlers(guide).items()]
+    for proxy in proxies:
+        proxy.follow_phi(guide)
+    return proxies
+
+
+def start_nginx_alone(host: Host, webs: list[Host], guide: str) -> Nginx:
+    proxy = Nginx(host, "nginx-alone", guide, handlers(guide)["nginx"])
+    proxy.keep_fixed_list(webs)
+    return proxy
 
 
 class Backend:
@@ -131,7 +157,8 @@ def start_haproxy(host: Host, webs: list[Host], *, checks_http: bool) -> list[Ba
     ]
     lines = [HAPROXY, "option httpchk GET /health" if checks_http else ""]
     for backend in backends:
-        lines += [f"listen {backend.section}", f"bind unix@{backend.socket}", backend.settings]
+        lines += [f"listen {backend.section}", f"bind unix@{backend.socket}"]
+        lines += [POST_ONCE, backend.settings]
         lines += [f"server {web.name} {web.ip}:80" for web in webs]
     (host.folder / "haproxy.conf").write_text("\n".join(lines) + "\n")
     host.start("haproxy.log", "haproxy -f haproxy.conf")

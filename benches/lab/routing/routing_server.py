@@ -1,7 +1,7 @@
 """A web server that needs little CPU time, and fails on request.
 
 It answers 503 while the file `sick` exists. SIGTERM ends it after its open requests, and SIGUSR1
-only closes its port.
+only closes its port. A request for `/crash` gets no answer, as if it had crashed its worker.
 """
 
 import argparse
@@ -45,12 +45,16 @@ class Server:
         # A TCP check closes its connection without a request.
         with contextlib.closing(writer), contextlib.suppress(OSError, EOFError):
             request = await reader.readuntil(b"\r\n\r\n")
-            status = await self.status(request.split()[1])
+            path = request.split()[1]
+            if path == b"/crash":
+                return
+            status = await self.status(path)
             writer.write(b"HTTP/1.0 %d X\r\ncontent-length: 0\r\n\r\n" % status)
 
 
 async def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--port", type=int, default=80)
     parser.add_argument("--start", type=float, default=0, help="seconds until the port opens")
     parser.add_argument("--work", type=float, default=0, help="seconds that a request takes")
     parser.add_argument("--error-every", type=int, default=0, help="requests for each status 500")
@@ -59,7 +63,7 @@ async def main() -> None:
     await asyncio.sleep(arguments.start)
     server = Server(arguments.work, arguments.error_every)
     # All proxies share the queue. If it filled up, even a TCP check would notice a hang.
-    listener = await asyncio.start_server(server.serve, "0.0.0.0", 80, backlog=4096)
+    listener = await asyncio.start_server(server.serve, "0.0.0.0", arguments.port, backlog=4096)
     ending = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, listener.close)
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, ending.set)

@@ -6,14 +6,22 @@ import signal
 import subprocess
 import sys
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
 
+from routing_client import Clients
 from routing_proxies import Proxy
-from testbed import Host, Testbed, until
+from testbed import Host, Testbed, run, until
 
 SERVER = Path(__file__).with_name("routing_server.py")
+# Docker publishes a port with such rules. The agent then sees no socket at port 80.
+INNER_PORT = 8080
+NAT = f"""table ip published {{
+  chain outside {{ type nat hook prerouting priority -100; tcp dport 80 redirect to {INNER_PORT}; }}
+  chain inside {{ type nat hook output priority -100; tcp dport 80 redirect to {INNER_PORT}; }}
+}}
+"""
 
 
 class Monitoring(Enum):
@@ -26,7 +34,12 @@ class Monitoring(Enum):
 class Pool:
     monitoring: Monitoring = Monitoring.HTTP_CHECK
     server_flags: str = ""
-    requests_per_s: int = 20
+    clients: Clients = field(default_factory=Clients)
+    is_behind_nat: bool = False
+
+    @property
+    def server_port(self) -> int:
+        return INNER_PORT if self.is_behind_nat else 80
 
 
 class Site:
@@ -40,15 +53,18 @@ class Site:
         # Faults hit the first one, and then the second.
         rng.shuffle(self.webs)
         for web in self.webs:
+            if pool.is_behind_nat:
+                run(*web.prefix, "nft", "-f", "-", text=NAT)
             self.start_server(web)
         for web in self.webs:
-            web.until_listening("0.0.0.0", 80)
+            web.until_listening("0.0.0.0", pool.server_port)
             if pool.monitoring != Monitoring.PHI_BEAT:
                 web.declare(pool.monitoring.value)
 
     def start_server(self, web: Host, start_s: float = 0) -> None:
         wrapper = self.pool.monitoring.value if self.pool.monitoring == Monitoring.PHI_BEAT else ""
-        server = f"{sys.executable} {SERVER} {self.pool.server_flags} --start {start_s}"
+        flags = f"{self.pool.server_flags} --port {self.pool.server_port} --start {start_s}"
+        server = f"{sys.executable} {SERVER} {flags}"
         self._servers[web] = web.start("server.log", f"{wrapper} {server}")
 
     def restart_server(self, web: Host, start_s: float) -> None:
@@ -79,6 +95,11 @@ class Site:
             return any(entry["name"] == web.name for entry in listed)
 
         until(is_listed, f"{web.name} is listed")
+
+    def until_answering(self, web: Host) -> None:
+        """Asks the server itself, as a deploy script does that knows nothing of phi."""
+        ask = rf"printf 'GET /health HTTP/1.0\r\n\r\n' | socat - TCP:{web.ip}:80"
+        until(lambda: " 200 " in self.proxy_host.output(ask), f"{web.name} answers")
 
     def upgrade_agents(self) -> None:
         """Restarts each agent with the program under test."""

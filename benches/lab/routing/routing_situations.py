@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from routing_client import Clients, crash_a_worker
 from routing_site import Monitoring, Pool, Site
 from testbed import until
 
@@ -106,6 +107,22 @@ def slow_deploy(site: Site) -> None:
     time.sleep(10)
 
 
+def deploy_without_the_list(site: Site, pause_s: float) -> None:
+    """Each step waits for a 200 from the server, and the next one begins after a pause."""
+    for web in site.webs:
+        site.restart_server(web, start_s=8)
+        site.until_answering(web)
+        time.sleep(pause_s)
+    time.sleep(10)
+
+
+def workers_crash(site: Site) -> None:
+    """The server replaces its worker at once, so all checks pass."""
+    for _ in range(12):
+        crash_a_worker([proxy.socket for proxy in site.proxies])
+        time.sleep(5)
+
+
 def upgrade(site: Site) -> None:
     site.upgrade_agents()
     time.sleep(5)
@@ -135,8 +152,11 @@ def nothing(_: Site) -> None:
 
 TCP_CHECK = Pool(Monitoring.TCP_CHECK)
 PHI_BEAT = Pool(Monitoring.PHI_BEAT)
+CONTAINERS = Pool(Monitoring.PHI_BEAT, is_behind_nat=True)
 # Three servers can answer 150 requests a second.
-BUSY = Pool(server_flags="--work 0.2", requests_per_s=100)
+BUSY = Pool(server_flags="--work 0.2", clients=Clients(requests_per_s=100))
+# If nginx bans two of them, requests queue for 1 to 3 s. A limit of 2 s would miss most such runs.
+LOADED = Pool(server_flags="--work 0.2", clients=Clients(requests_per_s=90, slow_s=1))
 
 SITUATIONS = (
     Situation("a host dies", (2, 8), host_dies),
@@ -154,6 +174,7 @@ SITUATIONS = (
     Situation("a server answers 503", (3, 8), answers_503),
     Situation("all answer 503 for 5 s", (3,), all_answer_503),
     Situation("1 % of the requests get a 500", (2,), nothing, Pool(server_flags="--error-every 100")),
+    Situation("a worker crashes every 5 s at 60 % load", (3,), workers_crash, LOADED),
     Situation("a server flaps for a minute", (2, 3), partial(flap, outages=12)),
     Situation("one has flapped, another answers 503", (3,), partial(answers_503, which=1), before=flap),
     Situation("one has flapped, another host dies", (2, 3), partial(host_dies, which=1), before=flap),
@@ -166,6 +187,18 @@ SITUATIONS = (
     Situation("an announced rolling deploy", (2,), announced_deploy),
     Situation("three unannounced rolling deploys", (2, 3), unannounced_deploys),
     Situation("a deploy of servers that start in 8 s", (2,), slow_deploy, PHI_BEAT),
+    Situation(
+        "a deploy of containers waits for a 200, and 2 s more",
+        (2,),
+        partial(deploy_without_the_list, pause_s=2),
+        CONTAINERS,
+    ),
+    Situation(
+        "a deploy of containers waits only for a 200",
+        (2,),
+        partial(deploy_without_the_list, pause_s=0),
+        CONTAINERS,
+    ),
     Situation("a server closes its port", (3,), partial(signal_server, how=signal.SIGUSR1), PHI_BEAT),
     Situation("an upgrade of phi", (3,), upgrade, is_upgrade=True),
     Situation("an agent crashes, and ICMP is dropped", (3,), agent_crashes_behind_firewall),

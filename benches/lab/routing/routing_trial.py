@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from routing_client import Tally, send_to_all
-from routing_proxies import Nginx, handlers, start_haproxy
+from routing_proxies import start_haproxy, start_nginx_alone, start_nginx_with_phi
 from routing_site import Monitoring, Site
 from routing_situations import Situation
 from testbed import testbed, until
@@ -50,8 +50,9 @@ class Trial:
 
     def _start_proxies(self, site: Site) -> None:
         guide = self.release.guide
-        site.proxies += [Nginx(site.proxy_host, name, guide) for name in handlers(guide)]
+        site.proxies += start_nginx_with_phi(site.proxy_host, guide)
         if self.release.name == NEW:
+            site.proxies.append(start_nginx_alone(site.proxy_host, site.webs, guide))
             checks_http = site.pool.monitoring == Monitoring.HTTP_CHECK
             site.proxies += start_haproxy(site.proxy_host, site.webs, checks_http=checks_http)
 
@@ -64,7 +65,7 @@ class Trial:
         sockets = [proxy.socket for proxy in site.proxies]
         with ThreadPoolExecutor(1) as pool:
             happening = pool.submit(happen)
-            tallies = send_to_all(sockets, site.pool.requests_per_s, happening.done)
+            tallies = send_to_all(sockets, site.pool.clients, happening.done)
             happening.result()
         for proxy, tally, before in zip(site.proxies, tallies, reloads_before, strict=True):
             tally.reloads = proxy.reloads() - before

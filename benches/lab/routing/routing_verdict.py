@@ -34,20 +34,7 @@ class Price:
         return is_cell and worse.measure in self.measures
 
 
-PRICES = (
-    Price(
-        rows=("a server flaps for a minute (2)",),
-        proxies=GUIDE_COLUMNS,
-        measures=MEASURES,
-        words="One flapping server of two, or two of four, now stay in the list",
-    ),
-    Price(
-        rows=("a blackout of 2 s (8)",),
-        proxies=GUIDE_COLUMNS,
-        measures=("lost",),
-        words="A request now waits 1.1 s instead of 0.5 s for a server that it cannot reach",
-    ),
-)
+PRICES: tuple[Price, ...] = ()
 
 
 def is_clearly_worse(new: int, old: int) -> bool:
