@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::os::fd::AsFd;
 
+use nix::libc::ino_t;
 use nix::sys::stat::fstat;
 
 /// The tables for IPv4 and IPv6. The kernel's `net/ipv4/udp.c` defines their columns.
@@ -18,7 +19,7 @@ const INODE_COLUMN: usize = 9;
 /// Reads the count of one socket, which the tables identify by its inode.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::driver) struct DropCounter {
-    inode: u64,
+    inode: ino_t,
 }
 
 impl DropCounter {
@@ -53,7 +54,7 @@ impl DropCounter {
 }
 
 /// Returns the last column of `line`, which is the count, if the line is about `inode`.
-fn drops_of(inode: u64, line: &str) -> Option<u64> {
+fn drops_of(inode: ino_t, line: &str) -> Option<u64> {
     let mut columns = line.split_ascii_whitespace().skip(INODE_COLUMN);
     let matches = columns.next()?.parse() == Ok(inode);
     columns.last()?.parse().ok().filter(|_| matches)

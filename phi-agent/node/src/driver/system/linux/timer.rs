@@ -9,6 +9,10 @@ use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFl
 use phi_core::Timestamp;
 use tokio::net::unix::pipe;
 
+/// The latest expiry: 68 years after the boot. On 32-bit systems, the seconds of a later one wrap
+/// around, possibly into the past.
+const EXPIRY_MAX: Duration = Duration::from_secs(i32::MAX as u64);
+
 /// A timer of the kernel that tokio can wait for.
 ///
 /// It is registered as a pipe. That works because tokio only waits until a descriptor is readable,
@@ -30,9 +34,8 @@ impl Timer {
     }
 
     pub(in crate::driver) fn set(&self, deadline: Timestamp) -> io::Result<()> {
-        // A time of 0 would switch the timer off.
-        let at = TimeSpec::from(Duration::from_nanos(deadline.as_nanos().max(1)));
-        Ok(self.timer.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)?)
+        let expiration = Expiration::OneShot(expiry(deadline));
+        Ok(self.timer.set(expiration, TimerSetTimeFlags::TFD_TIMER_ABSTIME)?)
     }
 
     /// Waits until the timer has expired since the last call.
@@ -42,5 +45,28 @@ impl Timer {
         // read, which saves a system call.
         let _cleared = self.expired.try_io(|| Err::<(), _>(io::ErrorKind::WouldBlock.into()));
         Ok(())
+    }
+}
+
+/// Returns the nearest time to `deadline` that a timer can have.
+fn expiry(deadline: Timestamp) -> TimeSpec {
+    // A time of 0 would switch the timer off.
+    let since_boot = Duration::from_nanos(deadline.as_nanos().max(1));
+    TimeSpec::from(since_boot.min(EXPIRY_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_expiry_fits_into_32_bits_and_a_near_one_is_exact() {
+        let after = |since_boot| Duration::from(expiry(Timestamp::ORIGIN + since_boot));
+        let decade = Duration::new(10 * 365 * 86_400, 7);
+        assert_eq!(after(decade), decade);
+        assert_eq!(after(Duration::ZERO), Duration::from_nanos(1));
+        for seconds in [1 << 31, 1 << 32, 1 << 34] {
+            assert_eq!(after(Duration::from_secs(seconds)).as_secs(), (1 << 31) - 1);
+        }
     }
 }
