@@ -8,7 +8,7 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 
 use nix::sys::stat::{Mode, fchmod};
-use nix::unistd::Group;
+use nix::unistd::{Group, Uid, User, geteuid};
 use socket2::{Domain, SockAddr, Socket, Type};
 use thiserror::Error;
 
@@ -77,6 +77,30 @@ pub enum BindSocketError {
         /// The path.
         path: PathBuf,
     },
+    /// The lock next to the socket belongs to another user, whose agent may still run.
+    #[error(
+        "cannot use the lock {}: it belongs to the user {user}; run the agent as that user, or \
+         choose another path with --socket",
+        lock.display()
+    )]
+    ForeignLock {
+        /// The path of the lock.
+        lock: PathBuf,
+        /// The name of its owner, or the id if it has no name.
+        user: String,
+    },
+    /// The socket belongs to another user, and this user cannot find out whether it is served.
+    #[error(
+        "cannot replace the socket {}: it belongs to the user {user}; stop that user's agent. If \
+         that agent was killed, delete the socket",
+        path.display()
+    )]
+    ForeignSocket {
+        /// The path.
+        path: PathBuf,
+        /// The name of its owner, or the id if it has no name.
+        user: String,
+    },
     /// The kernel reports an error.
     #[error(
         "cannot create the socket {}: {source}; choose another path with --socket",
@@ -101,7 +125,8 @@ impl ApiListener {
     /// # Errors
     ///
     /// [`BindSocketError`] when another process serves the socket, when there is another file at
-    /// `path`, or when the socket cannot be created.
+    /// `path`, when the socket or its lock belongs to another user, or when the socket cannot be
+    /// created.
     pub fn bind(path: &Path) -> Result<Self, BindSocketError> {
         let failed = |source| BindSocketError::Io { path: path.to_owned(), source };
         Self::check_path(path)?;
@@ -192,19 +217,44 @@ fn check_stale(path: &Path) -> Result<(), BindSocketError> {
             Err(BindSocketError::InUse { path: path.to_owned(), pid })
         }
         Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Ok(()),
-        Err(source) => Err(BindSocketError::Io { path: path.to_owned(), source }),
+        Err(source) => Err(match foreign_owner(path) {
+            Some(user) if source.kind() == io::ErrorKind::PermissionDenied => {
+                BindSocketError::ForeignSocket { path: path.to_owned(), user }
+            }
+            Some(_) | None => BindSocketError::Io { path: path.to_owned(), source },
+        }),
     }
+}
+
+/// Returns the owner of the file at `path`, if that is another user.
+fn foreign_owner(path: &Path) -> Option<String> {
+    let uid = Uid::from_raw(fs::symlink_metadata(path).ok()?.uid());
+    if uid == geteuid() {
+        return None;
+    }
+    let user = User::from_uid(uid).ok().flatten();
+    Some(user.map_or_else(|| uid.to_string(), |user| user.name))
 }
 
 /// Locks the file `<path>.lock`, and writes the id of this process into it.
 fn lock(path: &Path) -> Result<File, BindSocketError> {
-    let failed = |source| BindSocketError::Io { path: path.to_owned(), source };
-    let mut lock_path = path.as_os_str().to_owned();
-    lock_path.push(".lock");
+    let mut lock_path = path.to_owned();
+    lock_path.as_mut_os_string().push(".lock");
+    if let Some(user) = foreign_owner(&lock_path) {
+        // That user's agent may be running, which is the more useful thing to report.
+        if let Err(in_use @ BindSocketError::InUse { .. }) = check_stale(path) {
+            return Err(in_use);
+        }
+        return Err(BindSocketError::ForeignLock { lock: lock_path, user });
+    }
+    let failed = |error: io::Error| {
+        let text = format!("cannot use its lock {}: {error}", lock_path.display());
+        BindSocketError::Io { path: path.to_owned(), source: io::Error::new(error.kind(), text) }
+    };
     let mut options = File::options();
     // The id of the process that holds the lock stays readable until this one has it.
     options.read(true).write(true).create(true).truncate(false);
-    let mut lock = private::open(&mut options, Path::new(&lock_path)).map_err(failed)?;
+    let mut lock = private::open(&mut options, &lock_path).map_err(failed)?;
     match lock.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {

@@ -8,6 +8,7 @@ mod demo;
 mod hosts;
 mod limits;
 mod lists;
+mod locks;
 mod members;
 mod morning;
 mod newcomer;

@@ -28,7 +28,7 @@ pub fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     if metadata.is_file() && system::is_own(&metadata) {
         return Ok(file);
     }
-    let text = format!("{} is not a regular file of this user; remove it", path.display());
+    let text = format!("{} is not a regular file of this user", path.display());
     Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
 }
 
