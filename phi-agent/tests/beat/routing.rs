@@ -123,6 +123,28 @@ fn a_restarted_server_waits_for_its_port_and_the_commands_say_so() {
     until("it is listed", || list(&host, "").contains("db"));
 }
 
+/// Method: to the agent, a port without a server is the same as one that a firewall rejects.
+#[test]
+#[cfg(all(target_os = "linux", not(phi_portable)))]
+fn a_server_that_its_agent_cannot_reach_is_listed_after_the_advised_command() {
+    let host = Host::start();
+    let server = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let port = server.local_addr().expect("bound").port();
+    let _run = host.beat(&format!("--port {port} -- sleep"), "600");
+    host.until("up");
+    host.stays("up"); // meanwhile, the agent finds the port open
+    drop(server);
+    until("it is left out", || !list(&host, "").contains("db"));
+
+    let [status, _] = said(&host, "status");
+    let advice = status.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(advice.contains("firewall") && advice.contains("phi beat NAME --forget"), "{advice}");
+    assert_eq!(host.code("beat job --forget"), 0);
+    until("it is listed", || list(&host, "").contains("db"));
+    host.stays("up");
+    assert!(list(&host, "").contains("db"));
+}
+
 #[test]
 fn the_commands_say_which_server_of_a_pattern_flaps() {
     let host = Host::start();
