@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 use std::net::UdpSocket;
+use std::path::Path;
 use std::process::Command;
 use std::{env, thread};
 
@@ -15,6 +16,7 @@ pub(crate) enum Need {
     PidNamespaces,
     Python3,
     Root,
+    TimeZones,
     UserNamespaces,
 }
 
@@ -40,6 +42,7 @@ impl Need {
             Self::PidNamespaces => succeeds("unshare", &["-rpf", "--mount-proc", "true"]),
             Self::Python3 => succeeds("python3", &["-V"]),
             Self::Root => geteuid().is_root(),
+            Self::TimeZones => Path::new("/usr/share/zoneinfo/Asia/Tokyo").exists(),
             Self::UserNamespaces => succeeds("unshare", &["-rnm", "true"]),
         }
     }
