@@ -240,8 +240,8 @@ const SAMPLE_HEAD: &str = "\
 # Settings of phi. All hosts can share this file.
 #
 # Remove the # before a setting to change it. Then run:
-#   phi check-config            shows each value, and explains mistakes
-#   systemctl restart phi       or `reload`, if only `seeds`, `labels` or `log` has changed
+#   sudo -u phi phi check-config   explains mistakes, and finds files that the agent cannot read
+#   sudo systemctl restart phi     or `reload`, if only `seeds`, `labels` or `log` has changed
 ";
 
 /// Goal: the sample has each setting with its meaning and its default, and each line is legal.
