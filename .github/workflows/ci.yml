@@ -47,7 +47,10 @@ jobs:
 
   package:
     if: startsWith(github.ref, 'refs/tags/')
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        runner: [ubuntu-latest, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container: rust:1.95-bookworm
     steps:
@@ -55,7 +58,7 @@ jobs:
       - run: phi-agent/packaging/build
       - uses: actions/upload-artifact@v4
         with:
-          name: packages
+          name: packages-${{ runner.arch }}
           path: |
             target/package-deb/*.deb
             target/package-deb/*.tar.gz
@@ -71,9 +74,10 @@ jobs:
     steps:
       - uses: actions/download-artifact@v5
         with:
-          name: packages
-      - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md."
-      - run: gh release upload "$GITHUB_REF_NAME" --clobber ./*.deb ./*.tar.gz
+          pattern: packages-*
+          merge-multiple: true
+      # A published release may be immutable. This command uploads the files before it publishes.
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md." ./*.deb ./*.tar.gz
 
   controller:
     runs-on: ubuntu-latest
@@ -90,10 +94,10 @@ jobs:
 
   portable:
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 60
     container:
       image: rust:1.95-bookworm
-      options: --privileged --init # Wine runs in a network namespace
+      options: --privileged --init # Wine and QEMU run in network namespaces
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
