@@ -66,8 +66,11 @@ impl Advice {
         if false_verdicts_without_learning > 0 {
             defaults.false_verdicts = verdicts_with_learning(recordings);
         }
-        let advised =
-            if defaults.false_verdicts > 0 { Trial::of_longer_pause(worst, recordings)? } else { None };
+        let advised = if defaults.false_verdicts > 0 {
+            Trial::of_longer_pause(worst, recordings)?
+        } else {
+            None
+        };
         let simulated_s = six_digits(worst.length.as_secs_f64());
         Ok(Self { simulated_s, false_verdicts_without_learning, defaults, advised })
     }
@@ -75,7 +78,8 @@ impl Advice {
     /// Returns whether the defaults give false verdicts only until the agent has learnt the link.
     pub(super) fn is_learnt(&self) -> bool {
         let verdicts = self.defaults.false_verdicts;
-        (1..=VERDICTS_TO_LEARN).contains(&verdicts) && self.false_verdicts_without_learning > VERDICTS_TO_LEARN
+        (1..=VERDICTS_TO_LEARN).contains(&verdicts)
+            && self.false_verdicts_without_learning > VERDICTS_TO_LEARN
     }
 
     /// Returns the defaults, without any simulation.

@@ -151,6 +151,9 @@ mod tests {
             }
         }
         let from = |at| link.history_from(Duration::from_secs(at)).as_secs();
-        assert_eq!([60, 900, 1_123, 4_000, 5_000, 6_000].map(from), [0, 780, 1_000, 1_000, 2_000, 5_880]);
+        assert_eq!(
+            [60, 900, 1_123, 4_000, 5_000, 6_000].map(from),
+            [0, 780, 1_000, 1_000, 2_000, 5_880]
+        );
     }
 }

@@ -127,8 +127,11 @@ pub(crate) fn advice(
     }
     let peers = presets::Advice::find(&courses)?;
     let library = library::Advice::find(&courses, alarms_per)?;
-    let agent =
-        if too_coarse.is_some() { agent::Advice::untried()? } else { agent::Advice::find(&link, &whole)? };
+    let agent = if too_coarse.is_some() {
+        agent::Advice::untried()?
+    } else {
+        agent::Advice::find(&link, &whole)?
+    };
     let traces = || inputs.iter().map(|input| &input.trace);
     let pairs = || traces().flat_map(|it| it.arrivals.iter().zip(it.arrivals.iter().skip(1)));
     let silences = || pairs().map(|(a, b)| seconds(b.at.saturating_since(a.at)));

@@ -40,7 +40,9 @@ fn the_first_line_names_a_change_that_only_the_library_needs() {
 
 #[test]
 fn a_higher_level_is_slower_and_has_fewer_false_alarms() {
-    for (blackout, per_hour) in [(0, [0.0; 3]), (20, [100.0, 100.0, 0.0]), (70, [100.0, 100.0, 20.0])] {
+    for (blackout, per_hour) in
+        [(0, [0.0; 3]), (20, [100.0, 100.0, 0.0]), (70, [100.0, 100.0, 20.0])]
+    {
         let said = run_on(recording(blackout), "levels in").1;
         let row = said.lines().find(|line| line.starts_with("| radio")).expect(&said);
         let cells = row.split('|').filter_map(|cell| cell.trim().split_once(" s / "));

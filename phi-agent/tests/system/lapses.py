@@ -24,8 +24,9 @@ def repeated_blackouts(program: Path) -> Figures:
         time.sleep(8)
         for host in others:
             summary, report = host.output("phi"), host.output(f"phi status {bad.name}")
-            assert f"{bad.name} FLAPS" in summary and "silent 6 times" in summary, summary
+            assert f"{bad.name}  FLAPS" in summary and "silent 6 times" in summary, summary
             assert "9.25 s, because it has repeatedly fallen silent" in report, report
+            time.sleep(0.1)  # an observer answers the questions of one member only every 5 ms
             patience = host.ask(f"GET /v1/members/{bad.name}")["patience"]
             assert patience == {"length_s": 9.25, "reason": "lapses", "stall_s": None}, patience
         clean = others[1].ask(f"GET /v1/members/{others[0].name}")["patience"]
