@@ -29,6 +29,30 @@ fn each_clash_with_the_first_agent_shows_a_command_that_starts_a_second_one() {
 }
 
 #[test]
+fn the_curl_call_of_the_readme_gets_the_answer_that_it_shows() {
+    if Need::Curl.is_missing() {
+        return;
+    }
+    let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md"));
+    let readme = readme.expect("committed");
+    let mut lines = readme.lines().skip_while(|line| !line.starts_with("$ curl "));
+    let (call, shown) = (lines.next().expect("a call"), lines.next().expect("an answer"));
+    let shown: serde_json::Value = serde_json::from_str(shown).expect("JSON");
+
+    let one = Running::start("db1", &[]);
+    let _two = Running::start("db2", &["--seed", &one.addr()]);
+    assert_eq!(one.until("up", "name"), "db2");
+    let call = call.replace("/run/phi/phi.sock", &one.socket());
+    let output = Command::new("curl").args(&words(&call)[2..]).output().expect("it runs");
+    let answer: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    for key in ["name", "state", "suspicion"] {
+        assert_eq!(answer[key], shown[key], "{key}");
+    }
+    assert!(answer["phi"].is_f64() && shown["phi"].is_f64(), "{answer}");
+    assert_eq!(shown.as_object().expect("fields").len(), 4, "each field needs a check");
+}
+
+#[test]
 fn flags_work_before_and_after_the_subcommand() {
     let one = Running::start("one", &[]);
     one.addr();

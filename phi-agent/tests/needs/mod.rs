@@ -10,6 +10,7 @@ use nix::unistd::geteuid;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Need {
+    Curl,
     Iproute2,
     Ipv6,
     Nftables,
@@ -36,6 +37,7 @@ impl Need {
 
     fn is_met(self) -> bool {
         match self {
+            Self::Curl => succeeds("curl", &["-V"]),
             Self::Iproute2 => succeeds("ip", &["-V"]),
             Self::Ipv6 => UdpSocket::bind("[::1]:0").is_ok(),
             Self::Nftables => succeeds("nft", &["-v"]),
