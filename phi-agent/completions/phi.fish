@@ -64,9 +64,9 @@ complete -c phi -n "__fish_phi_using_subcommand services" -l socket -d 'Socket o
 complete -c phi -n "__fish_phi_using_subcommand services" -l available -d 'With --format hosts: list the instances that `phi available` lists, not those that are up'
 complete -c phi -n "__fish_phi_using_subcommand services" -l json -d 'Same as --format json'
 complete -c phi -n "__fish_phi_using_subcommand services" -s h -l help -d 'Print help'
-complete -c phi -n "__fish_phi_using_subcommand available" -l below -d 'Leave out those whose suspicion has reached this level; 2 is the first warning' -r
-complete -c phi -n "__fish_phi_using_subcommand available" -l floor -d 'If less than this percentage is usable, also list those that fail only their health check' -r
-complete -c phi -n "__fish_phi_using_subcommand available" -l label -d 'Show only those on hosts with this label' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l below -d 'Leave out the servers whose suspicion has reached this level; 2 is the first warning' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l floor -d 'If less than this percentage of the servers is usable, also list the servers that fail only their health check' -r
+complete -c phi -n "__fish_phi_using_subcommand available" -l label -d 'Show only the servers on hosts with this label' -r
 complete -c phi -n "__fish_phi_using_subcommand available" -l exec -d 'Run this handler with the list on its standard input, now and after each change' -r -F
 complete -c phi -n "__fish_phi_using_subcommand available" -l limit -d 'Kill a handler that runs longer than this' -r
 complete -c phi -n "__fish_phi_using_subcommand available" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
@@ -75,7 +75,7 @@ complete -c phi -n "__fish_phi_using_subcommand available" -l json -d 'Print the
 complete -c phi -n "__fish_phi_using_subcommand available" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand beat" -l while -d 'Health check: the service is up while this shell command succeeds' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l every -d 'Interval between heartbeats or health checks [default: 1s]' -r
-complete -c phi -n "__fish_phi_using_subcommand beat" -l grace -d 'Grace period: a service that is still starting, ended or late after its interval plus this time is down' -r
+complete -c phi -n "__fish_phi_using_subcommand beat" -l grace -d 'Extra time for the service to start, or to send its next heartbeat. After its interval plus this time, it is down' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l port -d 'TCP port of the service; other hosts probe it if this host or `phi beat` stops reporting' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l limit -d 'Health check timeout; a check that takes longer is killed and counts as failed' -r
 complete -c phi -n "__fish_phi_using_subcommand beat" -l ended-on -d 'Exit status of the check that means "ended", for example when a role moves to another host' -r
@@ -148,7 +148,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l interval -d 'Heartbeat i
 complete -c phi -n "__fish_phi_using_subcommand run" -l model -d 'Model that computes φ: calibrated or normal [default: calibrated]' -r -f -a "calibrated\t'Calibrated so that φ matches the observed rate of false positives'
 normal\t'The published formula, over a window of intervals'"
 complete -c phi -n "__fish_phi_using_subcommand run" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l false-alarms-per-day -d 'Maximum false positives per member per day, up to 24; replaces the threshold' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l false-alarms-per-day -d 'Set the threshold to the φ that a live member should reach this often per day, up to 24; this is no limit on false positives, because φ waits for 5 intervals at most' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l tolerate-pause -d 'How long other members may pause before this agent suspects them; it does not cover this host\'s own pauses [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
@@ -193,7 +193,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l interval -d 'He
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l model -d 'Model that computes φ: calibrated or normal [default: calibrated]' -r -f -a "calibrated\t'Calibrated so that φ matches the observed rate of false positives'
 normal\t'The published formula, over a window of intervals'"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l false-alarms-per-day -d 'Maximum false positives per member per day, up to 24; replaces the threshold' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l false-alarms-per-day -d 'Set the threshold to the φ that a live member should reach this often per day, up to 24; this is no limit on false positives, because φ waits for 5 intervals at most' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l tolerate-pause -d 'How long other members may pause before this agent suspects them; it does not cover this host\'s own pauses [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
