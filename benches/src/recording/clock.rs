@@ -16,7 +16,7 @@ const DAY_NS: i128 = 86_400 * SECOND_NS;
 const LEAP_YEAR: &str = " 2024";
 
 /// The formats of a date, each with text to append. A missing year may be a leap year.
-const FORMATS: [(&str, &str); 12] = [
+const FORMATS: [(&str, &str); 14] = [
     ("%Y %m %d", ""),
     ("%Y%m%d", ""),
     ("%d %m %Y", ""),
@@ -29,6 +29,8 @@ const FORMATS: [(&str, &str); 12] = [
     ("%d %b %y", ""),
     ("%b %d %Y", " 2023"),
     ("%b %d %Y", LEAP_YEAR),
+    ("%d %b %Y", " 2023"),
+    ("%d %b %Y", LEAP_YEAR),
 ];
 
 /// The zones of summer time whose names do not end in `DT`.
@@ -258,6 +260,7 @@ mod tests {
             ["03/04/2026 11:59:59 PM", "03/05/2026 12:00:00 AM"],
             ["12/04/26 23:59:59", "13/04/26 00:00:00"],
             ["Sat Feb 28 23:59:59 UTC 2026", "Sun Mar  1 00:00:00 UTC 2026"],
+            ["Sat 28 Feb 23:59:59", "Sun  1 Mar 00:00:00"],
             ["Mi 4. Mär 23:59:59", "Do 5. Mär 00:00:00"],
         ] {
             let mut clock = Clock::default();

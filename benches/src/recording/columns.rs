@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 
 use super::capture::{Capture, Echo};
 use super::cells::{is_date, is_missing, is_no_delay, number, values, without_key};
@@ -16,6 +16,7 @@ use super::names::{self, label, quoted};
 use super::options::Options;
 use super::roles::Roles;
 use super::split_stamp;
+use super::trend;
 use super::zones::Zones;
 
 /// The columns that are used.
@@ -45,13 +46,17 @@ struct Column {
     is_clock: bool,
     /// The cells of its time stamp, if that has a date or other parts in cells of their own.
     stamp: Option<Range<usize>>,
+    /// The flag that confirms it as a clock, if only its name speaks for that. Unix times and dates
+    /// need no such flag. But `time` is also ping's word for the round trip.
+    unconfirmed: Option<&'static str>,
 }
 
 impl Columns {
     pub(super) fn new(roles: &Roles, names: &[String], options: &Options) -> Self {
         let column = |index: usize| {
             let unit = names.get(index).and_then(|name| names::unit(name));
-            Column { index, name: label(names, index), unit, is_clock: false, stamp: None }
+            let name = label(names, index);
+            Column { index, name, unit, is_clock: false, stamp: None, unconfirmed: None }
         };
         Self {
             sequence: roles.sequence.map(column),
@@ -84,13 +89,23 @@ impl Columns {
             .filter(|info| values(rows, *info).any(|it| it.to_lowercase().contains("(ping)")));
         // A date is a whole stamp only if no other cell has its time.
         let has_time_of_day = rows.iter().take(1).flatten().any(|it| Stamp::find(it).is_some());
-        for column in [&mut self.sent, &mut self.arrival].into_iter().flatten() {
+        let clocks = [
+            (&mut self.sent, "--sent", options.sent.is_some()),
+            (&mut self.arrival, "--arrival", options.arrival.is_some()),
+        ];
+        for (column, flag, is_stated) in clocks {
+            let Some(column) = column else { continue };
             let first = values(rows, column.index).next().map(|text| plain(text, self.mark));
-            column.unit = options.unit.or(column.unit).or_else(|| Unit::of_epoch(&first?));
+            let epoch_unit = first.and_then(|first| Unit::of_epoch(&first));
+            column.unit = options.unit.or(column.unit).or(epoch_unit);
             let cells = || values(rows, column.index);
             column.is_clock = cells().any(|it| it.contains(':'))
                 || (!has_time_of_day && cells().any(|it| coarse::completed(it).is_some()));
             column.stamp = rows.iter().find_map(|row| split_stamp::cells(row, column.index));
+            let is_dated = |cell: &str| Stamp::find(cell).is_some_and(|stamp| stamp.has_date());
+            let has_dates = column.stamp.is_some() || cells().any(is_dated);
+            let is_confirmed = is_stated || has_dates || epoch_unit.is_some();
+            column.unconfirmed = (!is_confirmed).then_some(flag);
         }
         if let Some(delay) = &mut self.delay {
             let in_cells = values(rows, delay.index).find_map(|it| number(it)?.1);
@@ -164,7 +179,8 @@ impl Columns {
                         .map(Some)
                 } else {
                     let text = without_key(text).trim_start_matches('<');
-                    number_ns(&plain(text, self.mark), column.unit.unwrap_or(Unit::S)).map(Some)
+                    let time = number_ns(&plain(text, self.mark), column.unit.unwrap_or(Unit::S));
+                    time.map(Some).map_err(|error| column.with_choices(error))
                 }
             };
         let sent = time(&self.sent, |_| false)?;
@@ -228,6 +244,23 @@ impl Columns {
         })
     }
 
+    /// Returns why a column that was taken for a clock is none, if `beats` show that.
+    pub(super) fn false_clock(&self, beats: &[Beat]) -> Option<String> {
+        let refusal = |column: &Option<Column>, time: fn(&Beat) -> Option<i128>| {
+            let column = column.as_ref()?;
+            let flag = column.unconfirmed?;
+            let times = beats.iter().filter(|beat| !beat.is_lost).filter_map(time);
+            trend::is_missing(times).then(|| {
+                format!(
+                    "column `{}` does not look like a clock: it falls about as often as it rises.\n{}",
+                    column.name,
+                    trend::choices(&column.name, flag)
+                )
+            })
+        };
+        refusal(&self.arrival, Beat::time_ns).or_else(|| refusal(&self.sent, Beat::sent_ns))
+    }
+
     /// Returns why the time stamps of `beats` are too coarse to be read, if they are.
     pub(super) fn too_coarse(&self, beats: &[Beat], options: &Options) -> Option<String> {
         let has_delay = self.delay.is_some();
@@ -288,6 +321,20 @@ impl Columns {
             Some(format!("{role} `{name}`{}", if has_unit { &unit } else { "" }))
         });
         sequence.into_iter().chain(times).collect::<Vec<_>>().join(", ")
+    }
+}
+
+impl Column {
+    /// Extends the `error` about a cell. In a column of round trips, a word can be a lost probe.
+    fn with_choices(&self, error: anyhow::Error) -> anyhow::Error {
+        match self.unconfirmed {
+            Some(flag) => anyhow!(
+                "{error:#}. Column `{}` was taken for a clock.\n{}",
+                self.name,
+                trend::choices(&self.name, flag)
+            ),
+            None => error,
+        }
     }
 }
 

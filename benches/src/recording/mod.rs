@@ -42,6 +42,7 @@ pub(crate) mod series;
 mod sleep;
 mod split_stamp;
 pub(crate) mod table;
+mod trend;
 mod unused;
 mod windows;
 pub(crate) mod writer;

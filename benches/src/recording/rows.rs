@@ -88,7 +88,8 @@ impl<'a> Rows<'a> {
                 quoted(&column)
             );
         }
-        if let Some(refusal) = self.columns.too_coarse(beats, options) {
+        let false_clock = self.columns.false_clock(beats);
+        if let Some(refusal) = false_clock.or_else(|| self.columns.too_coarse(beats, options)) {
             bail!(refusal);
         }
         log.doubts.extend(self.columns.zones.doubt.take());

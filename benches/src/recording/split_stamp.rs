@@ -26,7 +26,8 @@ pub(super) fn cells(row: &[String], index: usize) -> Option<Range<usize>> {
         let text = row.get(start..*end).unwrap_or_default().join(" ");
         Stamp::find(&text).is_some_and(|stamp| stamp.zone_and_year().is_some())
     };
-    let end = (end + 1..=end + 2).find(has_year).unwrap_or(end);
+    // The zone and the year of `date` are in the same cell as the time, or in up to two more.
+    let end = (end..=end + 2).find(has_year).unwrap_or(end);
     Some(start..end).filter(|cells| cells.len() > 1)
 }
 

@@ -2,6 +2,7 @@
 #![expect(clippy::expect_used, reason = "a test may fail with a panic")]
 
 mod advice;
+mod clocks;
 mod columns;
 mod failures;
 mod files;
