@@ -28,8 +28,8 @@ const LINKS: [(&str, Duration); 2] = [
 ];
 
 /// The picture starts and ends this many seconds from the last heartbeat.
-const FIRST_S: i32 = -6;
-const LAST_S: i32 = 6;
+const FIRST_S: i32 = -5;
+const LAST_S: i32 = 7;
 
 /// The time between two values of φ, and the highest one that is drawn.
 const STEP: Duration = Duration::from_millis(10);
@@ -66,7 +66,7 @@ struct Verdict {
     after_s: String,
 }
 
-/// Both detectors, for the same peer.
+/// Both detectors with their defaults, for the same peer.
 struct Detectors {
     peers: Peers<()>,
     akka: AkkaDetector,
@@ -82,7 +82,7 @@ pub(super) fn draw() -> Result<String> {
 }
 
 fn panel((title, mean_delay): (&'static str, Duration)) -> Result<Panel> {
-    let akka = AkkaDetector::new(INTERVAL).with_acceptable_heartbeat_pause(Duration::ZERO)?;
+    let akka = AkkaDetector::new(INTERVAL);
     let mut detectors = Detectors { peers: Peers::responsive(INTERVAL), akka };
     let arrivals = arrivals(mean_delay);
     let last = *arrivals.last().context("there is no heartbeat")?;
@@ -170,7 +170,11 @@ fn both_detectors_wait_longer_on_the_jittery_link() {
 }
 
 #[test]
-fn only_the_detector_that_waits_outlasts_a_lost_heartbeat() {
-    let [peers, akka] = panel(LINKS[0]).expect("legal").curves;
-    assert_eq!([peers.false_alarms, akka.false_alarms], [0, HEARTBEATS / LOST_EVERY]);
+fn neither_detector_has_a_false_alarm_and_peers_decides_sooner() {
+    for link in LINKS {
+        let [peers, akka] = panel(link).expect("legal").curves;
+        assert_eq!([peers.false_alarms, akka.false_alarms], [0, 0]);
+        let verdict = |curve: Curve| curve.verdict.expect("it is in the picture").x;
+        assert!(verdict(peers) < verdict(akka));
+    }
 }

@@ -198,3 +198,33 @@ async fn a_borrowed_key_is_copied_only_for_a_new_peer() {
     }
     assert_eq!(COPIES.load(Ordering::Relaxed), 0);
 }
+
+/// Goal: the README's table of presets is right, and its failover keeps its minimum at any age.
+#[tokio::test(start_paused = true)]
+async fn a_punctual_hour_lowers_the_timeout_to_the_shortest_silence() {
+    let second = Duration::from_secs(1);
+    let patient = Config::for_interval(second).expect("valid");
+    let failover = patient.with_silence(15 * second, 30 * second).expect("valid");
+    let responsive = Config::responsive(second).expect("valid");
+    for (config, heartbeats, timeout_s) in [
+        (responsive, 1, 4.4),
+        (responsive, 3_600, 3.0),
+        (patient, 1, 28.0),
+        (patient, 3_600, 3.0),
+        (failover, 1, 28.0),
+        (failover, 3_600, 15.0),
+    ] {
+        let mut peers = Peers::with_config(config);
+        let mut ticks = interval(second);
+        for _ in 0..heartbeats {
+            ticks.tick().await;
+            peers.heartbeat("db-1");
+        }
+        let last = Instant::now();
+        assert_eq!(peers.changed().await, Change::Up("db-1"));
+        assert_eq!(peers.changed().await, Change::Down("db-1"));
+        let waited_s = last.elapsed().as_secs_f64();
+        // The table has two significant digits.
+        assert!((waited_s / timeout_s - 1.0).abs() < 0.02, "{waited_s} s, not {timeout_s} s");
+    }
+}
