@@ -13,7 +13,10 @@ from testbed import until
 # How long the clients go on after a fault.
 WINDOW_S = 20
 # Each phase of a flapping server lasts so long that a check sees it.
-PHASE_S = 2.5
+SICK_S = 2.5
+# Checks come once a second. With a cycle of whole seconds, all outages of a trial would begin equally
+# long before a check, and that one draw would decide the count. So three outages divide the second.
+HEALTHY_S = 2.5 + 1 / 3
 
 
 @dataclass(frozen=True)
@@ -59,9 +62,9 @@ def link_breaks(site: Site) -> None:
 
 def flap(site: Site, outages: int = 3) -> None:
     for _ in range(outages):
-        for is_sick in (True, False):
+        for is_sick, seconds in ((True, SICK_S), (False, HEALTHY_S)):
             site.set_sick(site.webs[0], is_sick=is_sick)
-            time.sleep(PHASE_S)
+            time.sleep(seconds)
 
 
 def answers_503(site: Site, which: int = 0) -> None:
