@@ -45,14 +45,16 @@ fn a_table_with_the_words_of_ping_in_its_cells_is_read() {
 }
 
 #[test]
-fn false_verdicts_in_parts_of_a_long_recording_name_its_whole_length() {
+fn counts_for_a_long_recording_say_whether_they_are_of_the_whole_or_of_parts() {
     let line = |seq: u32| {
         format!("[{}.01] 64 bytes from a: icmp_seq={seq} ttl=57 time=10 ms\n", 1_700_000_000 + seq)
     };
-    for (seconds, wanted) in [(7_201, "in the 12 worst five-minute parts of 2h"), (601, " in 10m")]
+    for (seconds, whole, parts) in
+        [(7_201, "2h", "the 12 worst five-minute parts of 2h"), (601, "10m", "10m")]
     {
         let log: String = (1..=seconds).filter(|seq| !(400..405).contains(seq)).map(line).collect();
         let (_, said, _) = run_on(log, "whatif in");
-        assert!(said.contains(&format!("{wanted}. The longest silence")), "{said}");
+        assert!(said.contains(&format!("once in {whole}. The longest silence")), "{said}");
+        assert!(said.contains(&format!("the live host once in {parts}")), "{said}");
     }
 }

@@ -56,7 +56,8 @@ fn delays_count_if_the_times_are_those_of_sending() {
     let facts = json_of(&table, "traces show in").to_string();
     let as_sent = json_of(table.replace("timestamp", "sent"), "traces show in").to_string();
     assert_eq!(facts.replace("timestamp", "sent"), as_sent);
-    assert!(run_on(&table, "whatif --trace in").1.starts_with("A change is needed."));
+    let said = run_on(&table, "whatif --trace in").1;
+    assert!(said.contains("a live host down\n2 times") && said.contains("delayed by up"), "{said}");
 }
 
 #[test]

@@ -144,7 +144,7 @@ pub struct MemberObservation {
     pub last_heartbeat: Option<Timestamp>,
     /// The mean time between its heartbeats.
     pub mean: Duration,
-    /// The spread of that time that the model assumes. It has a lower limit, so it is no measurement.
+    /// The spread of that time that the model assumes. It is no measurement of the jitter.
     pub std_dev: Duration,
     /// The number of intervals that both are computed from.
     pub samples: usize,

@@ -135,8 +135,9 @@ impl Detection {
         self
     }
 
-    /// Sets the threshold to the φ that the model expects a live member to reach `rate` times a day.
-    /// That is no limit on false alarms, because φ delays an accusation only to five intervals.
+    /// Sets the threshold to the φ that the model expects a live member to reach `rate` times a
+    /// day. That is no limit on false alarms, because φ holds an accusation back only until five
+    /// intervals of silence.
     ///
     /// # Errors
     ///

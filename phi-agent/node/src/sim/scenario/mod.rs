@@ -260,8 +260,8 @@ impl Scenario {
         if self.has_deploys() { hosts } else { SEEDS.min(self.nodes) }
     }
 
-    /// Returns this scenario with the size, the kind of partitions and the prelude that `seed` gives
-    /// it.
+    /// Returns this scenario with the size, the kind of partitions and the prelude that `seed`
+    /// gives it.
     pub(super) fn sized_by(&self, seed: u64) -> Cow<'_, Self> {
         let mut sized = self.with_drawn_size(seed);
         // A deploy replaces its pods, and so clears what was learnt about them.
