@@ -138,8 +138,8 @@ fn refusing(all: &[ServiceView]) -> Option<String> {
     let names = named(all, |service| service.port_refuses)?;
     Some(format!(
         "Refuses connections: {names}. The program runs, but gets no requests until its port \
-         accepts. If it no longer uses that port, correct `--port`. If a firewall blocks its host's \
-         own connections to the port, allow them, or run there: phi beat NAME --forget"
+         accepts. If it no longer uses that port, correct `--port`. If a firewall blocks its \
+         host's own connections to the port, allow them, or run there: phi beat NAME --forget"
     ))
 }
 

@@ -72,7 +72,7 @@ fn a_playbook_fails_if_no_agent_can_register_the_job() {
     assert!(!run_playbook(&host));
 }
 
-/// Method: these zones have no daylight saving time. The C library takes an unknown zone for UTC too.
+/// Method: Tokyo has no daylight saving time. An unknown zone means UTC, as in the C library.
 #[test]
 fn the_due_time_is_in_the_zone_that_tz_names() {
     if Need::TimeZones.is_missing() {
