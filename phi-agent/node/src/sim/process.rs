@@ -48,12 +48,17 @@ pub(super) fn wire_len(bytes: &[u8]) -> usize {
 
 /// Returns the byte that damage hits. In plaintext, damage hits only the header, but not its kind:
 /// a node would believe a damaged body.
-pub(super) fn damaged_place(roll: usize, bytes: &[u8]) -> usize {
+pub(super) fn damaged_place(roll: u64, bytes: &[u8]) -> usize {
     if is_sealed(bytes) {
-        return roll % bytes.len();
+        return below(roll, bytes.len());
     }
-    let place = roll % HEADER_LEN.min(bytes.len().max(1));
+    let place = below(roll, HEADER_LEN.min(bytes.len()));
     if place == 1 { 0 } else { place }
+}
+
+/// Turns a random number into one below `end`, or 0. The width of `usize` does not matter.
+pub(super) fn below(roll: u64, end: usize) -> usize {
+    usize::try_from(roll % end.max(1) as u64).unwrap_or(0)
 }
 
 /// Returns whether a datagram has a page of a table, or records.

@@ -14,7 +14,7 @@ use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
 use crate::sim::place::{Address, HostId, Place};
 use crate::sim::process::{
-    AROUND_BYTES, Outputs, Packet, Process, damaged_place, is_repair, wire_len,
+    AROUND_BYTES, Outputs, Packet, Process, below, damaged_place, is_repair, wire_len,
 };
 use crate::sim::workload::{Program, check, is_open};
 
@@ -351,13 +351,12 @@ impl World {
 fn damage_packet(packet: &mut Packet, damage: Damage) {
     let (Packet::Datagram(bytes) | Packet::Unreachable(bytes)) = packet else { return };
     if let Some(roll) = damage.flip {
-        let place = damaged_place(usize::try_from(roll >> 3).unwrap_or(0), bytes);
+        let place = damaged_place(roll >> 3, bytes);
         if let Some(byte) = bytes.get_mut(place) {
             *byte ^= 1 << (roll & 7);
         }
     }
     if let Some(roll) = damage.truncate {
-        let left = usize::try_from(roll).unwrap_or(0) % bytes.len().max(1);
-        bytes.truncate(left);
+        bytes.truncate(below(roll, bytes.len()));
     }
 }
