@@ -228,11 +228,12 @@ impl Member {
             self.history.account = self.history.account.min(Account::Others);
         }
         if let Some(watch) = &mut self.watch {
+            // The verdict has ended the watch, which has therefore not seen the silence end.
+            let has_survived = old.liveness == Liveness::Down && !change.has_restarted();
+            if has_survived && change.has_returned() {
+                watch.end_silence(heard_again.unwrap_or(now));
+            }
             if change.has_returned() {
-                // The verdict has ended the watch, so it has not seen the silence end.
-                if old.liveness == Liveness::Down && !change.has_restarted() {
-                    watch.end_silence(heard_again.unwrap_or(now));
-                }
                 watch.fault = None;
                 watch.resume(now);
             } else if change.is_renewed() {

@@ -197,9 +197,11 @@ fn long_hosts_with_lapses_that_die_together_get_no_longer_wait() {
 fn long_each_member_names_a_host_with_lapses_as_it_would_after_verdicts() {
     for seed in seeds(12) {
         let mut history = History::new(seed, 3..21);
-        let calm = [30.0, 30.0, 230.0][usize::try_from(seed % 3).unwrap()];
+        // The last blackouts are too rare for flapping, but often enough to learn from.
+        let (count, calm) =
+            [(12, 30.0), (5, 230.0), (4, 400.0)][usize::try_from(seed % 3).unwrap()];
         let seconds = if seed % 2 == 0 { 4.0..7.0 } else { 2.0..4.0 };
-        for _ in 0..(600.0_f64 / calm).min(12.0) as usize + 3 {
+        for _ in 0..count {
             history.blackouts(1, &[BAD], seconds.clone());
             history.now += calm;
         }
@@ -215,7 +217,7 @@ fn long_each_member_names_a_host_with_lapses_as_it_would_after_verdicts() {
         let is_fair =
             |key: &(usize, Option<usize>)| key.1 == Some(BAD) || named_without.contains_key(key);
         assert!(named.keys().all(is_fair), "seed {seed}: {named:?}");
-        if seconds.start >= 4.0 {
+        if seconds.start >= 4.0 && calm < 300.0 {
             assert_eq!(named.len(), history.nodes, "seed {seed}");
             let is_over = with.world.named.iter().any(|named| named.finding.is_over);
             assert!(

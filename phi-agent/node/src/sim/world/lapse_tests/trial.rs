@@ -5,12 +5,13 @@ use std::ops::Range;
 use std::time::Duration;
 
 use crate::findings::{Kind, Subject};
-use crate::proto::Node;
+use crate::proto::{Config, Node};
 use crate::sim::history::{Change, Moment, State};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 use crate::sim::world::{START, World};
+use crate::wire::Interval;
 
 pub(super) const USUAL: Duration = Duration::from_millis(3_250);
 const STEP: Duration = Duration::from_millis(50);
@@ -63,12 +64,12 @@ impl History {
     }
 
     pub(super) fn run(&self) -> Run {
-        self.start(self.scenario())
+        self.start(&self.scenario())
     }
 
     /// Runs the same history with agents that learn nothing from lapses.
     pub(super) fn run_without_rule(&self) -> Run {
-        self.start(self.scenario().without("lapses").unwrap())
+        self.start(&self.scenario().without("lapses").unwrap())
     }
 
     fn scenario(&self) -> Scenario {
@@ -78,14 +79,10 @@ impl History {
     }
 
     /// Returns a run that has reached the time of the next fault.
-    fn start(&self, scenario: Scenario) -> Run {
-        let mut world = World::new(&scenario, self.seed, true).without_checkers();
+    fn start(&self, scenario: &Scenario) -> Run {
+        let mut world = World::new(scenario, self.seed, true).without_checkers();
         if self.has_slow_host {
-            world.configure = |host, config| {
-                if host == SLOW_HOST {
-                    config.identity.interval = crate::wire::Interval::new(SLOW_INTERVAL).unwrap();
-                }
-            };
+            world.configure = slow_down;
         }
         world.run_until(START + Duration::from_secs_f64(self.now));
         Run { world }
@@ -94,6 +91,12 @@ impl History {
 
 pub(super) const SLOW_HOST: usize = 2;
 const SLOW_INTERVAL: Duration = Duration::from_secs(5);
+
+fn slow_down(host: usize, config: &mut Config) {
+    if host == SLOW_HOST {
+        config.identity.interval = Interval::new(SLOW_INTERVAL).unwrap();
+    }
+}
 
 pub(super) struct Run {
     pub(super) world: World,
@@ -169,9 +172,10 @@ impl Run {
     pub(super) fn named(&self) -> BTreeMap<(usize, Option<usize>), (Duration, Kind)> {
         let mut first = BTreeMap::new();
         for named in &self.world.named {
-            let host = match &named.finding.subject {
-                Subject::Host(who) => self.world.truth.home(who.id),
-                _ => None,
+            let host = if let Subject::Host(who) = &named.finding.subject {
+                self.world.truth.home(who.id)
+            } else {
+                None
             };
             first.entry((named.observer, host)).or_insert((named.at, named.finding.kind));
         }
