@@ -93,10 +93,12 @@ impl Node {
     }
 
     /// Returns the members for which that silence is a lapse, or will be one if it ends now. Only
-    /// warnings show the lapses of a member that this node does not watch.
+    /// warnings show the lapses of a member that this node does not watch. A member that keeps
+    /// stalling is left out, because it reports that cause itself.
     pub(crate) fn warned_lapses(&self, now: Timestamp) -> impl Iterator<Item = (&Member, Silence)> {
-        self.layers.warnings.history().warned().filter_map(move |id| {
-            let member = self.members.get(id).filter(|member| member.is_present())?;
+        let silent = self.layers.warnings.history().unexpectedly_silent(&self.members);
+        silent.filter(|member| member.is_present()).filter_map(move |member| {
+            let id = member.id;
             let silence = self.warned_silence(id, now)?;
             let is_lapse =
                 self.net.cx.silences.is_lapse(id, member.interval, &silence, self.config());

@@ -34,6 +34,13 @@ pub(super) fn is_enough_alone(watch: &Watch, table: &Table, net: &Transport) -> 
     is_unanswered && hears
 }
 
+/// Returns whether a warning that came after this `silence` was held back for a recent stall. That
+/// is how a member that is no observer knows of the stall.
+pub(super) fn has_excused_stall(silence: Duration, interval: Duration) -> bool {
+    // The length of the silence is rounded on its way. Other warnings come much sooner.
+    silence + interval / 10 >= interval * EXCUSED_MAX
+}
+
 /// Returns when so many `probes` count as unanswered.
 fn unanswered_at(probes: u32, watch: &Watch, net: &Transport) -> Option<Timestamp> {
     let probing = watch.probing()?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::doubt;
 use crate::ident::NodeId;
 use crate::proto::deadlines::Deadlines;
 use crate::proto::state::Liveness;
@@ -143,9 +144,17 @@ impl History {
         })
     }
 
-    /// Returns the members that have had a warning.
-    pub(crate) fn warned(&self) -> impl Iterator<Item = NodeId> {
-        self.recent.keys().copied()
+    /// Returns the members that have had a warning, unless the observers expected that silence
+    /// because of a recent stall.
+    pub(crate) fn unexpectedly_silent<'a>(
+        &'a self,
+        table: &'a Table,
+    ) -> impl Iterator<Item = &'a Member> {
+        self.recent.iter().filter_map(|(id, warned)| {
+            let member = table.get(*id)?;
+            let warned_after = warned.last_began - warned.silent_from;
+            (!doubt::has_excused_stall(warned_after, member.interval.get())).then_some(member)
+        })
     }
 
     /// Returns the silence of `id` until its last warning ended, or else until `now`.

@@ -228,6 +228,19 @@ fn long_each_member_names_a_host_with_lapses_as_it_would_after_verdicts() {
     }
 }
 
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_host_that_keeps_stalling_is_named_for_that_and_does_not_flap() {
+    for seed in seeds(8) {
+        let mut history = History::new(seed, 3..16);
+        history.repeat(6, "fault = 'pause', nodes = [0]", 4.0..5.0);
+        let run = history.run();
+        let kinds: BTreeSet<Kind> =
+            run.world.named.iter().map(|named| named.finding.kind).collect();
+        assert_eq!(kinds, [Kind::Stalling].into(), "seed {seed}");
+    }
+}
+
 /// Method: a host flaps from its third failure on.
 #[test]
 fn a_lapse_counts_once_even_if_it_ends_in_a_verdict_or_a_restart() {
