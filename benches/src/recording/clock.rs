@@ -210,7 +210,9 @@ fn wrapped(step: i128, assumed_year: &str) -> i128 {
 }
 
 fn readings(date: &str) -> Readings {
-    let words = date.trim_end_matches(['T', 't']).split(|sign: char| !sign.is_alphanumeric());
+    // The `T` of ISO 8601 follows the day. The `t` of `19 Oct` must stay.
+    let iso_date = date.strip_suffix(['T', 't']).filter(|rest| rest.ends_with(char::is_numeric));
+    let words = iso_date.unwrap_or(date).split(|sign: char| !sign.is_alphanumeric());
     let is_month = |word: &&str| strtime::parse("%b", word).is_ok();
     let words = words.take(12).filter_map(|word| {
         if is_digits(word) { Some(word) } else { word.get(..3).filter(is_month) }
@@ -250,6 +252,14 @@ mod tests {
         }
         for text in ["12:00", "25:00:00", "09:06:37+1:0", "09:06:37+é", "2024-13-45 09:06:37"] {
             assert_eq!(read(&mut Clock::default(), text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_day_is_a_date_before_and_after_each_month() {
+        for month in "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(' ') {
+            assert!(is_calendar_date(&format!("19 {month}")), "{month}");
+            assert!(is_calendar_date(&format!("{month} 19")), "{month}");
         }
     }
 

@@ -36,23 +36,26 @@ fn stamp(form: &str, unix_s: i64) -> String {
     Timestamp::from_second(unix_s).expect("in range").strftime(form).to_string()
 }
 
+/// Asserts that a log with one blackout at a random moment is read right, and without a doubt.
+fn assert_blackout_is_read(form: &str, [header, answered, lost]: [&str; 3], random: &mut Rng) {
+    let start_s = random.i64(1_600_000_000..1_800_000_000);
+    let (count, first_lost, losses) = (random.i64(60..120), random.i64(5..40), random.i64(1..9));
+    let row = |second: i64| {
+        let is_lost = (first_lost..first_lost + losses).contains(&second);
+        let layout = if is_lost { lost } else { answered };
+        layout.replace('@', &stamp(form, start_s + second)) + "\n"
+    };
+    let file = header.to_owned() + &(0..count).map(row).collect::<String>();
+    assert_eq!(read(&file, ""), json!([count - losses, (losses + 1) * 1_000, 0]), "{file}");
+}
+
 #[test]
 fn the_word_or_column_after_the_stamp_of_date_marks_losses() {
     for seed in 0..seeds(1, 10) {
         let mut random = Rng::with_seed(seed);
         for form in DATE_FORMS {
-            for [header, answered, lost] in LAYOUTS {
-                let start_s = random.i64(1_600_000_000..1_800_000_000);
-                let (count, first_lost, losses) =
-                    (random.i64(60..120), random.i64(5..40), random.i64(1..9));
-                let row = |second: i64| {
-                    let is_lost = (first_lost..first_lost + losses).contains(&second);
-                    let layout = if is_lost { lost } else { answered };
-                    layout.replace('@', &stamp(form, start_s + second)) + "\n"
-                };
-                let file = header.to_owned() + &(0..count).map(row).collect::<String>();
-                let wanted = json!([count - losses, (losses + 1) * 1_000, 0]);
-                assert_eq!(read(&file, ""), wanted, "{file}");
+            for layout in LAYOUTS {
+                assert_blackout_is_read(form, layout, &mut random);
             }
         }
     }
