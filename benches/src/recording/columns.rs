@@ -252,7 +252,8 @@ impl Columns {
             let times = beats.iter().filter(|beat| !beat.is_lost).filter_map(time);
             trend::is_missing(times).then(|| {
                 format!(
-                    "column `{}` does not look like a clock: it falls about as often as it rises.\n{}",
+                    "column `{}` does not look like a clock: it falls about as often as it \
+                     rises.\n{}",
                     column.name,
                     trend::choices(&column.name, flag)
                 )

@@ -6,7 +6,8 @@ use super::names::quoted;
 const TURNS_MIN: usize = 3;
 
 /// Returns whether `times` fall about as often as they rise. A clock keeps its direction, apart
-/// from a few reordered rows or restarts. Equal neighbours say nothing: they fit a coarse clock too.
+/// from a few reordered rows or restarts. Equal neighbours say nothing: a coarse clock has them
+/// too.
 pub(super) fn is_missing(times: impl Iterator<Item = i128> + Clone) -> bool {
     let steps = times.clone().zip(times.skip(1));
     let rises = steps.clone().filter(|(earlier, later)| later > earlier).count();

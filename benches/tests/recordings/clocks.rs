@@ -1,4 +1,4 @@
-//! Goal: a time stamp takes no cell that is not its own, and a measurement is not taken for a clock.
+//! Goal: a time stamp takes no cell that is not its own, and no measurement is taken for a clock.
 
 use fastrand::Rng;
 use jiff::Timestamp;
@@ -61,8 +61,8 @@ fn the_word_or_column_after_the_stamp_of_date_marks_losses() {
     }
 }
 
-/// Returns a table with a probe each second. Its `row` has `@` for the stamp, `#` for the number and
-/// `~` for the round trip.
+/// Returns a table with a probe each second. Its `row` has `@` for the stamp, `#` for the number
+/// and `~` for the round trip.
 fn round_trips(header: &str, row: &str, count: i64, random: &mut Rng) -> String {
     let (least_ms, decimals) = (random.f64() * 80.0 + 2.0, random.usize(0..4));
     let row = |number: i64| {
