@@ -244,7 +244,7 @@ impl Columns {
         })
     }
 
-    /// Returns why a column that was taken for a clock is none, if `beats` show that.
+    /// Returns an error message if `beats` show that a guessed clock column is not a clock.
     pub(super) fn false_clock(&self, beats: &[Beat]) -> Option<String> {
         let refusal = |column: &Option<Column>, time: fn(&Beat) -> Option<i128>| {
             let column = column.as_ref()?;

@@ -86,7 +86,7 @@ fn the_due_time_is_in_the_zone_that_tz_names() {
         let output = host.phi("status /job").env("TZ", zone).output().expect("it runs");
         let text = String::from_utf8(output.stdout).expect("text");
         let (_, shown) = text.split_once("its next heartbeat, by ").expect("a due time");
-        // Each answer converts the time anew, so two answers can differ by a moment.
+        // Each answer converts the time again, so two answers can differ by a moment.
         let is_shown = |error_s| {
             let time = due + jiff::SignedDuration::from_secs(error_s);
             shown.contains(&Offset::constant(hours).to_datetime(time).strftime("%H:%M").to_string())
