@@ -293,6 +293,11 @@ impl Detection {
         tolerated.saturating_add(interval * PATIENCE_QUARTERS / 4)
     }
 
+    /// Returns the most that stalls and lapses can stretch the patience to.
+    pub(crate) fn longest_patience(&self, interval: Interval) -> Duration {
+        self.patience(interval).saturating_add(timing::STRETCH_MAX.of(interval.get()))
+    }
+
     #[expect(clippy::expect_used, reason = "both are above 0 and below 10⁶")]
     fn default_threshold(&self) -> Threshold {
         let value = match self.model {
@@ -330,7 +335,7 @@ impl Detection {
     }
 }
 
-/// Returns the φ that stands for this many false alarms per day, or `None` if there is none.
+/// Converts false alarms per day to a threshold. Returns `None` if that φ is out of range.
 ///
 /// ```text
 /// φ = log₁₀(heartbeats per day / false alarms per day)

@@ -45,7 +45,7 @@ impl Patience {
             Stall::new(Staller::Member, declared)
         };
         let longest = own.max(declared);
-        let stretched = stretched(usual, promised, longest);
+        let stretched = stretched(config, promised, longest);
         // Without stalls, the patience is exactly the configured one.
         if longest.is_zero() || stretched <= usual {
             return Self { length: usual, stall: None };
@@ -55,7 +55,7 @@ impl Patience {
 
     /// Returns the patience with a member that is expected to have another such `lapse`.
     pub(super) fn after_lapses(self, config: &Config, promised: Interval, lapse: Duration) -> Self {
-        let length = stretched(config.detection.patience(promised), promised, lapse);
+        let length = stretched(config, promised, lapse);
         if length > self.length { Self { length, stall: None } } else { self }
     }
 
@@ -70,9 +70,8 @@ impl Patience {
 }
 
 /// Returns the patience that outlasts another such `stall`, as far as the limit allows.
-fn stretched(usual: Duration, promised: Interval, stall: Duration) -> Duration {
+fn stretched(config: &Config, promised: Interval, stall: Duration) -> Duration {
     let interval = promised.get();
     let wanted = timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
-    let most = usual.saturating_add(timing::STRETCH_MAX.of(interval));
-    wanted.min(most)
+    wanted.min(config.detection.longest_patience(promised))
 }

@@ -19,9 +19,10 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
     }
 }
 
-/// Records a stall that has just ended, before any datagram is read. Its end is no end of a lapse.
+/// Records a stall of this node that has just ended, before any datagram is read. Otherwise the
+/// gap that it leaves in a member's heartbeats could be taken for a lapse of that member.
 pub(crate) fn note_own_silence(cx: &mut Context) {
-    if lateness(cx) > timing::CREDIT.of(cx.me.interval()) {
+    if own_stall(cx).is_some() {
         cx.silences.record(cx.me.id(), cx.now);
     }
 }
@@ -31,8 +32,8 @@ pub(crate) fn note_own_silence(cx: &mut Context) {
 /// What did not arrive meanwhile is not their fault. What did arrive was handled before, with its
 /// true time of arrival.
 pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
-    let late = lateness(cx);
-    if late <= timing::CREDIT.of(cx.me.interval()) || !cx.has(Safeguard::PauseCredit) {
+    let Some(late) = own_stall(cx) else { return };
+    if !cx.has(Safeguard::PauseCredit) {
         return;
     }
     cx.outbox.stats_mut().stalls += 1;
@@ -53,9 +54,10 @@ pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
     }
 }
 
-/// Returns how late the next timer is. That shows for how long this process did not run.
-fn lateness(cx: &Context) -> Duration {
-    cx.timers.next().map_or(Duration::ZERO, |due| cx.since(due))
+/// Returns for how long this process did not run, if its next timer is over half an interval late.
+fn own_stall(cx: &Context) -> Option<Duration> {
+    let late = cx.since(cx.timers.next()?);
+    (late > timing::CREDIT.of(cx.me.interval())).then_some(late)
 }
 
 /// Returns whether the others may have declared this node down during a stall.

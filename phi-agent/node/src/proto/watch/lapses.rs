@@ -60,7 +60,7 @@ impl Silences {
         config: &Config,
     ) -> bool {
         let shortest = config.detection.patience(interval);
-        let longest = shortest.saturating_add(timing::STRETCH_MAX.of(interval.get()));
+        let longest = config.detection.longest_patience(interval);
         config.safeguards.has(Safeguard::Lapses)
             && (shortest..=longest).contains(&length(silence))
             && self.is_only(id, silence.start)
