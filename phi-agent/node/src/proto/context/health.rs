@@ -172,6 +172,12 @@ impl Health {
         self.standing == Standing::Connected && self.since <= then
     }
 
+    /// Returns whether this node is connected, but was cut off or not heard at some time after
+    /// `then`.
+    pub(crate) fn has_reconnected_after(&self, then: Timestamp) -> bool {
+        self.standing == Standing::Connected && self.since > then
+    }
+
     /// Records a new standing. Returns whether it has changed. A node that was cut off makes no
     /// accusations before `hold_until`.
     pub(crate) fn stand(

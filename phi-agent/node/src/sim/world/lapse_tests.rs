@@ -54,6 +54,31 @@ fn long_a_tolerated_blackout_causes_no_accusation_even_at_its_end() {
     }
 }
 
+/// Method: `CLEAN` stops hearing `BAD` shortly before the blackout, so `BAD` often accuses it just
+/// before it notices that it is cut off. The blackout ends at about the same time as its check of
+/// that accusation. Only a few runs in a hundred hit the last question.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_host_whose_link_returns_reports_no_healthy_host_as_down() {
+    let mut with_accusation = 0;
+    for seed in seeds(200) {
+        let mut history = History::new(seed, 4..8);
+        history.lasting("for = '10s', fault = 'delay', median = '10ms', sigma = 0.1, nodes = [0]");
+        history.lasting("for = '3s', fault = 'cut', from = [0], to = [1]");
+        history.now += history.draw(2.3..2.7);
+        history.blackouts(1, &[BAD], 5.0..6.5);
+        let run = history.run();
+        let about_others = |state| {
+            let mut reports = run.reports(state);
+            reports.retain(|report| report.subject != BAD);
+            reports
+        };
+        with_accusation += usize::from(!about_others(State::Suspect).is_empty());
+        assert_eq!(about_others(State::Down), [], "seed {seed}");
+    }
+    assert!(with_accusation >= 50, "only {with_accusation} runs had an accusation to check");
+}
+
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_clean_host_and_one_with_a_single_lapse_are_down_as_soon_as_ever() {
