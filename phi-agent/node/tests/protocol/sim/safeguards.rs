@@ -26,7 +26,7 @@ cases! {
     majority: protects_from_loss("calm-loss-30", 1, ONE_ACCUSER),
     refutation: meets_goals("pause-5s", 3),
     isolation: meets_goals("deaf-32", 3),
-    declared_stalls: meets_goals("slow-one-32", 20),
+    declared_stalls: helps_before_lapses("slow-one-32", 20),
     vouches: meets_goals("one-way-32", 3),
     refusals: meets_goals("kill-32", 3),
     suspects_abstain: meets_goals("partition-32", 5),
@@ -109,6 +109,17 @@ const THREE_BLACKOUTS: &str = "
         { at = '60s', for = '5s', fault = 'partition', nodes = [1] },
     ]";
 const THIRD_BLACKOUT_S: u64 = 60;
+
+/// Observers learn from two lapses, so only the declared stall can excuse the second pause.
+const TWO_PAUSES: &str = "
+    title = 'two pauses'
+    nodes = 5
+    duration = '55s'
+    fault = [
+        { at = '20s', for = '5s', fault = 'pause', nodes = [1] },
+        { at = '40s', for = '5s', fault = 'pause', nodes = [1] },
+    ]";
+const SECOND_PAUSE_S: u64 = 40;
 
 /// The only other member has nobody to confirm a silence that is just longer than the patience.
 const PAIR_PAUSES: &str = "
@@ -210,6 +221,16 @@ fn meets_goals(safeguard: &str, name: &str, seeds: u64) {
     assert!(is_met(&row(name), seeds), "{name} misses a goal with all safeguards");
     let without = row(name).without(safeguard).expect("a safeguard");
     assert!(!is_met(&without, seeds), "{name} meets its goals without {safeguard}");
+}
+
+/// Repeated stalls are lapses too, so the row needs only one of the two rules. The safeguard
+/// helps from the second stall on, and lapses from the third.
+fn helps_before_lapses(safeguard: &str, name: &str, seeds: u64) {
+    assert!(is_met(&row(name), seeds), "{name} misses a goal with all safeguards");
+    let without = row(name).without(safeguard).expect("a safeguard");
+    let without_both = without.without("lapses").expect("a safeguard");
+    assert!(!is_met(&without_both, seeds), "{name} meets its goals without {safeguard} and lapses");
+    spares_member_1_from(safeguard, SECOND_PAUSE_S, TWO_PAUSES);
 }
 
 /// Without the safeguard, the median of the row's first figure must be so many `times` higher.
