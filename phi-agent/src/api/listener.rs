@@ -77,6 +77,17 @@ pub enum BindSocketError {
         /// The path.
         path: PathBuf,
     },
+    /// The kernel reports an error.
+    #[error(
+        "cannot create the socket {}: {source}; choose another path with --socket",
+        path.display()
+    )]
+    Io {
+        /// The path.
+        path: PathBuf,
+        /// The error of the kernel.
+        source: io::Error,
+    },
     /// The lock next to the socket belongs to another user, whose agent may still run.
     #[error(
         "cannot use the lock {}: it belongs to the user {user}; run the agent as that user, or \
@@ -100,17 +111,6 @@ pub enum BindSocketError {
         path: PathBuf,
         /// The name of its owner, or the id if it has no name.
         user: String,
-    },
-    /// The kernel reports an error.
-    #[error(
-        "cannot create the socket {}: {source}; choose another path with --socket",
-        path.display()
-    )]
-    Io {
-        /// The path.
-        path: PathBuf,
-        /// The error of the kernel.
-        source: io::Error,
     },
 }
 
