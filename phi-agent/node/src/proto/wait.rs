@@ -145,7 +145,7 @@ reasons! {
         /// The verdict may come from across a partition: 0.5 η, and as long for one question.
         RecentVerdict = "recent-verdict",
         /// The verdict may be from before a partition healed: 0.5 η, or up to 5 s while other
-        /// members refute. Four questions of 0.5 η follow.
+        /// members refute. Four questions of 0.5 η follow, and again if the node was cut off.
         OldVerdict = "old-verdict",
     }
 }
