@@ -6,8 +6,8 @@ Run this file to test it.
 import json
 import math
 import re
-from collections import defaultdict
-from dataclasses import dataclass, field
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 FATAL = ("split-brain", "invariants", "determinism", "crash")
@@ -16,6 +16,8 @@ MUST_BE_TRACED = "false-failure"
 CAUSES = Path(__file__).resolve().parents[1] / "phi-agent/node/src/sim/known-seeds.txt"
 # A rate is clearly higher if chance alone would give so many findings less often than this.
 CHANCE_MAX = 0.01
+# The largest cluster of each row in the table by size. The last row has no limit.
+SIZE_LIMITS = (5, 15, 40)
 
 
 @dataclass(frozen=True)
@@ -23,6 +25,8 @@ class Finding:
     seed: int
     checker: str
     text: str
+    # The size of the cluster. Older records lack it.
+    nodes: int | None = None
 
 
 @dataclass(frozen=True)
@@ -35,6 +39,8 @@ class Batch:
     runs: int
     seconds: float
     findings: list[Finding]
+    # Some scenarios draw the size from the seed. Older records lack this. JSON needs text as keys.
+    runs_by_nodes: dict[str, int] = field(default_factory=dict)
 
     def describe(self, finding: Finding) -> str:
         replay = f"phi simulate {self.flags} --seed {finding.seed} --story"
@@ -112,6 +118,38 @@ def seeds_by_cause(batches: list[Batch], causes: list[Cause]) -> dict[tuple[str,
     return seeds
 
 
+def size_row(batch: Batch, nodes: int | None) -> tuple[int, str]:
+    """Returns the rank and the label of the row that counts a run of this size."""
+    if nodes is None:
+        # The flag is the size, or the maximum if the scenario draws one.
+        flag = re.search(r"--nodes (\d+)", batch.flags)
+        return (int(flag[1]), f"`{flag[0]}`") if flag else (0, "not recorded")
+    smallest = 1
+    for limit in SIZE_LIMITS:
+        if nodes <= limit:
+            return smallest, f"up to {limit}" if smallest == 1 else f"{smallest} to {limit}"
+        smallest = limit + 1
+    return smallest, f"over {SIZE_LIMITS[-1]}"
+
+
+def table_by_size(batches: list[Batch]) -> str:
+    """Small clusters run far more often, so the rate of a whole scenario hides that of large ones."""
+    runs: Counter[tuple[str, int, str]] = Counter()
+    violated: dict[tuple[str, int, str], set[int]] = defaultdict(set)
+    for batch in batches:
+        sizes: dict[int | None, int] = {int(size): count for size, count in batch.runs_by_nodes.items()}
+        for nodes, count in (sizes or {None: batch.runs}).items():
+            runs[(batch.scenario, *size_row(batch, nodes))] += count
+        for finding in batch.findings:
+            violated[(batch.scenario, *size_row(batch, finding.nodes))].add(finding.seed)
+    lines = ["| scenario | members | runs | with a violation |", "|---|---|---|---|"]
+    # A run that has crashed has a finding, but no size.
+    for row in sorted(runs.keys() | violated.keys()):
+        scenario, _rank, label = row
+        lines.append(f"| {scenario} | {label} | {runs[row]} | {len(violated[row])} |")
+    return "\n".join(lines)
+
+
 def judge(record: list[Batch], program: str, released: list[Batch], causes: list[Cause]) -> Verdict:
     """Rates are those of `program`. A finding of an earlier binary counts until it has a cause."""
     verdict = Verdict()
@@ -174,6 +212,21 @@ def test_only_its_seed_clears_a_false_failure() -> None:
     assert regressions("completeness", 2_000_000) == 0
 
 
+def test_violations_are_counted_by_size() -> None:
+    findings = [Finding(1, "late", "", 40), Finding(1, "traffic", "", 40), Finding(2, "late", "", 6)]
+    sizes = {"3": 90, "5": 10, "6": 7, "40": 2, "41": 1}
+    drawn = Batch("new", "a", "--nodes 41", 0, 110, 1, findings, sizes)
+    older = Batch("old", "b", "--nodes 12", 0, 9, 1, [Finding(3, "late", "")])
+    assert table_by_size([drawn, older, replace(older, flags="")]).splitlines()[2:] == [
+        "| a | up to 5 | 100 | 0 |",
+        "| a | 6 to 15 | 7 | 1 |",
+        "| a | 16 to 40 | 2 | 1 |",
+        "| a | over 40 | 1 | 0 |",
+        "| b | not recorded | 9 | 1 |",
+        "| b | `--nodes 12` | 9 | 1 |",
+    ]
+
+
 def test_each_known_symptom_quotes_a_text() -> None:
     for cause in read_causes(CAUSES.read_text()):
         for symptom in cause.symptoms:
@@ -184,4 +237,5 @@ def test_each_known_symptom_quotes_a_text() -> None:
 if __name__ == "__main__":
     test()
     test_only_its_seed_clears_a_false_failure()
+    test_violations_are_counted_by_size()
     test_each_known_symptom_quotes_a_text()
