@@ -91,7 +91,7 @@ impl Board {
         self.flaps.expire(now);
         // A tolerated lapse causes no event, neither at its verdict's time nor at its end.
         self.has_news |= self.flaps.note_lapses(node, now) > Some(self.last_update);
-        self.flaps.note_declared_stalls(node, now);
+        self.flaps.note_declared_stalls(node);
         self.has_news |= self.signs.update(node, now);
         let is_ending = |it: &Entry| !it.found.finding.is_over && now >= it.ends_at();
         let is_due = now >= self.last_update + STEADY.max(pause);
@@ -212,6 +212,7 @@ impl Board {
                 continue;
             }
             ended.push(finding.clone());
+            self.flaps.on_ended(finding);
             if !is_replaced {
                 self.signs.forget(finding.kind, links, now);
             }

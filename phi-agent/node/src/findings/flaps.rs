@@ -9,11 +9,12 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::evidence::Sign;
+use super::{Finding, Kind, Subject};
 use crate::ident::{Name, NodeId};
 use crate::proto::{Absent, Change, Event, Liveness, Majority, Member, MembersMax, Node, Standing};
 use crate::services::{ServiceObservation, ServiceReason, ServiceState};
-use crate::wire::Reason;
 use crate::wire::link_report::Ages;
+use crate::wire::{Cause, Reason};
 
 /// So many failures in this time are flapping.
 const FLAPS: usize = 3;
@@ -32,10 +33,19 @@ const DOUBTED: Duration = Duration::from_secs(15);
 pub(super) struct Flaps {
     hosts: BTreeMap<NodeId, Failures>,
     services: BTreeMap<(NodeId, Name), ServiceFailures>,
-    /// When each of these hosts last showed that it stalls.
-    stalled: BTreeMap<NodeId, Timestamp>,
+    /// The hosts that have shown that they stall. A lapse does not contradict that, because only
+    /// observers see its cause.
+    stalling: BTreeMap<NodeId, Stalling>,
     /// The start of each suspect. One that returns with another start has crashed.
     suspects: BTreeMap<NodeId, u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stalling {
+    Shown,
+    /// The host is down, and its kernel is silent too. It may be a paused virtual machine, which
+    /// declares its stall only when it is back.
+    Questioned,
 }
 
 #[derive(Debug, Default)]
@@ -86,16 +96,36 @@ impl Flaps {
                 failures.add(event.at - event.before);
             }
         }
-        let cause = event.cause.as_ref().filter(|_| is_down);
-        if cause.is_some_and(|cause| cause.reason == Reason::Silent && cause.host_answers) {
-            self.stalled.insert(event.id, event.at);
+        if let Some(cause) = event.cause.as_ref().filter(|_| is_down) {
+            self.on_verdict(event.id, cause);
         }
         let is_up = event.change == Change::State && event.liveness.is_present();
+        if is_up && self.stalling.get(&event.id) == Some(&Stalling::Questioned) {
+            self.stalling.remove(&event.id);
+        }
         // This host's own outage ends when it has both the connection and the majority again.
         let is_back = matches!(event.change, Change::Majority(it) if it.is_held())
             || event.change == Change::Standing(Standing::Connected) && has_majority;
         if is_up || is_back || event.change == Change::Restarted {
             self.hosts.entry(event.id).and_modify(|it| it.is_failing = false);
+        }
+    }
+
+    /// Records whether the `cause` of a verdict shows a stall, or contradicts one.
+    fn on_verdict(&mut self, id: NodeId, cause: &Cause) {
+        if cause.reason != Reason::Silent {
+            self.stalling.remove(&id);
+        } else if cause.host_answers {
+            self.stalling.insert(id, Stalling::Shown);
+        } else if let Some(stalling) = self.stalling.get_mut(&id) {
+            *stalling = Stalling::Questioned;
+        }
+    }
+
+    /// Forgets that a host stalls, when it has stopped flapping. Its next fault may be another one.
+    pub(super) fn on_ended(&mut self, finding: &Finding) {
+        if let (Kind::Flapping, Subject::Host(host)) = (finding.kind, &finding.subject) {
+            self.stalling.remove(&host.id);
         }
     }
 
@@ -130,21 +160,19 @@ impl Flaps {
 
     /// Reads the stalls that neighbours declare after an outage. A paused virtual machine shows
     /// only in this way, because its kernel is silent too.
-    pub(super) fn note_declared_stalls(&mut self, node: &Node, now: Timestamp) {
+    pub(super) fn note_declared_stalls(&mut self, node: &Node) {
         for id in self.hosts.keys() {
             let Some(watch) = node.member(*id).and_then(Member::active_watch) else { continue };
             let silence = watch.stall.saturating_add(watch.interval.get());
             if silence >= node.config().detection.patience(watch.interval) {
-                self.stalled.insert(*id, now);
+                self.stalling.insert(*id, Stalling::Shown);
             }
         }
     }
 
-    /// Returns whether a stall explains one of the last two failures of a host. The last one may
-    /// still go on, and not have shown its cause.
+    /// Returns whether a stall is the last known cause of the failures of a host.
     pub(super) fn is_stalling(&self, id: NodeId) -> bool {
-        let from = self.hosts.get(&id).and_then(|failures| failures.times.iter().nth_back(1));
-        from.is_some() && self.stalled.get(&id) >= from
+        self.stalling.contains_key(&id)
     }
 
     pub(super) fn on_service(&mut self, service: &ServiceObservation, now: Timestamp) {
@@ -167,7 +195,7 @@ impl Flaps {
 
     pub(super) fn expire(&mut self, now: Timestamp) {
         self.hosts.retain(|_, it| it.keep(now));
-        self.stalled.retain(|id, _| self.hosts.contains_key(id));
+        self.stalling.retain(|id, _| self.hosts.contains_key(id));
         // A planned outage may be long. The limit on services keeps room for those that fail.
         let has_room = 2 * self.services.len() < SERVICES_MAX;
         self.services.retain(|_, it| it.keep(now) || it.failed.is_failing && has_room);
