@@ -123,6 +123,7 @@ pub use config::{
     Arrivals, CLUSTER_DEFAULT, Config, Detection, FORGET_AFTER, MEMBERS_PER_ADDRESS, MembersMax,
     ModelKind, NodeConfigError, Observers, Places, Profile, Safeguard, Safeguards,
 };
+pub(crate) use context::Extension;
 pub use context::Patience;
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;

@@ -197,6 +197,11 @@ impl Majority {
     pub const fn is_held(self) -> bool {
         2 * self.present > self.known
     }
+
+    /// Returns how many of the present members can go before the majority is lost.
+    pub(crate) const fn spare(self) -> usize {
+        self.present.saturating_sub(self.known / 2 + 1)
+    }
 }
 
 #[cfg(test)]

@@ -149,6 +149,9 @@ pub struct Stats {
     pub warnings: u64,
     /// Warnings that this node has ignored or not passed on, because there were too many.
     pub dropped_warnings: u64,
+    /// Verdicts `down` that ended because the same process was heard again: false positives, and
+    /// partitions that have healed. Only those count during which this node had a majority.
+    pub refuted_verdicts: u64,
     /// Datagrams dropped, by reason. Reasons that never occurred are absent.
     pub dropped: BTreeMap<DropReason, u64>,
 }

@@ -85,7 +85,7 @@ reasons! {
         OwnStall = "own-stall",
         /// The member has declared a stall. That extends P by up to 6 η.
         DeclaredStall = "declared-stall",
-        /// The member has had two lapses within the last 3,600 η, and no other member is silent.
+        /// The member has had two lapses within the last 3,600 η, and few members are silent.
         /// That extends P by up to 6 η.
         Lapses = "lapses",
         /// φ is below the threshold. That counts until the silence has lasted 5 η.

@@ -13,8 +13,8 @@ use crate::engine::Stale;
 use crate::findings::Finding;
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
-    Config, Fault, Liveness, Majority, Member, Node, Patience, RecentWarnings, Standing, State,
-    Stats, Suspicion, UnknownKey, Watch,
+    Config, Extension, Fault, Liveness, Majority, Member, Node, Patience, RecentWarnings, Standing,
+    State, Stats, Suspicion, UnknownKey, Watch,
 };
 use crate::services::Listing;
 use crate::wire::{Cause, Labels, Refusal, Values};
@@ -134,6 +134,9 @@ pub struct MemberObservation {
     pub phi: Option<Phi>,
     /// How long it may be silent now before that counts.
     pub patience: Option<Patience>,
+    /// Whether its lapses are the reason why that is longer than usual.
+    #[doc(hidden)]
+    pub expects_lapses: bool,
     /// How long that is without stalls and lapses, also if this node does not observe it.
     pub usual_patience: Duration,
     /// The fault of the link to this member while the member is alive.
@@ -186,7 +189,8 @@ impl SelfObservation {
             observed: false,
             phi: None,
             patience: None,
-            usual_patience: Duration::ZERO,
+            expects_lapses: false,
+            usual_patience: self.config.detection.patience(identity.interval),
             fault: None,
             deadline: None,
             last_heartbeat: None,
@@ -230,6 +234,7 @@ impl MemberObservation {
         let last_record = node.records().get(member.id);
         let link = member.watch.as_deref();
         let detector = link.map(|link| &link.detector);
+        let timeout = node.timeout(member);
         Self {
             id: member.id,
             name: member.name.clone(),
@@ -249,7 +254,8 @@ impl MemberObservation {
             warnings: node.recent_warnings(member.id),
             observed: member.is_observed(),
             phi: member.phi(now),
-            patience: node.patience(member),
+            patience: timeout.map(Patience::from),
+            expects_lapses: timeout.is_some_and(|it| it.extension == Some(Extension::Lapses)),
             usual_patience: node.config().detection.patience(member.interval),
             fault: link.and_then(|link| link.fault),
             deadline: link.map(|link| {

@@ -293,6 +293,13 @@ impl Detection {
         tolerated.saturating_add(interval * PATIENCE_QUARTERS / 4)
     }
 
+    /// Returns how long an observer remembers the lapses of a member that promises `interval`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lapse_memory(interval: Duration) -> Duration {
+        timing::LAPSE_MEMORY.of(interval)
+    }
+
     /// Returns the most that stalls and lapses can stretch the patience to.
     pub(crate) fn longest_patience(&self, interval: Interval) -> Duration {
         self.patience(interval).saturating_add(timing::STRETCH_MAX.of(interval.get()))

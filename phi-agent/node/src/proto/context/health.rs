@@ -130,13 +130,12 @@ impl Health {
         neighbours.unanswering == neighbours.all && unheard > patience / 10 * ISOLATED_TENTHS
     }
 
-    /// Returns from when this node has had no contact for the silence timeout, `patience`. Each
-    /// input asks this, so the timeout is only computed if it is needed.
-    pub(crate) fn alone_from(&self, patience: impl FnOnce() -> Duration) -> Timestamp {
+    /// Returns from when this node has had no contact for the silence timeout, `patience`.
+    pub(crate) fn alone_from(&self, patience: Duration) -> Timestamp {
         match self.standing {
             Standing::Connected => Timestamp::MAX,
             // That is an early guess, which a short blackout of the whole network causes too.
-            Standing::CutOff => self.since + patience() / 10 * (10 - ISOLATED_TENTHS),
+            Standing::CutOff => self.since + patience / 10 * (10 - ISOLATED_TENTHS),
             Standing::NotHeard => self.since,
         }
     }

@@ -31,6 +31,7 @@ pub(crate) use leaving::Leaving;
 pub(crate) use myself::{Answer, Myself};
 pub(crate) use outbox::Outbox;
 pub use patience::Patience;
+pub(crate) use patience::{Extension, Timeout, outlasting};
 pub(crate) use timers::{Timer, Timers};
 #[cfg(feature = "sim")]
 pub(crate) use waits::WaitChange;
@@ -145,19 +146,33 @@ impl Context {
     }
 
     /// Returns the patience with the member that `watch` is for.
-    pub(crate) fn patience(&self, watch: &Watch) -> Patience {
-        Patience::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
+    pub(crate) fn patience(&self, watch: &Watch) -> Timeout {
+        Timeout::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
     }
 
     /// Returns how long this node waits before it accuses `id`: the patience, or longer after
     /// lapses. They delay only its own accusation, and not what it believes of others.
-    pub(crate) fn learnt_patience(&self, id: NodeId, watch: &Watch) -> Patience {
+    pub(crate) fn learnt_patience(&self, id: NodeId, watch: &Watch) -> Timeout {
         let patience = self.patience(watch);
-        match watch.lapses.expected(watch.interval, self.now) {
-            Some(lapse) if self.silences.is_only(id, watch.signs.last()) => {
-                patience.after_lapses(self.me.config(), watch.interval, lapse)
-            }
-            Some(_) | None => patience,
+        if self.expects_lapse(id, watch) {
+            patience.after_lapses(self.me.config(), watch.interval)
+        } else {
+            patience
+        }
+    }
+
+    /// Returns whether the silence of `id` since its last sign may be one more of its lapses.
+    fn expects_lapse(&self, id: NodeId, watch: &Watch) -> bool {
+        if !watch.lapses.are_repeated(watch.interval, self.now) {
+            return false;
+        }
+        let since = watch.signs.last();
+        if watch.seems_deaf(self.now) && !watch.seems_silent(self.now) {
+            // No warning reports deaf members. A minority that is not heard sees only its own
+            // neighbours turn deaf, and those can be few.
+            self.silences.is_only(id, since)
+        } else {
+            self.silences.is_one_of_few(id, since)
         }
     }
 

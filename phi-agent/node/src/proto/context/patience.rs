@@ -4,7 +4,7 @@
 //! patience = max(P, 1.2 η + 1.5 · longest stall of either side in the last 60 η) ≤ P + 6 η
 //! ```
 //!
-//! Before an accusation, a lapse that the observer expects counts like such a stall.
+//! Before an accusation, a member with repeated lapses gets that upper limit.
 
 use std::time::Duration;
 
@@ -23,7 +23,21 @@ pub struct Patience {
     pub stall: Option<Stall>,
 }
 
-impl Patience {
+/// The silence timeout with any reason. [`Patience`] is its public form, which cannot get a field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Timeout {
+    pub(crate) length: Duration,
+    pub(crate) extension: Option<Extension>,
+}
+
+/// Why a timeout is longer than usual.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Extension {
+    Stall(Stall),
+    Lapses,
+}
+
+impl Timeout {
     /// Returns how long a member may be silent before its silence counts. Stalls make it longer:
     /// this node's own ones, and those that the member declared.
     pub(super) fn of(
@@ -45,33 +59,51 @@ impl Patience {
             Stall::new(Staller::Member, declared)
         };
         let longest = own.max(declared);
-        let stretched = stretched(config, promised, longest);
+        let wanted = outlasting(longest, promised.get());
+        let stretched = wanted.min(config.detection.longest_patience(promised));
         // Without stalls, the patience is exactly the configured one.
         if longest.is_zero() || stretched <= usual {
-            return Self { length: usual, stall: None };
+            return Self { length: usual, extension: None };
         }
-        Self { length: stretched, stall: Some(stall) }
+        Self { length: stretched, extension: Some(Extension::Stall(stall)) }
     }
 
-    /// Returns the patience with a member that is expected to have another such `lapse`.
-    pub(super) fn after_lapses(self, config: &Config, promised: Interval, lapse: Duration) -> Self {
-        let length = stretched(config, promised, lapse);
-        if length > self.length { Self { length, stall: None } } else { self }
+    /// Returns the timeout for a member that is expected to have another lapse.
+    pub(super) fn after_lapses(self, config: &Config, promised: Interval) -> Self {
+        let length = config.detection.longest_patience(promised);
+        // A stall that asks for as much remains the reason, because it says more about the cause.
+        if length > self.length {
+            Self { length, extension: Some(Extension::Lapses) }
+        } else {
+            self
+        }
     }
 
-    /// Returns why it is longer than `usual`, if it is.
-    pub(crate) fn extension(&self, usual: Duration) -> Option<WaitReason> {
-        match self.stall.map(|stall| stall.of) {
-            Some(Staller::Observer) => Some(WaitReason::OwnStall),
-            Some(Staller::Member) => Some(WaitReason::DeclaredStall),
-            None => (self.length > usual).then_some(WaitReason::Lapses),
+    pub(crate) const fn stall(self) -> Option<Stall> {
+        match self.extension {
+            Some(Extension::Stall(stall)) => Some(stall),
+            Some(Extension::Lapses) | None => None,
         }
     }
 }
 
-/// Returns the patience that outlasts another such `stall`, as far as the limit allows.
-fn stretched(config: &Config, promised: Interval, stall: Duration) -> Duration {
-    let interval = promised.get();
-    let wanted = timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2);
-    wanted.min(config.detection.longest_patience(promised))
+impl From<Timeout> for Patience {
+    fn from(timeout: Timeout) -> Self {
+        Self { length: timeout.length, stall: timeout.stall() }
+    }
+}
+
+impl From<Extension> for WaitReason {
+    fn from(extension: Extension) -> Self {
+        match extension {
+            Extension::Stall(Stall { of: Staller::Observer, .. }) => Self::OwnStall,
+            Extension::Stall(Stall { of: Staller::Member, .. }) => Self::DeclaredStall,
+            Extension::Lapses => Self::Lapses,
+        }
+    }
+}
+
+/// Returns a silence that outlasts another such `stall`, with a margin.
+pub(crate) fn outlasting(stall: Duration, interval: Duration) -> Duration {
+    timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2)
 }

@@ -13,7 +13,7 @@ use crate::proto::send::{Transport, addresses, storm};
 use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::proto::wait::{Step, Wait, WaitReason};
-use crate::proto::watch::{Case, Schedule, Watch};
+use crate::proto::watch::{Case, Schedule, Watch, is_lapse};
 use crate::wire::Grounds;
 
 /// A node that has heard of so many members may be in a large cluster.
@@ -87,13 +87,13 @@ fn note_silence(id: NodeId, watch: &mut Watch, cx: &mut Context) {
         // This node may have no other neighbour, or only slower ones that do not seem silent yet.
         let lately = cx.now - timing::ISOLATED_SILENCE.of(watch.interval.get());
         if !cx.health.has_heard_since(lately) {
-            cx.silences.record(cx.me.id(), cx.now);
+            cx.silences.record_own(cx.now);
         }
     }
     if let Some(silence) = watch.lapses.take_ended()
-        && cx.silences.is_lapse(id, watch.interval, &silence, cx.me.config())
+        && is_lapse(&silence, id, watch.interval, &cx.silences, cx.me.config())
     {
-        watch.lapses.record(silence);
+        watch.lapses.record(silence.end);
     }
 }
 
@@ -146,7 +146,6 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     let others = charges.filter(|(accuser, _)| *accuser != net.cx.me.id());
     let others: Vec<Grounds> = others.map(|(_, charge)| charge.grounds).collect();
     let patience = net.cx.learnt_patience(id, watch);
-    let usual = net.cx.me.config().detection.patience(watch.interval);
     // A member that many others contact may have no address left for this node.
     let met = if member.is_met() {
         Wait { until: member.path.introduced, reason: WaitReason::Handshake }
@@ -159,7 +158,7 @@ fn case(id: NodeId, members: &Membership, net: &Transport) -> Option<Case> {
     let storm = is_spared.then(|| storm::spared_until(member, watch, members, net));
     Some(Case {
         patience: patience.length,
-        extension: patience.extension(usual),
+        extension: patience.extension.map(WaitReason::from),
         reachable: storm.map_or(met, |storm| met.or_later(storm)),
         storm_ends: storm.map_or(Timestamp::ORIGIN, |storm| storm.until),
         slack: net.slack_of(watch),

@@ -23,7 +23,7 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
 /// gap that it leaves in a member's heartbeats could be taken for a lapse of that member.
 pub(crate) fn note_own_silence(cx: &mut Context) {
     if own_stall(cx).is_some() {
-        cx.silences.record(cx.me.id(), cx.now);
+        cx.silences.record_own(cx.now);
     }
 }
 

@@ -61,7 +61,7 @@ fn sight(member: &Member, cx: &Context) -> Option<Sight> {
         last_heartbeat: watch.last_heartbeat().map(ago),
         phi: member.active_watch().map(|watch| Level::of(watch.detector.phi(cx.now))),
         patience: Span::of(patience.length),
-        stall: patience.stall,
+        stall: patience.stall(),
     })
 }
 

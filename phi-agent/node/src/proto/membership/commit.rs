@@ -135,7 +135,13 @@ impl Membership {
     ) -> Option<Transition> {
         let origin = Origin { now: net.cx.now, waited: net.cx.waited, is_reported };
         let was_open = self.get(id).is_some_and(|member| member.unconfirmed_claim().is_some());
+        let old_since = self.get(id)?.since;
         let change = self.table.apply(id, claim, origin)?;
+        // Without a majority since the verdict, this node may have been the one that was cut off.
+        let had_majority = self.quorum.held_since().is_some_and(|held| held <= old_since);
+        if change.refutes_verdict() && had_majority {
+            net.cx.outbox.stats_mut().refuted_verdicts += 1;
+        }
         self.tally.on_state(id, change.new.liveness);
         if was_open && change.is_renewed() {
             self.refuted_at = net.cx.now;

@@ -49,7 +49,7 @@ pub(crate) fn count_expires_at(members: &Membership, cx: &Context) -> Timestamp 
     let proved_since = proofs.current(terms).map(|proof| proof.since);
     let date = proved_since.or_else(|| proofs.last_answer());
     let date = date.filter(|_| needs_proof(terms, cx));
-    date.map_or(Timestamp::MAX, |date| (date + terms.lease).min(alone_from(members, cx)))
+    date.map_or(Timestamp::MAX, |date| (date + terms.lease).min(alone_from(cx)))
 }
 
 /// Returns how long a proof counts.
@@ -66,13 +66,17 @@ pub(crate) const fn is_collecting(members: &Membership) -> bool {
 /// Returns what the table says.
 fn listed(members: &Membership, cx: &Context) -> Majority {
     // A node that is cut off accuses no member, so its table still shows them all as up.
-    let others = if cx.now < alone_from(members, cx) { members.count(Liveness::Up) } else { 0 };
+    let others = if cx.now < alone_from(cx) { members.count(Liveness::Up) } else { 0 };
     Majority { present: 1 + others, known: known(members) }
 }
 
 /// Returns from when this node counts only itself, unless its standing changes.
-fn alone_from(members: &Membership, cx: &Context) -> Timestamp {
-    cx.health.alone_from(|| cx.isolation_timeout(members))
+///
+/// This takes the node's own timeout, not the shortest one among its neighbours. Otherwise one
+/// faster neighbour would cost it the majority in a blackout that its own settings tolerate.
+fn alone_from(cx: &Context) -> Timestamp {
+    let config = cx.me.config();
+    cx.health.alone_from(config.detection.patience(config.identity.interval))
 }
 
 fn known(members: &Membership) -> usize {
@@ -215,10 +219,11 @@ pub(crate) fn keep_up(members: &mut Membership, cx: &mut Context) {
     if !members.tally.proofs.is_proved(terms) {
         members.tally.proofs.conclude(terms); // fewer members may be known now
     }
+    cx.silences.set_spare(listed(members, cx).spare());
     if members.quorum.is_counted() {
         review(members, cx);
     }
-    if cx.now >= alone_from(members, cx) {
+    if cx.now >= alone_from(cx) {
         members.tally.void(cx.now);
     } else if !cx.health.is_connected_since(cx.now) {
         members.tally.poll.restart();

@@ -22,7 +22,7 @@ use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
-use crate::proto::context::{Context, Patience, Timer};
+use crate::proto::context::{Context, Patience, Timeout, Timer};
 use crate::proto::detect::{Relays, duties, probe, stalls};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
@@ -275,6 +275,11 @@ impl Node {
     /// Returns how long `member` may be silent now before that counts, if this node watches it.
     #[must_use]
     pub fn patience(&self, member: &Member) -> Option<Patience> {
+        self.timeout(member).map(Patience::from)
+    }
+
+    /// Returns the same as [`Self::patience`], with any reason.
+    pub(crate) fn timeout(&self, member: &Member) -> Option<Timeout> {
         member.active_watch().map(|watch| self.net.cx.learnt_patience(member.id, watch))
     }
 

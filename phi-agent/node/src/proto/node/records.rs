@@ -17,7 +17,7 @@ use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::proto::table::Member;
 use crate::proto::warnings::{RecentWarnings, Suspicion, Warnings};
-use crate::proto::watch::Silence;
+use crate::proto::watch::{Silence, is_lapse};
 use crate::wire::link_report::RoundTrip;
 use crate::wire::record::Content;
 use crate::wire::{Labels, Message};
@@ -100,9 +100,8 @@ impl Node {
         silent.filter(|member| member.is_present()).filter_map(move |member| {
             let id = member.id;
             let silence = self.warned_silence(id, now)?;
-            let is_lapse =
-                self.net.cx.silences.is_lapse(id, member.interval, &silence, self.config());
-            is_lapse.then_some((member, silence))
+            is_lapse(&silence, id, member.interval, &self.net.cx.silences, self.config())
+                .then_some((member, silence))
         })
     }
 

@@ -41,6 +41,11 @@ impl Transition {
         self.new.incarnation.start > self.old.incarnation.start
     }
 
+    /// Returns whether the process that was declared down is there after all.
+    pub(crate) fn refutes_verdict(self) -> bool {
+        self.old.liveness == Liveness::Down && self.has_returned() && !self.has_restarted()
+    }
+
     /// Returns whether all accusations are void. They are about an incarnation, and no member
     /// accuses one that is gone.
     pub(crate) fn ends_accusations(self) -> bool {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use crate::proto::context::outlasting;
 use crate::proto::send::Transport;
 use crate::proto::table::Table;
 use crate::proto::timing;
@@ -73,5 +74,5 @@ fn silence_after(stall: Duration, interval: Duration) -> Duration {
     if stall < timing::STALL.of(interval) {
         return timing::DOUBT_MIN.of(interval);
     }
-    timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2)
+    outlasting(stall, interval)
 }

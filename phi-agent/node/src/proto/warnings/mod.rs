@@ -8,8 +8,8 @@
 //!
 //! The second observer keeps loss on one link from causing warnings. No verdict about a member, no
 //! majority and no alert needs this layer, but the answer that a host has failed can wait for it.
-//! A warning also marks its member as silent, so another member's silence at that time is not
-//! learnt as a lapse. The layer sends nothing while all members are heard.
+//! A warning also marks its member as silent, and no silence is a lapse while many members are.
+//! The layer sends nothing while all members are heard.
 
 mod budget;
 mod doubt;

@@ -10,6 +10,7 @@ mod lapses;
 mod probing;
 mod schedule;
 mod signs;
+mod silences;
 mod turns;
 
 use std::time::Duration;
@@ -26,10 +27,11 @@ pub(crate) use accusing::Accusing;
 pub use counts::Counts;
 pub(crate) use duty::Duty;
 pub(crate) use gauge::{Gauge, Sighting};
-pub(crate) use lapses::{Lapses, Silence, Silences};
+pub(crate) use lapses::{Lapses, Silence, is_lapse};
 pub(crate) use probing::{ProbeWait, Probing};
 pub(crate) use schedule::{Case, PROBES_MIN, Schedule};
 pub(crate) use signs::Signs;
+pub(crate) use silences::Silences;
 pub(crate) use turns::free_turn;
 
 /// How long a member can answer that is asked now, if its round trip is not known.

@@ -2,17 +2,19 @@
 //!
 //! Method: draw sizes, lengths and moments, and compare with agents that lack the rule.
 
+mod several;
 mod trial;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::findings::Kind;
-use crate::proto::Standing;
+use crate::findings::{Hint, Kind};
+use crate::proto::{Profile, Standing};
 use crate::sim::history::State;
 use crate::sim::scenario::{Prelude, Scenario};
 use crate::sim::world::{START, World};
-use trial::{History, Run, SLOW_HOST, USUAL, seeds};
+use crate::wire::Interval;
+use trial::{History, Run, SLOW_HOST, USUAL, seeds, slow_down};
 
 const BAD: usize = 0;
 const CLEAN: usize = 1;
@@ -20,7 +22,7 @@ const CLEAN: usize = 1;
 /// Heartbeats have other phases after a verdict, so two runs of one history differ by up to this.
 const PHASE_S: f64 = 1.0;
 
-/// Returns a history in which `BAD` has had two lapses that teach the longest wait.
+/// Returns a history in which `BAD` has had two lapses.
 fn taught(seed: u64, sizes: std::ops::Range<usize>) -> History {
     let mut history = History::new(seed, sizes);
     history.blackouts(2, &[BAD], 5.5..7.0);
@@ -38,6 +40,20 @@ fn two_blackouts_teach_a_longer_wait_for_that_host_alone() {
     let longer: Vec<_> = waits.filter(|patience| patience.length > USUAL).collect();
     assert!(matches!(longer[..], [only] if only.stall.is_none()), "{longer:?}");
     assert!((8.2..9.5).contains(&run.time_until_down(BAD)));
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_short_lapses_teach_the_wait_for_a_long_one() {
+    for seed in seeds(8) {
+        let mut history = History::new(seed, 3..16);
+        for _ in 0..3 {
+            history.blackouts(2, &[BAD], 3.4..3.7);
+            history.blackouts(1, &[BAD], 7.0..7.9);
+        }
+        let verdicts = history.run().verdicts();
+        assert!(verdicts <= 2, "seed {seed}: {verdicts}");
+    }
 }
 
 /// Method: a deaf member would be suspect, so no member may become that.
@@ -123,7 +139,6 @@ fn long_other_silences_teach_nothing() {
         ("fault = 'host-death', nodes = [0]", 3.0..8.0),
         ("fault = 'away', within = '30s', nodes = [0]", 3.0..8.0),
         ("fault = 'partition', nodes = [0]", 9.5..30.0),
-        ("fault = 'partition', nodes = [0, 1]", 2.0..8.0),
         ("fault = 'deaf', nodes = [0]", 3.0..14.0),
         ("fault = 'cut'", 2.0..8.0),
     ];
@@ -144,7 +159,9 @@ fn long_an_observer_learns_nothing_from_its_own_stalls_and_blackouts() {
     for seed in seeds(12) {
         let new_history = || {
             let mut history = History::new(seed, 3..7);
-            history.has_slow_host = seed % 2 == 0;
+            if seed % 2 == 0 {
+                history.configure = slow_down;
+            }
             history
         };
         for keys in &own {
@@ -171,50 +188,6 @@ fn a_restart_clears_the_memory() {
     assert_eq!(history.run().learnt(), [BAD].into());
     history.repeat(1, "fault = 'host-death', nodes = [0]", 4.0..6.0);
     assert_eq!(history.run().learnt(), BTreeSet::new());
-}
-
-/// Method: most hosts of the larger side have had lapses. Half of the partitions only keep that
-/// side from hearing the smaller one.
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_a_minority_loses_its_majority_as_soon_as_without_lapses() {
-    for seed in seeds(16) {
-        let mut history = History::new(seed, if seed % 4 < 2 { 4..9 } else { 9..31 });
-        let nodes = history.nodes;
-        let minority = 2 + history.rng.below(nodes / 2 - 1);
-        let larger_side = minority..nodes.min(minority + 6);
-        for host in larger_side.clone() {
-            history.blackouts(2, &[host], 5.0..7.0);
-        }
-        let (smaller, larger) = (format!("'0..{minority}'"), format!("'{minority}..{nodes}'"));
-        history.lasting(&if seed % 2 == 0 {
-            format!("fault = 'partition', nodes = {smaller}")
-        } else {
-            format!("fault = 'cut', from = {smaller}, to = {larger}")
-        });
-        let runs = [history.run(), history.run_without_rule()];
-        assert_eq!(runs[0].learnt(), larger_side.collect(), "seed {seed}");
-        let has_lost = |run: &Run| (0..minority).all(|host| !run.node(host).majority().is_held());
-        let [with, without] = runs.map(|mut run| run.time_until(has_lost));
-        assert!(with <= without + 0.25, "seed {seed}: {with} s instead of {without} s");
-    }
-}
-
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_hosts_with_lapses_that_die_together_get_no_longer_wait() {
-    for seed in seeds(6) {
-        let mut history = taught(seed, 5..31);
-        history.blackouts(2, &[CLEAN], 5.5..7.0);
-        history.lasting("fault = 'host-death', nodes = [0, 1]");
-        let [with, without] = [history.run(), history.run_without_rule()].map(|mut run| {
-            let ids = run.world.ids();
-            let is_gone =
-                |run: &Run, host: usize| !run.node(2).member(ids[host]).unwrap().is_present();
-            run.time_until(|run| is_gone(run, BAD) && is_gone(run, CLEAN))
-        });
-        assert!(with <= without + 0.25, "seed {seed}: {with} s instead of {without} s");
-    }
 }
 
 #[test]
@@ -266,6 +239,55 @@ fn long_a_host_that_keeps_stalling_is_named_for_that_and_does_not_flap() {
     }
 }
 
+/// Method: the pauses are too far apart to excuse each other, so only the first two end in a
+/// verdict. Most members are no observers. Then the host's link fails, at once or after a calm.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_all_members_say_that_a_host_stalls_until_a_verdict_or_a_calm_ends_that() {
+    for seed in seeds(4) {
+        let mut history = History::new(seed, 10..16);
+        let assert_hint = |history: &History, expected| {
+            let run = history.run();
+            for host in 1..history.nodes {
+                let findings = run.findings(host);
+                let flapping = findings.iter().find(|finding| finding.kind == Kind::Flapping);
+                assert_eq!(flapping.unwrap().hint, expected, "seed {seed}: n{host}");
+            }
+        };
+        for _ in 0..5 {
+            history.now += 70.0;
+            history.repeat(1, "fault = 'pause', nodes = [0]", 5.0..6.0);
+        }
+        assert_hint(&history, Some(Hint::Stalls));
+        history.now += 70.0;
+        if seed % 2 == 0 {
+            history.blackouts(1, &[BAD], 12.0..15.0);
+        } else {
+            // The last pauses are still counted, although the finding is over.
+            history.now += 430.0;
+            assert_eq!(history.run().findings(CLEAN).len(), 0, "seed {seed}");
+            history.blackouts(3, &[BAD], 5.0..6.0);
+        }
+        assert_hint(&history, None);
+    }
+}
+
+/// Method: `BAD` is cut off, and a minority then declares healthy members down.
+#[test]
+fn only_a_member_with_a_majority_counts_a_verdict_that_the_same_process_refutes() {
+    let refuted = |history: &History| {
+        let run = history.run();
+        (0..5).map(|host| run.node(host).stats().refuted_verdicts).collect::<Vec<_>>()
+    };
+    let mut history = History::new(0, 5..6);
+    history.repeat(1, "fault = 'host-death', nodes = [0]", 11.0..12.0);
+    assert_eq!(refuted(&history), [0; 5], "that verdict was true");
+    history.blackouts(1, &[BAD], 5.0..6.0);
+    assert_eq!(refuted(&history), [0, 1, 1, 1, 1]);
+    history.blackouts(1, &[0, 1], 12.0..13.0);
+    assert_eq!(refuted(&history), [0, 1, 3, 3, 3]);
+}
+
 /// Method: a host flaps from its third failure on.
 #[test]
 fn a_lapse_counts_once_even_if_it_ends_in_a_verdict_or_a_restart() {
@@ -286,16 +308,35 @@ fn a_lapse_counts_once_even_if_it_ends_in_a_verdict_or_a_restart() {
 fn long_a_slow_host_that_loses_its_link_is_cut_off_and_blames_no_other() {
     for seed in seeds(24) {
         let mut history = History::new(seed, 3..13);
-        history.has_slow_host = true;
+        history.configure = slow_down;
         history.now = history.draw(30.0..40.0);
         history.lasting("for = '8s', fault = 'partition', nodes = [2]");
         let mut run = history.run();
         let is_cut_off = |run: &Run| run.node(SLOW_HOST).standing().0 == Standing::CutOff;
         let time = run.time_until(is_cut_off);
-        let time = time + run.time_until(|run| !run.node(SLOW_HOST).majority().is_held());
-        assert!(time < 6.0, "seed {seed}: it counts only itself after {time} s");
+        assert!(time < 6.0, "seed {seed}: it is cut off after {time} s");
+        assert!(!run.node(SLOW_HOST).may_judge(), "seed {seed}");
         run.world.run_until(run.world.now + Duration::from_secs(30));
         assert_eq!(run.reports(State::Down), [], "seed {seed}");
+    }
+}
+
+/// Method: all hosts but one have the profile `lan`, which tolerates a blackout of 2 s.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_faster_neighbour_costs_no_host_its_majority_in_a_tolerated_blackout() {
+    for seed in seeds(8) {
+        let mut history = History::new(seed, 5..6);
+        history.configure = |host, config| {
+            if host == CLEAN {
+                config.identity.interval = Interval::new(Profile::Local.interval()).unwrap();
+                config.detection = Profile::Local.detection();
+            }
+        };
+        history.blackouts(8, &[BAD], 1.9..2.0);
+        history.begin().follow_until(history.now, |run| {
+            assert!(run.node(BAD).majority().is_held(), "seed {seed}: {:?}", run.world.now);
+        });
     }
 }
 
@@ -305,7 +346,7 @@ fn long_a_slow_host_that_loses_its_link_is_cut_off_and_blames_no_other() {
 fn long_no_member_adopts_what_a_fast_host_says_while_it_has_lost_its_link() {
     for seed in seeds(12) {
         let mut history = History::new(seed, 4..8);
-        history.has_slow_host = true;
+        history.configure = slow_down;
         history.now = history.draw(30.0..40.0);
         history.lasting("for = '12s', fault = 'partition', nodes = [0]");
         let mut run = history.run();

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::findings::{Kind, Subject};
+use crate::findings::{Finding, Kind, Subject};
 use crate::proto::{Config, Node};
+use crate::services::verdict::Who;
 use crate::sim::history::{Change, Moment, State};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
@@ -14,6 +15,8 @@ use crate::sim::world::{START, World};
 use crate::wire::Interval;
 
 pub(super) const USUAL: Duration = Duration::from_millis(3_250);
+/// When a cluster has formed, some time before the first fault.
+const FORMED_S: f64 = 10.0;
 const STEP: Duration = Duration::from_millis(50);
 
 /// Returns so many seeds. `PHI_SEED` chooses another batch of them.
@@ -27,8 +30,8 @@ pub(super) struct History {
     pub(super) nodes: usize,
     /// When the next fault begins (s).
     pub(super) now: f64,
-    /// Whether `SLOW_HOST` has an interval of 5 s.
-    pub(super) has_slow_host: bool,
+    /// Changes the settings of a host.
+    pub(super) configure: fn(usize, &mut Config),
     pub(super) rng: SimRng,
     faults: Vec<String>,
 }
@@ -37,7 +40,7 @@ impl History {
     pub(super) fn new(seed: u64, sizes: Range<usize>) -> Self {
         let mut rng = SimRng::new(seed, 0);
         let nodes = sizes.start + rng.below(sizes.len());
-        Self { seed, nodes, now: 15.0, has_slow_host: false, rng, faults: Vec::new() }
+        Self { seed, nodes, now: 15.0, configure: |_, _| {}, rng, faults: Vec::new() }
     }
 
     pub(super) fn draw(&mut self, seconds: Range<f64>) -> f64 {
@@ -63,13 +66,36 @@ impl History {
         self.repeat(times, &format!("fault = 'partition', nodes = {hosts:?}"), seconds);
     }
 
+    /// Lets each of these `hosts` have two lapses, one host after the other.
+    pub(super) fn teach(&mut self, hosts: Range<usize>) {
+        for host in hosts {
+            self.blackouts(2, &[host], 5.0..7.0);
+        }
+    }
+
+    /// Adds a blackout of each host's own link. They begin within two seconds, and so overlap.
+    pub(super) fn overlapping_blackouts(&mut self, hosts: Range<usize>) {
+        let began = self.now;
+        for host in hosts {
+            self.now = began + self.draw(0.0..2.0);
+            self.blackouts(1, &[host], 4.0..7.0);
+        }
+        self.now = began + 25.0;
+    }
+
+    /// Returns a run that has reached the time of the next fault.
     pub(super) fn run(&self) -> Run {
-        self.start(&self.scenario())
+        self.start(&self.scenario(), self.now)
+    }
+
+    /// Returns a run that is about to have the first fault.
+    pub(super) fn begin(&self) -> Run {
+        self.start(&self.scenario(), FORMED_S)
     }
 
     /// Runs the same history with agents that learn nothing from lapses.
     pub(super) fn run_without_rule(&self) -> Run {
-        self.start(&self.scenario().without("lapses").unwrap())
+        self.start(&self.scenario().without("lapses").unwrap(), self.now)
     }
 
     fn scenario(&self) -> Scenario {
@@ -78,13 +104,10 @@ impl History {
         Scenario::parse("test", &text).unwrap()
     }
 
-    /// Returns a run that has reached the time of the next fault.
-    fn start(&self, scenario: &Scenario) -> Run {
+    fn start(&self, scenario: &Scenario, until_s: f64) -> Run {
         let mut world = World::new(scenario, self.seed, true).without_checkers();
-        if self.has_slow_host {
-            world.configure = slow_down;
-        }
-        world.run_until(START + Duration::from_secs_f64(self.now));
+        world.configure = self.configure;
+        world.run_until(START + Duration::from_secs_f64(until_s));
         Run { world }
     }
 }
@@ -92,7 +115,7 @@ impl History {
 pub(super) const SLOW_HOST: usize = 2;
 const SLOW_INTERVAL: Duration = Duration::from_secs(5);
 
-fn slow_down(host: usize, config: &mut Config) {
+pub(super) fn slow_down(host: usize, config: &mut Config) {
     if host == SLOW_HOST {
         config.identity.interval = Interval::new(SLOW_INTERVAL).unwrap();
     }
@@ -129,6 +152,58 @@ impl Run {
         })
     }
 
+    /// Runs until the last host lists none of these `hosts` as present.
+    pub(super) fn time_until_all_down(&mut self, hosts: Range<usize>) -> f64 {
+        let ids = self.world.ids();
+        self.time_until(|run| {
+            let node = run.node(ids.len() - 1);
+            ids[hosts.clone()].iter().all(|id| !node.member(*id).unwrap().is_present())
+        })
+    }
+
+    /// Runs until none of these `hosts` has a majority.
+    pub(super) fn time_until_outvoted(&mut self, hosts: Range<usize>) -> f64 {
+        self.time_until(|run| hosts.clone().all(|host| !run.node(host).majority().is_held()))
+    }
+
+    /// Runs until `second`, and calls `check` after each step.
+    pub(super) fn follow_until(&mut self, second: f64, mut check: impl FnMut(&mut Self)) {
+        while self.world.now < START + Duration::from_secs_f64(second) {
+            self.world.run_until(self.world.now + 2 * STEP);
+            check(self);
+        }
+    }
+
+    /// Gives each host some services that stay up.
+    pub(super) fn start_services(&mut self) {
+        for host in 0..self.world.hosts.len() {
+            self.world.with_process(HostId::new(host), |process, now, outputs| {
+                process.change_record(1, now, outputs);
+            });
+        }
+    }
+
+    /// Returns whether `observer` says that a service of `host` has failed.
+    pub(super) fn has_failed(&mut self, observer: usize, host: usize) -> bool {
+        let who = Who {
+            host: format!("n{host}").parse().ok(),
+            service: format!("{:032}", 0).parse().ok(),
+        };
+        let mut has_failed = false;
+        self.world.with_process(HostId::new(observer), |process, now, outputs| {
+            has_failed = process.has_failed(&who, now, outputs);
+        });
+        has_failed
+    }
+
+    /// Returns the findings of `host` that are not over.
+    pub(super) fn findings(&self, host: usize) -> Vec<Finding> {
+        let process = self.world.process(HostId::new(host)).unwrap();
+        let mut findings = process.engine().findings().findings();
+        findings.retain(|finding| !finding.is_over);
+        findings
+    }
+
     pub(super) fn time_until_level(&mut self, subject: usize, level: f64) -> f64 {
         let id = self.world.hosts[subject].id;
         self.time_until(|run| {
@@ -141,13 +216,17 @@ impl Run {
 
     /// Returns the hosts for which any member has learnt a longer wait.
     pub(super) fn learnt(&self) -> BTreeSet<usize> {
-        let hosts = self.world.hosts.iter().filter_map(|host| host.process.as_ref());
+        self.learnt_by(0..self.world.hosts.len())
+    }
+
+    pub(super) fn learnt_by(&self, observers: Range<usize>) -> BTreeSet<usize> {
+        let hosts = self.world.hosts[observers].iter().filter_map(|host| host.process.as_ref());
         let members = hosts.flat_map(|process| process.node().members());
         let learnt = members.filter(|member| {
             // A time at which all lapses of a run are recent.
             let now = phi_core::Timestamp::ORIGIN;
             let watch = member.watch.as_ref();
-            watch.is_some_and(|watch| watch.lapses.expected(watch.interval, now).is_some())
+            watch.is_some_and(|watch| watch.lapses.are_repeated(watch.interval, now))
         });
         learnt.map(|member| self.world.truth.home(member.id).unwrap()).collect()
     }
