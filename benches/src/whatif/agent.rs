@@ -1,5 +1,6 @@
 //! Finds settings for the agent, by running its protocol in the simulator over a recorded link.
 
+use std::io::{self, Write as _};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -21,8 +22,8 @@ const REPLAYS: u32 = 3;
 /// A longer recording takes too long for that, and has each phase many times anyway.
 const LONG: Duration = Duration::from_secs(4 * 3_600);
 
-/// Two lapses teach the agent. If both were short, a long one can still cause a third verdict.
-const VERDICTS_TO_LEARN: usize = 3;
+/// Two lapses teach the agent, and each of them can end in a verdict.
+const VERDICTS_TO_LEARN: usize = 2;
 
 /// How many crashes are spread over the link.
 const CRASHES: u32 = 20;
@@ -35,7 +36,11 @@ pub(super) struct Advice {
     /// The false verdicts of the defaults in those parts, if the agent learnt nothing.
     pub(super) false_verdicts_without_learning: usize,
     pub(super) defaults: Trial,
-    /// `None` if the defaults are good, or if no pause helps.
+    /// Whether the defaults give false verdicts only until the agent has learnt the link.
+    pub(super) is_learnt: bool,
+    /// For such a link, the `tolerate-pause` that avoids those verdicts too (s).
+    pub(super) alternative_pause_s: Option<f64>,
+    /// `None` if the defaults are good or learn the link, or if no pause helps.
     pub(super) advised: Option<Trial>,
 }
 
@@ -66,20 +71,23 @@ impl Advice {
         if false_verdicts_without_learning > 0 {
             defaults.false_verdicts = verdicts_with_learning(recordings);
         }
-        let advised = if defaults.false_verdicts > 0 {
-            Trial::of_longer_pause(worst, recordings)?
-        } else {
-            None
+        let is_learnt = (1..=VERDICTS_TO_LEARN).contains(&defaults.false_verdicts)
+            && false_verdicts_without_learning > VERDICTS_TO_LEARN;
+        let longer = if defaults.false_verdicts > 0 { longer_pause(worst)? } else { None };
+        // A pause delays the verdict about every host, and learning only that about the bad one.
+        let (alternative_pause_s, advised) = match longer {
+            Some((pause, _)) if is_learnt => (Some(pause.as_secs_f64()), None),
+            Some((pause, replays)) => (None, Some(Trial::new(recordings, pause, &replays)?)),
+            None => (None, None),
         };
-        let simulated_s = six_digits(worst.length.as_secs_f64());
-        Ok(Self { simulated_s, false_verdicts_without_learning, defaults, advised })
-    }
-
-    /// Returns whether the defaults give false verdicts only until the agent has learnt the link.
-    pub(super) fn is_learnt(&self) -> bool {
-        let verdicts = self.defaults.false_verdicts;
-        (1..=VERDICTS_TO_LEARN).contains(&verdicts)
-            && self.false_verdicts_without_learning > VERDICTS_TO_LEARN
+        Ok(Self {
+            simulated_s: six_digits(worst.length.as_secs_f64()),
+            false_verdicts_without_learning,
+            defaults,
+            is_learnt,
+            alternative_pause_s,
+            advised,
+        })
     }
 
     /// Returns the defaults, without any simulation.
@@ -93,7 +101,14 @@ impl Advice {
             detection_mean_s: None,
             detection_max_s: None,
         };
-        Ok(Self { simulated_s: 0.0, false_verdicts_without_learning: 0, defaults, advised: None })
+        Ok(Self {
+            simulated_s: 0.0,
+            false_verdicts_without_learning: 0,
+            defaults,
+            is_learnt: false,
+            alternative_pause_s: None,
+            advised: None,
+        })
     }
 
     /// Returns the results with the settings to use.
@@ -110,29 +125,10 @@ impl Advice {
 }
 
 impl Trial {
-    /// Finds a pause that avoids all false verdicts, also before the agent has learnt anything.
-    fn of_longer_pause(worst: &Link, recordings: &[Link]) -> Result<Option<Self>> {
-        let mut working = Vec::new();
-        for pause in PAUSES_S.map(Duration::from_secs) {
-            // A pause that ends within a blackout could work only by luck.
-            if pause <= default_pause() || patience(pause)? < worst.longest_blackout() {
-                continue;
-            }
-            let all = replays(worst, pause)?;
-            if all.iter().all(|replay| replay.verdicts == 0) {
-                working.push((pause, all));
-            }
-            // The second pause that works leaves a margin.
-            if working.len() == 2 {
-                break;
-            }
-        }
-        working.last().map(|(pause, all)| Self::new(recordings, *pause, all)).transpose()
-    }
-
     fn new(recordings: &[Link], pause: Duration, replays: &[Replay]) -> Result<Self> {
         let alarms_at =
             |level| replays.iter().map(|replay| replay.alarms_at(level)).max().unwrap_or(0);
+        show_progress(pause, "the death of the host, at several times");
         let crashes = Crash::spread(recordings, pause, runs(CRASHES))?;
         let times: Vec<f64> = crashes.iter().map(|crash| crash.verdict_s).collect();
         let max = times.iter().copied().reduce(f64::max);
@@ -147,6 +143,33 @@ impl Trial {
             detection_max_s: max.map(six_digits),
         })
     }
+}
+
+/// Finds a pause that avoids all false verdicts, also before the agent has learnt anything. Returns
+/// it with its replays.
+fn longer_pause(worst: &Link) -> Result<Option<(Duration, Vec<Replay>)>> {
+    let mut working = Vec::new();
+    for pause in PAUSES_S.map(Duration::from_secs) {
+        // A pause that ends within a blackout could work only by luck.
+        if pause <= default_pause() || patience(pause)? < worst.longest_blackout() {
+            continue;
+        }
+        let all = replays(worst, pause)?;
+        if all.iter().all(|replay| replay.verdicts == 0) {
+            working.push((pause, all));
+        }
+        // The second pause that works leaves a margin.
+        if working.len() == 2 {
+            break;
+        }
+    }
+    Ok(working.pop())
+}
+
+/// Says what is simulated next. All steps together can take a minute for a day of pings.
+fn show_progress(pause: Duration, what: &str) {
+    let pause = humantime::format_duration(pause);
+    writeln!(io::stderr(), "simulating the agent with tolerate-pause {pause}: {what}").ok();
 }
 
 pub(super) fn default_pause() -> Duration {
@@ -165,12 +188,14 @@ fn patience(pause: Duration) -> Result<Duration> {
 }
 
 fn replays(worst: &Link, pause: Duration) -> Result<Vec<Replay>> {
+    show_progress(pause, "the worst parts of the recording");
     let replay = |seed: u32| Replay::without_learning(worst, pause, seed.into());
     (0..runs(REPLAYS)).into_par_iter().map(replay).collect()
 }
 
 /// Returns the false verdicts of the default settings in the whole recordings, in the worst replay.
 fn verdicts_with_learning(recordings: &[Link]) -> usize {
+    show_progress(default_pause(), "the whole recording");
     let total: Duration = recordings.iter().map(|link| link.length).sum();
     let count = if total > LONG { 1 } else { runs(REPLAYS) };
     let verdicts = |seed: u32| {

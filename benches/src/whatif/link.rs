@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use phi_node::proto::{Detection, Profile};
 use phi_node::sim::LinkSample;
 
 use crate::course::Course;
@@ -15,9 +16,6 @@ const PART: Duration = Duration::from_secs(300);
 
 /// This many parts with the longest stalls are simulated, and as many with the most losses.
 pub(super) const PARTS: usize = 6;
-
-/// Observers remember the lapses of a member for so long.
-const LAPSE_MEMORY: Duration = Duration::from_secs(3_600);
 
 /// A lapse needs a blackout or a delay of 2 s, or even more loss than this. Both have a margin.
 const ROUGH_STALL: Duration = Duration::from_millis(1_500);
@@ -73,7 +71,8 @@ impl Link {
     /// Observers learn nothing from its calm beginning, which would only take time to simulate.
     pub(super) fn history_from(&self, at: Duration) -> Duration {
         let latest = at.saturating_sub(HISTORY_MIN);
-        let remembered = at.saturating_sub(LAPSE_MEMORY)..latest;
+        let memory = Detection::lapse_memory(Profile::default().interval());
+        let remembered = at.saturating_sub(memory)..latest;
         let pairs = self.samples.iter().zip(self.samples.iter().skip(1));
         let mut recent = pairs.filter(|(_, next)| remembered.contains(&next.at));
         let first_rough = recent.find(|(sample, next)| {

@@ -38,7 +38,7 @@ fn agent(advice: &Advice) -> impl Iterator<Item = Row> {
     let trials = [&advice.agent.defaults].into_iter().chain(&advice.agent.advised);
     trials.filter(|_| advice.too_coarse.is_none()).map(|trial| Row {
         detector: format!("agent, tolerate-pause = \"{}s\"", trial.tolerate_pause_s),
-        is_advised: trial.false_verdicts == 0,
+        is_advised: trial.false_verdicts == 0 || advice.agent.is_learnt,
         false_alarms: trial.false_verdicts as u64,
         outages_missed: None,
         down_after_s: trial.detection_mean_s.map(three_digits),

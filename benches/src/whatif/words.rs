@@ -72,8 +72,8 @@ pub(super) fn answer(advice: &Advice) -> String {
     let (patience, silence) = (defaults.patience_s, three_digits(advice.ordinary_silence_s));
     if defaults.false_verdicts > 0 {
         let what = match advice.agent.advised {
-            _ if advice.agent.is_learnt() => "The agent learns this link.",
             Some(_) => "A change is needed.",
+            None if advice.agent.is_learnt => "The agent learns this link.",
             None => "This network is too bad for any tolerate-pause up to a minute.",
         };
         let times = times(defaults.false_verdicts);
@@ -124,10 +124,17 @@ fn changes_beyond_the_agent(advice: &Advice) -> String {
 
 /// Says what the agent learns with its defaults, and what that costs.
 fn learning(advice: &Advice) -> Option<String> {
-    let slowest_s = advice.agent.defaults.detection_max_s.filter(|_| advice.agent.is_learnt())?;
+    let slowest_s = advice.agent.defaults.detection_max_s.filter(|_| advice.agent.is_learnt)?;
+    let alternative = advice.agent.alternative_pause_s.map(|pause_s| {
+        format!(
+            "\nTo avoid even the first false verdicts, set tolerate-pause = \"{pause_s}s\" on all \
+             hosts,\nwhich delays the verdict about every host."
+        )
+    });
     Some(format!(
         "\nFrom then on, it waits longer for this host, and knows of its death after up to \
-         {slowest_s:.1} s.\nIt must learn again after a restart of the agents, or a calm hour."
+         {slowest_s:.1} s.\nIt must learn again after a restart of the agents, or a calm hour.{}",
+        alternative.unwrap_or_default()
     ))
 }
 
@@ -165,11 +172,8 @@ fn outages(advice: &Advice) -> Option<String> {
 fn agent(advice: &Advice) -> String {
     let chosen = advice.agent.chosen();
     let which = match advice.agent.advised {
-        Some(_) if advice.agent.is_learnt() => {
-            "Agent: you can keep the defaults. These settings on all hosts avoid even the first \
-             false\nverdicts, but they delay the verdict about every host."
-        }
         Some(_) => "Agent: with these settings on all hosts, no live host is declared down.",
+        None if advice.agent.is_learnt => "Agent: you can keep the defaults.",
         None => "Agent: these are the defaults.",
     };
     let detection = chosen.detection_mean_s.zip(chosen.detection_max_s).map(|(mean, max)| {
@@ -193,6 +197,12 @@ fn routing(advice: &Advice) -> String {
             return "Routing: there was no false warning, so you can use --below 2.".to_owned();
         }
         Some(level) => format!("The lowest level that avoids this is --below {level}."),
+        // The suspicion does not wait for a host with lapses, but the state `suspect` does.
+        None if advice.agent.is_learnt => {
+            "No --below avoids them all.\nWithout --below, the host stays in the list once the \
+             agent has learnt the link."
+                .to_owned()
+        }
         None => "No --below avoids them all, because the host also became suspect.".to_owned(),
     };
     format!(

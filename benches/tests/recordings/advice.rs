@@ -45,8 +45,8 @@ fn probes_and_quorum_bridge_random_losses() {
 
 #[test]
 fn blackouts_need_a_longer_pause_and_slow_down_detection() {
-    let agent = &advice(|n| (100..107).contains(&(n % 200)))["agent"];
-    assert_eq!(agent["false_verdicts_without_learning"], 3, "{agent}");
+    let agent = &advice(|n| (100..107).contains(&(n % 300)))["agent"];
+    assert_eq!(agent["false_verdicts_without_learning"], 2, "{agent}");
     assert_eq!(agent["defaults"]["false_verdicts"], 2, "{agent}");
     let figure = |key: &str| agent["advised"][key].as_f64().expect("a figure");
     assert!((7.0..=10.0).contains(&figure("tolerate_pause_s")), "{agent}");
@@ -66,8 +66,19 @@ fn frequent_blackouts_are_learnt_and_delay_the_verdict() {
     let (_, said, _) = run_on(with_blackouts(280, 6), "whatif in");
     assert!(said.starts_with("The agent learns this link."), "{said}");
     assert!(said.contains("2 times in") && said.contains("keep the defaults"), "{said}");
-    let defaults = &json_of(with_blackouts(280, 6), "whatif in")["agent"]["defaults"];
-    assert!(defaults["detection_max_s"].as_f64() > Some(8.0), "{defaults}");
+    // The settings and the routing are those of the defaults. One sentence names the alternative.
+    assert!(said.contains("\n    tolerate-pause = \"2s\"\n"), "{said}");
+    assert!(said.contains("No --below avoids") && !said.contains("--below 8"), "{said}");
+    assert!(said.contains("set tolerate-pause = \"6s\" on all hosts"), "{said}");
+    assert!(said.contains("simulating the agent with tolerate-pause 2s: the whole"), "{said}");
+
+    let advice = json_of(with_blackouts(280, 6), "whatif in");
+    let agent = &advice["agent"];
+    assert!(agent["defaults"]["detection_max_s"].as_f64() > Some(8.0), "{agent}");
+    assert_eq!(
+        json!([advice["settings"], agent["advised"], agent["alternative_pause_s"]]),
+        json!(["interval = \"1s\"\ntolerate-pause = \"2s\"\n", null, 6.0])
+    );
 }
 
 /// Method: the worst parts alone would put these blackouts five minutes apart.
