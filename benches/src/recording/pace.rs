@@ -6,8 +6,9 @@
 
 use anyhow::{Context as _, Result};
 
-use super::log::{Beat, Log};
+use super::log::{Beat, Kind, Log};
 use super::options::Pauses;
+use super::repair::silence_ns;
 
 /// A pace is steady while the probes stay within a quarter of it, and within this time.
 const TOLERANCE_NS_MAX: i128 = 250_000_000;
@@ -18,6 +19,10 @@ const MEMORY: i128 = 50;
 
 /// A gap is worth a doubt if it lasts three periods, or this much longer than one.
 const DOUBTFUL_NS: i128 = 2_000_000_000;
+
+/// The longest time for which a script is taken to wait for a reply. A longer one stays, because it
+/// could hide an outage.
+const WAIT_NS_MAX: i128 = 10_000_000_000;
 
 const SECOND_NS: i128 = 1_000_000_000;
 
@@ -60,25 +65,35 @@ pub(super) fn even_out(
         return Ok(());
     }
     let usual_ns = usual_pace_ns(&log.beats).unwrap_or(period_ns);
-    let Some(line) = first_unsteady_line(&log.beats, usual_ns, 0) else { return Ok(()) };
+    let Some(line) = first_unsteady_line(&log.beats, usual_ns, 0) else {
+        // Even a steady prober may wait for a reply that is lost.
+        let waits_ns =
+            pairs(&log.beats).map(|pair| pair.last_wait_ns(usual_ns, log.kind)).collect();
+        return take_out(waits_ns, &mut log.beats);
+    };
     // Stamps in whole seconds make a steady pace look uneven. That is evened out, but is no pause.
     let paused_at = match pace_behind_whole_seconds_ns(&log.beats, usual_ns) {
         Some(pace_ns) => first_unsteady_line(&log.beats, pace_ns, SECOND_NS),
         None => Some(line),
     };
-    let idle_ns = idle_times_ns(&log.beats, period_ns);
-    let mut removed_ns = 0;
-    for (beat, idle_ns) in log.beats.iter_mut().skip(1).zip(idle_ns) {
-        removed_ns += idle_ns;
-        let at_ns = i64::try_from(i128::from(beat.at_ns) - removed_ns).ok();
-        beat.at_ns =
-            at_ns.with_context(|| format!("line {}: the time is out of range", beat.line))?;
-    }
+    take_out(idle_times_ns(&log.beats, period_ns, log.kind), &mut log.beats)?;
     let Some(line) = paused_at else { return Ok(()) };
     log.warnings.add(format_args!(
         "line {line}: the prober paused or changed its pace. That is no fault of the network, so \
          the probes are read as evenly spaced. To keep their times, add --pauses keep"
     ));
+    Ok(())
+}
+
+/// Takes the times `idle_ns` out of the recording, one before each probe but the first.
+fn take_out(idle_ns: Vec<i128>, beats: &mut [Beat]) -> Result<()> {
+    let mut removed_ns = 0;
+    for (beat, idle_ns) in beats.iter_mut().skip(1).zip(idle_ns) {
+        removed_ns += idle_ns;
+        let at_ns = i64::try_from(i128::from(beat.at_ns) - removed_ns).ok();
+        beat.at_ns =
+            at_ns.with_context(|| format!("line {}: the time is out of range", beat.line))?;
+    }
     Ok(())
 }
 
@@ -105,6 +120,19 @@ impl Pair {
         // Many scripts wait for a late reply before they go on. That time is the network's.
         let was_late = self.sent_apart_ns - self.arrived_apart_ns > pace_ns / 2;
         if was_late { rest_ns.min((self.arrived_apart_ns - pace_ns).max(0)) } else { rest_ns }
+    }
+
+    /// Returns for how long the prober waited for the last of the lost probes, beyond its
+    /// `pace_ns`. It sent nothing meanwhile, so that time says nothing about the network.
+    fn last_wait_ns(&self, pace_ns: i128, kind: Kind) -> i128 {
+        // A log of ping shows whether it waits, so its repair has taken that time out already.
+        if self.lost <= 0 || kind == Kind::Ping {
+            return 0;
+        }
+        let wait_ns = self.sent_apart_ns - silence_ns(self.sent_apart_ns, self.lost, pace_ns);
+        // Less is the jitter of a prober that does not wait. Its timer may add a little to the most.
+        let is_wait = (pace_ns / 2..=WAIT_NS_MAX + TOLERANCE_NS_MAX).contains(&wait_ns);
+        if is_wait { wait_ns } else { 0 }
     }
 }
 
@@ -143,7 +171,7 @@ fn first_unsteady_line(beats: &[Beat], pace_ns: i128, tick_ns: i128) -> Option<u
 }
 
 /// Returns the time to take out before each probe but the first.
-fn idle_times_ns(beats: &[Beat], period_ns: i128) -> Vec<i128> {
+fn idle_times_ns(beats: &[Beat], period_ns: i128, kind: Kind) -> Vec<i128> {
     let mut idle_ns = Vec::with_capacity(beats.len());
     let mut pace_before_ns = period_ns;
     let mut pairs = pairs(beats).peekable();
@@ -159,7 +187,11 @@ fn idle_times_ns(beats: &[Beat], period_ns: i128) -> Vec<i128> {
         // The time from the first lost probe to the last is a blackout, and stays. The steps into
         // it and out of it are the prober's. But longer steps than nearby may be waits for a reply.
         let is_paced = pace_ns <= nearby_ns * 3 / 2;
-        idle_ns.push(if is_paced { 2 * (pace_ns - period_ns) } else { 0 });
+        idle_ns.push(if is_paced {
+            2 * (pace_ns - period_ns)
+        } else {
+            pair.last_wait_ns(period_ns, kind)
+        });
     }
     idle_ns
 }

@@ -108,7 +108,7 @@ pub(super) fn repair(log: &mut Log, period_ns: i128) -> Result<u64> {
 ///
 /// The time from the first lost probe to the last is a blackout. The wait for the last one says
 /// nothing about the network, so a single loss is no stall.
-fn silence_ns(apart_ns: i128, lost: i128, period_ns: i128) -> i128 {
+pub(super) fn silence_ns(apart_ns: i128, lost: i128, period_ns: i128) -> i128 {
     if lost == 0 { period_ns } else { (apart_ns - period_ns) * (lost - 1) / lost + 2 * period_ns }
 }
 

@@ -1,7 +1,7 @@
 //! Takes out the times in which a prober slept next to lost probes.
 //!
-//! A laptop that is suspended often loses a probe before and after. [`pace`](super::pace) keeps the
-//! time around lost probes, because a script may have waited for them. But no probe waits for
+//! A laptop that is suspended often loses a probe before and after. [`pace`](super::pace) keeps a
+//! long time around lost probes, because a script may have waited for them. But no probe waits for
 //! hours, and a prober that waits does so for each lost probe.
 
 use anyhow::{Context as _, Result};

@@ -99,7 +99,7 @@ fn an_unsteady_prober_gives_the_recording_of_a_steady_one() {
 }
 
 #[test]
-fn the_wait_for_a_late_or_lost_reply_is_no_pause() {
+fn a_late_reply_or_a_very_long_wait_for_a_lost_one_is_no_pause() {
     // The script sleeps for a second after each reply, gives up after 40 s, and pauses once.
     let rtt = |number| (number != 60).then_some(if number == 30 { 7_020 } else { 20 });
     let step = |number| match number {
@@ -114,6 +114,40 @@ fn the_wait_for_a_late_or_lost_reply_is_no_pause() {
         let long: Vec<_> = silences.filter(|(_, ms)| *ms > 1_000).collect();
         assert_eq!(long, [(30, 8_000), (61, 42_000)], "{form:?}: {said}");
     }
+}
+
+/// Method: a script waits for each lost reply, and then sleeps for a second as usual. It loses one
+/// probe, and later three in a row. In half of the runs, it also pauses once.
+#[test]
+fn a_single_loss_is_no_stall_if_a_script_waits_for_the_reply() {
+    for seed in 0..seeds(4, 40) {
+        let mut random = Rng::with_seed(seed);
+        let wait = if seed < 2 { 4_000 } else { 1_000 * random.u64(1..=10) };
+        let (single, several) = (random.u64(20..40), random.u64(50..70));
+        let is_lost = |number| number == single || (several..several + 3).contains(&number);
+        let step = |number: u64| match number {
+            10 if seed % 2 == 1 => 9_000,
+            1.. if is_lost(number - 1) => wait + 1_000,
+            _ => 1_000,
+        };
+        let probes = probes(90, step, |number| (!is_lost(number)).then_some(20));
+        for form in FORMS.into_iter().filter(|form| form[0] == "csv") {
+            let (found, said) = import(form, &probes, "");
+            let silences = found.iter().zip(&found[1..]).map(|(a, b)| (b.0, b.1 - a.1));
+            let long: Vec<_> = silences.filter(|(_, ms)| *ms > 1_000).collect();
+            // The time from the first lost probe to the last is a blackout.
+            let expected = [(single + 1, 2_000), (several + 3, 2 * (wait + 1_000) + 2_000)];
+            assert_eq!(long, expected, "seed {seed}, {form:?}: {said}");
+        }
+    }
+}
+
+#[test]
+fn whatif_needs_no_change_for_a_script_that_has_waited_for_one_lost_reply() {
+    let step = |number| if number == 61 { 5_000 } else { 1_000 };
+    let table = file(FORMS[6], &probes(130, step, |number| (number != 60).then_some(20)));
+    let said = run_on(table, "whatif in").1;
+    assert!(said.starts_with("No change is needed."), "{said}");
 }
 
 #[test]
