@@ -24,6 +24,9 @@ pub(crate) const fn goals(scenario: ScenarioName) -> &'static [(Metric, Goal)] {
         ScenarioName::Blackouts => {
             &[(Metric::BlackoutsReported, AtMost(3.0)), (Metric::Last, AtMost(9.5)), NO_FALSE_ALARM]
         }
+        ScenarioName::BadLinks => {
+            &[(Metric::BlackoutsReported, AtMost(7.0)), (Metric::Last, AtMost(9.5)), NO_FALSE_ALARM]
+        }
         ScenarioName::KillLoss30 => &[(Metric::Last, AtMost(1.5)), NO_FALSE_ALARM],
         ScenarioName::Loss1
         | ScenarioName::Loss10

@@ -126,6 +126,8 @@ pub(crate) enum ScenarioName {
     HostDeath,
     /// the link of one host fails ten times for 4 to 7 s, and is then cut
     Blackouts,
+    /// the links of three hosts each fail 11 times for 4 to 7 s, and one of them is then cut
+    BadLinks,
     /// 1 % of all datagrams are lost, for 120 s
     #[value(name = "loss-1")]
     #[serde(rename = "loss-1")]

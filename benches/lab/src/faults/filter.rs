@@ -21,6 +21,8 @@ pub(crate) enum Filter<'a> {
     OneWay { from: u8, to: u8 },
     /// Everything between these nodes and all others.
     Island(&'a [u8]),
+    /// Everything to and from each of these nodes.
+    Unplugged(&'a [u8]),
 }
 
 /// Removes existing rules. It also works without any.
@@ -33,8 +35,9 @@ pub(crate) struct Active<'a>(&'a Network);
 impl Filter<'_> {
     /// Replaces all rules by this filter.
     pub(crate) fn apply<'a>(&self, network: &'a Network) -> Result<Active<'a>> {
-        nft(network, &format!("{NONE}{}", self.table()))?;
-        Ok(Active(network))
+        let active = Active(network);
+        active.replace(self)?;
+        Ok(active)
     }
 
     fn table(&self) -> String {
@@ -44,6 +47,12 @@ impl Filter<'_> {
             Self::Mute(node) => format!("iifname \"{}\" drop", node_name(*node)),
             Self::OneWay { from, to } => {
                 format!("iifname \"{}\" oifname \"{}\" drop", node_name(*from), node_name(*to))
+            }
+            Self::Unplugged(nodes) => {
+                let names = nodes.iter().map(|node| node_name(*node));
+                let rules =
+                    names.map(|name| format!("iifname \"{name}\" drop\noifname \"{name}\" drop"));
+                rules.collect::<Vec<_>>().join("\n")
             }
             Self::Island(nodes) => {
                 let names: Vec<_> =
@@ -59,6 +68,13 @@ impl Filter<'_> {
             "table bridge phi {{\nchain forward {{\n\
              type filter hook forward priority 0\n{rules}\n}}\n}}\n"
         )
+    }
+}
+
+impl Active<'_> {
+    /// Replaces the rules. No packet slips through between the old ones and the new.
+    pub(crate) fn replace(&self, filter: &Filter<'_>) -> Result<()> {
+        nft(self.0, &format!("{NONE}{}", filter.table()))
     }
 }
 

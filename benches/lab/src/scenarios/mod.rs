@@ -4,6 +4,7 @@
 //! In all scenarios, a fault begins when its command is started, and it ends when the command to
 //! end it is started. The time that a command takes counts against the agents.
 
+mod bad_links;
 mod blackouts;
 mod bulk;
 mod burners;
@@ -52,6 +53,7 @@ pub(crate) fn play(scenario: ScenarioName, stand: &mut Stand<'_>, trial: &mut Tr
         ScenarioName::Kill => deaths::kill(stand, trial),
         ScenarioName::HostDeath => deaths::host(stand, trial),
         ScenarioName::Blackouts => blackouts::play(stand, trial),
+        ScenarioName::BadLinks => bad_links::play(stand, trial),
         ScenarioName::KillLoss30 => deaths::kill_under_loss(stand, trial, 300),
         ScenarioName::Loss1 => loss::play(stand, trial, 10),
         ScenarioName::Loss10 => loss::play(stand, trial, 100),
@@ -80,6 +82,7 @@ pub(crate) const fn typical_s(scenario: ScenarioName) -> u64 {
         ScenarioName::Pause1 | ScenarioName::Pause2 | ScenarioName::Pause5 => 15,
         ScenarioName::Pause15 => 27,
         ScenarioName::Blackouts => 220,
+        ScenarioName::BadLinks => 1_150,
         ScenarioName::Burners => 80,
         ScenarioName::Partition => 40,
         ScenarioName::Deaf | ScenarioName::Mute | ScenarioName::OneWay | ScenarioName::Bulk => 38,
@@ -99,6 +102,7 @@ pub(crate) const fn alone_because(scenario: ScenarioName) -> Option<&'static str
         ScenarioName::Kill
         | ScenarioName::HostDeath
         | ScenarioName::Blackouts
+        | ScenarioName::BadLinks
         | ScenarioName::Loss1
         | ScenarioName::Loss10
         | ScenarioName::Loss30
