@@ -85,7 +85,10 @@ impl Metrics {
             let addr = member.addr.to_string();
             ([("member", member.name.to_string()), ("addr", addr)], 1.0)
         });
-        out.gauges("member_down", "Members that are down, until they return", None, down)
+        out.gauges("member_down", "Members that are down, until they return", None, down)?;
+        let help = "Verdicts down that ended because the same process was heard again: false \
+                    positives, and healed partitions";
+        out.counter("refuted_verdicts", help, node.stats.refuted_verdicts)
     }
 
     fn write_levels(&self, out: &mut Writer<'_>) -> fmt::Result {
@@ -174,6 +177,10 @@ impl Metrics {
         let rtt = series(|member| member.rtt.map(|rtt| rtt.as_secs_f64()));
         let help = "Round-trip time to each member that the agent observes";
         out.gauges("round_trip", help, Some(&Unit::Seconds), rtt)?;
+        let timeout = series(|member| Some(member.patience?.length.as_secs_f64()));
+        let help = "Silence after which the agent accuses each member that it observes; stalls and \
+                    lapses extend it";
+        out.gauges("silence_timeout", help, Some(&Unit::Seconds), timeout)?;
         let help = "Heartbeats received from each member that the agent observes";
         out.counters(
             "received_heartbeats",
