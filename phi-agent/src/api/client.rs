@@ -126,6 +126,14 @@ impl ApiClient {
         self.get(&member_path(name_or_id)).await
     }
 
+    /// Like [`Self::member`], but even an agent that observes the member asks the other observers.
+    pub(crate) async fn member_with_observers(
+        &self,
+        name_or_id: &str,
+    ) -> Result<MemberView, AskError> {
+        self.get(&(member_path(name_or_id) + "?ask-observers=true")).await
+    }
+
     /// Sends `GET /v1/members/{name_or_id}/arrivals`.
     ///
     /// # Errors

@@ -14,6 +14,7 @@ use crate::views::change::EventView;
 use crate::views::own::SelfView;
 use crate::views::services::ServiceView;
 use crate::views::terms::{EventKind, PatienceReason, Standing};
+use crate::views::testimony::PatienceView;
 use crate::views::value::short_id;
 use crate::views::view::{MemberView, MembersView};
 
@@ -151,7 +152,8 @@ fn who(member: &MemberView) -> Option<String> {
     }
     let names: Vec<&str> = member.told_by.iter().map(|it| it.by.as_str()).collect();
     // One that is away or has left has said so itself.
-    (!names.is_empty() && member.state.is_present())
+    let is_reported = !member.observed && !member.is_self && member.state.is_present();
+    (is_reported && !names.is_empty())
         .then(|| format!("reported by its observers {}", names.join(", ")))
 }
 
@@ -184,22 +186,34 @@ fn warnings(member: &MemberView) -> Option<String> {
 
 /// Returns how long silence is tolerated, if that is longer than usual.
 fn wait(member: &MemberView) -> Option<String> {
-    let patience = member.patience.as_ref().filter(|_| member.state == Liveness::Up)?;
-    let (waits, stall) = (length(patience.length_s), length(patience.stall_s.unwrap_or(0.0)));
-    match patience.reason()? {
-        PatienceReason::MemberStalled => Some(format!(
-            "if its host died, that would be noticed only after {waits}, because the member was \
-             stalled for {stall}"
-        )),
-        PatienceReason::Lapses => Some(format!(
-            "if its host died, it would be down only after {waits}, because it has repeatedly \
-             fallen silent and come back"
-        )),
-        // The other observers are not more patient than usual.
-        PatienceReason::ObserverStalled => member.observed.then(|| {
-            format!("this host waits {waits} before it accuses, because it was stalled for {stall}")
-        }),
-        PatienceReason::Unknown(name) => Some(format!("silence counts only after {waits}: {name}")),
+    if member.state != Liveness::Up {
+        return None;
+    }
+    if let Some(patience) = &member.extended_patience {
+        let (waits, because) = (length(patience.length_s), because(patience, "an observer"));
+        return Some(format!("if its host died, it would be down only after {waits}{because}"));
+    }
+    // The other observers wait no longer than usual, or were not asked.
+    let own = member.patience.as_ref().filter(|own| member.observed && own.reason.is_some())?;
+    let (waits, because) = (length(own.length_s), because(own, "this host"));
+    Some(format!("this host waits {waits} before it accuses{because}"))
+}
+
+/// Returns a clause with the reason for the `patience` of `observer`. It is empty if none is known.
+fn because(patience: &PatienceView, observer: &str) -> String {
+    let stall = length(patience.stall_s.unwrap_or(0.0));
+    match patience.reason() {
+        None => String::new(),
+        Some(PatienceReason::MemberStalled) => {
+            format!(", because the member was stalled for {stall}")
+        }
+        Some(PatienceReason::ObserverStalled) => {
+            format!(", because {observer} was stalled for {stall}")
+        }
+        Some(PatienceReason::Lapses) => {
+            ", because it has repeatedly fallen silent and come back".to_owned()
+        }
+        Some(PatienceReason::Unknown(name)) => format!(": {name}"),
     }
 }
 
@@ -235,6 +249,20 @@ fn to_do(member: &MemberView, all: &MembersView) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::diagnosis::size::tests::cluster;
+
+    #[tokio::test]
+    async fn the_wait_is_that_of_the_quorum_even_without_a_reason() {
+        let (all, _) = cluster(1).await;
+        let patience = |reason: Option<&str>| {
+            Some(PatienceView { length_s: 9.25, reason: reason.map(str::to_owned), stall_s: None })
+        };
+        let mut member = MemberView { observed: true, patience: None, ..all.members[1].clone() };
+        assert_eq!(wait(&member), None);
+        member.patience = patience(Some("lapses"));
+        assert!(wait(&member).unwrap().starts_with("this host waits 9.25 s before it accuses, "));
+        member.extended_patience = patience(None);
+        assert_eq!(wait(&member).unwrap(), "if its host died, it would be down only after 9.25 s");
+    }
 
     #[tokio::test]
     async fn advice_names_no_command_that_cannot_work() {

@@ -46,7 +46,7 @@ impl PatienceView {
     /// Describes the patience of this agent with `member`, if it is an observer.
     pub(crate) fn own(member: &MemberObservation) -> Option<Self> {
         let patience = member.patience?;
-        Some(Self::of(patience.length, patience.stall, patience.length > member.usual_patience))
+        Some(Self::of(patience.length, patience.stall, member.expects_lapses))
     }
 
     /// Describes the patience of another observer with `member`.
@@ -58,17 +58,28 @@ impl PatienceView {
         Self::of(length, sight.stall, length > member.usual_patience && was_silent_twice)
     }
 
-    /// Unless a stall explains the `length`, `is_extended` says that lapses do.
-    fn of(length: Duration, stall: Option<Stall>, is_extended: bool) -> Self {
+    fn of(length: Duration, stall: Option<Stall>, expects_lapses: bool) -> Self {
         let reason = match stall {
             Some(stall) => Some(PatienceReason::from(stall.of)),
-            None => is_extended.then_some(PatienceReason::Lapses),
+            None => expects_lapses.then_some(PatienceReason::Lapses),
         };
         Self {
             length_s: seconds(length),
             reason: reason.map(|reason| reason.as_str().to_owned()),
             stall_s: stall.map(|stall| seconds(stall.length())),
         }
+    }
+
+    /// Returns the patience after which more than half of these `observers` accuse the member.
+    pub(crate) fn of_quorum<'a>(observers: impl Iterator<Item = &'a Self>) -> Option<Self> {
+        let by_length = |a: &Self, b: &Self| a.length_s.total_cmp(&b.length_s);
+        let mut all: Vec<&Self> = observers.collect();
+        all.sort_by(|a, b| by_length(a, b));
+        let deciding = *all.get(all.len() / 2)?;
+        // The reason may be known only for another observer that waits just as long.
+        let explained =
+            all.iter().find(|it| by_length(it, deciding).is_eq() && it.reason.is_some());
+        Some(explained.copied().unwrap_or(deciding).clone())
     }
 }
 
@@ -80,5 +91,36 @@ impl TestimonyView {
             last_heartbeat_age_s: sight.last_heartbeat.map(|age| seconds(age.get())),
             patience: PatienceView::told(sight, member),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the length and the reason for observers that wait so many ms, some for lapses.
+    fn quorum(observers: &[(u64, bool)]) -> Option<(f64, Option<String>)> {
+        let view = |&(ms, lapses)| PatienceView::of(Duration::from_millis(ms), None, lapses);
+        let views: Vec<_> = observers.iter().map(view).collect();
+        PatienceView::of_quorum(views.iter()).map(|it| (it.length_s, it.reason))
+    }
+
+    #[test]
+    fn the_observer_that_completes_a_quorum_decides_in_any_order() {
+        let (usual, learnt, unexplained) = ((3_250, false), (9_250, true), (9_250, false));
+        let lapses = || Some("lapses".to_owned());
+        for (mut observers, expected) in [
+            (vec![usual, usual, usual, learnt], (3.25, None)),
+            (vec![usual, usual, learnt, learnt], (9.25, lapses())),
+            (vec![usual, usual, learnt], (3.25, None)),
+            (vec![usual, unexplained, unexplained, learnt], (9.25, lapses())),
+            (vec![usual, unexplained], (9.25, None)),
+        ] {
+            for _ in 0..observers.len() {
+                observers.rotate_left(1);
+                assert_eq!(quorum(&observers), Some(expected.clone()), "{observers:?}");
+            }
+        }
+        assert_eq!(quorum(&[]), None);
     }
 }

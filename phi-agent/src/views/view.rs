@@ -106,8 +106,12 @@ pub struct MemberView {
     pub phi: Option<f64>,
     /// The time since its last heartbeat (s). Null before the first one.
     pub last_heartbeat_age_s: Option<f64>,
-    /// How long it may be silent now before that counts.
+    /// How long it may be silent now before that counts: for this agent if it is an observer, and
+    /// otherwise for a quorum of the observers that answered.
     pub patience: Option<PatienceView>,
+    /// The patience of that quorum, if the observers were asked and it is longer than usual.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub extended_patience: Option<PatienceView>,
     /// The mean time between its heartbeats (s).
     pub mean_s: f64,
     /// The spread of that time that the model assumes (s). It has a lower limit, so it is no
@@ -251,6 +255,7 @@ impl MemberView {
             phi: member.phi.filter(|_| member.observed).and_then(finite),
             last_heartbeat_age_s: member.last_heartbeat.filter(|_| member.observed).map(age),
             patience: PatienceView::own(member),
+            extended_patience: None,
             mean_s: seconds(member.mean),
             std_dev_s: seconds(member.std_dev),
             samples: member.samples,
@@ -263,7 +268,8 @@ impl MemberView {
         }
     }
 
-    /// Adds what the observers of `member` know at `as_of`. The one that heard it last is right.
+    /// Adds what the observers of `member` know at `as_of`. The one that heard it last is right
+    /// about its heartbeats, but it takes a quorum to declare it down.
     pub(crate) fn with_testimonies(
         mut self,
         member: &MemberObservation,
@@ -273,13 +279,18 @@ impl MemberView {
         let sights = || testimonies.iter().filter_map(|it| Some((&it.by, it.sight.as_ref()?)));
         self.told_by = sights().map(|(by, sight)| TestimonyView::of(by, sight, member)).collect();
         self.told_by.sort_by(|a, b| a.by.cmp(&b.by));
+        let told = self.told_by.iter().map(|testimony| &testimony.patience);
+        let quorum = PatienceView::of_quorum(told.chain(&self.patience));
+        let usual_s = seconds(member.usual_patience);
+        self.extended_patience = quorum.clone().filter(|quorum| quorum.length_s > usual_s);
         if self.observed || self.is_self {
             return self;
         }
+        self.patience = quorum;
         let by_age = |a: &f64, b: &f64| a.total_cmp(b);
         let age = |view: &TestimonyView| view.last_heartbeat_age_s.unwrap_or(f64::MAX);
         if let Some(best) = self.told_by.iter().min_by(|a, b| by_age(&age(a), &age(b))) {
-            (self.phi, self.patience) = (best.phi, Some(best.patience.clone()));
+            self.phi = best.phi;
             self.last_heartbeat_age_s = best.last_heartbeat_age_s;
         }
         if member.liveness.is_present() {

@@ -1,6 +1,7 @@
 """The link of one host fails again and again: what the others learn, and what they say about it."""
 
 import random
+import signal
 import time
 from pathlib import Path
 
@@ -10,6 +11,25 @@ from testbed import Figures, Host, testbed, until
 def times_down(observer: Host, subject: Host) -> int:
     events = observer.ask("GET /v1/history")["events"]
     return sum(event["name"] == subject.name and event["event"] == "down" for event in events)
+
+
+def metric(host: Host, series: str) -> float | None:
+    """Returns the value of the first series that starts with this text."""
+    lines = host.tell("sock", "GET /metrics HTTP/1.0\r\n\r\n").splitlines()
+    return next((float(line.split()[-1]) for line in lines if line.startswith(series)), None)
+
+
+def check_wait_after_restart(observer: Host, others: list[Host], bad: Host) -> None:
+    """The restarted observer has forgotten the lapses, but a verdict still needs the others."""
+    observer.stop(signal.SIGTERM)
+    observer.start_agent()
+    until(lambda: observer.present() == len(others) + 1, "the observer is back")
+    time.sleep(3)
+    for host in others * 3:
+        report = host.output(f"phi status {bad.name}")
+        assert "it would be down only after 9.25 s" in report, report
+    own = observer.ask(f"GET /v1/members/{bad.name}")["patience"]
+    assert own == {"length_s": 3.25, "reason": None, "stall_s": None}, own
 
 
 def repeated_blackouts(program: Path) -> Figures:
@@ -32,6 +52,12 @@ def repeated_blackouts(program: Path) -> Figures:
         clean = others[1].ask(f"GET /v1/members/{others[0].name}")["patience"]
         assert clean["reason"] != "lapses", clean
         verdicts = max(times_down(host, bad) for host in others)
+        refuted = max(metric(host, "phi_refuted_verdicts_total") or 0 for host in others)
+        assert (refuted, metric(bad, "phi_refuted_verdicts_total")) == (verdicts, 0), refuted
+        timeout = f'phi_silence_timeout_seconds{{member="{bad.name}"'
+        observers = [host for host in others if metric(host, timeout) == 9.25]
+        assert len(observers) >= 4, observers
+        check_wait_after_restart(observers[0], others, bad)
 
         began = time.monotonic()
         bed.power_off(bad)

@@ -70,7 +70,7 @@ pub(super) async fn status(
 /// Returns all members, the member `name`, and the events until then.
 async fn ask(client: &ApiClient, name: &str) -> Result<(MembersView, MemberView, PastView), Exit> {
     let all = client.members().await?;
-    let member = match client.member(name).await {
+    let member = match client.member_with_observers(name).await {
         Ok(member) => member,
         Err(error) => return Err(with_last_event(error, name, client).await),
     };

@@ -100,6 +100,7 @@ impl Model {
         let mut answers = self.inquiries.iter().filter_map(|it| it.answer.as_ref());
         if let Some(answer) = answers.find(|it| it.id == id && it.state == member.state) {
             member.told_by.clone_from(&answer.told_by);
+            member.extended_patience.clone_from(&answer.extended_patience);
         }
         Some(self.snapshot.detail(&member, self.series.of(id, now)))
     }
