@@ -32,6 +32,20 @@ pub fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
 }
 
+/// Opens an existing file only to lock it. That changes no content, so any user may own the file.
+///
+/// # Errors
+///
+/// If `path` is a symbolic link, or not a regular file.
+pub(super) fn open_to_lock(path: &Path) -> io::Result<File> {
+    let file = system::restrict(File::options().read(true)).open(path)?;
+    if file.metadata()?.is_file() {
+        return Ok(file);
+    }
+    let text = format!("{} is not a regular file", path.display());
+    Err(io::Error::new(io::ErrorKind::PermissionDenied, text))
+}
+
 #[cfg(unix)]
 #[cfg(test)]
 mod tests {

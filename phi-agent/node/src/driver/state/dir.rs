@@ -172,9 +172,11 @@ impl StateDir {
         {
             return Err(failed("create")(error));
         }
-        // A lock needs no room on the disk, if an earlier process has left the file.
+        // A lock needs no room on the disk, if an earlier process has left the file. That file may
+        // belong to another user, whose agent still runs. Without a lock that it can open, the
+        // agent starts anyway, as on a broken disk.
         let file = path.join(LOCK_FILE);
-        let lock = create(&file).or_else(|_| private::open(File::options().read(true), &file));
+        let lock = create(&file).or_else(|_| private::open_to_lock(&file));
         let lock = unless_exhausted(lock, path)?.ok();
         if let Some(Err(TryLockError::WouldBlock)) = lock.as_ref().map(File::try_lock) {
             return Err(StateError::InUse { dir: path.to_owned() });
