@@ -6,7 +6,8 @@ use std::net::SocketAddr;
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use tokio::net::TcpStream;
+use socket2::SockRef;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 
 use super::deadline::Deadline;
@@ -148,8 +149,18 @@ impl Round {
 
 /// Makes a connection that the server accepts.
 pub(super) async fn open(addr: SocketAddr) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(addr).await?;
+    let socket = if addr.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    open_from(socket, addr).await
+}
+
+async fn open_from(socket: TcpSocket, addr: SocketAddr) -> io::Result<TcpStream> {
+    // If the socket connects to itself, an ordinary close keeps the server from binding its port
+    // for a minute. A reset leaves nothing behind. It is set first, as this task may be cancelled.
+    let _may_be_missing = SockRef::from(&socket).set_linger(Some(Duration::ZERO));
+    let stream = socket.connect(addr).await?;
     bare_connect::refuse_loop(stream.local_addr()?, addr)?;
+    // A real server gets an ordinary close, because it would log a reset.
+    let _may_be_missing = SockRef::from(&stream).set_linger(None);
     // The handshake of TLS has small writes in a row, which must not wait for each other.
     stream.set_nodelay(true)?;
     Ok(stream)
@@ -176,4 +187,32 @@ pub(super) fn refused(plan: &Plan, port: NonZeroU16) -> CheckResult {
     let at = plan.expected().map(|ip| format!(" at {ip}")).unwrap_or_default();
     let but = plan.alternative.map(|ip| format!("{LISTENS_AT}{ip}")).unwrap_or_default();
     CheckResult::Failed(format!("port {port} refuses connections{at}{but}"))
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::io::Read;
+    use std::net::{Ipv4Addr, TcpListener};
+
+    use super::*;
+
+    /// Method: connect to the socket's own address, as if the kernel had picked the server's port.
+    #[tokio::test]
+    async fn a_connection_to_itself_leaves_the_port_free() {
+        let socket = TcpSocket::new_v4().unwrap();
+        // No other test binds this address, so none can take the port in between.
+        socket.bind((Ipv4Addr::new(127, 0, 0, 77), 0).into()).unwrap();
+        let addr = socket.local_addr().unwrap();
+        let error = open_from(socket, addr).await.unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
+        TcpListener::bind(addr).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_real_server_gets_no_reset() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        drop(open(listener.local_addr().unwrap()).await.unwrap());
+        let (mut client, _) = listener.accept().unwrap();
+        assert_eq!(client.read(&mut [0]).unwrap(), 0);
+    }
 }
