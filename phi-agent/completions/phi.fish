@@ -148,7 +148,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l interval -d 'Heartbeat i
 complete -c phi -n "__fish_phi_using_subcommand run" -l model -d 'Model that computes φ: calibrated or normal [default: calibrated]' -r -f -a "calibrated\t'Calibrated so that φ matches the observed rate of false positives'
 normal\t'The published formula, over a window of intervals'"
 complete -c phi -n "__fish_phi_using_subcommand run" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l false-alarms-per-day -d 'Set the threshold to the φ that a live member should reach this often per day, up to 24; this is no limit on false positives, because φ waits for 5 intervals at most' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l false-alarms-per-day -d 'Derive the threshold from how often per day a live member may reach it, up to 24; this does not limit false positives, because φ waits for 5 intervals at most' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l tolerate-pause -d 'How long other members may pause before this agent suspects them; it does not cover this host\'s own pauses [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r
@@ -193,7 +193,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l interval -d 'He
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l model -d 'Model that computes φ: calibrated or normal [default: calibrated]' -r -f -a "calibrated\t'Calibrated so that φ matches the observed rate of false positives'
 normal\t'The published formula, over a window of intervals'"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l threshold -d 'φ at which a silent member can be suspected; it waits for 5 intervals at most, so use tolerate-pause for longer pauses [default: 2; model normal: 8]' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l false-alarms-per-day -d 'Set the threshold to the φ that a live member should reach this often per day, up to 24; this is no limit on false positives, because φ waits for 5 intervals at most' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l false-alarms-per-day -d 'Derive the threshold from how often per day a live member may reach it, up to 24; this does not limit false positives, because φ waits for 5 intervals at most' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l tolerate-pause -d 'How long other members may pause before this agent suspects them; it does not cover this host\'s own pauses [default: 2 intervals; local 5, wan 3]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l window -d 'Model normal: size of the sliding window, 1 to 8192 [default: 1000]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l min-std-dev -d 'Model normal: minimum standard deviation [default: ¼ interval]' -r

@@ -128,8 +128,8 @@ layer! {
         #[arg(long, value_name = "PHI", help_heading = JUDGING)]
         pub threshold: Option<Level>,
 
-        /// Set the threshold to the φ that a live member should reach this often per day, up to 24;
-        /// this is no limit on false positives, because φ waits for 5 intervals at most
+        /// Derive the threshold from how often per day a live member may reach it, up to 24; this
+        /// does not limit false positives, because φ waits for 5 intervals at most
         #[arg(long, value_name = "RATE", help_heading = JUDGING)]
         pub false_alarms_per_day: Option<f64>,
 
