@@ -10,6 +10,7 @@ use nix::unistd::{Group, geteuid};
 use thiserror::Error;
 
 use super::places::CONNECTIONS_MAX;
+use super::unit;
 
 /// The longest wait for a response. A local agent responds at once, unless it is stuck.
 pub(super) const RESPONSE_MAX: Duration = Duration::from_secs(5);
@@ -20,9 +21,9 @@ pub(super) const RESPONSE_MAX: Duration = Duration::from_secs(5);
 pub enum AskError {
     /// No process serves the socket.
     #[error(
-        "no agent answers at {}: {source}; to start one: systemctl start phi, or `phi run`; its \
-         socket may have another name: --socket or PHI_SOCKET",
-        path.display()
+        "no agent answers at {}: {source}; to start one: systemctl start phi{}; its socket may \
+         have another name: --socket or PHI_SOCKET",
+        path.display(), if unit::is_installed() { "" } else { ", or `phi run`" }
     )]
     NoAgent {
         /// The socket.

@@ -8,10 +8,11 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 
 use nix::sys::stat::{Mode, fchmod};
-use nix::unistd::{Group, Uid, User, geteuid};
+use nix::unistd::{Gid, Group, Uid, User, geteuid};
 use socket2::{Domain, SockAddr, Socket, Type};
 use thiserror::Error;
 
+use super::unit;
 use crate::driver::private;
 
 /// The owner and the group may use the socket.
@@ -90,9 +91,9 @@ pub enum BindSocketError {
     },
     /// The lock next to the socket belongs to another user, whose agent may still run.
     #[error(
-        "cannot use the lock {}: it belongs to the user {user}; run the agent as that user, or \
-         choose another path with --socket",
-        lock.display()
+        "cannot use the lock {}: it belongs to the user {user}; start this host's agent as a \
+         service, such as with `systemctl start phi`{}",
+        lock.display(), second_agent_advice()
     )]
     ForeignLock {
         /// The path of the lock.
@@ -116,6 +117,15 @@ pub enum BindSocketError {
 
 fn owner(pid: Option<&String>) -> String {
     pid.map_or_else(|| "another process".to_owned(), |pid| format!("process {pid}"))
+}
+
+/// An agent that is started by hand reads the unit's config file, and can take its ports.
+fn second_agent_advice() -> &'static str {
+    if unit::is_installed() {
+        ""
+    } else {
+        ". A second agent needs its own --name, --bind, --state-dir and --socket"
+    }
 }
 
 impl ApiListener {
@@ -174,8 +184,7 @@ impl ApiListener {
     /// [`ShareError`] when there is no such group, or when the user of the agent is not in it.
     pub fn share(&self, group: &str) -> Result<(), ShareError> {
         let (path, name) = (self.path.clone(), group.to_owned());
-        let found = Group::from_name(group).ok().flatten();
-        let gid = found.ok_or_else(|| ShareError::NoGroup(name.clone()))?.gid;
+        let gid = find_group(group)?;
         chown(&self.path, None, Some(gid.as_raw())).map_err(|source| ShareError::Io {
             path,
             group: name,
@@ -191,6 +200,12 @@ impl Drop for ApiListener {
             tracing::debug!(path = %self.path.display(), "Cannot remove the socket");
         }
     }
+}
+
+/// Returns the id of the group that `socket-group` names.
+pub(crate) fn find_group(name: &str) -> Result<Gid, ShareError> {
+    let found = Group::from_name(name).ok().flatten();
+    found.map(|group| group.gid).ok_or_else(|| ShareError::NoGroup(name.to_owned()))
 }
 
 /// Creates a socket that only its owner and group can ever use.

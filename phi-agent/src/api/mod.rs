@@ -59,6 +59,7 @@ mod service_client;
 mod service_events;
 mod services;
 mod targets;
+pub(crate) mod unit;
 pub(crate) mod visible;
 
 pub use crate::views::{change, keys, own, past, testimony, value, view};

@@ -1,5 +1,7 @@
 //! `phi check-config`: prints the settings that would be used, and where each comes from.
 
+mod socket_group;
+
 use std::path::PathBuf;
 
 use super::exit::{self, Exit};
@@ -46,6 +48,7 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     ApiListener::check_path(&settings.socket).map_err(|error| {
         Exit::BadSettings(format!("{}: {error}", sources.origin("socket", &settings)))
     })?;
+    socket_group::check(&sources, &settings)?;
     for warning in &settings.warnings {
         exit::warn(warning);
     }

@@ -53,5 +53,6 @@ pub use services::Services;
 pub(crate) use socket_path::HOST_SOCKET;
 pub use socket_path::{PrivateDirError, check_private_dir, create_private_dir};
 pub use sources::{FILE_DEFAULT, Origin, SourcedError, Sources};
+pub(crate) use surroundings::HOST_STATE_DIR;
 pub use surroundings::Surroundings;
 pub use value::{Advertise, HumanDuration, Level, Loss, ModelName, ParseValueError, ProfileName};

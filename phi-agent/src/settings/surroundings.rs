@@ -9,6 +9,9 @@ use super::{KEYS_DEFAULT, socket_path};
 use crate::driver::{LocalAddr, local_addrs};
 use crate::ident::Name;
 
+/// The state directory of the agent that belongs to the host, and not to a user.
+pub(crate) const HOST_STATE_DIR: &str = "/var/lib/phi";
+
 /// The host and the user of this process, as far as defaults depend on them.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -55,7 +58,7 @@ impl Surroundings {
 /// directory.
 fn state_dir(user: Uid) -> Option<PathBuf> {
     if user.is_root() {
-        return Some("/var/lib/phi".into());
+        return Some(HOST_STATE_DIR.into());
     }
     let dir = |key: &str| env::var_os(key).map(PathBuf::from).filter(|dir| dir.is_absolute());
     let recorded = || User::from_uid(user).ok().flatten().map(|user| user.dir);

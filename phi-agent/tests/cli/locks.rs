@@ -1,6 +1,7 @@
-//! Goal: an agent that cannot have its socket names the file in its way, and never advises removing
-//! the lock of an agent that runs.
+//! Goal: an agent that cannot have its socket or its state directory names the file in its way, and
+//! never advises removing the lock of an agent that runs.
 
+use std::os::unix::fs::chown;
 use std::path::PathBuf;
 
 use nix::unistd::User;
@@ -29,10 +30,14 @@ impl Place {
 
     /// Starts an agent that shares only the socket with the agents of other users.
     fn start(&self, user: u32) -> Running {
+        self.start_with(user, "phi.sock", &user.to_string())
+    }
+
+    fn start_with(&self, user: u32, socket: &str, state_dir: &str) -> Running {
         let mut command = Command::new(self.path("phi"));
         command.env_clear().env("PHI_CONFIG", "/dev/null").env("PHI_KEYS", "/nonexistent");
-        command.args(["run", "--bind", "127.0.0.1:0", "--socket"]).arg(self.path("phi.sock"));
-        command.arg("--state-dir").arg(self.path(&user.to_string()));
+        command.args(["run", "--bind", "127.0.0.1:0", "--socket"]).arg(self.path(socket));
+        command.arg("--state-dir").arg(self.path(state_dir));
         Running::of(command.uid(user).gid(user), tempfile::tempdir().expect("a directory"))
     }
 
@@ -64,6 +69,7 @@ fn as_root_a_start_names_the_agent_or_the_lock_of_another_user() {
     let owner = User::from_uid(OTHER.into()).expect("readable").expect("a part of Debian").name;
     let why = place.refusal(ROOT);
     assert!(why.contains(&format!("phi.sock.lock: it belongs to the user {owner}")), "{why}");
+    assert!(why.contains("systemctl start phi") && !why.contains("as that user"), "{why}");
     place.start(OTHER).addr();
 }
 
@@ -83,6 +89,36 @@ fn as_root_an_agent_keeps_its_socket_even_without_its_lock() {
     assert!(why.contains("phi.sock: it belongs to the user root; stop"), "{why}");
     stop(by_hand);
     place.start(OTHER).addr();
+}
+
+#[test]
+#[ignore = "needs root"]
+fn as_root_the_state_directory_of_another_users_agent_is_refused() {
+    let place = Place::new();
+    let service = place.start_with(OTHER, "service.sock", "state");
+    service.addr();
+    let identity = || fs::read_to_string(place.path("state/state.json")).expect("written");
+    let before = identity();
+    let mut by_hand = place.start_with(ROOT, "by-hand.sock", "state");
+    by_hand.logged(&["state is in use by another agent"]);
+    assert_eq!(by_hand.child.wait().expect("it ends").code(), Some(1));
+    assert_eq!(identity(), before);
+
+    stop(service);
+    let by_hand = place.start_with(ROOT, "by-hand.sock", "state");
+    by_hand.addr();
+    place.start_with(OTHER, "service.sock", "state").logged(&["state is in use by another agent"]);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn as_root_an_unreadable_lock_of_the_state_directory_is_no_obstacle() {
+    let place = Place::new();
+    let service = place.start_with(OTHER, "phi.sock", "state");
+    service.addr();
+    stop(service);
+    chown(place.path("state/lock"), Some(ROOT), Some(ROOT)).expect("root");
+    place.start_with(OTHER, "phi.sock", "state").addr();
 }
 
 #[test]

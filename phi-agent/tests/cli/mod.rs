@@ -12,6 +12,7 @@ mod locks;
 mod members;
 mod morning;
 mod newcomer;
+mod packaged;
 mod planned;
 mod pods;
 mod process;

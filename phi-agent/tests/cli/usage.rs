@@ -30,7 +30,7 @@ fn as_root_other_users_get_exit_code_77() {
     assert!(code == Some(77) && why.contains("may not control"), "{why}");
 }
 
-/// Goal: `phi` helps on a host without an agent, also if there was one before.
+/// Goal: `phi` helps on a host whose agent has ended.
 #[test]
 fn the_next_steps_are_shown_without_an_agent() {
     let ask = |dir: &Path| {
@@ -41,8 +41,6 @@ fn the_next_steps_are_shown_without_an_agent() {
         assert!(bare.status.code() == Some(69) && why.contains("no agent"), "{why}");
         why
     };
-    let why = ask(tempfile::tempdir().expect("a directory").path());
-    assert!(["1  ", "2  ", "3  "].iter().all(|step| why.contains(step)), "{why}");
     for (back, expected) in [(None, "left the cluster for good at "), (Some("5m"), "see why")] {
         let mut agent = Running::start("one", &[]);
         agent.logged(&["Listening"]);
@@ -65,7 +63,7 @@ fn a_missing_agent_is_exit_code_69() {
     for command in [&["members"][..], &["watch"], &["events"], &["leave"]] {
         let (code, out, why) = outcome(&[command, &["--socket", "/nonexistent/phi.sock"]].concat());
         assert_eq!((code, out.as_str(), why.lines().count()), (69, "", 1), "{why}");
-        assert!(why.contains("/nonexistent/phi.sock") && why.contains("phi run"), "{why}");
+        assert!(why.contains("/nonexistent/phi.sock") && why.contains("to start one"), "{why}");
     }
 }
 

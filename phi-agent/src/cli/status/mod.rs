@@ -98,7 +98,9 @@ fn next_steps() -> String {
             "\n\nThis host left the cluster for good{at}.\n  To bring it back:  systemctl start phi"
         );
     }
-    if written(STATE_FILE).is_some() { AGAIN.to_owned() } else { FIRST_STEPS.to_owned() }
+    // Only root and the agent's user can see the state of the unit's agent.
+    let had_agent = written(STATE_FILE).is_some() || crate::api::unit::is_installed();
+    if had_agent { AGAIN.to_owned() } else { FIRST_STEPS.to_owned() }
 }
 
 /// Returns a time in words, or nothing if the clock was wrong then.
