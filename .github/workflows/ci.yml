@@ -46,8 +46,10 @@ jobs:
       - run: .ci/full ${{ matrix.part }}
 
   package:
-    if: startsWith(github.ref, 'refs/tags/')
+    # No other job compiles for musl, or runs on arm64. A release must not be the first to find a fault.
+    if: startsWith(github.ref, 'refs/tags/') || github.event_name == 'schedule'
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-latest, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
@@ -56,6 +58,10 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: phi-agent/packaging/build
+      - name: Run the packaged program in a cluster
+        run: |
+          dpkg-deb --extract target/package-deb/*.deb target/unpacked
+          PHI_CURRENT=$PWD/target/unpacked/usr/bin/phi .ci/soak 40 4
       - uses: actions/upload-artifact@v4
         with:
           name: packages-${{ runner.arch }}
@@ -64,6 +70,7 @@ jobs:
             target/package-deb/*.tar.gz
 
   release:
+    if: startsWith(github.ref, 'refs/tags/')
     needs: [checks, package]
     runs-on: ubuntu-latest
     permissions:
