@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use phi_core::Timestamp;
-use phi_node::findings::{Cell, Finding, FindingEvent, Kind, Matrix, Subject};
+use phi_node::findings::{Cell, Finding, FindingEvent, Group, Kind, Matrix, Subject};
 use serde::{Deserialize, Serialize};
 
 use super::finding_words;
@@ -85,6 +85,9 @@ pub(crate) struct MatrixView {
 struct GroupView {
     value: String,
     members: usize,
+    /// The members that the agent does not hear. Older agents do not say.
+    #[serde(default)]
+    unheard: usize,
 }
 
 /// The links from one group to another. `from` and `to` are places in the list of groups.
@@ -227,7 +230,7 @@ impl LinksView {
             label: key,
             groups: groups
                 .into_iter()
-                .map(|(value, members)| GroupView { value, members })
+                .map(|Group { value, members, unheard }| GroupView { value, members, unheard })
                 .collect(),
             cells: cells.into_iter().map(|(places, cell)| CellView::new(places, cell)).collect(),
         };

@@ -11,9 +11,21 @@ const MEMBERS = "(member)";
 /** @type {(matrix: Matrix) => string} */
 const nameOf = (matrix) => matrix.label ?? MEMBERS;
 
-/** @type {(cell: Cell | undefined) => View} */
+/**
+ * Says why no link between two groups is known.
+ * @type {(from: Group, to: Group) => View}
+ */
+function emptyCellView(from, to) {
+  const lost = [from, to].filter(({ members, unheard }) => unheard === members);
+  if (lost.length === 0) return h("td", { title: "no link is watched" }, "–");
+  // Hosts on the far side of a split may well reach each other.
+  if (lost.length === 2) return h("td", { title: "this host hears neither end" }, "unknown");
+  const title = `this host hears nothing from ${lost[0].value}`;
+  return h("td", { class: "bad", title }, h("b", {}, symbol("bad"), "no contact"));
+}
+
+/** @type {(cell: Cell) => View} */
 function cellView(cell) {
-  if (!cell) return h("td", { title: "no link is watched" }, "–");
   const { links, cut, lossy, slow, rtt_s } = cell;
   const bad = Math.max(cut, lossy, slow);
   const tone = 2 * bad > links ? "bad" : bad ? "doubt" : "good";
@@ -32,20 +44,19 @@ function table({ groups, cells }) {
   const byPlace = new Map(cells.map((it) => [`${it.from} ${it.to}`, it]));
   /** @type {(place: number, scope: string) => View} */
   const head = (place, scope) => {
-    const { value, members } = groups[place];
-    return h(
-      "th",
-      { scope },
-      value || "(empty)",
-      members > 1 && h("small", {}, `${members} hosts`),
-    );
+    const { value, members, unheard } = groups[place];
+    const size = unheard ? `${members - unheard} of ${members} heard` : `${members} hosts`;
+    return h("th", { scope }, value || "(empty)", members > 1 && h("small", {}, size));
   };
   const rows = order.map((from) =>
     h(
       "tr",
       {},
       head(from, "row"),
-      order.map((to) => cellView(byPlace.get(`${from} ${to}`))),
+      order.map((to) => {
+        const cell = byPlace.get(`${from} ${to}`);
+        return cell ? cellView(cell) : emptyCellView(groups[from], groups[to]);
+      }),
     ),
   );
   const columns = [h("th", {}, "from ↓ to →"), ...order.map((to) => head(to, "col"))];

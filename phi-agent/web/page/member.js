@@ -53,7 +53,7 @@ function observers({ member }, host) {
 }
 
 /** @type {(detail: Detail, state: State) => Child} */
-function directions({ member, link }, { answer: { host }, links }) {
+function directions({ member, link }, { answer: { host, cut_off }, links }) {
   if (member.is_self) return null;
   // The matrix shows a bad link before there is enough evidence for a finding.
   const matrix = links.find((it) => it.label === null);
@@ -64,7 +64,7 @@ function directions({ member, link }, { answer: { host }, links }) {
     );
     const seen = member.link_fault === fault ? "BROKEN" : cell && faultOf(cell);
     const words = [seen, finding && (seen ? `(${finding})` : finding)].filter(Boolean).join(" ");
-    const isFine = member.observed && member.state === "up" && !member.link_fault;
+    const isFine = !cut_off && member.observed && member.state === "up" && !member.link_fault;
     return h(
       "p",
       {},

@@ -18,6 +18,7 @@ interface Answer {
   setup: string | null;
   notes: string[];
   cut_off: string | null;
+  services_doubt: string | null;
   problems: Finding[];
   problem_count: number;
   threshold: number;
@@ -40,8 +41,14 @@ interface Finding {
 
 interface Matrix {
   label: string | null;
-  groups: { value: string; members: number }[];
+  groups: Group[];
   cells: Cell[];
+}
+
+interface Group {
+  value: string;
+  members: number;
+  unheard: number;
 }
 
 type Cell = Record<"from" | "to" | "links" | "cut" | "lossy" | "slow", number> &

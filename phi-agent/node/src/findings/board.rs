@@ -78,7 +78,7 @@ impl Board {
 
     pub(crate) fn matrices(&self, node: &Node, now: Timestamp) -> Vec<Matrix> {
         let evidence = Evidence::new(node, &node.links(), &self.signs.link_reports(now));
-        matrix::all(&evidence, &node.round_trips())
+        matrix::all(&evidence, node)
     }
 
     /// Judges the evidence again, if that is due. Returns the changes.

@@ -25,4 +25,4 @@ pub use board::FindingEvent;
 #[cfg(feature = "sim")]
 pub(crate) use candidates::could_be_named;
 pub use finding::{Direction, Finding, Hint, Kind, Subject, Who, is_place};
-pub use matrix::{Cell, Matrix};
+pub use matrix::{Cell, Group, Matrix};

@@ -160,7 +160,8 @@ pub struct MemberObservation {
     /// Heartbeats that arrived in order, and those that were missing then. Neither ever falls.
     #[doc(hidden)]
     pub heartbeats: (u64, u64),
-    /// The round-trip time of the last heartbeat or probe that the member answered.
+    /// The round-trip time of the last heartbeat or probe that the member answered. It is `None`
+    /// once the member has not answered for four intervals.
     pub rtt: Option<Duration>,
 }
 
@@ -269,7 +270,7 @@ impl MemberObservation {
             late: link.map_or(0, |link| link.counts.late),
             duplicates: link.map_or(0, |link| link.counts.duplicates),
             heartbeats: link.map_or((0, 0), |link| (link.counts.received, link.counts.skipped)),
-            rtt: link.and_then(|link| link.rtt),
+            rtt: node.round_trip(member, now),
         }
     }
 }

@@ -206,9 +206,18 @@ fn silence(watch: &Watch, cx: &Context) -> Option<Sighting> {
 }
 
 fn slowness(watch: &mut Watch, cx: &Context) -> Option<Sighting> {
-    let (round_trip, (_, heard)) = (watch.rtt?, watch.signs.to_tell());
-    let recent = watch.interval.get().max(cx.me.interval()) * RECENT;
-    // The round trip of a silent neighbour is not current.
-    heard.filter(|at| cx.since(*at) < recent.saturating_add(round_trip))?;
+    let round_trip = current_round_trip(watch, cx.me.interval(), cx.now)?;
     watch.gauge.look(round_trip, cx.now)
+}
+
+/// Returns the round trip to a neighbour, unless it has stopped answering.
+pub(crate) fn current_round_trip(
+    watch: &Watch,
+    own_interval: Duration,
+    now: Timestamp,
+) -> Option<Duration> {
+    let round_trip = watch.rtt?;
+    let (_, answered) = watch.signs.to_tell();
+    let recent = watch.interval.get().max(own_interval) * RECENT;
+    (now - answered? < recent.saturating_add(round_trip)).then_some(round_trip)
 }

@@ -18,6 +18,7 @@ use crate::proto::table::Table;
 use crate::wire::link_report::{LinkReport, ROUND_TRIPS_MAX, RoundTrip, short_id};
 use crate::wire::record::Packet;
 use link_reports::LinkReports;
+pub(crate) use link_reports::current_round_trip;
 use probes::{Answer, Probes};
 
 /// The state of this layer.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use phi_core::Timestamp;
 
@@ -11,7 +12,8 @@ use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::host_check;
 use crate::proto::hosts::HostChecks;
-use crate::proto::links::LinkProbes;
+use crate::proto::io::Standing;
+use crate::proto::links::{LinkProbes, current_round_trip};
 use crate::proto::records::{Reading, Records, Reminder, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
@@ -171,6 +173,18 @@ impl Node {
     /// Returns the members whose services may have changed since the last call.
     pub(crate) fn take_changed_hosts(&mut self) -> BTreeSet<NodeId> {
         self.layers.records.take_changed(&self.members)
+    }
+
+    /// Returns the round trip to `member`, while this node watches it and gets its answers.
+    pub(crate) fn round_trip(&self, member: &Member, now: Timestamp) -> Option<Duration> {
+        let watch = member.active_watch().filter(|_| self.hears(member))?;
+        current_round_trip(watch, self.net.cx.me.interval(), now)
+    }
+
+    /// Returns whether this node has news of `member`, directly or through others. A node that is
+    /// cut off still lists the others as up.
+    pub(crate) fn hears(&self, member: &Member) -> bool {
+        member.is_present() && self.standing().0 == Standing::Connected
     }
 
     /// Returns the round trips that this node knows of, each with the member that measured it.
