@@ -7,7 +7,8 @@ use comfy_table::{Table, presets};
 use super::exit::{self, Exit};
 use super::{SocketArg, available, connect, formats};
 use crate::api::client::ApiClient;
-use crate::diagnosis::services::{advice, notes, unchecked};
+use crate::api::own::SelfView;
+use crate::diagnosis::services::{advice, incomplete, maintenance_end, notes, unchecked};
 use crate::diagnosis::words::{coarse, date, exact_time, level, time};
 use crate::services::verdict::{Question, Who};
 use crate::services::{ServiceReason, ServiceState};
@@ -63,8 +64,14 @@ async fn list(args: &ServicesArgs) -> Result<Exit, Exit> {
         None => args.json,
     };
     let view = ask(&client, args.who.as_ref(), false).await?;
-    let end = if is_cut_off(&view) { Exit::CutOff } else { Exit::Done };
-    let text = if is_json { exit::json(&view)? } else { table(view.services) };
+    let own = client.own().await?;
+    let end = if is_cut_off(&view, args.who.as_ref(), &own) { Exit::CutOff } else { Exit::Done };
+    let text = if is_json {
+        exit::json(&view)?
+    } else {
+        let doubt = incomplete(&view, &own).filter(|_| !is_local(args.who.as_ref(), &own));
+        listing(view.with_namesakes(&client.members().await?).services, doubt)
+    };
     Ok(exit::print(&text).or_if_done(end))
 }
 
@@ -113,12 +120,17 @@ pub(super) async fn status(
     who: &str,
     json: bool,
 ) -> Result<(String, Exit), Exit> {
-    let view = ask(client, Some(&who.parse().map_err(Exit::Failed)?), true).await?;
+    let meant: Who = who.parse().map_err(Exit::Failed)?;
+    let view = ask(client, Some(&meant), true).await?.with_namesakes(&client.members().await?);
+    let own = client.own().await?;
     if view.services.is_empty() {
-        return Err(Exit::Failed(format!("no service is called {who}; see `phi services`")));
+        return Err(match incomplete(&view, &own) {
+            Some(doubt) => Exit::CannotTell(format!("{who} is not known here\n{doubt}")),
+            None => Exit::Failed(format!("no service is called {who}; see `phi services`")),
+        });
     }
     let end = match (
-        is_cut_off(&view),
+        is_cut_off(&view, Some(&meant), &own),
         view.services.iter().any(|it| is_troubled(it) && !it.maintenance),
     ) {
         (true, _) => Exit::CutOff,
@@ -136,8 +148,16 @@ async fn ask(client: &ApiClient, who: Option<&Who>, history: bool) -> Result<Ser
     Ok(view)
 }
 
-fn is_cut_off(view: &ServicesView) -> bool {
-    view.services.iter().any(|it| it.reason == ServiceReason::CutOff)
+/// Returns whether the answer about `who` depends on hosts that this one does not reach. After a
+/// restart, the agent does not even list their services.
+fn is_cut_off(view: &ServicesView, who: Option<&Who>, own: &SelfView) -> bool {
+    let has_old_entry = view.services.iter().any(|it| it.reason == ServiceReason::CutOff);
+    has_old_entry || !own.is_connected() && !is_local(who, own)
+}
+
+/// Returns whether `who` names this host, whose services the agent knows without the others.
+fn is_local(who: Option<&Who>, own: &SelfView) -> bool {
+    who.is_some_and(|who| who.host.as_ref() == Some(&own.name))
 }
 
 const fn is_troubled(it: &ServiceView) -> bool {
@@ -152,16 +172,25 @@ fn state(it: &ServiceView) -> String {
     }
 }
 
-fn table(mut all: Vec<ServiceView>) -> String {
-    if all.is_empty() {
-        return "No services. To add one: phi beat NAME -- PROGRAM\n".to_owned();
+/// Returns the table. `doubt` says why it may lack services.
+fn listing(all: Vec<ServiceView>, doubt: Option<String>) -> String {
+    match (all.is_empty(), doubt) {
+        (true, None) => "No services. To add one: phi beat NAME -- PROGRAM\n".to_owned(),
+        (true, Some(doubt)) => format!("{doubt}\n"),
+        (false, None) => table(all),
+        (false, Some(doubt)) => format!("{}\n{doubt}\n", table(all)),
     }
+}
+
+fn table(mut all: Vec<ServiceView>) -> String {
     all.sort_by_key(|it| (it.state != ServiceState::Down, !is_troubled(it)));
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     table.set_header(["SERVICE", "STATE", "SEEN FOR", "WHY"]);
     for it in &all {
-        let why = it.remark().unwrap_or_default();
+        // Scripts parse the first column, so the id of a namesake goes into the last one.
+        let host = it.needed_id().map(|_| format!("on {}", it.host()));
+        let why = host.into_iter().chain(it.remark()).collect::<Vec<_>>().join(": ");
         table.add_row([it.path(), state(it), coarse(it.state_age_s), why]);
     }
     table.lines().chain(unchecked(&all)).map(|line| line.trim().to_owned() + "\n").collect()
@@ -171,10 +200,11 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
     let (since, age) = (time(&it.since, it.state_age_s), coarse(it.state_age_s));
     let phi = it.phi.map(|phi| format!(" (φ {})", level(phi))).unwrap_or_default();
     let mut lines = vec![
-        format!("{}  {} since {since} ({age})\n", it.path(), state(it)),
+        format!("{}  {} since {since} ({age})\n", it.title(), state(it)),
         format!("Why   {}{phi}", it.story()),
     ];
     lines.extend(it.due.iter().map(|due| format!("Due   its next heartbeat, by {}", date(due))));
+    lines.extend(maintenance_end(it).map(|end| format!("Ends  its maintenance, by {end}")));
     let events: Vec<_> = view.events.iter().filter(|event| event.service.id == it.id).collect();
     let words = std::iter::once("Then").chain(std::iter::repeat(""));
     for (word, event) in words.zip(events.iter().rev().take(EVENTS_MAX).rev()) {

@@ -13,6 +13,11 @@ impl Status {
     pub(crate) fn with_findings(mut self, view: &FindingsView, members: &MembersView) -> Self {
         let mut found = Vec::new();
         for finding in view.current() {
+            if has_returned(finding, members) {
+                let since = time(&finding.since, finding.age_s);
+                self.notes.push(format!("{} was lost at {since}", finding.subject));
+                continue;
+            }
             let beneath =
                 self.problems.extract_if(.., |it| explains(finding, it, members)).collect();
             found.push(problem(finding, beneath, members));
@@ -26,6 +31,16 @@ impl Status {
         self.review();
         self
     }
+}
+
+/// Returns whether a finding is about a lost group that misses no member any more. The finding
+/// itself lasts for another minute, so that its alert does not flap.
+fn has_returned(finding: &FindingView, all: &MembersView) -> bool {
+    finding.kind == "lost" && !all.members.iter().any(|member| is_lost_in(finding, member))
+}
+
+fn is_lost_in(loss: &FindingView, member: &MemberView) -> bool {
+    loss.has(member) && member.state.is_accused()
 }
 
 fn problem(finding: &FindingView, beneath: Vec<Problem>, all: &MembersView) -> Problem {
@@ -70,7 +85,7 @@ fn explains(finding: &FindingView, problem: &Problem, all: &MembersView) -> bool
         |it: &&MemberView| Some(it.addr) == problem.addr && Some(&it.name) == problem.name.as_ref();
     let Some(member) = all.members.iter().find(is_it) else { return false };
     if is_lost {
-        return finding.has(member) && member.state.is_accused();
+        return is_lost_in(finding, member);
     }
     own(all).is_some_and(|own| finding.hits(member, own) || finding.hits(own, member))
 }
@@ -93,7 +108,10 @@ impl<'a> Bearing<'a> {
 
     /// Returns the findings about `member`, about a group of it, or about the whole network.
     pub(crate) fn about(self, member: &MemberView) -> impl Iterator<Item = &'a FindingView> {
-        self.findings.current().filter(|it| it.has(member) || it.scope == "network")
+        self.findings.current().filter(|finding| match finding.kind.as_str() {
+            "lost" => is_lost_in(finding, member),
+            _ => finding.has(member) || finding.scope == "network",
+        })
     }
 
     /// Returns the finding that explains a fault on the way from `member` to this host, and the

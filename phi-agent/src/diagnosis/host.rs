@@ -1,6 +1,9 @@
 //! What is wrong with this host itself: it reaches no others, or too few.
 
+use std::net::IpAddr;
+
 use super::problem::{Kind, Problem};
+use super::split::{far_side, silent_members};
 use super::words::{JUST_CONNECTED_S, address, few, just_connected};
 use crate::proto::Liveness;
 use crate::views::own::SelfView;
@@ -58,6 +61,9 @@ pub(super) fn not_met_yet(own: &SelfView, view: &MembersView) -> Option<Problem>
 /// Returns the problem of a host that sees no majority.
 pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
     let majority = own.majority;
+    if majority.held {
+        return None;
+    }
     let (what, advice) = if just_connected(view).is_some() {
         let (heard, known) = (majority.present, majority.known);
         let what =
@@ -74,12 +80,33 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
         let may_be_cut_off = majority.present == 1
             && view.members.iter().any(|member| member.state == Liveness::Down)
             && !view.members.iter().any(|it| it.why.as_ref().is_some_and(|why| why.host_answers));
-        let own = if may_be_cut_off { "; check the cable of this host, too: ip link" } else { "" };
-        (what, format!("{advice}{own}; {FORGET}"))
+        let cable =
+            if may_be_cut_off { "; check the cable of this host, too: ip link" } else { "" };
+        let advice = format!("{advice}{cable}");
+        match unanswering(view, own) {
+            Some((hosts, ip)) => (
+                format!("this may be a split: {what}, and gets no answer from {hosts}"),
+                format!(
+                    "check the network to that side: ping {ip}; {advice}. Forget no host that \
+                     may still run, because both sides could then hold a majority; {FORGET}"
+                ),
+            ),
+            None => (what, format!("{advice}; {FORGET}")),
+        }
     } else {
         alone(view, own)
     };
-    (!majority.held).then(|| Problem::new(Kind::NoMajority, what, advice))
+    Some(Problem::new(Kind::NoMajority, what, advice))
+}
+
+/// Names the hosts that may be on the far side of a split, with the address of one of them.
+fn unanswering(view: &MembersView, own: &SelfView) -> Option<(String, IpAddr)> {
+    let silent = silent_members(view, own);
+    match silent.first() {
+        Some(first) => Some((far_side(&silent, view), first.addr.ip())),
+        // An agent that has started during the split only remembers them.
+        None => Some((not_met(own)?, own.not_met.first()?.addr.ip())),
+    }
 }
 
 /// Lists the members whose datagrams arrive here, but that do not hear this host.

@@ -15,6 +15,7 @@ mod seeds;
 pub(crate) mod services;
 mod setup;
 mod size;
+mod split;
 mod status;
 pub(crate) mod words;
 

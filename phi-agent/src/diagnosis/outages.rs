@@ -1,22 +1,60 @@
-//! Shows people a dead host and its services as one problem. Programs get an entry for each.
+//! Shows people one problem for a dead host and its services, and one for the far side of a split.
+//! Programs get an entry for each host and service.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
+use std::net::SocketAddr;
 
 use super::problem::{Kind, Problem};
+use super::split::silent_members;
 use super::status::Status;
+use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::views::change::WhyView;
+use crate::views::own::SelfView;
 use crate::views::terms::Reason;
 use crate::views::view::{MemberView, MembersView};
 
 impl Status {
+    /// Moves problems beneath the one that explains them.
+    pub(crate) fn folded(mut self, view: &MembersView, own: &SelfView) -> Self {
+        self.fold_split(view, own);
+        self.fold_dead_hosts(view);
+        self
+    }
+
+    /// Moves the silent hosts and their services beneath the loss of the majority.
+    fn fold_split(&mut self, view: &MembersView, own: &SelfView) {
+        let Some(place) = self.problems.iter().position(|it| it.kind == Kind::NoMajority) else {
+            return;
+        };
+        let silent = silent_members(view, own);
+        // The advice about a single host is still the best.
+        if silent.len() < 2 {
+            return;
+        }
+        let hosts: BTreeSet<_> =
+            silent.iter().map(|member| (Some(member.name.clone()), Some(member.addr))).collect();
+        let is_part = |problem: &mut Problem| {
+            matches!(problem.kind, Kind::Down | Kind::Suspect | Kind::Missing | Kind::ServiceDown)
+                && hosts.contains(&host_of(problem))
+        };
+        let beneath: Vec<_> = self.problems.extract_if(place + 1.., is_part).collect();
+        // Hosts that had died before the split must not date it.
+        let dated = silent.iter().filter_map(|member| Some((member, member.state_age_s?)));
+        let newest = dated.min_by(|a, b| a.1.total_cmp(&b.1)).map(|(member, _)| member);
+        if let Some(split) = self.problems.get_mut(place) {
+            split.since = newest.and_then(|member| member.since.clone());
+            split.age_s = newest.and_then(|member| member.state_age_s);
+            split.beneath = beneath;
+        }
+    }
+
     /// Moves the services of each dead host beneath the problem of that host.
-    pub(crate) fn grouped_by_host(mut self, view: &MembersView) -> Self {
+    fn fold_dead_hosts(&mut self, view: &MembersView) {
         let dead = view.members.iter().filter(|member| is_host_dead(member));
         let mut victims: BTreeMap<_, Vec<Problem>> =
             dead.map(|member| ((Some(member.name.clone()), Some(member.addr)), vec![])).collect();
-        let host_of = |problem: &Problem| (problem.name.clone(), problem.addr);
         // A host that is cut off lists no dead hosts. Their services must not vanish then.
         let listed = self.problems.iter().filter(|problem| problem.kind == Kind::Down);
         let listed: BTreeSet<_> = listed.map(host_of).collect();
@@ -31,8 +69,11 @@ impl Status {
         for problem in self.problems.iter_mut().filter(|problem| problem.kind == Kind::Down) {
             problem.beneath = victims.remove(&host_of(problem)).unwrap_or_default();
         }
-        self
     }
+}
+
+fn host_of(problem: &Problem) -> (Option<Name>, Option<SocketAddr>) {
+    (problem.name.clone(), problem.addr)
 }
 
 /// If only the agent is dead, a service that is down has a cause of its own.

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::words::few;
 use crate::ident::Name;
 use crate::views::findings::FindingView;
+use crate::views::value::with_id;
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -46,9 +47,10 @@ impl Problem {
     }
 
     /// Returns what it is about, for people.
-    pub(crate) fn subject(&self) -> Option<&str> {
+    pub(crate) fn subject(&self) -> Option<String> {
         let of_finding = self.finding.as_ref().map(|it| it.subject.as_str());
-        of_finding.or_else(|| self.name.as_ref().map(Name::as_str))
+        let name = of_finding.or_else(|| self.name.as_ref().map(Name::as_str))?;
+        Some(with_id(name, self.id.as_deref()))
     }
 
     pub(crate) fn title(&self) -> &str {
@@ -57,13 +59,13 @@ impl Problem {
 
     /// Returns `host/service`.
     fn service_path(&self) -> Option<String> {
-        Some(format!("{}/{}", self.name.as_ref()?, self.service.as_ref()?))
+        Some(format!("{}/{}", self.subject()?, self.service.as_ref()?))
     }
 
     /// Lists the hosts and the services beneath it that are down.
     pub(crate) fn victims(&self) -> Vec<String> {
         let of = |kind| self.beneath.iter().filter(move |it| it.kind == kind);
-        let hosts: Vec<_> = of(Kind::Down).filter_map(Self::subject).map(str::to_owned).collect();
+        let hosts: Vec<_> = of(Kind::Down).filter_map(Self::subject).collect();
         let services: Vec<_> = of(Kind::ServiceDown).filter_map(Self::service_path).collect();
         [hosts, services].iter().filter(|it| !it.is_empty()).map(|it| few(it)).collect()
     }

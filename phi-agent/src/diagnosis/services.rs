@@ -4,10 +4,14 @@ use std::collections::BTreeSet;
 
 use super::problem::{Kind, Problem};
 use super::status::Status;
-use super::words::few;
+use super::words::{few, time};
 use crate::services::{ServiceReason, ServiceState};
 use crate::views::check_hint::CheckHint;
+use crate::views::own::{MajorityView, SelfView};
 use crate::views::services::{ServiceView, ServicesView};
+use crate::views::value::short_id;
+
+pub(crate) const IN_MAINTENANCE: &str = "in maintenance";
 
 impl Status {
     /// Adds the services that are down or not watched as problems, and a count of all as a note.
@@ -16,22 +20,49 @@ impl Status {
         if all.is_empty() && view.damaged_file.is_none() {
             return self;
         }
-        let with = |state| all.iter().filter(move |it| it.state == state);
         self.problems.extend(all.iter().filter_map(problem));
         self.problems.extend(view.damaged_file.as_deref().map(loss));
         self.setup = None;
         self.review();
-        let states =
-            [ServiceState::Up, ServiceState::Down, ServiceState::Unknown, ServiceState::Ended];
-        let counts = states.into_iter().map(|state| (with(state).count(), state.as_str()));
-        let counts: Vec<_> =
-            counts.filter(|it| it.0 > 0).map(|it| format!("{} {}", it.0, it.1)).collect();
-        let note = format!("Services: {}; see `phi services`", counts.join(", "));
+        let note = format!("Services: {}; see `phi services`", counts(all));
         self.notes.extend((!all.is_empty()).then_some(note));
         self.notes.extend(in_maintenance(all));
         self.notes.extend(notes(all));
         self
     }
+}
+
+/// Returns how many services there are in each state. Planned work does not count as down.
+fn counts(all: &[ServiceView]) -> String {
+    let word = |service: &ServiceView| {
+        if service.is_excused() { IN_MAINTENANCE } else { service.state.as_str() }
+    };
+    let counts =
+        ["up", "down", "unknown", IN_MAINTENANCE, "ended"].into_iter().filter_map(|state| {
+            let count = all.iter().filter(|service| word(service) == state).count();
+            (count > 0).then(|| format!("{count} {state}"))
+        });
+    counts.collect::<Vec<_>>().join(", ")
+}
+
+/// Says why `view` may lack the services of other hosts, if it may.
+pub(crate) fn incomplete(view: &ServicesView, own: &SelfView) -> Option<String> {
+    let MajorityView { present, known, held, .. } = own.majority;
+    let why = if !own.is_connected() {
+        "CUT OFF: this host does not reach the others".to_owned()
+    } else if !held {
+        format!("NO MAJORITY: this host sees only {present} of {known} members")
+    } else if view.current == Some(false) {
+        "This host is still catching up with the others".to_owned()
+    } else {
+        return None;
+    };
+    Some(format!("{why}, so it cannot know all services"))
+}
+
+/// Returns the time by which the maintenance of a service ends.
+pub(crate) fn maintenance_end(service: &ServiceView) -> Option<String> {
+    Some(time(service.back_by.as_ref()?, service.back_within_s?))
 }
 
 pub(super) fn problem(it: &ServiceView) -> Option<Problem> {
@@ -41,6 +72,7 @@ pub(super) fn problem(it: &ServiceView) -> Option<Problem> {
     Some(Problem {
         service: Some(it.service.clone()),
         name: Some(it.member.clone()),
+        id: it.needed_id().map(str::to_owned),
         addr: Some(it.addr),
         since: Some(it.since.clone()),
         age_s: Some(it.state_age_s),
@@ -56,10 +88,14 @@ fn loss(file: &str) -> Problem {
 
 /// Returns what to do about a service that is down or unknown.
 pub(crate) fn advice(it: &ServiceView) -> String {
-    let ServiceView { member, service, .. } = it;
+    let (member, service) = (it.host(), &it.service);
     // After `--`, a name is no flag. But `phi beat` takes what follows for a program.
-    let host =
-        if member.as_str().starts_with('-') { format!("-- {member}") } else { member.to_string() };
+    let host = match it.needed_id() {
+        // The name would lead to the namesake that is up.
+        Some(id) => short_id(id).to_owned(),
+        None if member.starts_with('-') => format!("-- {member}"),
+        None => member.clone(),
+    };
     let name =
         if service.as_str().starts_with('-') { format!("/{service}") } else { service.to_string() };
     let is_of_host =
@@ -111,10 +147,11 @@ pub(crate) fn advice(it: &ServiceView) -> String {
 
 /// Returns a note that names the services in maintenance, because nothing raises an alarm for them.
 fn in_maintenance(all: &[ServiceView]) -> Option<String> {
-    let paths =
-        all.iter().filter(|it| it.reason == ServiceReason::Maintenance).map(ServiceView::path);
-    let paths: Vec<_> = paths.collect();
-    let names: Vec<_> = paths.iter().map(String::as_str).collect();
+    let describe = |service: &ServiceView| match maintenance_end(service) {
+        Some(end) => format!("{} (ends by {end})", service.title()),
+        None => service.title(),
+    };
+    let names: Vec<_> = all.iter().filter(|service| service.is_excused()).map(describe).collect();
     (!names.is_empty()).then(|| format!("In maintenance, without alarms: {}", few(&names)))
 }
 
@@ -130,7 +167,7 @@ pub(crate) fn without_requests(all: &[ServiceView]) -> Vec<String> {
 
 /// Returns the first few services that are `wanted`, if any is.
 fn named(all: &[ServiceView], wanted: impl Fn(&&ServiceView) -> bool) -> Option<String> {
-    let paths: Vec<_> = all.iter().filter(wanted).map(ServiceView::path).collect();
+    let paths: Vec<_> = all.iter().filter(wanted).map(ServiceView::title).collect();
     (!paths.is_empty()).then(|| few(&paths))
 }
 
@@ -154,7 +191,7 @@ fn flapping(all: &[ServiceView]) -> Option<String> {
 
 /// Returns a note that names the services which no other host can use.
 fn local_only(all: &[ServiceView]) -> Option<String> {
-    let paths: Vec<_> = all.iter().filter(|it| it.local_only).map(ServiceView::path).collect();
+    let paths: Vec<_> = all.iter().filter(|it| it.local_only).map(ServiceView::title).collect();
     let names: Vec<_> = paths.iter().map(String::as_str).collect();
     (!names.is_empty()).then(|| {
         format!(
@@ -175,4 +212,26 @@ pub(crate) fn unchecked(all: &[ServiceView]) -> Option<String> {
          The check needs TCP port {port} to pass, `host-check` on, and no `advertise`",
         few(&Vec::from_iter(hosts))
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn only_a_service_that_is_missed_counts_as_in_maintenance() {
+        let service = |(state, maintenance)| {
+            let service = json!({
+                "member": "db1", "id": "1", "addr": "192.0.2.1:1", "service": "pg", "state": state,
+                "reason": "host-unreachable", "why": "", "since": "", "state_age_s": 0,
+                "host_check": true, "maintenance": maintenance,
+            });
+            from_value(service).unwrap()
+        };
+        let all =
+            [("down", true), ("unknown", true), ("ended", true), ("down", false)].map(service);
+        assert_eq!(counts(&all), "1 down, 2 in maintenance, 1 ended");
+    }
 }

@@ -9,7 +9,7 @@ use crate::proto::Liveness;
 use crate::views::change::{EventName, EventView, WhyView};
 use crate::views::own::SelfView;
 use crate::views::terms::{EventKind, Reason, Standing};
-use crate::views::value::short_id;
+use crate::views::value::{short_id, with_id};
 use crate::views::view::{MemberView, MembersView};
 
 /// Times that are longer ago get a date (s).
@@ -311,10 +311,7 @@ pub(crate) fn warning(view: &MembersView) -> Option<String> {
 
 /// Returns the name of a member, with the start of its id if another member has the same name.
 pub(crate) fn name(member: &MemberView) -> String {
-    if member.same_name.is_empty() {
-        return member.name.to_string();
-    }
-    format!("{} ({})", member.name, short_id(&member.id))
+    with_id(member.name.as_str(), (!member.same_name.is_empty()).then_some(&member.id))
 }
 
 /// Formats φ with two decimals, or with none if it is large.

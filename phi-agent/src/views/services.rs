@@ -1,11 +1,13 @@
 //! The JSON documents about services and verdicts.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
 use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::value::{MonoNs, seconds, wall, wall_after};
+use super::value::{MonoNs, seconds, wall, wall_after, with_id};
+use super::view::MembersView;
 use crate::driver::{ServiceSnapshot, finite};
 use crate::ident::Name;
 use crate::services::verdict::{Ground, Question, Verdict, Who};
@@ -63,6 +65,11 @@ pub(crate) struct ServiceView {
     pub(crate) failed: bool,
     #[serde(default)]
     pub(crate) maintenance: bool,
+    /// When that maintenance ends at the latest, and the time until then. Older agents do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) back_by: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) back_within_s: Option<f64>,
     #[serde(default)]
     pub(crate) message: Option<String>,
     /// Whether the settings of its agent declare it. Older agents do not say.
@@ -80,6 +87,9 @@ pub(crate) struct ServiceView {
     /// When its next heartbeat is overdue, if it is a job on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) due: Option<String>,
+    /// Whether another member has the name of its member. See [`ServicesView::with_namesakes`].
+    #[serde(skip)]
+    has_namesake: bool,
 }
 
 /// A change of a service.
@@ -162,6 +172,18 @@ impl ServicesView {
                 .map(|it| it.display().to_string()),
         }
     }
+
+    /// Marks the services of members that share a name, as a host and its replacement do. Text for
+    /// people then tells them apart.
+    pub(crate) fn with_namesakes(mut self, view: &MembersView) -> Self {
+        let namesakes = view.members.iter().filter(|member| !member.same_name.is_empty());
+        let ids: BTreeSet<&String> = namesakes.map(|member| &member.id).collect();
+        let of_events = self.events.iter_mut().map(|event| &mut event.service);
+        for service in self.services.iter_mut().chain(of_events) {
+            service.has_namesake = ids.contains(&service.id);
+        }
+        self
+    }
 }
 
 impl Default for ServicesView {
@@ -199,12 +221,15 @@ impl ServiceView {
             suspicion: Some(it.suspicion.get()),
             failed: it.failed,
             maintenance: it.maintenance,
+            back_by: it.back_by.map(|at| wall_after(now, at - now)),
+            back_within_s: it.back_by.map(|at| seconds(at - now)),
             message: it.message.clone(),
             declared: it.is_declared,
             check_refused: it.refuses_check,
             flaps: it.flaps(),
             port_refuses: it.is_port_closed(),
             due: it.due_at.map(|at| wall_after(now, at - now)),
+            has_namesake: false,
         }
     }
 
@@ -216,6 +241,11 @@ impl ServiceView {
     /// Returns whether it needs attention.
     pub(crate) fn is_alarm(&self) -> bool {
         self.state == ServiceState::Down && !self.maintenance
+    }
+
+    /// Returns whether a maintenance explains why it is not up.
+    pub(crate) const fn is_excused(&self) -> bool {
+        self.maintenance && matches!(self.state, ServiceState::Down | ServiceState::Unknown)
     }
 
     /// Returns the reason with all that belongs to it, for people.
@@ -242,6 +272,21 @@ impl ServiceView {
     /// Returns `host/service`.
     pub(crate) fn path(&self) -> String {
         format!("{}/{}", self.member, self.service)
+    }
+
+    /// Returns the id of its member, if the name does not identify that member.
+    pub(crate) fn needed_id(&self) -> Option<&str> {
+        self.has_namesake.then_some(&self.id)
+    }
+
+    /// Returns its member as `phi members` names it.
+    pub(crate) fn host(&self) -> String {
+        with_id(self.member.as_str(), self.needed_id())
+    }
+
+    /// Returns the path for people, which tells namesakes apart.
+    pub(crate) fn title(&self) -> String {
+        format!("{}/{}", self.host(), self.service)
     }
 }
 

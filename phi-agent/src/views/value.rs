@@ -18,6 +18,11 @@ pub(crate) fn short_id(id: &str) -> &str {
     id.get(..ID_DIGITS_MIN).unwrap_or(id)
 }
 
+/// Returns a name for people, with the start of the id that tells it from its namesakes.
+pub(crate) fn with_id(name: &str, id: Option<&str>) -> String {
+    id.map_or_else(|| name.to_owned(), |id| format!("{name} ({})", short_id(id)))
+}
+
 /// Returns whether a person can mean this id: all of it, or enough of its first digits.
 pub(crate) fn is_id(text: &str, id: &str) -> bool {
     text.len() >= ID_DIGITS_MIN && id.starts_with(&text.to_ascii_lowercase())

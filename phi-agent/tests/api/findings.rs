@@ -52,7 +52,10 @@ async fn a_lost_zone_is_one_problem() {
     let get = async |target| ask(&socket, "GET", target, 1).await.remove(0);
     let links = get("/v1/links").await;
     check("Links", &links);
-    assert_eq!(links["matrices"][0]["groups"][1], json!({ "value": ZONE, "members": 2 }));
+    assert_eq!(
+        links["matrices"][0]["groups"][1],
+        json!({ "value": ZONE, "members": 2, "unheard": 0 })
+    );
 
     let lose = async {
         for agent in &zone {
@@ -88,6 +91,24 @@ async fn a_lost_zone_is_one_problem() {
     );
 
     check_events_and_metrics(socket.clone()).await;
+    let by_zone = get("/v1/links").await["matrices"][0].take();
+    assert_eq!(by_zone["groups"][1]["unheard"], 2);
+    assert_eq!(by_zone["cells"].as_array().unwrap().len(), 1, "{by_zone}");
+
+    for (agent, name, is_lost) in [(&zone[0], "b1", true), (&zone[1], "b2", false)] {
+        launcher::send(&agent.child, Signal::SIGCONT);
+        until(&agents[0].handle(), name, Liveness::Up).await;
+        let text = String::from_utf8(phi(&socket, &["status"]).await.unwrap().stdout).unwrap();
+        assert_eq!([text.contains("IS LOST"), text.contains("was lost")], [is_lost, !is_lost]);
+        let text = String::from_utf8(phi(&socket, &["status", name]).await.unwrap().stdout);
+        assert!(!text.unwrap().contains("IS LOST"));
+    }
+    let is_well = async {
+        // A member that has just woken may not be heard on each link yet.
+        while !phi(&socket, &["status"]).await.unwrap().status.success() {}
+    };
+    tokio::time::timeout(LIMIT, is_well).await.unwrap();
+    assert_eq!(get("/v1/findings").await["findings"][0]["over"], false);
 }
 
 async fn check_events_and_metrics(socket: PathBuf) {

@@ -225,7 +225,7 @@ fn a_host_that_returns_alone_names_the_others() {
     let (code, text, _) = outcome(&["status", "--socket", &one.socket()]);
     assert!(code == 3 && text.contains("before its start it knew two (127.0.0.1:"), "{text}");
     let (code, _, why) = outcome(&["status", "two", "--socket", &one.socket()]);
-    assert!(code == 1 && why.contains("has not met \"two\" since its start"), "{code} {why}");
+    assert!(code == 75 && why.contains("has not met \"two\" since its start"), "{code} {why}");
 }
 
 /// Method: two agents have the same name, and one of them has labels. A third agent must report

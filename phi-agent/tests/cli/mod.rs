@@ -21,6 +21,7 @@ mod setup;
 #[cfg(feature = "sim")]
 mod simulate;
 mod usage;
+mod views;
 mod web;
 
 use std::fs;

@@ -216,6 +216,7 @@ fn names_of_members_stay_text() {
     dash.logged(&["WARN", "`-V` cannot serve"]);
     while one.next_event()["name"] != "-V" {}
     assert_eq!(ask(&["members", "--format", "hosts"]).1, "127.0.0.1\tDB2.example.com\n");
+    lists::wait_for("the agent has caught up", || ask(&["status", "db2"]).0 != 75);
     for name in ["db2", "db2.EXAMPLE.com"] {
         let (code, _, why) = ask(&["status", name]);
         assert!(code == 1 && why.contains("try \"DB2.example.com\""), "{why}");

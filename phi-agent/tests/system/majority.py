@@ -193,7 +193,26 @@ def stalls_in_partition(program: Path) -> Figures:
         }
 
 
+def equal_zones(program: Path) -> Figures:
+    """Two zones of four hosts lose each other. Each host must say so, and show no old link."""
+    sites = {"dc=east": [1, 2, 3, 4], "dc=west": [5, 6, 7, 8]}
+    with testbed(program, 8, labels=sites) as bed:
+        east, west = bed.hosts[:4], bed.hosts[4:]
+        time.sleep(15)  # time for learning round trips
+        partition(bed, east, west)
+        time.sleep(PROMISED_S)
+        unnamed = old_links = 0
+        for side, far_side in (east, "dc=west"), (west, "dc=east"):
+            for host in side:
+                first, *_ = host.output("phi").split("\n\n")
+                unnamed += "this may be a split" not in first or far_side not in first
+                cells = host.ask("GET /v1/links")["matrices"][0]["cells"]
+                old_links += sum(cell["from"] != cell["to"] for cell in cells)
+        return {"unnamed": (unnamed, 0), "old_links": (old_links, 0)}
+
+
 MAJORITY = (
+    equal_zones,
     one_way_partition,
     swapped_addresses,
     new_name,

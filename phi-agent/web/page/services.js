@@ -35,7 +35,7 @@ function serviceView(name, all, found) {
 }
 
 /** @type {(state: State, route: Route) => View} */
-export function servicesView({ tiles }, route) {
+export function servicesView({ tiles, answer: { services_doubt: doubt } }, route) {
   const instances = tiles
     .toSorted((a, b) => byName(a.name, b.name))
     .flatMap((host) => host.services.map((it) => ({ ...it, host })))
@@ -55,6 +55,7 @@ export function servicesView({ tiles }, route) {
     "section",
     { id: "by-service" },
     h("div", { class: "tools" }, searchField(route, "service, host, state")),
-    groups.length ? groups : h("p", {}, none),
+    doubt && h("p", {}, `${doubt}.`),
+    groups.length ? groups : !doubt && h("p", {}, none),
   );
 }

@@ -34,7 +34,9 @@ function latest({ timeline, tiles }) {
   // Repeats differ in their accusers and their times.
   const repeats = Map.groupBy(timeline.entries, (it) => it.name + it.text.split(/[(\d]/)[0]);
   const all = [...repeats.values()].map(([newest, ...older]) =>
-    older.length ? { ...newest, text: `${newest.text} (${older.length + 1} times)` } : newest,
+    older.length
+      ? { ...newest, text: `${newest.text} (the latest of ${older.length + 1} such events)` }
+      : newest,
   );
   const troubled = new Set(tiles.filter((it) => toneOf(it) !== "good").map((it) => it.id));
   const urgent = all.filter((it) => it.tone === "bad" && troubled.has(it.id)).slice(0, LATEST / 2);

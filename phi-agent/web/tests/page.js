@@ -121,7 +121,7 @@ test("five real agents", async (t) => {
     await shows(page, "#member h2:has(.doubt) + .pattern", "db2/pg down");
     await audit(page, "host-with-service");
     beat.kill("SIGCONT");
-    await shows(page, "#services", "up: ");
+    await shows(page, "#services li", /db2\/pgup$/);
     await page.goBack();
   });
 
@@ -142,7 +142,8 @@ test("five real agents", async (t) => {
     await shows(page, "#service-pg h2:has(.good)", "pg: 1 of 1 up");
     await audit(page, "services");
     await report({ back_within_s: 3600 });
-    await shows(page, "#service-web:has(h2 .good) .tile.idle", "web2in maintenance");
+    const planned = /^web2in maintenance: ends by [\d:]+$/;
+    await shows(page, "#service-web:has(h2 .good) .tile.idle", planned);
     await page.fill("input", "db1/");
     await eventually(async () => assert.equal(await page.locator(".tile").count(), 1));
     await shows(page, ".group h2", "web: 2 of 3 up");
@@ -155,6 +156,12 @@ test("five real agents", async (t) => {
     others.forEach((it) => it.kill("SIGSTOP"));
     await shows(page, "#old", "CUT OFF: all data on this page is old");
     await audit(page, "cut-off");
+    await page.click("nav >> text=Links");
+    await shows(page, "#links td.bad", "no contact");
+    assert.equal(await page.locator("#links td.good").count(), 0);
+    await page.click("nav >> text=Services");
+    await shows(page, "#by-service p", "cannot know all services");
+    await page.click("nav >> text=Members");
     others.forEach((it) => it.kill("SIGCONT"));
     await shows(page, "header", "live");
     await shows(page, "h1", "4 up, 1 down");
@@ -191,6 +198,36 @@ test("five real agents", async (t) => {
     web.kill("SIGCONT");
     await shows(last, "header", "live");
   });
+});
+
+test("one dead host is no lost zone, but half of the hosts may be a split", async (t) => {
+  // On loopback, the host of a frozen agent would answer the host check.
+  const inZone = (name, ...args) =>
+    agent(t, name, ANY_PORT, "--host-check=false", `--label=zone=${name[0]}`, ...args);
+  const a1 = await inZone("a1");
+  const join = (name) => inZone(name, "--seed", a1.addr);
+  const [, b1, b2] = await Promise.all(["a2", "b1", "b2"].map(join));
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", a1.socket)));
+  const cells = (tone) => page.locator(`#links td.${tone}`);
+  await shows(page, "h1", "All is well: 4 up");
+  await page.click("nav >> text=Links");
+  await eventually(async () => assert.equal(await cells("good").count(), 4));
+
+  b1.kill("SIGSTOP");
+  await shows(page, "#links th", "1 of 2 heard");
+  assert.deepEqual([await cells("good").count(), await cells("bad").count()], [3, 0]);
+
+  b2.kill("SIGSTOP");
+  await shows(page, "#answer article", /NO MAJORITY.*this may be a split.*zone=b.*b1, b2/);
+  await shows(page, "h1", "1 problem.");
+  await shows(page, "#links th", "0 of 2 heard");
+  assert.deepEqual(await cells("bad").allTextContents(), ["no contact", "no contact"]);
+  assert.equal(await cells("good").count(), 1);
+  await audit(page, "split");
+
+  [b1, b2].forEach((it) => it.kill("SIGCONT"));
+  await eventually(async () => assert.equal(await cells("good").count(), 4));
+  assert.deepEqual(errors, []);
 });
 
 test("the buttons of the demo work", async (t) => {
@@ -259,7 +296,7 @@ test("a lossy host and a split are named among 1,000 members", async (t) => {
   for (let n = 100; n < 120; n++) set(n, "up");
   for (let n = 0; n < 7; n++) set(50, "up");
   await shows(page, "#latest li", /host-9DOWN/);
-  await shows(page, "#latest li", /host-50up.*7 times/);
+  await shows(page, "#latest li", /host-50up.* \(the latest of 7 such events\)/);
   const host = { scope: "host", name: "host-7", subject: "host-7", ids: ["7".padStart(32, "0")] };
   const what = "20 % of what it sends is lost";
   find({ ...host, label: null, kind: "lossy", title: "LOSES PACKETS", what });

@@ -52,6 +52,8 @@ pub struct ServiceObservation {
     pub failed: bool,
     /// Whether it or its host is in maintenance. There is no alarm then, even if it is down.
     pub maintenance: bool,
+    /// When that maintenance ends at the latest. Only its own host knows the exact time.
+    pub back_by: Option<Timestamp>,
     /// What it or its check said last, as one line of plain text, if it is down.
     pub message: Option<String>,
     /// Its TCP port, if it has named one.
@@ -234,7 +236,7 @@ impl Board {
             let mut gone = ServiceObservation { since: now, failed: false, ..old.clone() };
             (gone.state, gone.reason) = (ServiceState::Unknown, ServiceReason::Removed);
             (gone.code, gone.message, gone.maintenance) = (None, None, false);
-            gone.suspicion = Suspicion::ABSENT;
+            (gone.back_by, gone.suspicion) = (None, Suspicion::ABSENT);
             let last_up = if old.state == ServiceState::Up { Some(now) } else { old.last_up };
             let instance = Instance { member: old.member.clone(), id, removed_at: now, last_up };
             self.removed.add(&old.name, instance);
@@ -401,8 +403,14 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
     let start = records.get(id).map_or(0, |record| record.version.incarnation.start);
     let (host_check, is_away) = (!is_uncheckable(records, id), records.is_in_maintenance(id));
     let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
+    let host_back_by = node.member(id).filter(|_| is_away).and_then(|host| host.state.back_by);
+    let back_by = |service: &Service| {
+        let record = records.get(id).filter(|_| service.reason == ServiceReason::Maintenance);
+        record.and_then(|record| record.maintenance_ends(service)).max(host_back_by)
+    };
     let observe = |(it, written): (Service, &Service)| ServiceObservation {
         written_reason: written.reason,
+        back_by: back_by(&it),
         usability: Usability::UNSEEN,
         suspicion: Suspicion::ABSENT,
         member: member.clone(),

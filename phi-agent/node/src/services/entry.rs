@@ -236,7 +236,7 @@ impl Entry {
         if reason.state() == ServiceState::Down { &self.watch.said().message } else { "" }
     }
 
-    fn maintenance_ends(&self) -> Option<Timestamp> {
+    pub(super) fn maintenance_ends(&self) -> Option<Timestamp> {
         self.maintenance.ends_at(self.watch.reason() == Alive, self.watch.grace())
     }
 

@@ -295,6 +295,14 @@ impl Registry {
         self.entries.iter().filter_map(|(name, it)| Some((name.clone(), it.level(now)?))).collect()
     }
 
+    /// Returns when each maintenance ends.
+    pub(crate) fn maintenance_ends(&self) -> BTreeMap<Name, Timestamp> {
+        let entries = self.entries.iter();
+        entries
+            .filter_map(|(name, entry)| Some((name.clone(), entry.maintenance_ends()?)))
+            .collect()
+    }
+
     /// Returns when the next heartbeat of each job is overdue.
     pub(crate) fn job_deadlines(&self) -> BTreeMap<Name, Timestamp> {
         self.entries.iter().filter_map(|(name, job)| Some((name.clone(), job.due_at()?))).collect()

@@ -12,7 +12,7 @@ use crate::api::view::{MemberView, MembersView};
 use crate::cli::exit::{self, Exit};
 use crate::cli::members::labels;
 use crate::cli::services::change;
-use crate::diagnosis::services::without_requests;
+use crate::diagnosis::services::{maintenance_end, without_requests};
 use crate::diagnosis::words::{self, address, exact_time, later, time, warning};
 use crate::diagnosis::{Bearing, MemberReport, is_about};
 use crate::views::findings::FindingView;
@@ -47,7 +47,7 @@ pub(super) async fn status(
     let events: Vec<EventView> = about.collect();
     let findings = client.findings(false).await?;
     let bearing = Bearing::new(&findings, &all);
-    let mut services = client.services(false).await?.services;
+    let mut services = client.services(false).await?.with_namesakes(&all).services;
     services.retain(|service| service.id == member.id);
     let report = MemberReport::new(&member, &all, &client.own().await?, bearing);
     let report = report.with_services(&member, &services);
@@ -84,16 +84,19 @@ async fn with_last_event(error: AskError, name: &str, client: &ApiClient) -> Exi
     }
     // A host that is cut off may have missed it.
     if let Some(warning) = client.members().await.ok().as_ref().and_then(warning) {
-        return Exit::Failed(format!("{error}\n{warning}"));
+        return Exit::CannotTell(format!("{error}\n{warning}, so it cannot know all members"));
     }
     let events = client.history(None).await.map_or_else(|_| Vec::new(), |past| past.events);
-    match events.iter().rfind(|event| event.name.as_str() == name) {
-        Some(last) => {
-            let time = time(&last.time, 0.0);
-            Exit::Failed(format!("{error}\nIts last event: {time}  {}", words::event(last)))
-        }
-        None => error.into(),
+    if let Some(last) = events.iter().rfind(|event| event.name.as_str() == name) {
+        let time = time(&last.time, 0.0);
+        return Exit::Failed(format!("{error}\nIts last event: {time}  {}", words::event(last)));
     }
+    if client.services(false).await.is_ok_and(|view| view.current == Some(false)) {
+        let doubt = "This host sees no majority, or is still catching up, so it cannot know all \
+                     members";
+        return Exit::CannotTell(format!("{error}\n{doubt}"));
+    }
+    error.into()
 }
 
 /// Returns the page.
@@ -115,7 +118,7 @@ fn text(
         ("Why", report.why),
         ("Who", report.who.into_iter().collect()),
         ("Runs", report.runs.into_iter().collect()),
-        ("Has", services.iter().map(|it| format!("{}  {}", it.path(), change(it))).collect()),
+        ("Has", services.iter().map(service_line).collect()),
         ("Seen", report.seen.into_iter().collect()),
         ("Wait", report.wait.into_iter().collect()),
         ("Had", report.warnings.into_iter().collect()),
@@ -129,6 +132,11 @@ fn text(
         lines.extend(words.zip(about).map(|(word, line)| format!("{word:<5} {line}")));
     }
     lines.join("\n") + "\n"
+}
+
+fn service_line(service: &ServiceView) -> String {
+    let end = maintenance_end(service).map(|end| format!("; ends by {end}"));
+    format!("{}  {}{}", service.path(), change(service), end.unwrap_or_default())
 }
 
 /// Returns its last events. The last heartbeat comes before the first alarm.

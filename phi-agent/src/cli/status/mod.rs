@@ -9,7 +9,6 @@ use super::{SocketArg, connect};
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::own::SelfView;
-use crate::api::value::short_id;
 use crate::api::view::MembersView;
 use crate::diagnosis::words::{address, coarse, time};
 use crate::diagnosis::{Problem, Status};
@@ -59,7 +58,8 @@ Examples:
   phi status db3      Show why db3 is down, and what to do
   phi status db3/pg   Show the same for a service
 
-Exit codes: 0 healthy, 3 this host is cut off, 4 any other problem, 69 agent unavailable.";
+Exit codes: 0 healthy, 3 this host is cut off, 4 any other problem, 69 agent unavailable,
+75 the name is unknown here, but this host may have missed it.";
 
 /// The steps for a host where an agent ran before.
 const AGAIN: &str = "
@@ -129,7 +129,8 @@ async fn status(client: &ApiClient, json: bool) -> Result<(String, Exit), Exit> 
     } else {
         Vec::new()
     };
-    let status = Status::new(&members, &own, &past).with_services(&client.services(false).await?);
+    let services = client.services(false).await?.with_namesakes(&members);
+    let status = Status::new(&members, &own, &past).with_services(&services);
     let status = status.with_findings(&client.findings(false).await?, &members);
     let status = status.with_neighbour_tables(&members);
     let exit = if !own.is_connected() {
@@ -139,7 +140,7 @@ async fn status(client: &ApiClient, json: bool) -> Result<(String, Exit), Exit> 
     } else {
         Exit::Troubled
     };
-    Ok((if json { exit::json(&status)? } else { text(&status.grouped_by_host(&members)) }, exit))
+    Ok((if json { exit::json(&status)? } else { text(&status.folded(&members, &own)) }, exit))
 }
 
 /// Asks for the members and for the agent itself, with the same events behind both answers.
@@ -178,8 +179,7 @@ fn text(status: &Status) -> String {
 }
 
 fn paragraph(problem: &Problem) -> String {
-    let id = problem.id.as_ref().map(|id| format!(" ({})", short_id(id))).unwrap_or_default();
-    let about = problem.subject().map(|name| format!("{name}{id}  ")).unwrap_or_default();
+    let about = problem.subject().map(|name| format!("{name}  ")).unwrap_or_default();
     let state = problem.title();
     let since = problem.since.as_ref().zip(problem.age_s);
     let since = since.map(|(since, age)| format!(" since {} ({})", time(since, age), coarse(age)));
@@ -230,7 +230,7 @@ mod tests {
             let named = status.problems.iter().map(|problem| json!(problem)["service"].clone());
             assert_eq!(json!(named.collect::<Vec<_>>()), json!([null, "a", "b", "c", "a"]));
 
-            let text = text(&status.grouped_by_host(&view));
+            let text = text(&status.folded(&view, &own));
             assert_eq!(text.matches("  Why  ").count(), blocks, "{text}");
             assert_eq!(text.contains("  Down db1/a, db1/b, db1/c\n"), blocks == 2, "{text}");
             assert!(text.contains("db2  SERVICE DOWN"), "{text}");

@@ -11,10 +11,11 @@ use crate::api::own::SelfView;
 use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::api::view::{MemberView, MembersView};
+use crate::diagnosis::services::{IN_MAINTENANCE, incomplete, maintenance_end};
 use crate::diagnosis::{Bearing, MemberReport, Problem, Status, is_about, words};
 use crate::ident::Name;
 use crate::proto::Liveness;
-use crate::services::ServiceState;
+use crate::services::{ServiceReason, ServiceState};
 use crate::views::findings::{FindingEventView, FindingsView, LinksView};
 use crate::views::services::{ServiceEventView, ServiceView, ServicesView};
 use crate::views::terms::EventKind;
@@ -43,6 +44,8 @@ struct Answer<'a> {
     setup: Option<&'a str>,
     notes: &'a [String],
     cut_off: Option<String>,
+    /// Why the tiles may lack services.
+    services_doubt: Option<String>,
     problems: Vec<Finding<'a>>,
     problem_count: usize,
     threshold: f64,
@@ -52,7 +55,7 @@ struct Answer<'a> {
 
 #[derive(Serialize)]
 struct Finding<'a> {
-    subject: Option<&'a str>,
+    subject: Option<String>,
     title: &'a str,
     victims: Vec<String>,
     since: Option<String>,
@@ -76,7 +79,7 @@ struct Service<'a> {
     name: &'a Name,
     tone: Tone,
     state: &'static str,
-    /// Only for a service that is not up.
+    /// What the state does not say by itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     why: Option<String>,
 }
@@ -127,7 +130,7 @@ impl Snapshot {
             problem.age_s = problem.age_s.map(|age| age + self.age_s(self.services.as_of_ns));
         }
         let status = status.with_findings(&self.findings, &self.members);
-        let status = status.with_neighbour_tables(&self.members).grouped_by_host(&self.members);
+        let status = status.with_neighbour_tables(&self.members).folded(&self.members, &self.own);
         let raised = self.members.members.iter().filter(|it| it.suspicion > Some(0.0));
         json(&Answer {
             host: &self.own.name,
@@ -136,6 +139,7 @@ impl Snapshot {
             setup: status.setup.as_deref(),
             notes: &status.notes,
             cut_off: words::warning(&self.members),
+            services_doubt: incomplete(&self.services, &self.own),
             problems: status.problems.iter().take(PROBLEMS_MAX).map(finding).collect(),
             problem_count: status.problems.len(),
             threshold: self.own.threshold,
@@ -272,9 +276,7 @@ impl From<ServiceState> for Tone {
 impl<'a> Service<'a> {
     fn new(it: &'a ServiceView) -> Self {
         let (tone, state) = match it.state {
-            ServiceState::Down | ServiceState::Unknown if it.maintenance => {
-                (Tone::Idle, "in maintenance")
-            }
+            _ if it.is_excused() => (Tone::Idle, IN_MAINTENANCE),
             ServiceState::Down if it.failed => (Tone::Bad, "down, failed"),
             ServiceState::Up
             | ServiceState::Down
@@ -282,14 +284,28 @@ impl<'a> Service<'a> {
             | ServiceState::Unknown
             | _ => (it.state.into(), it.state.as_str()),
         };
-        Self { name: &it.service, tone, state, why: it.remark() }
+        Self { name: &it.service, tone, state, why: why(it) }
     }
 }
 
+/// Returns what the page adds to the state of a service. Some reasons would only repeat that state.
+fn why(service: &ServiceView) -> Option<String> {
+    let reason = if matches!(service.reason, ServiceReason::Maintenance | ServiceReason::Ended) {
+        None
+    } else if service.is_excused() {
+        Some(service.why.clone()) // the remark would name the maintenance once more
+    } else {
+        service.remark()
+    };
+    let end = maintenance_end(service).map(|end| format!("ends by {end}"));
+    let parts: Vec<String> = end.into_iter().chain(reason).collect();
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
 fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
-    let Service { tone, state, .. } = Service::new(service);
-    let text = format!("{state}: {}", service.story());
-    Entry { time, id: &service.id, name: service.path(), tone, text }
+    let Service { tone, state, why, .. } = Service::new(service);
+    let text = why.map_or_else(|| state.to_owned(), |why| format!("{state}: {why}"));
+    Entry { time, id: &service.id, name: service.title(), tone, text }
 }
 
 fn finding(problem: &Problem) -> Finding<'_> {

@@ -142,7 +142,7 @@ pub(super) async fn snapshot(
     };
     let services = match services.flatten() {
         Some(services) => services,
-        None => Arc::new(client.services(true).await?),
+        None => Arc::new(client.services(true).await?.with_namesakes(&members)),
     };
     Ok(Snapshot { members, own, past, services, findings: client.findings(true).await?, links })
 }

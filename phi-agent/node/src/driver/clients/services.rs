@@ -49,6 +49,7 @@ pub struct ServiceSnapshot {
     own: (NodeId, SocketAddr),
     levels: BTreeMap<Name, Phi>,
     job_deadlines: BTreeMap<Name, Timestamp>,
+    maintenance_ends: BTreeMap<Name, Timestamp>,
 }
 
 impl ServiceSnapshot {
@@ -66,6 +67,7 @@ impl ServiceSnapshot {
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),
             levels: services.registry.levels(as_of),
             job_deadlines: services.registry.job_deadlines(),
+            maintenance_ends: services.registry.maintenance_ends(),
         }
     }
 
@@ -77,6 +79,10 @@ impl ServiceSnapshot {
         for own in all.iter_mut().filter(|it| it.id == self.own.0) {
             (own.addr, own.phi) = (self.own.1, self.levels.get(&own.name).copied());
             own.due_at = self.job_deadlines.get(&own.name).copied();
+            if own.maintenance {
+                // The record gives only an upper bound.
+                own.back_by = self.maintenance_ends.get(&own.name).copied();
+            }
         }
         all.sort_by(|a, b| a.member.cmp(&b.member));
         all
