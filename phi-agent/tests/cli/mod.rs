@@ -5,6 +5,7 @@
 mod boots;
 mod declared;
 mod demo;
+mod follower;
 mod hosts;
 mod limits;
 mod lists;
