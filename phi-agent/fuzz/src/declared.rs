@@ -10,7 +10,7 @@ use phi_agent::settings::{Layer, Sources, Surroundings};
 use tokio::io::AsyncReadExt as _;
 
 /// Bytes from 128 on stand for these pieces, so that random inputs get past the first line.
-const SETTINGS: [&str; 28] = [
+const SETTINGS: [&str; 30] = [
     "\n[services.web]\nport = 80\n",
     "\n[services.'-a.b']\nport = 65535\n",
     "\n[services.",
@@ -38,6 +38,8 @@ const SETTINGS: [&str; 28] = [
     "\nstatus = [200, ",
     "\nstatus = [429]\n",
     "\n[[services]]\n",
+    "\n[services.job]\nevery = '1h'\ngrace = '0s'\n",
+    "\nuser = ",
     "services = { a = { port = 1 } }\n",
 ];
 const RESPONSE: [&str; 10] = [

@@ -146,6 +146,9 @@ impl Problem {
             Self::Service(ServiceError::Declared) => {
                 (StatusCode::CONFLICT, "declared-service", "Service is declared in the settings")
             }
+            Self::Service(ServiceError::NoResult) => {
+                (StatusCode::CONFLICT, "no-result", "Report has no result of the job")
+            }
             Self::NoMetricsPort => (StatusCode::CONFLICT, "no-metrics-port", "No port for metrics"),
             Self::NotCaughtUp => {
                 (StatusCode::SERVICE_UNAVAILABLE, "not-caught-up", "Services not known yet")

@@ -7,10 +7,11 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use super::ask_error::AskError;
 use super::client::{ApiClient, Lines};
 use crate::ident::Name;
+use crate::services::TakenAs;
 use crate::services::verdict::{Question, Who};
 use crate::views::available::AvailableView;
 use crate::views::findings::{FindingsView, LinksView};
-use crate::views::services::{BeatRequest, ServicesView, VerdictView};
+use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView};
 
 impl ApiClient {
     pub(crate) async fn services(&self, history: bool) -> Result<ServicesView, AskError> {
@@ -51,23 +52,26 @@ impl ApiClient {
         self.lines(Request::get("/v1/finding-events")).await.map_err(too_old)
     }
 
-    pub(crate) async fn beat(&self, name: &Name, beat: &BeatRequest) -> Result<(), AskError> {
+    pub(crate) async fn beat(&self, name: &Name, beat: &BeatRequest) -> Result<TakenAs, AskError> {
         let body = serde_json::to_vec(beat).unwrap_or_default();
-        self.change_service(name, Request::put(format!("/v1/services/{name}")), body).await
+        let request = Request::put(format!("/v1/services/{name}"));
+        let BeatAnswer { job } = self.change_service(name, request, body).await?;
+        Ok(if job { TakenAs::Job } else { TakenAs::Service })
     }
 
     pub(crate) async fn remove_service(&self, name: &Name) -> Result<(), AskError> {
-        self.change_service(name, Request::delete(format!("/v1/services/{name}")), Vec::new()).await
+        let request = Request::delete(format!("/v1/services/{name}"));
+        self.change_service(name, request, Vec::new()).await.map(|IgnoredAny| ())
     }
 
     /// Status 404 can mean that the agent knows no services at all, or only not this one.
-    async fn change_service(
+    async fn change_service<T: DeserializeOwned>(
         &self,
         name: &Name,
         request: Builder,
         body: Vec<u8>,
-    ) -> Result<(), AskError> {
-        let mut answer = self.fetch(request, body).await.map(|IgnoredAny| ());
+    ) -> Result<T, AskError> {
+        let mut answer = self.fetch(request, body).await;
         if let Err(AskError::Refused { status: 404, detail, .. }) = &mut answer {
             let all: ServicesView = self.get("/v1/services").await.map_err(too_old)?;
             let own = self.own().await?.id;

@@ -1,6 +1,6 @@
 //! The routes for services and verdicts.
 
-use std::num::NonZeroU16;
+use std::num::{NonZeroU8, NonZeroU16};
 use std::time::Duration;
 
 use axum::Router;
@@ -18,8 +18,10 @@ use crate::driver::Handle;
 use crate::ident::Name;
 use crate::services::OneService;
 use crate::services::verdict::Question;
-use crate::services::{Beat, Reporter, ServiceError, ServiceReason, Source, TIME_MAX};
-use crate::views::services::{BeatRequest, ServicesView, VerdictView};
+use crate::services::{
+    Beat, ProgramEnd, Reporter, ServiceError, ServiceReason, Source, TIME_MAX, TakenAs,
+};
+use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -59,7 +61,7 @@ async fn beat(
     Extension(peer): Extension<Peer>,
     path: Result<Path<String>, PathRejection>,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Json<Done>, Problem> {
+) -> Result<Json<BeatAnswer>, Problem> {
     let (name, body) = (name(&path?)?, body?);
     let request = serde_json::from_slice(if body.is_empty() { b"{}" } else { &body });
     let request: BeatRequest = request.map_err(|error| {
@@ -70,12 +72,17 @@ async fn beat(
             if (BeatRequest { back_within_s: None, ..request.clone() })
                 != BeatRequest::default() =>
         {
-            return Err(Problem::BadBody("back_within_s must be the only field".to_owned()));
+            Err(Problem::BadBody("back_within_s must be the only field".to_owned()))
         }
-        Some(time) => agent.maintain_service((name, peer.uid), time).await?,
-        None => agent.report_service(report(name, request, &peer)?).await?,
+        Some(time) => {
+            agent.maintain_service((name, peer.uid), time).await?;
+            Ok(Json(BeatAnswer::default()))
+        }
+        None => {
+            let taken_as = agent.report_service(report(name, request, &peer)?).await?;
+            Ok(Json(BeatAnswer { job: taken_as == TakenAs::Job }))
+        }
     }
-    Ok(Json(Done {}))
 }
 
 fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem> {
@@ -100,12 +107,27 @@ fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem
         grace: time("grace_s", grace_s)?,
         port: port.map(|port| NonZeroU16::new(port).ok_or_else(no_port)).transpose()?,
         code: code.unwrap_or(0),
+        program_end: program_end(&request)?,
         message: request.message.unwrap_or_default(),
         is_evidence: evidence.unwrap_or(source == Source::Own),
         check_age: time("check_age_s", request.check_age_s)?.unwrap_or_default(),
         is_last: request.last,
         ..Beat::own(name, peer.uid, reason)
     })
+}
+
+fn program_end(request: &BeatRequest) -> Result<Option<ProgramEnd>, Problem> {
+    let wrong = |text: &str| Err(Problem::BadBody(text.to_owned()));
+    match (request.exit_status, request.signal.map(NonZeroU8::new)) {
+        (None, None) => Ok(None),
+        // Any other service ignores both, and would take the report of a failure for a heartbeat.
+        _ if request.reporter.is_none() => {
+            wrong("exit_status and signal need a reporter; send {\"reason\": \"failed\"}")
+        }
+        (Some(status), None) => Ok(Some(ProgramEnd::Status(status))),
+        (None, Some(Some(signal))) => Ok(Some(ProgramEnd::Signal(signal))),
+        (_, Some(_)) => wrong("give either exit_status, or a signal above 0"),
+    }
 }
 
 fn time(field: &str, seconds: Option<f64>) -> Result<Option<Duration>, Problem> {

@@ -68,9 +68,9 @@ impl Reloader {
     }
 }
 
-/// Lets the agent check the services of `settings`. `phi` names a service without room.
+/// Lets the agent monitor the services of `settings`. `phi` names a service without room.
 pub(super) async fn declare_services(settings: &Settings, agent: &Handle) {
-    let error = agent.declare_services(settings.services()).await.err();
+    let error = agent.declare_services(settings.services(), settings.jobs.clone()).await.err();
     let error = error.map(|error| format!("cannot declare all services: {error}"));
     agent.set_reload_error(error.inspect(|error| tracing::error!("{error}"))).await;
 }

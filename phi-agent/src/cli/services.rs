@@ -203,7 +203,8 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
         format!("{}  {} since {since} ({age})\n", it.title(), state(it)),
         format!("Why   {}{phi}", it.story()),
     ];
-    lines.extend(it.due.iter().map(|due| format!("Due   its next heartbeat, by {}", date(due))));
+    let awaited = if it.is_declared_job() { "a successful run" } else { "its next heartbeat" };
+    lines.extend(it.due.iter().map(|due| format!("Due   {awaited}, by {}", date(due))));
     lines.extend(maintenance_end(it).map(|end| format!("Ends  its maintenance, by {end}")));
     let events: Vec<_> = view.events.iter().filter(|event| event.service.id == it.id).collect();
     let words = std::iter::once("Then").chain(std::iter::repeat(""));

@@ -106,11 +106,24 @@ pub(crate) fn advice(it: &ServiceView) -> String {
         }
         (ServiceReason::Detached, _) => "start it with `phi beat --forking`".to_owned(),
         (ServiceReason::Unreported, _) => format!("restart its `phi beat` on {member}"),
+        (ServiceReason::Starting, _) if it.is_declared_job() => "wait for its first run".to_owned(),
+        (ServiceReason::DeadlineLost, _) if it.is_declared_job() => {
+            format!("check the disk of {member}; the next run ends this")
+        }
         (ServiceReason::DeadlineLost, _) => format!(
             "check the disk of {member}; the next heartbeat ends this. If the service is gone for \
              good, run there: phi beat {name} --forget"
         ),
         (_, true) => format!("see `phi status {host}`"),
+        (reason, false) if it.is_declared_job() => {
+            let is_overdue = reason == ServiceReason::Overdue;
+            let question =
+                if is_overdue { "whether it hangs or did not start" } else { "why it failed" };
+            format!(
+                "see on {member} {question}; only a successful run ends this. If the job is gone \
+                 for good, remove it from the settings there, and reload"
+            )
+        }
         _ if it.check_refused => format!(
             "the server runs, but refuses the check; correct `http`, `headers` or `status` of \
              this service in the settings on {member}, and reload there"

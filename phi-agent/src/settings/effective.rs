@@ -9,7 +9,7 @@ use super::{
 };
 use crate::driver::{Options, Seed, reaches};
 use crate::proto::{Profile, SEEDS_MAX};
-use crate::services::Declared;
+use crate::services::{Declared, DeclaredJob};
 use crate::wire::Interval;
 
 /// Settings that an agent can run with.
@@ -30,6 +30,8 @@ pub struct Settings {
     pub(crate) warnings: Vec<String>,
     /// Whether the agent listens on all IPv6 addresses, too.
     pub(crate) is_dual_stack: bool,
+    /// The declared jobs, with the ids that their users have now.
+    pub(crate) jobs: Vec<DeclaredJob>,
 }
 
 impl Settings {
@@ -52,6 +54,7 @@ impl Settings {
         let socket = values.socket.get_or_insert_with(|| surroundings.socket.clone()).clone();
         let away_on_stop = values.away_on_stop.map(|away| away.0).filter(|away| !away.is_zero());
         let is_dual_stack = names_no_addr && !options.keys.is_empty();
+        let jobs = values.services.as_ref().map(Services::jobs).unwrap_or_default();
         Ok(Self {
             values,
             options,
@@ -60,6 +63,7 @@ impl Settings {
             patience,
             warnings: Vec::new(),
             is_dual_stack,
+            jobs,
         })
     }
 

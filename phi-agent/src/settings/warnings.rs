@@ -103,6 +103,7 @@ mod tests {
             ("seeds = ['127.0.0.256']", "127.0.0.256:16180 is not a valid IP address"),
             ("labels.a = 'b,c=d'", "repeat --label"),
             ("services.a = { port = 80, every = '1M' }", "services.a: `every` is a month"),
+            ("services.a = { user = 'no one', every = '1h', grace = '0s' }", "only root can"),
             ("services.a = { port = 80, grace = '1M' }", "`grace` is a month"),
             ("services.a = { port = 80, http = 'http://192.0.2.9/' }", "phi beat NAME --while"),
             ("services.a = { port = 80, http = 'http://[2001:db8::9]/' }", "not to 2001:db8::9"),
@@ -118,6 +119,9 @@ mod tests {
         let text = "forget-after = '90days'\ntolerate-pause = '1m'\nseeds = ['db1', '127.0.0.2']\n\
             services.a = { port = 80, http = 'http://127.0.0.1/', every = '31days' }\n\
             services.b = { port = 80, http = 'http://192.0.2.2/', address = '192.0.2.2' }\n\
+            services.c = { user = 'root', every = '10s', grace = '0s' }\n\
+            services.d = { user = '54321', every = '1h', grace = '1h' }\n\
+            services.e = { user = 54321, every = '1h', grace = '1h' }\n\
             labels = { cluster = 'a', roles = 'db,web' }";
         assert_eq!(warnings(text), [""; 0]);
     }

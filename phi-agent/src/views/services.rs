@@ -132,9 +132,23 @@ pub(crate) struct BeatRequest {
     /// Whether the reporter ends with this report.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) last: bool,
+    /// The status with which the reporter's program has exited, …
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) exit_status: Option<u8>,
+    /// … or the signal that has killed it. Agents up to version 0.11.0 take neither.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) signal: Option<u8>,
     /// Begins maintenance, or ends it with 0. It is no heartbeat.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) back_within_s: Option<f64>,
+}
+
+/// The answer to a [`BeatRequest`].
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct BeatAnswer {
+    /// Whether the settings declare the service as a job, so that only the results of runs count.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) job: bool,
 }
 
 /// `GET /v1/verdict`.
@@ -213,7 +227,7 @@ impl ServiceView {
             state: it.state,
             reason: it.reason,
             code: it.code,
-            why: it.reason.why(it.code),
+            why: why(it),
             since: wall(it.since),
             state_age_s: seconds(now - it.since),
             host_check: it.host_check,
@@ -236,6 +250,11 @@ impl ServiceView {
     /// Returns whether `who` names it. No `who` names all.
     pub(crate) fn is_meant_by(&self, who: Option<&Who>) -> bool {
         who.is_none_or(|who| who.covers(&self.member, Some(&self.service)))
+    }
+
+    /// Returns whether the settings of its agent declare it as a job.
+    pub(crate) const fn is_declared_job(&self) -> bool {
+        self.declared && self.port.is_none()
     }
 
     /// Returns whether it needs attention.
@@ -290,6 +309,20 @@ impl ServiceView {
     }
 }
 
+/// Returns the reason in words. Some mean another thing for a declared job, which has no port.
+#[expect(clippy::wildcard_enum_match_arm, reason = "all others have the usual words")]
+fn why(service: &ServiceObservation) -> String {
+    let is_job = service.is_declared && service.port.is_none();
+    match service.reason {
+        ServiceReason::Starting if is_job => "it has not run yet".to_owned(),
+        ServiceReason::Alive if is_job => "its last run succeeded".to_owned(),
+        ServiceReason::Overdue if is_job => {
+            "no run has succeeded within its interval and grace period".to_owned()
+        }
+        reason => reason.why(service.code),
+    }
+}
+
 impl ServiceEventView {
     pub(crate) fn new(
         ServiceEvent { number, at, service, is_newly_failed }: &ServiceEvent,
@@ -309,6 +342,12 @@ impl ServiceEventView {
     }
 }
 
+impl BeatRequest {
+    pub(crate) const fn has_program_ended(&self) -> bool {
+        self.exit_status.is_some() || self.signal.is_some()
+    }
+}
+
 impl Default for BeatRequest {
     fn default() -> Self {
         Self {
@@ -322,6 +361,8 @@ impl Default for BeatRequest {
             evidence: None,
             check_age_s: None,
             last: false,
+            exit_status: None,
+            signal: None,
             back_within_s: None,
         }
     }

@@ -263,7 +263,9 @@ fn the_sample_of_the_config_file_is_complete() {
     }
     sample.push_str(
         "\n# A service that the agent checks itself. Such tables must follow all other settings\n\
-         #[services.web]\n#port = 8080\n#http = \"/healthz\"\n",
+         #[services.web]\n#port = 8080\n#http = \"/healthz\"\n\n\
+         # A periodic job of this user. It is down if a run fails, or if none succeeds in time\n\
+         #[services.backup]\n#user = \"backup\"\n#every = \"24h\"\n#grace = \"2h\"\n",
     );
     check_file("config/phi.toml", sample.as_bytes());
 }

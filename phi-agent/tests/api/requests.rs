@@ -57,6 +57,8 @@ async fn bodies_match_the_document() {
         ("PUT /v1/services/job", "BeatRequest", json!({})),
         ("PUT /v1/services/job", "BeatRequest", json!({"reason": "silent"})),
         ("PUT /v1/services/job", "BeatRequest", json!({"back_within_s": 1})),
+        ("PUT /v1/services/job", "BeatRequest", json!({"reporter": 1, "last": true})),
+        ("PUT /v1/services/job", "BeatRequest", json!({"reporter": 1, "signal": 15})),
     ] {
         let (agent, dir) = (start("db", None), tempfile::tempdir().expect("a directory"));
         let (socket, _stop) = serve(&agent, dir.path());

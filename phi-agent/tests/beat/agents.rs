@@ -168,7 +168,8 @@ fn answer(stream: &UnixStream, is_old: bool) -> Option<Value> {
     let body: Map<String, Value> = serde_json::from_reader(reader.take(len)).ok()?;
     let is_known = body.keys().all(|key| ["every_s", "reason", "code"].contains(&key.as_str()))
         && !["silent", "detached"].iter().any(|it| body.get("reason") == Some(&json!(it)));
-    let is_rejected = body.contains_key("check_age_s") || (is_old && !is_known);
+    let is_new = ["check_age_s", "exit_status", "signal"].iter().any(|key| body.contains_key(*key));
+    let is_rejected = is_new || (is_old && !is_known);
     let status = if is_rejected { 400 } else { 200 };
     let problem = json!({"code": "", "title": "", "status": status, "detail": "unknown field"});
     write!(&mut &*stream, "HTTP/1.0 {status} \r\n\r\n{problem}").ok()?;
@@ -220,4 +221,16 @@ fn an_agent_that_rejects_the_age_of_a_check_still_gets_the_port() {
     assert!(is_rejected, "a report has the age");
     let repeated = answer(&requests.next().expect("a second attempt"), false).expect("accepted");
     assert_eq!((&repeated["evidence"], &repeated["port"]), (&json!(true), &json!(80)));
+}
+
+#[test]
+fn an_agent_that_rejects_the_status_of_a_program_still_gets_its_end() {
+    let host = Host::start();
+    let listener = UnixListener::bind(host.dir.path().join("old.sock")).expect("a free path");
+    let mut beat = host.beat("--socket old.sock --every 24h --grace 2h --", "true");
+    let requests = listener.incoming().map_while(Result::ok);
+    let mut accepted = requests.filter_map(|request| answer(&request, false));
+    let last = accepted.find(|body| body["last"] == true).expect("a last report");
+    assert_eq!((&last["reason"], &last["grace_s"]), (&json!("ended"), &json!(7_200.0)));
+    assert_eq!((beat.end().code(), beat.all_warnings()), (Some(0), vec![]));
 }

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::Receiver;
 use std::thread;
@@ -45,12 +45,31 @@ pub(crate) struct Host {
 
 impl Host {
     pub(crate) fn start() -> Self {
+        Self::with_settings("")
+    }
+
+    /// Starts an agent whose config file is `phi.toml` in its directory.
+    pub(crate) fn with_settings(text: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
-        let mut agent = launcher::agent("db", dir.path());
-        agent.arg("--interval=100ms");
-        let host = Self { agent: Run::start(&mut agent), dir };
-        until("the agent answers", || host.code("wait --majority --timeout 0s") == 0);
+        std::fs::write(dir.path().join("phi.toml"), text).expect("writable");
+        let host = Self { agent: Self::launch(dir.path()), dir };
+        host.until_it_answers();
         host
+    }
+
+    /// Starts a new agent, after the last one has ended.
+    pub(crate) fn start_again(&mut self) {
+        self.agent = Self::launch(self.dir.path());
+        self.until_it_answers();
+    }
+
+    fn launch(dir: &Path) -> Run {
+        let mut agent = launcher::agent("db", dir);
+        Run::start(agent.arg("--interval=100ms").env("PHI_CONFIG", dir.join("phi.toml")))
+    }
+
+    fn until_it_answers(&self) {
+        until("the agent answers", || self.code("wait --majority --timeout 0s") == 0);
     }
 
     pub(crate) fn socket(&self) -> PathBuf {
@@ -182,6 +201,11 @@ impl Run {
     /// Returns the lines on standard error that have arrived and were not read yet.
     pub(crate) fn warnings(&self) -> Vec<String> {
         self.stderr.try_iter().collect()
+    }
+
+    /// Returns the remaining lines on standard error, once no process has it open.
+    pub(crate) fn all_warnings(&self) -> Vec<String> {
+        std::iter::from_fn(|| self.stderr.recv_timeout(LIMIT).ok()).collect()
     }
 
     #[track_caller]

@@ -5,6 +5,7 @@
 
 mod agents;
 mod checks;
+mod declared_jobs;
 mod host;
 mod invisible;
 mod jobs;

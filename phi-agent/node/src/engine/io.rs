@@ -15,7 +15,9 @@ use crate::findings::FindingEvent;
 use crate::ident::{Name, NodeId};
 use crate::proto;
 use crate::services::verdict::Who;
-use crate::services::{Beat, Checked, Declared, OwnCheck, Reporter, Saved, ServiceEvent};
+use crate::services::{
+    Beat, Checked, Declared, DeclaredJob, OwnCheck, Reporter, Saved, ServiceEvent,
+};
 use crate::wire::{Labels, Values};
 
 #[derive(Clone, Copy, Debug)]
@@ -41,9 +43,10 @@ pub(crate) enum Input<'a> {
     /// The seeds as the operator wrote them.
     SeedNames(&'a BTreeSet<String>),
     Answered(&'a Answer),
-    /// The services that the settings declare from now on. `uid` is the agent's user.
+    /// All that the settings declare from now on. `uid` is the agent's user.
     Declare {
-        all: &'a [Declared],
+        servers: &'a [Declared],
+        jobs: &'a [DeclaredJob],
         uid: u32,
     },
     /// A report about a service. If another reporter holds the name, only the driver can find out

@@ -12,6 +12,8 @@
 //! | up to 18 s, and up to a minute with the grace period | one a minute for all jobs |
 //! | any other below a minute | one for all jobs, at least a minute less the interval apart |
 //! | longer | one for each heartbeat |
+//!
+//! A declared job gets its exact deadline at any interval, because no crash may move that.
 
 use std::time::Duration;
 

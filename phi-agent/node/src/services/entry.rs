@@ -7,6 +7,7 @@ use phi_core::{Phi, Timestamp};
 use super::check::Declared;
 use super::failure::{self, Evidence};
 use super::freshness::Freshness;
+use super::job::DeclaredJob;
 use super::last_record::may_be_up;
 use super::maintenance::{Maintenance, Remembered};
 use super::report::ServiceError;
@@ -117,6 +118,12 @@ impl Entry {
         self.uid = uid;
     }
 
+    /// Waits for the runs of `job` from now on.
+    pub(super) fn declare_job(&mut self, job: &DeclaredJob, now: Timestamp) {
+        self.watch.declare_job(job, now);
+        self.uid = job.uid;
+    }
+
     /// Begins maintenance, or ends it.
     pub(super) fn maintain(&mut self, back_within: Duration, now: Timestamp) {
         // The server may have been started a moment ago, after the last check had failed.
@@ -172,7 +179,7 @@ impl Entry {
         };
         let failed = failure::of_service(reason, evidence);
         // A declared service is starting until its first check has ended.
-        let is_unchecked = own == ServiceReason::Starting && self.is_declared();
+        let is_unchecked = own == ServiceReason::Starting && self.is_checked();
         let has_no_news = !in_maintenance && (own == AgentRestarted || is_unchecked);
         // The disk does not know of a server that stopped after the agent.
         let may_have_stopped = self.watch.reports().is_some_and(Reports::has_last_connect_failed);
@@ -237,7 +244,7 @@ impl Entry {
     }
 
     pub(super) fn maintenance_ends(&self) -> Option<Timestamp> {
-        self.maintenance.ends_at(self.watch.reason() == Alive, self.watch.grace())
+        self.maintenance.ends_at(self.watch.is_on_time(), self.watch.grace())
     }
 
     pub(super) fn service(&self, now: Timestamp) -> Service {
@@ -253,9 +260,9 @@ impl Entry {
         matches!(self.published.reason, Alive | Silent).then(|| reports.phi(now))
     }
 
-    /// Returns when its next heartbeat is overdue, if it is a job and up.
+    /// Returns when its next heartbeat is overdue, if it is a job, on time, and not in maintenance.
     pub(super) fn due_at(&self) -> Option<Timestamp> {
-        self.watch.reports()?.due_at().filter(|_| self.published.reason == Alive)
+        self.watch.due_at().filter(|_| self.published.reason == self.watch.reason())
     }
 
     /// Returns whether time alone can change anything.
@@ -266,8 +273,19 @@ impl Entry {
             || self.watch.is_waiting()
     }
 
+    /// Returns whether the settings declare it, as a server or as a job.
     pub(super) const fn is_declared(&self) -> bool {
+        self.is_checked() || self.is_job()
+    }
+
+    /// Returns whether the agent checks it.
+    const fn is_checked(&self) -> bool {
         matches!(self.watch, Watch::Declared(_))
+    }
+
+    /// Returns whether the settings declare it as a job.
+    pub(super) const fn is_job(&self) -> bool {
+        matches!(self.watch, Watch::Job(_))
     }
 
     /// Returns whether it has ended, and is not expected back.

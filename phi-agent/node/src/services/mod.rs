@@ -17,6 +17,7 @@ mod flapping;
 mod freshness;
 mod ground;
 mod http;
+mod job;
 mod last_record;
 mod layer;
 mod listeners;
@@ -52,6 +53,8 @@ pub(crate) use checkpoint::Checkpoint;
 pub use exclusion::Exclusion;
 #[doc(hidden)]
 pub use http::{HttpCheck, HttpHeader, HttpServer};
+#[doc(hidden)]
+pub use job::{DeclaredJob, JOB_EVERY_MIN, TakenAs};
 pub(crate) use layer::Layer;
 pub(crate) use listeners::Listeners;
 pub(crate) use plan::{Choice, ConnectProbe, Plan, Sighting};
@@ -61,7 +64,7 @@ pub(crate) use reading::services_of;
 pub(crate) use registry::Registry;
 pub use report::ServiceError;
 #[doc(hidden)]
-pub use report::{Beat, EVERY, Reporter, Source, TIME_MAX};
+pub use report::{Beat, EVERY, ProgramEnd, Reporter, Source, TIME_MAX};
 #[doc(hidden)]
 pub use route::Query;
 pub(crate) use saved::{BootId, Calendar, Saved};

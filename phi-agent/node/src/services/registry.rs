@@ -9,9 +9,11 @@ use phi_core::{Phi, Timestamp};
 use super::check::{CheckId, Checked, Declared, OwnCheck};
 use super::entry::Entry;
 use super::freshness::Freshness;
+use super::job::{DeclaredJob, TakenAs};
 use super::last_record::{self, LastRecord};
 use super::report::{Beat, EVERY_USUAL, Reporter, ServiceError, Source};
 use super::saved::{BootId, Calendar, Saved};
+use super::sources::Watch;
 use crate::ident::Name;
 use crate::wire::service::{SERVICES_MAX, Service, ServiceReason, ServiceState};
 
@@ -59,6 +61,22 @@ struct Stretch {
     until: Timestamp,
 }
 
+/// One table `[services.NAME]` of the settings.
+#[derive(Clone, Copy, Debug)]
+enum Declaration<'a> {
+    Server(&'a Declared),
+    Job(&'a DeclaredJob),
+}
+
+impl Declaration<'_> {
+    const fn name(&self) -> &Name {
+        match self {
+            Self::Server(server) => &server.name,
+            Self::Job(job) => &job.name,
+        }
+    }
+}
+
 impl Registry {
     /// Restores the services of an earlier process.
     pub(crate) fn restore(saved: Vec<Saved>, calendar: Calendar) -> Self {
@@ -86,7 +104,10 @@ impl Registry {
             for remembered in last.maintenance(service) {
                 self.has_news |= entry.remind(remembered, calendar);
             }
-            if last.is_unsaved && service.reason.state() != ServiceState::Down {
+            if let Watch::Job(job) = &mut entry.watch {
+                job.remind(service, last.is_unsaved);
+                self.has_news = true;
+            } else if last.is_unsaved && service.reason.state() != ServiceState::Down {
                 entry.watch.doubt_disk(service.reason != ServiceReason::Maintenance);
                 self.has_news = true;
             }
@@ -130,7 +151,10 @@ impl Registry {
         let uid = beat.uid;
         let stamp = self.freshness.stamp();
         self.entry(&beat.name, uid, beat.every.unwrap_or(EVERY_USUAL), now)?;
-        let entry = self.reported(&beat.name, uid)?;
+        let entry = match self.taken_as(&beat.name) {
+            TakenAs::Job => self.owned(&beat.name, uid)?,
+            TakenAs::Service => self.reported(&beat.name, uid)?,
+        };
         let is_same =
             |it: &Reporter| matches!(beat.source, Source::Reporter(new) if new.token == it.token);
         if let Some(holder) = entry.watch.holder(now).filter(|holder| !is_same(holder)) {
@@ -142,7 +166,9 @@ impl Registry {
             }
         }
         // Root may feed another user's service. It takes the name only with a reporter of its own.
-        let is_taken = entry.uid == NOBODY || matches!(beat.source, Source::Reporter(_));
+        // The settings decide who owns a declared job.
+        let is_reporter = matches!(beat.source, Source::Reporter(_));
+        let is_taken = entry.uid == NOBODY || is_reporter && !entry.is_job();
         let must_save = entry.watch.on_report(beat, stamp, now)?;
         let is_handed_over = is_taken && entry.uid != uid;
         if is_handed_over {
@@ -160,26 +186,41 @@ impl Registry {
         Ok(())
     }
 
-    /// Replaces the declared services, which belong to the user `uid`. If one has no room, the
-    /// others are still declared.
+    /// Returns what a report under this name is taken for.
+    pub(crate) fn taken_as(&self, name: &Name) -> TakenAs {
+        if self.entries.get(name).is_some_and(Entry::is_job) {
+            TakenAs::Job
+        } else {
+            TakenAs::Service
+        }
+    }
+
+    /// Replaces all that the settings declare. The `servers` belong to the user `uid`. If a service
+    /// has no room, the others are still declared.
     pub(crate) fn declare(
         &mut self,
-        all: &[Declared],
+        servers: &[Declared],
+        jobs: &[DeclaredJob],
         uid: u32,
         now: Timestamp,
     ) -> Result<(), ServiceError> {
         self.credit_stall(now);
+        let servers = servers.iter().map(Declaration::Server);
+        let all: Vec<_> = servers.chain(jobs.iter().map(Declaration::Job)).collect();
         let before = self.entries.len();
-        self.entries.retain(|name, it| !it.is_declared() || all.iter().any(|it| it.name == *name));
+        self.entries.retain(|name, it| !it.is_declared() || all.iter().any(|it| it.name() == name));
         self.is_settled |= self.entries.len() < before;
         // Those that exist go first, so that none of them is dropped to make room for another.
         let (known, new): (Vec<_>, Vec<_>) =
-            all.iter().partition(|it| self.entries.contains_key(&it.name));
+            all.into_iter().partition(|it| self.entries.contains_key(it.name()));
         let mut result = Ok(());
-        for declared in known.into_iter().chain(new) {
+        for declaration in known.into_iter().chain(new) {
             // The settings get room with the rights of root.
-            let entry = self.entry(&declared.name, ROOT, declared.every, now);
-            let done = entry.map(|entry| entry.declare(declared, uid, now));
+            let entry = self.entry(declaration.name(), ROOT, EVERY_USUAL, now);
+            let done = entry.map(|entry| match declaration {
+                Declaration::Server(server) => entry.declare(server, uid, now),
+                Declaration::Job(job) => entry.declare_job(job, now),
+            });
             result = result.and(done);
         }
         self.has_news = true;

@@ -1,6 +1,6 @@
 //! What a service or its `phi beat` tells the agent, and why the agent may reject it.
 
-use std::num::NonZeroU16;
+use std::num::{NonZeroU8, NonZeroU16};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -40,6 +40,8 @@ pub struct Beat {
     pub check_age: Duration,
     /// Whether its reporter ends with this report.
     pub is_last: bool,
+    /// How the program of its reporter has ended, if it has. Only a declared job needs that.
+    pub program_end: Option<ProgramEnd>,
 }
 
 /// Who reports a service.
@@ -63,6 +65,15 @@ pub struct Reporter {
     pub token: u32,
     /// Its process id, if the agent can see it.
     pub pid: Option<i32>,
+}
+
+/// How the program of a `phi beat` has ended, whether it was asked to stop or not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
+pub enum ProgramEnd {
+    Status(u8),
+    Signal(NonZeroU8),
 }
 
 /// Why an agent rejects a request about a service. Nothing was changed.
@@ -90,9 +101,15 @@ pub enum ServiceError {
     /// A `phi beat` that still runs reports the service.
     #[error("another `phi beat` reports this service; end that one, or use another name")]
     Reported,
-    /// The agent checks the service itself.
+    /// The agent checks the service itself, or the request would remove a declared job.
     #[error("the agent's settings declare this service; use another name, or remove it there")]
     Declared,
+    /// The settings declare the service as a job, and the report does not say how its run ended.
+    #[error(
+        "the agent's settings declare this job, and this report does not say whether the run \
+         succeeded; upgrade `phi beat`"
+    )]
+    NoResult,
 }
 
 impl Beat {
@@ -113,6 +130,7 @@ impl Beat {
             is_evidence: true,
             check_age: Duration::ZERO,
             is_last: false,
+            program_end: None,
         }
     }
 }

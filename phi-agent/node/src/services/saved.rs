@@ -62,6 +62,9 @@ pub(crate) struct Saved {
     /// Whether the settings declared it. It then goes with its declaration.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) declared: bool,
+    /// The same for a job. Version 0.11.0 drops what is `declared`, but continues this job.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) job: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reboot: Option<SavedReboot>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -143,6 +146,13 @@ impl Stored {
         calendar.at(self.unix_ms, Duration::MAX).min(self.latest())
     }
 
+    /// Returns the deadline that counts from the same moment, with another limit than `longest`.
+    pub(super) fn with_limit(self, limit: Duration) -> Self {
+        let deadline = Duration::from_millis(self.unix_ms).saturating_add(limit);
+        let unix_ms = deadline.saturating_sub(self.longest).as_millis();
+        Self { unix_ms: unix_ms.try_into().unwrap_or(u64::MAX), longest: limit, ..self }
+    }
+
     /// Returns whether a correction of the clock could still put it into the future.
     pub(super) fn may_be_ahead(self, now: Timestamp) -> bool {
         now < self.latest()
@@ -196,6 +206,7 @@ impl Saved {
             reporter: None,
             warms_up_ms: None,
             declared: false,
+            job: false,
             reboot: None,
             passed: None,
             fallback: false,

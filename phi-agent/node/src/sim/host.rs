@@ -18,7 +18,7 @@ use super::rng::SimRng;
 use super::workload::Program;
 use crate::engine::{Disk, Input};
 use crate::ident::{Name, NodeId};
-use crate::services::BootId;
+use crate::services::{BootId, DeclaredJob};
 
 /// The most datagrams in a socket. Linux allows 212,992 bytes by default, and counts some 850 for a
 /// small datagram.
@@ -55,6 +55,8 @@ pub(super) struct Host {
     /// The members and the services on the disk.
     pub(super) disk: Disk,
     pub(super) programs: Vec<Program>,
+    /// The jobs in its settings.
+    pub(super) jobs: Vec<DeclaredJob>,
     /// The firewalls that drop all that comes to the agent's port.
     pub(super) firewalls: u32,
     /// Whether a firewall drops its "port unreachable".
@@ -130,6 +132,7 @@ impl Host {
             starts: 0,
             disk: Disk::default(),
             programs: Vec::new(),
+            jobs: Vec::new(),
             firewalls: 0,
             drops_icmp: false,
             drops_icmp_to: Vec::new(),

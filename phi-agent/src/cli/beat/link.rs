@@ -9,13 +9,13 @@ use crate::cli::stderr::warn;
 use crate::cli::{SocketArg, connect};
 use crate::driver::clock;
 use crate::ident::Name;
-use crate::services::ServiceReason;
+use crate::services::{ServiceReason, TakenAs};
 use crate::views::services::BeatRequest;
 
 /// Between two attempts to reach the agent.
 pub(super) const RETRY: Duration = Duration::from_millis(250);
 /// How long a single report waits for an agent that restarts.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(super) struct Link {
@@ -52,23 +52,25 @@ impl Link {
                 Err(Failure { cause: Cause::Absence, .. }) if clock::now() < end => {
                     clock::sleep_until(end.min(clock::now() + RETRY)).await;
                 }
-                result => return result,
+                result => return result.map(drop),
             }
         }
     }
 
     /// Remembers neither the socket nor the version, because the agent can be replaced at any time.
-    pub(super) async fn send(&mut self, request: &BeatRequest) -> Result<(), Failure> {
+    pub(super) async fn send(&mut self, request: &BeatRequest) -> Result<TakenAs, Failure> {
         let client = connect::client(&self.socket).map_err(Failure::refusal)?;
         let mut result = client.beat(&self.name, request).await;
         let is_rejected = matches!(result, Err(AskError::Refused { status: 400, .. }));
-        // Agents up to 0.5.0 do not know this field.
-        if is_rejected && request.check_age_s.is_some() {
-            let older = BeatRequest { check_age_s: None, ..request.clone() };
+        // Agents up to 0.5.0 do not know the age of a check, and up to 0.11.0 a program's status.
+        // No report has both.
+        let older =
+            BeatRequest { check_age_s: None, exit_status: None, signal: None, ..request.clone() };
+        if is_rejected && older != *request {
             result = client.beat(&self.name, &older).await;
         }
         let error = match result {
-            Ok(()) => return Ok(()),
+            Ok(taken_as) => return Ok(taken_as),
             Err(error @ AskError::Refused { status: 400, .. }) => error,
             Err(error) => return Err(error.into()),
         };
@@ -78,7 +80,7 @@ impl Link {
             return Err(Failure::refusal(Exit::Failed(format!("{error}; {advice}"))));
         }
         if request.reason == ServiceReason::Silent {
-            return Ok(()); // the agent notices that by itself
+            return Ok(TakenAs::Service); // the agent notices that by itself
         }
         let is_detached = request.reason == ServiceReason::Detached;
         let reason = if is_detached { ServiceReason::Starting } else { request.reason };
@@ -90,7 +92,7 @@ impl Link {
             warn("the agent is too old for --port and --grace, which have no effect; upgrade it");
             self.has_warned = true;
         }
-        Ok(())
+        Ok(TakenAs::Service)
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod arrival;
 mod check;
+mod contact;
 mod ending;
 mod forward;
 mod launch;
@@ -27,7 +28,7 @@ use std::time::Duration;
 use super::exit::Exit;
 use super::{SocketArg, connect, limited, stderr};
 use crate::ident::Name;
-use crate::services::{EVERY, ServiceError};
+use crate::services::{EVERY, ServiceError, TakenAs};
 use crate::services::{OneService, SelectorError};
 use crate::settings::HumanDuration;
 use crate::views::services::BeatRequest;
@@ -37,6 +38,8 @@ use reporter::Reporter;
 
 /// The longest wait for standard error at the end.
 const FLUSH_MAX: Duration = Duration::from_secs(1);
+const JOB_HAS_NO_CHECK: &str = "the agent's settings declare this job, which has no health check; \
+    run it with `phi beat NAME -- PROGRAM`, or use another name";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -125,12 +128,14 @@ Examples:
   phi beat web --watchdog -- ./server       … and sends WATCHDOG=1
   phi beat web --forking -- nginx           up while its background processes run
   phi beat pg --while 'pg_isready -q'       up while this health check passes
-  phi beat backup --every 24h --grace 2h    one heartbeat; down if the next is two hours late
+  phi beat backup -- ./backup               one run of a job that the config file declares
+  phi beat sync --every 1h --grace 5m       one heartbeat; down if the next is five minutes late
   phi beat pg --back-within 30m             maintenance: no alerts for half an hour
 
 `phi beat` forwards signals to the program and returns its exit status. Exit status 0, SIGTERM and
-SIGINT count as a planned stop and raise no alert. The program or health check keeps running even
-if the agent is unavailable.";
+SIGINT count as a planned stop and raise no alert. For a declared job, only exit status 0 is a
+success, and any other end raises an alert. The program or health check keeps running even if the
+agent is unavailable.";
 
 /// Also takes `/NAME`, so that a name may look like a flag.
 fn name(text: &str) -> Result<Name, SelectorError> {
@@ -165,10 +170,12 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
 async fn report(args: &BeatArgs) -> Result<(), Exit> {
     let (client, mut link) = (connect::client(&args.socket)?, Link::new(args));
     if let Some(command) = &args.check {
-        // No program waits here, so a missing permission ends the command.
+        // No program waits here, so a check that can never count ends the command.
         let first = Reporter::first(args);
-        if let Err(exit @ Exit::NotPermitted(_)) = link.send(&first).await.map_err(|it| it.exit) {
-            return Err(exit);
+        match link.send(&first).await.map_err(|failure| failure.exit) {
+            Err(exit @ Exit::NotPermitted(_)) => return Err(exit),
+            Ok(TakenAs::Job) => return Err(Exit::Failed(JOB_HAS_NO_CHECK.to_owned())),
+            Ok(TakenAs::Service) | Err(_) => {}
         }
         check::run(command, args, Reporter::start(args, link, first)).await
     } else if args.forget {

@@ -25,7 +25,7 @@ use super::{BeatArgs, FLUSH_MAX, system};
 use crate::cli::exit::{Exit, warn};
 use crate::cli::stderr;
 use crate::driver::clock;
-use crate::services::ServiceReason;
+use crate::services::{ServiceReason, TakenAs};
 
 /// Between two looks at the program. In a longer gap, this process did not run.
 const LOOK: Duration = Duration::from_millis(250);
@@ -46,8 +46,13 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
         }
     };
     let status = program.watch().await;
-    let report = program.wind_up(status).await;
-    program.into_reporter().finish(report).await;
+    let ending = program.wind_up(status).await;
+    let leftovers = program.warning_of_leftovers(ending);
+    let taken_as = program.into_reporter().finish(ending.report(leftovers.is_none())).await;
+    // They do not change the result of a job, and cron would mail the warning.
+    if let Some(warning) = leftovers.filter(|_| taken_as != Some(TakenAs::Job)) {
+        stderr::warn(&warning);
+    }
     stderr::flush(FLUSH_MAX);
     launch::end_like(status)
 }
@@ -64,6 +69,8 @@ struct Program<'a> {
     pulse: Pulse,
     /// Whether a heartbeat of the program waits to be reported.
     has_beaten: bool,
+    /// Whether the message names the cause of the end, which no remaining process may overwrite.
+    is_message_final: bool,
     requests: Requests,
     oom_kills: Option<OomKills>,
     reporter: Reporter,
@@ -95,6 +102,7 @@ impl<'a> Program<'a> {
             launch: Some(launch),
             pulse: Pulse::new(args.interval(), has_manager),
             has_beaten: false,
+            is_message_final: false,
             requests: Requests::default(),
             oom_kills,
             ticks: reporter.ticks(),
@@ -170,11 +178,11 @@ impl<'a> Program<'a> {
         let said = self.notifications.as_mut().map(|it| it.receive(&mut self.tree));
         for said in said.into_iter().flatten() {
             match said {
-                Said::Status(text) => self.reporter.set_message(&text),
+                Said::Status(text) if !self.is_message_final => self.reporter.set_message(&text),
                 Said::Notice(notice) if self.args.watchdog => {
                     self.has_beaten |= self.pulse.hear(notice);
                 }
-                Said::Notice(_) => {}
+                Said::Status(_) | Said::Notice(_) => {}
             }
         }
     }
@@ -213,11 +221,16 @@ impl<'a> Program<'a> {
         None
     }
 
-    /// Deals with the processes that are left, and returns the last report.
-    async fn wind_up(&mut self, status: ExitStatus) -> Report {
+    /// Deals with the processes that are left, and returns what the end of the program means.
+    async fn wind_up(&mut self, status: ExitStatus) -> Ending {
         let now = clock::now();
         self.look_for_oom(now);
         let ending = self.requests.judge(status, now);
+        if self.requests.is_out_of_memory(now) {
+            self.reporter.set_message("out of memory");
+            self.is_message_final = true;
+        }
+        self.reporter.set_status(status);
         // Even after a crash, the sender of a SIGTERM may have reached the other processes.
         let is_stop = ending == Ending::Stopped || self.requests.is_stopping(now);
         if is_stop {
@@ -234,14 +247,7 @@ impl<'a> Program<'a> {
             }
             let _some_remain = tokio::time::timeout(limit, self.until_gone(ending)).await;
         }
-        let is_gone = self.is_gone();
-        if !is_gone {
-            self.warn_of_processes(ending);
-        }
-        if self.requests.is_out_of_memory(now) {
-            self.reporter.set_message("out of memory");
-        }
-        ending.report(is_gone)
+        ending
     }
 
     async fn until_gone(&mut self, ending: Ending) {
@@ -261,7 +267,11 @@ impl<'a> Program<'a> {
         self.tree.is_empty()
     }
 
-    fn warn_of_processes(&self, ending: Ending) {
+    /// Returns a warning that names the processes that are left, if there are any.
+    fn warning_of_leftovers(&mut self, ending: Ending) -> Option<String> {
+        if self.is_gone() {
+            return None;
+        }
         let processes = self.tree.processes();
         let pids: Vec<_> = processes.iter().take(8).map(|it| it.pid.to_string()).collect();
         let (name, pids) = (&self.args.name, pids.join(", "));
@@ -270,7 +280,7 @@ impl<'a> Program<'a> {
         } else {
             format!("so {name} has neither ended nor failed; stop them yourself")
         };
-        stderr::warn(&format!("the program has left processes behind ({pids}), {result}"));
+        Some(format!("the program has left processes behind ({pids}), {result}"))
     }
 
     /// Removes the socket, which a death by a signal would leave behind.

@@ -1,5 +1,7 @@
 //! Sends reports in the background, so that trouble with the agent delays nothing.
 
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -7,11 +9,12 @@ use tokio::task::JoinHandle;
 use tokio::time::{Interval, MissedTickBehavior, sleep, timeout};
 
 use super::BeatArgs;
-use super::link::{Cause, Failure, Link, RETRY};
+use super::contact::Contact;
+use super::link::{Cause, Link, RETRY};
 use super::report::Report;
 use crate::cli::stderr::warn;
 use crate::driver::{clock, random_bits};
-use crate::services::{EVERY, ServiceReason};
+use crate::services::{EVERY, ServiceReason, TakenAs};
 use crate::views::services::BeatRequest;
 
 /// The longest message (bytes).
@@ -26,6 +29,7 @@ pub(super) struct Reporter {
     every: Duration,
     grace: Option<Duration>,
     newest: watch::Sender<BeatRequest>,
+    contact: watch::Receiver<Contact>,
     task: JoinHandle<()>,
 }
 
@@ -43,8 +47,9 @@ impl Reporter {
 
     pub(super) fn start(args: &BeatArgs, link: Link, first: BeatRequest) -> Self {
         let (newest, reports) = watch::channel(first);
-        let task = tokio::spawn(deliver(link, reports));
-        Self { every: args.interval(), grace: args.grace, newest, task }
+        let (outcomes, contact) = watch::channel(Contact::new(link.name.clone(), clock::now()));
+        let task = tokio::spawn(deliver(link, reports, outcomes));
+        Self { every: args.interval(), grace: args.grace, newest, contact, task }
     }
 
     /// Returns a timer for the heartbeats. Its first tick is at once.
@@ -63,6 +68,18 @@ impl Reporter {
         });
     }
 
+    /// Adds the program's own status to the next reports. That is the whole result of a job, so it
+    /// goes out at once. For any other service, that would repeat an outdated report.
+    pub(super) fn set_status(&self, status: ExitStatus) {
+        let is_job = self.contact.borrow().is_job();
+        let byte = |number: i32| u8::try_from(number).unwrap_or(u8::MAX);
+        self.newest.send_if_modified(|newest| {
+            newest.exit_status = status.code().map(byte);
+            newest.signal = status.signal().map(byte);
+            is_job
+        });
+    }
+
     pub(super) fn send(&self, report: Report) {
         let grace = self.grace.map(|it| it.saturating_add(report.extension).min(*EVERY.end()));
         let check_age = report.check_began.map(|began| clock::now().saturating_since(began));
@@ -75,34 +92,44 @@ impl Reporter {
         });
     }
 
-    /// Sends the last report, and waits a moment for its delivery.
-    pub(super) async fn finish(self, report: Report) {
+    /// Sends the last report, and waits a moment for its delivery. Returns what the agent has taken
+    /// the reports for, if it has taken any.
+    pub(super) async fn finish(self, report: Report) -> Option<TakenAs> {
         self.send(report);
         self.newest.send_modify(|newest| newest.last = true);
-        if timeout(LAST_MAX, self.task).await.is_err() {
-            warn("the agent did not learn of this end, and will report the service as down");
+        let is_lost = timeout(LAST_MAX, self.task).await.is_err();
+        let contact = self.contact.borrow();
+        if is_lost {
+            warn(&contact.warning_of_lost_end());
         }
+        contact.taken_as()
     }
 }
 
 /// Delivers the newest report, until the last one has arrived or was refused.
-async fn deliver(mut link: Link, mut reports: watch::Receiver<BeatRequest>) {
-    let mut warned_of = None;
+async fn deliver(
+    mut link: Link,
+    mut reports: watch::Receiver<BeatRequest>,
+    contact: watch::Sender<Contact>,
+) {
     loop {
         let report = reports.borrow_and_update().clone();
-        let Err(Failure { exit, cause }) = link.send(&report).await else {
-            if report.last || reports.changed().await.is_err() {
-                return;
+        let failure = match link.send(&report).await {
+            Ok(taken_as) => {
+                contact.send_modify(|contact| contact.on_taken(taken_as));
+                // A repeated result could overwrite that of a later run.
+                let is_result = taken_as == TakenAs::Job && report.has_program_ended();
+                if report.last || is_result || reports.changed().await.is_err() {
+                    return;
+                }
+                continue;
             }
-            warned_of = None;
-            continue;
+            Err(failure) => failure,
         };
-        let is_refusal = cause == Cause::Refusal;
-        if warned_of.replace(is_refusal) != Some(is_refusal) {
-            let plan = if report.last { "" } else { ", and will keep trying" };
-            let why = exit.parts().1.unwrap_or_default();
-            warn(&format!("cannot report {}{plan}: {why}", link.name));
-        }
+        let is_refusal = failure.cause == Cause::Refusal;
+        let mut warning = None;
+        contact.send_modify(|it| warning = it.on_failure(failure, report.last, clock::now()));
+        warning.inspect(|warning| warn(warning));
         // The name may belong to another program, and this end says nothing about that one.
         if !is_refusal {
             sleep(RETRY).await;

@@ -2,6 +2,7 @@
 
 mod http;
 pub(super) mod slips;
+mod user;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -16,10 +17,13 @@ use super::HumanDuration;
 use super::value::MONTH;
 use crate::driver::LocalAddr;
 use crate::ident::Name;
-use crate::services::{Declared, EVERY, HttpCheck, SERVICES_MAX, TIME_MAX};
+use crate::services::{
+    Declared, DeclaredJob, EVERY, HttpCheck, JOB_EVERY_MIN, SERVICES_MAX, TIME_MAX,
+};
 use http::{Headers, Statuses, Target};
+use user::User;
 
-/// The services that the agent checks itself.
+/// The servers that the agent checks itself, and the jobs whose runs it waits for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Services(#[serde(deserialize_with = "all")] BTreeMap<Name, Service>);
@@ -28,8 +32,12 @@ pub struct Services(#[serde(deserialize_with = "all")] BTreeMap<Name, Service>);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as [services.web] with a port")]
 struct Service {
-    #[serde(deserialize_with = "port")]
-    port: NonZeroU16,
+    /// A server has a port, …
+    #[serde(default, deserialize_with = "port", skip_serializing_if = "Option::is_none")]
+    port: Option<NonZeroU16>,
+    /// … and a job has a user.
+    #[serde(default, deserialize_with = "user::parse", skip_serializing_if = "Option::is_none")]
+    user: Option<User>,
     #[serde(default, deserialize_with = "address", skip_serializing_if = "Option::is_none")]
     address: Option<IpAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -47,20 +55,16 @@ struct Service {
 }
 
 impl Services {
-    /// Returns them with the defaults of `phi beat`.
+    /// Returns the servers, with the defaults of `phi beat`.
     #[doc(hidden)]
     #[must_use]
     pub fn declared(&self) -> Vec<Declared> {
-        let of = |(name, it): (&Name, &Service)| Declared {
-            name: name.clone(),
-            port: it.port,
-            address: it.address,
-            http: it.request().map(Arc::new),
-            every: it.every.map_or(Duration::from_secs(1), |time| time.0),
-            limit: it.limit.map_or(Duration::from_secs(5), |time| time.0),
-            grace: it.grace.map(|time| time.0),
-        };
-        self.0.iter().map(of).collect()
+        self.0.iter().filter_map(|(name, service)| service.as_server(name)).collect()
+    }
+
+    /// Returns the jobs. This looks up their users, which can take a while.
+    pub(super) fn jobs(&self) -> Vec<DeclaredJob> {
+        self.0.iter().filter_map(|(name, service)| service.as_job(name)).collect()
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &Name> {
@@ -77,7 +81,7 @@ impl Services {
         self.0.values().filter_map(|it| it.headers.as_ref()).any(|it| !it.0.is_empty())
     }
 
-    /// Returns what is legal, but would make a check misjudge its service on a host with these
+    /// Returns what is legal, but would make the agent misjudge a service on a host with these
     /// addresses.
     pub(super) fn warnings(&self, here: &[LocalAddr]) -> Vec<(&Name, String)> {
         let mut warnings = Vec::new();
@@ -86,6 +90,7 @@ impl Services {
                 service.foreign_address(here),
                 service.implied_port(),
                 service.ignored_url_address(here),
+                service.user.as_ref().and_then(User::warning),
             ];
             warnings.extend(
                 texts.into_iter().flatten().chain(service.months()).map(|text| (name, text)),
@@ -96,13 +101,58 @@ impl Services {
 }
 
 impl Service {
+    fn as_server(&self, name: &Name) -> Option<Declared> {
+        Some(Declared {
+            name: name.clone(),
+            port: self.port?,
+            address: self.address,
+            http: self.request().map(Arc::new),
+            every: self.every.map_or(Duration::from_secs(1), |time| time.0),
+            limit: self.limit.map_or(Duration::from_secs(5), |time| time.0),
+            grace: self.grace.map(|time| time.0),
+        })
+    }
+
+    fn as_job(&self, name: &Name) -> Option<DeclaredJob> {
+        Some(DeclaredJob {
+            name: name.clone(),
+            uid: self.user.as_ref()?.uid_or_root(),
+            every: self.every?.0,
+            grace: self.grace?.0,
+        })
+    }
+
+    /// Returns which keys do not fit together, if any.
+    fn mismatch(&self) -> Option<&'static str> {
+        let needs_http = self.headers.is_some() || self.status.is_some();
+        let has_check = needs_http || self.http.is_some() || self.address.is_some();
+        match (self.port, &self.user) {
+            // Servers have `every` and `grace` too, so a forgotten port must not make a job.
+            (None, None) => Some("a server needs `port`, and a job needs `user`"),
+            (Some(_), Some(_)) => {
+                Some("`port` is for a server, and `user` for a job; give only one")
+            }
+            (Some(_), None) => (needs_http && self.http.is_none())
+                .then_some("`headers` and `status` need `http`, such as `http = \"/healthz\"`"),
+            (None, Some(_)) if has_check || self.limit.is_some() => {
+                Some("a job has no health check, but only `user`, `every` and `grace`")
+            }
+            (None, Some(_)) => match self.every.zip(self.grace) {
+                None => Some("a job needs `every` and `grace`, such as \"24h\" and \"2h\""),
+                Some((every, _)) => {
+                    (every.0 < JOB_EVERY_MIN).then_some("`every` of a job must be 10 s or more")
+                }
+            },
+        }
+    }
+
     fn foreign_address(&self, here: &[LocalAddr]) -> Option<String> {
         let ip = self.address.filter(|ip| is_foreign(*ip, here))?;
         Some(format!("this host does not have the address {ip}; the service is down until it has"))
     }
 
     fn implied_port(&self) -> Option<String> {
-        let port = self.port;
+        let port = self.port?;
         let implied = self.http.as_ref()?.implied_port().filter(|implied| *implied != port)?;
         Some(format!(
             "the URL names no port, so the check goes to port {implied}, not {port}; write the \
@@ -159,10 +209,7 @@ impl TryFrom<Service> for Consistent {
     type Error = &'static str;
 
     fn try_from(service: Service) -> Result<Self, Self::Error> {
-        if service.http.is_none() && (service.headers.is_some() || service.status.is_some()) {
-            return Err("`headers` and `status` need `http`, such as `http = \"/healthz\"`");
-        }
-        Ok(Self(service))
+        service.mismatch().map_or(Ok(Self(service)), Err)
     }
 }
 
@@ -182,9 +229,9 @@ fn all<'de, D: Deserializer<'de>>(value: D) -> Result<BTreeMap<Name, Service>, D
     Ok(all.into_iter().map(|(name, service)| (name, service.0)).collect())
 }
 
-fn port<'de, D: Deserializer<'de>>(value: D) -> Result<NonZeroU16, D::Error> {
+fn port<'de, D: Deserializer<'de>>(value: D) -> Result<Option<NonZeroU16>, D::Error> {
     let wrong = |_| D::Error::custom("the port must be a number from 1 to 65535, without quotes");
-    NonZeroU16::deserialize(value).map_err(wrong)
+    NonZeroU16::deserialize(value).map(Some).map_err(wrong)
 }
 
 fn address<'de, D: Deserializer<'de>>(value: D) -> Result<Option<IpAddr>, D::Error> {

@@ -3,8 +3,8 @@
 use toml::de::{DeTable, DeValue};
 
 /// The keys of a service.
-pub(in crate::settings) const KEYS: [&str; 8] =
-    ["port", "address", "http", "headers", "status", "every", "limit", "grace"];
+pub(in crate::settings) const KEYS: [&str; 9] =
+    ["port", "address", "http", "headers", "status", "every", "limit", "grace", "user"];
 
 /// A mistake, and its offset in the file.
 #[derive(Debug)]
@@ -66,6 +66,7 @@ fn meant(name: &str) -> Option<&'static str> {
         "statuses" | "codes" => Some("status"),
         "authorization" => Some("headers"),
         "tcp" => Some("port"),
+        "uid" | "owner" => Some("user"),
         _ => KEYS.into_iter().find(|key| name.len() < 10 && strsim::osa_distance(key, &name) <= 1),
     }
 }

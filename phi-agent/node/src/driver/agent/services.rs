@@ -14,7 +14,9 @@ use crate::engine::Input;
 use crate::findings::Matrix;
 use crate::ident::Name;
 use crate::services::verdict::{Question, Verdict, Who};
-use crate::services::{Beat, Declared, Reporter, ServiceError, ServiceObservation, ServiceReason};
+use crate::services::{
+    Beat, Declared, DeclaredJob, Reporter, ServiceError, ServiceObservation, ServiceReason, TakenAs,
+};
 use crate::wire::Labels;
 
 impl Handle {
@@ -26,7 +28,8 @@ impl Handle {
     ///
     /// [`ServiceError`] when the host is full, the name is another user's, or the agent has ended.
     pub async fn beat(&self, name: &Name, every: Duration) -> Result<(), ServiceError> {
-        self.report_service(own(name, Some(every), ServiceReason::Alive)).await
+        self.report_service(own(name, Some(every), ServiceReason::Alive)).await?;
+        Ok(())
     }
 
     /// Reports that the service `name` has ended as planned. That raises no alarm.
@@ -35,7 +38,8 @@ impl Handle {
     ///
     /// The same as for [`beat`](Self::beat).
     pub async fn end_service(&self, name: &Name) -> Result<(), ServiceError> {
-        self.report_service(own(name, None, ServiceReason::Ended)).await
+        self.report_service(own(name, None, ServiceReason::Ended)).await?;
+        Ok(())
     }
 
     /// Returns the services of all members, sorted by member and name.
@@ -106,9 +110,12 @@ impl Handle {
     }
 
     #[doc(hidden)]
-    pub async fn report_service(&self, beat: Beat) -> Result<(), ServiceError> {
-        let done = self.ask(move |it| it.request(Input::Beat { beat: &beat, runs })).await;
-        done.unwrap_or(Err(ServiceError::Stopped))
+    pub async fn report_service(&self, beat: Beat) -> Result<TakenAs, ServiceError> {
+        let taken = self.ask(move |runner| {
+            runner.request(Input::Beat { beat: &beat, runs })?;
+            Ok(runner.engine.services().registry.taken_as(&beat.name))
+        });
+        taken.await.unwrap_or(Err(ServiceError::Stopped))
     }
 
     #[doc(hidden)]
@@ -127,11 +134,16 @@ impl Handle {
         done.unwrap_or(Err(ServiceError::Stopped))
     }
 
-    /// Replaces the services that the agent checks itself.
+    /// Replaces the servers that the agent checks itself, and the jobs that it waits for.
     #[doc(hidden)]
-    pub async fn declare_services(&self, all: Vec<Declared>) -> Result<(), ServiceError> {
+    pub async fn declare_services(
+        &self,
+        servers: Vec<Declared>,
+        jobs: Vec<DeclaredJob>,
+    ) -> Result<(), ServiceError> {
+        let uid = system::user();
         let done =
-            self.ask(move |it| it.request(Input::Declare { all: &all, uid: system::user() }));
+            self.ask(move |it| it.request(Input::Declare { servers: &servers, jobs: &jobs, uid }));
         done.await.unwrap_or(Err(ServiceError::Stopped))
     }
 

@@ -10,6 +10,7 @@ use crate::wire::service::Place;
 
 mod boots;
 mod fallbacks;
+mod jobs;
 mod ports;
 
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
@@ -112,7 +113,7 @@ impl Host {
     }
 
     fn declare(&mut self, all: &[Declared]) -> &mut Self {
-        self.registry.declare(all, 5, self.now).unwrap();
+        self.registry.declare(all, &[], 5, self.now).unwrap();
         self
     }
 
@@ -682,7 +683,7 @@ fn a_close_without_a_reply_proves_no_running_server() {
 fn after_maintenance_only_a_check_that_began_afterwards_is_evidence() {
     for (rest, is_back) in [(0, true), (0, false), (2, true), (2, false)] {
         let mut host = Host::default();
-        host.registry.declare(&[declared(1, None)], 1, host.now).unwrap();
+        host.registry.declare(&[declared(1, None)], &[], 1, host.now).unwrap();
         host.maintain(60).wait(9);
         host.now = host.registry.entries.values().next().unwrap().watch.check_at().unwrap();
         host.registry.judge(host.now);

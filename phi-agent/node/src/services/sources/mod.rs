@@ -1,8 +1,9 @@
-//! The three sources of knowledge about a service of this host. Each one returns its reason and
+//! The four sources of knowledge about a service of this host. Each one returns its reason and
 //! its evidence.
 //!
 //! ```text
 //! declared     the agent checks the service itself
+//! runs         the settings declare a job, and only the results of its runs count
 //! reporter     a `phi beat` reports for the service, and can fail while the service works
 //! heartbeats   the service reports for itself, so silence is evidence about it
 //! reports      what the last two share: the last report, its rhythm, and the port
@@ -16,6 +17,7 @@ mod port;
 mod reporter;
 mod reports;
 mod restored;
+mod runs;
 mod said;
 
 use std::num::NonZeroU16;
@@ -26,6 +28,7 @@ use phi_core::Timestamp;
 use super::check::{CheckId, Checked, Declared, OwnCheck};
 use super::failure::Evidence;
 use super::freshness::{Freshness, Stall, Stamp};
+use super::job::DeclaredJob;
 use super::report::{Beat, Reporter, ServiceError, Source};
 use super::saved::{Calendar, Saved};
 use crate::wire::service::{Place, ServiceReason};
@@ -34,12 +37,14 @@ use heartbeats::ByHeartbeats;
 use port::Port;
 use reporter::ByReporter;
 pub(super) use reports::Reports;
+use runs::ByRuns;
 use said::Said;
 
 /// How the agent learns the state of a service.
 #[derive(Debug)]
 pub(super) enum Watch {
     Declared(Box<ByCheck>),
+    Job(Box<ByRuns>),
     Reporter(Box<ByReporter>),
     Heartbeats(Box<ByHeartbeats>),
 }
@@ -53,6 +58,9 @@ impl Watch {
     pub(super) fn restore(saved: &Saved, calendar: Calendar) -> Option<Self> {
         if saved.declared {
             return Some(Self::Declared(Box::new(ByCheck::restore(saved))));
+        }
+        if saved.job {
+            return Some(Self::Job(Box::new(ByRuns::restore(saved, calendar))));
         }
         let reports = Reports::restore(saved, calendar)?;
         Some(match saved.reporter {
@@ -69,6 +77,7 @@ impl Watch {
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
         match self {
             Self::Declared(it) => it.save(saved, calendar),
+            Self::Job(it) => it.save(saved, calendar),
             Self::Reporter(it) => it.save(saved, calendar),
             Self::Heartbeats(it) => it.save(saved, calendar),
         }
@@ -78,7 +87,9 @@ impl Watch {
 
     /// Converts a deadline from the disk with this wall clock.
     pub(super) fn on_clock_set(&mut self, calendar: Calendar) {
-        if let Some(reports) = self.reports_mut() {
+        if let Self::Job(job) = self {
+            job.on_clock_set(calendar);
+        } else if let Some(reports) = self.reports_mut() {
             reports.on_clock_set(calendar);
         }
     }
@@ -86,8 +97,10 @@ impl Watch {
     /// Records that the disk may have missed runs of a job. `has_recovered` says that an alarm on
     /// the disk is outdated too. Checks and reporters need no disk: they tell this process.
     pub(super) fn doubt_disk(&mut self, has_recovered: bool) {
-        if let Self::Heartbeats(it) = self {
-            it.reports.doubt_disk(has_recovered);
+        match self {
+            Self::Heartbeats(it) => it.reports.doubt_disk(has_recovered),
+            Self::Job(job) => job.doubt_disk(),
+            Self::Declared(_) | Self::Reporter(_) => {}
         }
     }
 
@@ -101,6 +114,18 @@ impl Watch {
         *self = Self::Declared(Box::new(ByCheck::new(declared.clone(), said, old, now)));
     }
 
+    /// Waits for the runs of `job` from now on. A deadline or an alarm from its reports stays.
+    pub(super) fn declare_job(&mut self, job: &DeclaredJob, now: Timestamp) {
+        let runs = match self {
+            Self::Job(runs) => return runs.declare(job, now),
+            // What was known about a server says nothing about the job that takes its name.
+            Self::Declared(_) => ByRuns::new(job, now),
+            Self::Reporter(old) => ByRuns::adopt(job, &old.reports, old.is_followed(), now),
+            Self::Heartbeats(old) => ByRuns::adopt(job, &old.reports, false, now),
+        };
+        *self = Self::Job(Box::new(runs));
+    }
+
     /// Records a report. Returns whether the disk must learn of it, even in the same state.
     pub(super) fn on_report(
         &mut self,
@@ -109,6 +134,7 @@ impl Watch {
         now: Timestamp,
     ) -> Result<bool, ServiceError> {
         let must_save = match (&mut *self, beat.source) {
+            (Self::Job(it), _) => it.on_report(beat, now),
             (Self::Reporter(it), Source::Reporter(who)) => it.on_report(beat, who, now),
             (Self::Heartbeats(it), Source::Own | Source::Unknown) => it.on_report(beat, now),
             _ => self.hand_over(beat, now).map(|()| true),
@@ -137,6 +163,7 @@ impl Watch {
     pub(super) fn judge(&mut self, then: Timestamp, now: Timestamp, is_published_silent: bool) {
         match self {
             Self::Declared(it) => it.judge(now),
+            Self::Job(it) => it.judge(then),
             Self::Reporter(it) => it.judge(then, now, is_published_silent),
             Self::Heartbeats(it) => it.judge(then, now),
         }
@@ -146,6 +173,8 @@ impl Watch {
     pub(super) fn credit(&mut self, stall: Stall, now: Timestamp) {
         match self {
             Self::Declared(it) => it.credit(stall, now),
+            // Its runs go on without the agent, and their results wait in the socket.
+            Self::Job(_) => {}
             Self::Reporter(it) => it.credit(stall.length, now),
             Self::Heartbeats(it) => it.reports.credit(stall.length, now),
         }
@@ -155,6 +184,7 @@ impl Watch {
     pub(super) fn reason(&self) -> ServiceReason {
         match self {
             Self::Declared(it) => it.reason(),
+            Self::Job(it) => it.reason(),
             Self::Reporter(it) => it.reason(),
             Self::Heartbeats(it) => it.reason(),
         }
@@ -173,6 +203,7 @@ impl Watch {
         }
         match self {
             Self::Declared(it) => it.evidence(freshness, now),
+            Self::Job(it) => it.evidence(),
             Self::Reporter(it) => it.evidence(blames_silence),
             Self::Heartbeats(it) => it.evidence(),
         }
@@ -181,6 +212,7 @@ impl Watch {
     pub(super) const fn said(&self) -> &Said {
         match self {
             Self::Declared(it) => &it.said,
+            Self::Job(it) => &it.said,
             Self::Reporter(it) => &it.reports.said,
             Self::Heartbeats(it) => &it.reports.said,
         }
@@ -189,6 +221,7 @@ impl Watch {
     pub(super) fn port(&self) -> Option<NonZeroU16> {
         match self {
             Self::Declared(it) => it.port(),
+            Self::Job(_) => None,
             Self::Reporter(_) | Self::Heartbeats(_) => self.reports()?.port_number(),
         }
     }
@@ -211,7 +244,7 @@ impl Watch {
             Self::Declared(source) => source.is_fallback(),
             Self::Reporter(source) => source.is_fallback(),
             // It has no check: a failure is its own word.
-            Self::Heartbeats(_) => false,
+            Self::Job(_) | Self::Heartbeats(_) => false,
         }
     }
 
@@ -234,26 +267,48 @@ impl Watch {
             Self::Declared(source) => source.on_maintenance_end(now),
             Self::Reporter(source) => source.reports.on_maintenance_end(now),
             // A service that reports its own failure may never repeat that.
-            Self::Heartbeats(_) => {}
+            Self::Job(_) | Self::Heartbeats(_) => {}
         }
     }
 
     pub(super) fn grace(&self) -> Option<Duration> {
         match self {
             Self::Declared(it) => it.grace(),
+            Self::Job(it) => Some(it.grace()),
             Self::Reporter(_) | Self::Heartbeats(_) => self.reports()?.grace(),
         }
     }
 
     /// Returns whether the service is up, and this process of the agent has seen that itself.
     pub(super) fn is_seen_up(&self) -> bool {
-        self.reason() == ServiceReason::Alive && !self.reports().is_some_and(Reports::is_from_disk)
+        let is_from_disk = match self {
+            Self::Declared(_) => false,
+            Self::Job(it) => it.is_from_disk(),
+            Self::Reporter(it) => it.reports.is_from_disk(),
+            Self::Heartbeats(it) => it.reports.is_from_disk(),
+        };
+        self.reason() == ServiceReason::Alive && !is_from_disk
+    }
+
+    /// Returns whether nothing is missing: the service is up, or is a declared job that is not due.
+    pub(super) fn is_on_time(&self) -> bool {
+        self.reason() == ServiceReason::Alive
+            || matches!(self, Self::Job(job) if job.due_at().is_some())
+    }
+
+    /// Returns when a job that [is on time](Self::is_on_time) is overdue.
+    pub(super) fn due_at(&self) -> Option<Timestamp> {
+        if let Self::Job(job) = self {
+            return job.due_at();
+        }
+        self.reports()?.due_at().filter(|_| self.is_on_time())
     }
 
     /// Returns whether time alone can change anything.
     pub(super) fn is_waiting(&self) -> bool {
         match self {
             Self::Declared(it) => it.is_waiting(),
+            Self::Job(it) => it.is_waiting(),
             Self::Reporter(it) => it.is_waiting(),
             Self::Heartbeats(it) => it.is_waiting(),
         }
@@ -262,7 +317,7 @@ impl Watch {
     /// Returns whether only the port can show now whether the service works.
     pub(super) fn is_port_needed(&self) -> bool {
         match self {
-            Self::Declared(_) => false,
+            Self::Declared(_) | Self::Job(_) => false,
             Self::Reporter(it) => it.is_port_needed(),
             Self::Heartbeats(it) => it.reports.needs_port_after_crash(),
         }
@@ -282,6 +337,7 @@ impl Watch {
     ) -> Option<OwnCheck> {
         match self {
             Self::Declared(it) => it.take_check(id, stamp, now),
+            Self::Job(_) => None,
             Self::Reporter(it) => it.take_check(id, now),
             Self::Heartbeats(it) => it.take_check(id, now),
         }
@@ -323,7 +379,7 @@ impl Watch {
     /// Returns what has been reported, unless the service is declared.
     pub(super) const fn reports(&self) -> Option<&Reports> {
         match self {
-            Self::Declared(_) => None,
+            Self::Declared(_) | Self::Job(_) => None,
             Self::Reporter(it) => Some(&it.reports),
             Self::Heartbeats(it) => Some(&it.reports),
         }
@@ -331,7 +387,7 @@ impl Watch {
 
     const fn reports_mut(&mut self) -> Option<&mut Reports> {
         match self {
-            Self::Declared(_) => None,
+            Self::Declared(_) | Self::Job(_) => None,
             Self::Reporter(it) => Some(&mut it.reports),
             Self::Heartbeats(it) => Some(&mut it.reports),
         }

@@ -220,7 +220,7 @@ impl ByReporter {
     }
 
     /// Returns whether the reporter has promised more reports.
-    fn is_followed(&self) -> bool {
+    pub(super) fn is_followed(&self) -> bool {
         self.contact != Contact::Finished
     }
 

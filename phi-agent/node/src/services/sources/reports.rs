@@ -131,7 +131,10 @@ impl Reports {
         };
         let soonest = now + RECONNECT;
         let job_deadline = deadline.filter(|_| word == Alive);
-        let waits_until = match job_deadline {
+        // Unlike a reporter, a job does not repeat its word, so no extra time could bring news.
+        let is_job = it.is_rare() && saved.reporter.is_none();
+        let is_mid_run = is_job && matches!(word, Starting | Detached);
+        let waits_until = match deadline.filter(|_| word == Alive || is_mid_run) {
             _ if it.has_stopped || is_overdue => now,
             Some(at) => at.max(soonest),
             None if saved.lost.is_some() => soonest,
@@ -143,6 +146,8 @@ impl Reports {
             waits_until,
             is_in_doubt,
             deadline: stored,
+            due_at: deadline,
+            is_mid_run,
             lost: saved.lost,
             is_unmonitored: false,
         });
@@ -154,6 +159,7 @@ impl Reports {
         let Some(restored) = &mut self.restored else { return };
         let Some(at) = restored.deadline.map(|stored| stored.at(calendar)) else { return };
         let is_ahead = at > calendar.now;
+        restored.due_at = Some(at);
         restored.is_unmonitored &= !is_ahead;
         if self.said.word == Alive {
             restored.waits_until = at.max(restored.soonest());
@@ -161,6 +167,10 @@ impl Reports {
             self.has_stopped &= !is_ahead;
         } else if is_ahead || self.schedule.comeback != Comeback::Overdue {
             self.schedule.comeback = Comeback::Due(at);
+            if restored.is_mid_run {
+                restored.waits_until = at.max(restored.soonest());
+                self.has_stopped &= !is_ahead;
+            }
         }
     }
 
@@ -501,6 +511,20 @@ impl Reports {
             Some(restored) => restored.deadline.map(|_| restored.waits_until),
             None => self.job_deadline(),
         }
+    }
+
+    /// Returns when it is down without a new report, at any interval, and without the extra time
+    /// after a restart.
+    pub(super) fn deadline(&self) -> Option<Timestamp> {
+        match (self.schedule.comeback, self.restored) {
+            (Comeback::Due(at), _) => Some(at),
+            (_, Some(restored)) => restored.due_at,
+            (_, None) => Some(self.heard + self.limit()),
+        }
+    }
+
+    pub(super) const fn restored(&self) -> Option<Restored> {
+        self.restored
     }
 
     /// Returns the shortest silence that φ may count: two lost heartbeats, and a late third one.

@@ -10,6 +10,7 @@ use crate::services::saved::{Lost, Stored};
 pub(super) const RECONNECT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Restored {
     /// When this process restored it.
     pub(super) since: Timestamp,
@@ -19,6 +20,10 @@ pub(super) struct Restored {
     pub(super) is_in_doubt: bool,
     /// When its next run is overdue, according to the disk.
     pub(super) deadline: Option<Stored>,
+    /// The same on the clock of this process.
+    pub(super) due_at: Option<Timestamp>,
+    /// Whether it is a job that has reported a run, but neither its success nor its end.
+    pub(super) is_mid_run: bool,
     pub(super) lost: Option<Lost>,
     /// Whether it seems overdue, but may have run without a trace on the disk.
     pub(super) is_unmonitored: bool,

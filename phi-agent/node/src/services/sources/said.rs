@@ -6,7 +6,7 @@ use crate::wire::service::ServiceReason::{
     self, Alive, CheckFailed, CheckTimeout, Detached, Ended, Exited, Killed, Overdue, Silent,
     Starting,
 };
-use crate::wire::service::{ServiceState, plain_text};
+use crate::wire::service::{Service, ServiceState, plain_text};
 
 #[derive(Clone, Debug)]
 pub(in crate::services) struct Said {
@@ -39,6 +39,11 @@ impl Said {
         };
         let message = saved.message.as_deref().unwrap_or_default();
         Self { code: saved.code.unwrap_or(0), ..Self::new(word, message, false) }
+    }
+
+    /// Reads the word from the record of an earlier process. It is no evidence either.
+    pub(super) fn recall(last: &Service) -> Self {
+        Self { code: last.code, ..Self::new(last.reason, &last.message, false) }
     }
 
     /// Writes what holds without a new report. `reason` is the present reason of the service.

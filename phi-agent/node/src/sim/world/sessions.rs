@@ -59,11 +59,12 @@ impl World {
             self.tally.restarted(index, self.now);
         }
         let all: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
+        let jobs = host.jobs.clone();
         if boot != Boot::default() {
             self.note_fault(|| format!("n{index} starts with {boot}"));
         }
         self.embed(id);
-        self.tell(id, Input::Declare { all: &all, uid: USER });
+        self.tell(id, Input::Declare { servers: &all, jobs: &jobs, uid: USER });
         self.read_keys(id);
         self.tell(id, Input::Restore);
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });

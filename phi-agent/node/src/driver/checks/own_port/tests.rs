@@ -56,7 +56,7 @@ fn declare(port: NonZeroU16, http: Option<HttpCheck>, limit: Duration) -> Regist
         grace: None,
     };
     let mut registry = Registry::default();
-    registry.declare(&[declared], 0, Timestamp::ORIGIN).unwrap();
+    registry.declare(&[declared], &[], 0, Timestamp::ORIGIN).unwrap();
     registry.judge(Timestamp::ORIGIN);
     registry
 }

@@ -6,19 +6,19 @@ const HOUR: u64 = 3_600;
 const SEEDS: std::ops::Range<u64> = 0..20;
 
 impl Host {
-    fn in_2020() -> Self {
+    pub(super) fn in_2020() -> Self {
         Self { boot: 18_262 * DAY, ..Self::default() }
     }
 
     /// Starts from `disk` after `off` seconds, with a clock that is `ahead` by so many.
-    fn boot_from(&mut self, disk: Vec<Saved>, off: u64, ahead: i64) -> &mut Self {
+    pub(super) fn boot_from(&mut self, disk: Vec<Saved>, off: u64, ahead: i64) -> &mut Self {
         self.boot = (self.calendar().unix.as_secs() + off).saturating_add_signed(ahead);
         self.now = Timestamp::ORIGIN;
         self.registry = Registry::restore(disk, self.calendar());
         self
     }
 
-    fn disk(&self) -> Vec<Saved> {
+    pub(super) fn disk(&self) -> Vec<Saved> {
         let text = serde_json::to_string(&self.registry.save(self.calendar())).unwrap();
         serde_json::from_str(&text).unwrap()
     }
@@ -36,11 +36,11 @@ impl Host {
         self
     }
 
-    fn record(&self) -> LastRecord {
+    pub(super) fn record(&self) -> LastRecord {
         LastRecord { services: self.services(), age: Some(Duration::ZERO), ..LastRecord::default() }
     }
 
-    fn remind(&mut self, record: &LastRecord, age: u64) -> &mut Self {
+    pub(super) fn remind(&mut self, record: &LastRecord, age: u64) -> &mut Self {
         let record = LastRecord { age: Some(Duration::from_secs(age)), ..record.clone() };
         self.registry.inherit(&record, self.calendar());
         self

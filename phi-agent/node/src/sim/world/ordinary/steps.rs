@@ -274,7 +274,7 @@ impl Days {
         self.world.read_keys(id);
         self.world.tell(id, Input::Labels(&labels));
         self.world.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
-        self.world.tell(id, Input::Declare { all: &all, uid: USER });
+        self.world.tell(id, Input::Declare { servers: &all, jobs: &[], uid: USER });
     }
 
     fn kill_programs(&mut self, id: HostId) {
