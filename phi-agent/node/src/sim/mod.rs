@@ -23,7 +23,7 @@
 //!
 //! Half of their runs begin with short blackouts of single hosts, from which the observers learn.
 //! That prelude adds to the duration. Runs of less than a minute, and those of `deploys`,
-//! `ordinary-days` and `long-life`, have none.
+//! `ordinary-days`, `long-life` and `jobs`, have none.
 //!
 //! - The default: a fault begins every 3 to 15 s, and hits up to a third of the members. The last
 //!   minute has no faults. Key changes, `forget`, `swap-addresses`, `copy-identity`, `lie`,
@@ -65,6 +65,12 @@
 //! server that cannot serve must leave it within 20 s, and must not return before it serves again.
 //! A healthy one must stay. `docs/reference/limits.md` and `docs/design/corner-cases.md` have the
 //! exceptions. The limits are those of the default profile.
+//!
+//! `jobs` checks that the alarm of a declared job comes on time, and that only a success clears it.
+//! One host has up to four jobs, whose runs succeed, fail, get SIGTERM, hang, or never begin.
+//! Meanwhile, its agent reloads with the same or other times, restarts, crashes up to 50 times in a
+//! row, and loses power. That agent must decide each state within 0.3 s, and all members must list
+//! it within 15 s. Its disk and its clock are sound.
 //!
 //! # Checkers
 //!
@@ -241,6 +247,8 @@ fn run_world(scenario: &Scenario, seed: u64, with_story: bool) -> (Outcome, Vec<
         world::ordinary::run(scenario, seed, with_story)
     } else if scenario.is_long_life() {
         world::long_life::run(scenario, seed, with_story)
+    } else if scenario.is_jobs() {
+        world::jobs::run(scenario, seed, with_story)
     } else if scenario.is_routing() {
         world::routing::run(scenario, seed, with_story)
     } else {

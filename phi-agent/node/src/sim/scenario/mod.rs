@@ -119,6 +119,8 @@ pub(super) enum Draw {
     LongLife,
     /// Clients route by the list, while hosts hang or reboot and agents restart.
     Routing,
+    /// Declared jobs fail, hang or never run, while their agent reloads and crashes.
+    Jobs,
 }
 
 /// The limits that checkers apply.
@@ -405,6 +407,10 @@ impl Scenario {
         matches!(self.faults, Faults::Random(Draw::Routing))
     }
 
+    pub(super) const fn is_jobs(&self) -> bool {
+        matches!(self.faults, Faults::Random(Draw::Jobs))
+    }
+
     /// Returns when the first planned fault begins and ends (s).
     pub(super) fn first_fault_s(&self) -> Range<f64> {
         let first = match &self.faults {
@@ -431,7 +437,9 @@ impl Scenario {
             Faults::Random(Draw::LargePartitions) => partitions(0.25),
             Faults::Random(Draw::PartialPartitions) => partitions(0.8),
             Faults::Random(Draw::Services) => outages::draw(nodes, duration, &mut rng),
-            Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing) => Vec::new(),
+            Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing | Draw::Jobs) => {
+                Vec::new()
+            }
             Faults::Planned(planned) => {
                 let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut rng);
                 planned.iter().map(|fault| fault.map(&mut resolve)).collect()

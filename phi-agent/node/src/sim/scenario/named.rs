@@ -32,6 +32,7 @@ shipped!(
     "deploys",
     "embedded",
     "handover",
+    "jobs",
     "key-rotation",
     "lossy-switch",
     "lying-member",

@@ -7,6 +7,7 @@ mod faults;
 mod inspect;
 
 mod checks;
+pub(super) mod jobs;
 #[cfg(test)]
 mod lapse_tests;
 pub(super) mod levels;
