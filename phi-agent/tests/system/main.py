@@ -26,6 +26,7 @@ from failover_guide import FAILOVER_GUIDE
 from gray import GRAY
 from half_dead import HALF_DEAD
 from history import HISTORY
+from jobs import JOBS
 from lapses import repeated_blackouts
 from majority import MAJORITY
 from nat import NAT
@@ -57,7 +58,7 @@ GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER),
-    "guides": (*GUIDES, *PARTIAL),
+    "guides": (*GUIDES, *PARTIAL, *JOBS),
     "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,
 }
