@@ -130,7 +130,7 @@ impl Pair {
             return 0;
         }
         let wait_ns = self.sent_apart_ns - silence_ns(self.sent_apart_ns, self.lost, pace_ns);
-        // Less is the jitter of a prober that does not wait. Its timer may add a little to the most.
+        // Less is the jitter of a prober that does not wait. A timer can overshoot the longest.
         let is_wait = (pace_ns / 2..=WAIT_NS_MAX + TOLERANCE_NS_MAX).contains(&wait_ns);
         if is_wait { wait_ns } else { 0 }
     }
