@@ -72,6 +72,12 @@ fn settings_and_key_of_ed8ff7f_are_accepted() {
     assert_accepted_with_service(key, include_str!("../released/ed8ff7f/phi.toml"));
 }
 
+#[test]
+fn settings_and_key_of_54e8a3e_are_accepted() {
+    let key = include_str!("../released/54e8a3e/test.key");
+    assert_accepted_with_service(key, include_str!("../released/54e8a3e/phi.toml"));
+}
+
 /// Method: the sample ends with the table of a service, whose lines are legal only together.
 fn assert_accepted_with_service(key: &str, sample: &str) {
     let (settings, table) = sample.split_once("#[services.web]\n").expect("a table");

@@ -283,10 +283,22 @@ fn members_and_services_of_46e4bab_open_whole() {
 /// other reasons.
 #[test]
 fn members_and_services_of_ed8ff7f_open_whole() {
-    let text = include_str!("../released/ed8ff7f/services.json");
+    let services = without_boot(include_str!("../released/ed8ff7f/services.json"));
+    assert_members_and_services_open("ed8ff7f", &services, &[("web", "alive")]);
+}
+
+/// Method: the same cluster, without the program whose port had closed.
+#[test]
+fn members_and_services_of_54e8a3e_open_whole() {
+    let services = without_boot(include_str!("../released/54e8a3e/services.json"));
+    assert_members_and_services_open("54e8a3e", &services, &[("web", "alive")]);
+}
+
+/// Returns the file of services without the boot in which it was written.
+fn without_boot(text: &str) -> String {
     let mut services: Vec<Value> = serde_json::from_str(text).expect("a list");
     for service in &mut services {
         assert!(service.as_object_mut().expect("fields").remove("boot").is_some());
     }
-    assert_members_and_services_open("ed8ff7f", &json!(services).to_string(), &[("web", "alive")]);
+    json!(services).to_string()
 }
