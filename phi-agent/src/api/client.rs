@@ -155,7 +155,7 @@ impl ApiClient {
         let body = serde_json::to_vec(&LeaveRequest::new(back_within));
         let body = body.map_err(|error| self.garbled(&error))?;
         // The agent responds at its end, for which it may wait for its neighbours and its disk.
-        self.fetch_within(2 * RESPONSE_MAX, Request::post("/v1/leave"), body).await
+        self.fetch_within(3 * RESPONSE_MAX, Request::post("/v1/leave"), body).await
     }
 
     /// Sends `DELETE /v1/members/{name_or_id}`: all hosts forget a member that is gone.

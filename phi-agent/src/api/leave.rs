@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::proto::AWAY_MAX;
+use crate::proto::{AWAY_MAX, Confirmation};
 
 /// The request body. An empty body means the same as an empty object: leave for good.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -23,6 +23,23 @@ pub struct LeaveResponse {
     pub left: bool,
     /// The announced duration of the restart, if it is one (s).
     pub back_within_s: Option<f64>,
+    /// Whether another member has confirmed it. Agents before version 0.12.0 do not say.
+    #[serde(default)]
+    pub outcome: Option<LeaveOutcome>,
+}
+
+/// Whether another member knows that the agent has left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum LeaveOutcome {
+    /// A member has confirmed it, and tells the others that it reaches.
+    Confirmed,
+    /// The agent listed members as up, but none has confirmed it. They may report the host as down,
+    /// and its services as failed.
+    Unconfirmed,
+    /// The agent listed no member as up, or all of those have stopped gracefully too.
+    Alone,
 }
 
 impl LeaveRequest {
@@ -53,8 +70,14 @@ impl LeaveRequest {
 }
 
 impl LeaveResponse {
-    pub(super) fn new(back_within: Option<Duration>) -> Self {
-        Self { left: true, back_within_s: back_within.map(|time| time.as_secs_f64()) }
+    pub(super) fn new(back_within: Option<Duration>, confirmation: Confirmation) -> Self {
+        let outcome = match confirmation {
+            Confirmation::By(_member) => LeaveOutcome::Confirmed,
+            Confirmation::Missing => LeaveOutcome::Unconfirmed,
+            Confirmation::Alone => LeaveOutcome::Alone,
+        };
+        let back_within_s = back_within.map(|time| time.as_secs_f64());
+        Self { left: true, back_within_s, outcome: Some(outcome) }
     }
 }
 

@@ -2,8 +2,10 @@
 
 use super::exit::{self, Exit};
 use super::{SocketArg, connect};
+use crate::api::leave::LeaveOutcome;
 use crate::proto::AWAY_MAX;
 use crate::settings::HumanDuration;
+use crate::views::own::SelfView;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -25,10 +27,13 @@ The agent leaves the cluster permanently, and the other members show it as `left
 
 With --back-within, they show it as `away`, and raise an alert only if it is not back in time:
 
-  phi leave --back-within 30s && systemctl restart phi
+  phi leave --back-within 30m && reboot
 
-The maintenance window of this host's services is saved on its disk, and on the other members. The
-command fails if it can save the window in neither place. The agent stops even then.
+The agent waits about six seconds for a member to confirm. If it lists members as up and none
+confirms, the command warns, or with --back-within exits with 1. The same exit code means that the
+maintenance window is saved neither on this host's disk nor on another member.
+
+The agent stops even if the command fails. To restart it, `systemctl restart phi` is enough.
 
 Run this command as root or as the agent's user. Other users get exit code 77.";
 
@@ -43,26 +48,52 @@ fn back_within(text: &str) -> Result<HumanDuration, String> {
 }
 
 pub(super) async fn run(args: &LeaveArgs) -> Exit {
-    match try_run(args).await {
-        Ok(text) => exit::print(&text),
-        Err(exit) => exit,
-    }
+    try_run(args).await.unwrap_or_else(|exit| exit)
 }
 
-async fn try_run(args: &LeaveArgs) -> Result<String, Exit> {
+async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
     let client = connect::client(&args.socket)?;
     let own = client.own().await?;
-    let left = client.leave(args.back_within.map(|time| time.0)).await?;
-    if args.json {
-        return exit::json(&left);
-    }
-    let name = own.name;
-    let done = match args.back_within {
+    let response = client.leave(args.back_within.map(|time| time.0)).await?;
+    let name = &own.name;
+    let is_unconfirmed = response.outcome == Some(LeaveOutcome::Unconfirmed);
+    let text = match args.back_within {
+        _ if args.json => exit::json(&response)?,
+        Some(_) if is_unconfirmed => format!("{name} has stopped.\n"),
         Some(time) => format!(
             "{name} has stopped. Start it again within {time}, with the same state directory.\n"
         ),
         None => format!("{name} has left.\n"),
     };
-    let unheard = "This host is cut off, so the others have not heard it. They show it as down.\n";
-    Ok(done + if own.standing == "connected" { "" } else { unheard })
+    let printed = exit::print(&text);
+    // A warning would not stop `phi leave --back-within 30m && reboot`.
+    if is_unconfirmed && args.back_within.is_some() {
+        return Err(Exit::Failed(format!(
+            "no member has confirmed the maintenance, so the others may report {name} as down, \
+             and start a failover. Do not reboot yet. Check the network, start the agent, and \
+             repeat this command"
+        )));
+    }
+    if let Some(warning) = warning(&own, is_unconfirmed, args.back_within.is_some()) {
+        exit::warn(&warning);
+    }
+    Ok(printed)
+}
+
+/// Returns which members may have missed the leave. `own` is from just before it.
+fn warning(own: &SelfView, is_unconfirmed: bool, is_maintenance: bool) -> Option<String> {
+    let name = &own.name;
+    let cause = if is_unconfirmed {
+        "no member has confirmed the leave".to_owned()
+    } else if !own.majority.held || !own.is_connected() {
+        // A confirmation does not cross a partition.
+        format!("{name} saw no majority, so members that it could not reach have not heard this")
+    } else {
+        return None;
+    };
+    Some(if is_maintenance {
+        format!("{cause}. If any of them runs, it may report the services of {name} as failed")
+    } else {
+        format!("{cause}. If a member shows {name} as down, run there: phi forget {name}")
+    })
 }

@@ -56,7 +56,9 @@ SIGHUP reloads the configuration and the keys. Changes to the log level, seeds, 
 take effect immediately. All other settings require a restart.
 
 On SIGTERM, the agent announces that it will be back, and stops. The other members raise an alert if
-it does not return within --away-on-stop. To leave the cluster permanently, run `phi leave`.";
+it does not return within --away-on-stop. To leave the cluster permanently, run `phi leave`.
+
+If no member confirms the stop, the agent waits about six seconds. A second signal ends that wait.";
 
 pub(super) async fn run(args: RunArgs) -> Exit {
     match try_run(args).await {
@@ -137,16 +139,30 @@ async fn run_until_end(
             }
         };
         if signal != Signal::SIGHUP {
-            return leave(agent, signal, away_on_stop).await;
+            return leave(agent, signal, &mut signals, away_on_stop).await;
         }
         reloader.reload(&agent.handle()).await;
     }
 }
 
-async fn leave(agent: &mut Agent, signal: Signal, away: Option<Duration>) -> Result<(), Broken> {
+/// Stops the agent because of `signal`. Any of the further `signals` ends its wait for the others.
+async fn leave(
+    agent: &mut Agent,
+    signal: Signal,
+    signals: &mut Signals,
+    away: Option<Duration>,
+) -> Result<(), Broken> {
     tracing::info!(%signal, "Leaving");
     systemd::report_stopping();
-    let _stopped_already = agent.handle().leave(away).await;
+    let handle = agent.handle();
+    tokio::select! {
+        biased; // the order must come first, even if the second signal is there already
+        _stopped_already = handle.leave(away) => {}
+        signal = signals.next_stop() => {
+            tracing::info!(%signal, "No longer waiting for a confirmation");
+            let _stopped_already = handle.stop_waiting().await;
+        }
+    }
     agent.ended().await
 }
 
@@ -163,7 +179,7 @@ async fn start_until_signal(
     };
     // The agent runs before its thread reports that, so the others may list it already.
     if let Ok(Ok((_server, mut agent))) = tokio::time::timeout(STARTING_MAX, start).await {
-        let left = leave(&mut agent, signal, settings.away_on_stop).await;
+        let left = leave(&mut agent, signal, signals, settings.away_on_stop).await;
         return left.map(|()| None).map_err(|error| Exit::Failed(error.to_string()));
     }
     let state_dir = settings.options.state_dir.as_ref().map(|dir| display(dir.display()));
@@ -180,6 +196,7 @@ async fn start(settings: Settings) -> Result<(Server, Agent), Exit> {
     let (server, settings) = in_thread(move || Ok((Server::open(&settings)?, settings))).await?;
     let Settings { options, is_dual_stack, .. } = settings;
     let agent = in_thread(move || Ok(Agent::start_on(options, is_dual_stack)?)).await?;
+    let _stopped_already = agent.handle().require_confirmation().await;
     Ok((server, agent))
 }
 

@@ -21,6 +21,7 @@ mod released;
 mod setup;
 #[cfg(feature = "sim")]
 mod simulate;
+mod stops;
 mod usage;
 mod views;
 mod web;

@@ -54,6 +54,8 @@ pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
 #[doc(hidden)]
 pub use checks::own_port::read_status;
 #[doc(hidden)]
+pub use clients::departure::Departure;
+#[doc(hidden)]
 pub use clients::findings::{FindingEvents, FindingSnapshot};
 pub use clients::history::Recent;
 pub use clients::inquiries::Testimony;

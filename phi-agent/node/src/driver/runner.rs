@@ -9,6 +9,7 @@ use phi_core::Timestamp;
 use tokio::sync::{mpsc, watch};
 
 use super::alarm::Alarm;
+use super::clients::departure::Departure;
 use super::clients::followers::Followers;
 use super::clients::inquiries::Testimony;
 use super::clients::keys::KeyObservation;
@@ -53,8 +54,8 @@ pub(super) struct Runner {
     /// Where a damaged file of services was set aside.
     pub(super) damaged: Option<PathBuf>,
     pub(super) followers: Followers,
-    /// Says at the end whether the next process will learn of an announced maintenance.
-    pub(super) is_maintenance_kept: watch::Sender<bool>,
+    /// Says at the end what has become of the graceful leave.
+    pub(super) departure: watch::Sender<Departure>,
     live: LiveMembers,
     inbox: Inbox,
     sources: Sources,
@@ -85,7 +86,7 @@ impl Runner {
             reload_error: None,
             needs_restart: Vec::new(),
             damaged: None,
-            is_maintenance_kept: watch::Sender::new(false),
+            departure: watch::Sender::default(),
             inbox,
             sources,
             alarm: Alarm::default(),
@@ -141,9 +142,24 @@ impl Runner {
                 tokio::task::yield_now().await; // other tasks must run even during a flood
             }
         }
+        self.finish().await;
+    }
+
+    /// Writes the last state to the disk, and reports the result of the graceful leave.
+    async fn finish(self) {
+        if self.engine.has_waited_in_vain() {
+            log!(
+                warn,
+                "No member has confirmed that this agent stops. The others may report this host as \
+                 down, and its services as failed"
+            );
+        }
         let has_maintenance = self.engine.services().registry.has_announced();
         let is_saved = self.outputs.state_writer.finish(has_maintenance).await;
-        self.is_maintenance_kept.send_replace(is_saved || !self.engine.needs_disk());
+        self.departure.send_replace(Departure {
+            confirmation: self.engine.node().confirmation(),
+            is_maintenance_kept: is_saved || !self.engine.needs_disk(),
+        });
     }
 
     /// Makes this agent the node of a `Cluster`, which lists its own member from now on.

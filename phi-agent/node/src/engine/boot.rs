@@ -65,7 +65,7 @@ impl Engine {
             node,
             services,
             findings: findings::Board::default(),
-            graceful_leave: GracefulLeave::NotOrdered,
+            graceful_leave: GracefulLeave::default(),
             roster: None,
             labels: None,
             checkpoint: Checkpoint::new(saved, at),

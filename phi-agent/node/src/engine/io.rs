@@ -93,6 +93,10 @@ pub(crate) enum Input<'a> {
         back_within: Option<Duration>,
         is_maintenance: bool,
     },
+    /// Let a later [`Input::Leave`] wait some seconds for a member to confirm it.
+    RequireConfirmation,
+    /// The operator does not want to wait for that any longer.
+    StopWaiting,
     /// Ends a turn: all that arrived before `read_until` was handed in. `unix` is the wall clock,
     /// which only dates what goes to the disk and comes from there.
     Proceed {

@@ -77,7 +77,7 @@ fn only_a_permanent_leave_is_noted_on_the_disk() {
 /// Method: the second of two calm records in a row waits for a quiet moment.
 #[test]
 fn a_graceful_leave_waits_until_a_neighbour_knows_that_a_service_has_ended() {
-    let (mut net, mut graceful_leave) = (Net::agents(3, |_| true), GracefulLeave::NotOrdered);
+    let (mut net, mut graceful_leave) = (Net::agents(3, |_| true), GracefulLeave::default());
     net.run_ms(5_000);
     for reason in [ServiceReason::Alive, ServiceReason::Ended] {
         net.run_ms(10);

@@ -138,6 +138,9 @@ pub(crate) use membership::FORGET_EPHEMERAL;
 pub use membership::Setup;
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;
+#[doc(hidden)]
+pub use node::Confirmation;
+pub(crate) use node::Deadlines;
 pub use node::Node;
 #[cfg(test)]
 pub(crate) use node::test_network;

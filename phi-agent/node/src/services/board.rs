@@ -16,7 +16,7 @@ use super::selector::Selector;
 use super::usability::{Seen, Usability};
 use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
-use crate::proto::{Node, Suspicion, is_uncheckable};
+use crate::proto::{Node, Safeguard, Suspicion, is_uncheckable};
 use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
 
 /// A service, as the local agent sees it.
@@ -212,6 +212,10 @@ impl Board {
                 events.push(self.emit(ended.clone(), false, now));
             }
             let is_event = new.follow(skipped_end.as_ref().or(old), now);
+            let counts_recovery = node.config().safeguards.has(Safeguard::LastRecovery);
+            if counts_recovery && old.is_some_and(|old| new.has_recovered_unseen(old)) {
+                new.has_outage_failed = false;
+            }
             let is_newly_failed = new.failed && !new.has_outage_failed;
             new.has_outage_failed |= new.failed;
             let seen = Seen {
@@ -352,6 +356,19 @@ impl ServiceObservation {
         Some(ended)
     }
 
+    /// Returns whether its record says that it has recovered. If its agent has stopped right after
+    /// that, this reader may get both at once, and never see the service up.
+    fn has_recovered_unseen(&self, old: &Self) -> bool {
+        let was_down = old.written_reason.state() == ServiceState::Down;
+        was_down && self.written_reason == ServiceReason::Alive && !self.is_late_record(old)
+    }
+
+    /// Returns whether its last record has arrived after the verdict of the witnesses. What that
+    /// record says has then happened before the outage.
+    const fn is_late_record(&self, old: &Self) -> bool {
+        old.is_lost_to_witnesses() && self.is_lost_to_witnesses()
+    }
+
     /// Takes over the times from what was known before. Returns whether the change is an event.
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
@@ -365,10 +382,7 @@ impl ServiceObservation {
         let has_flapped = new_changes > 1;
         self.last_up =
             if old.state == ServiceState::Up || has_flapped { Some(now) } else { old.last_up };
-        // The last record of an absent agent can arrive after the verdict of the witnesses. What
-        // it counts has happened before the outage.
-        let is_late_record = old.is_lost_to_witnesses() && self.is_lost_to_witnesses();
-        let is_over = has_flapped && !is_late_record || self.state.ends_outage();
+        let is_over = has_flapped && !self.is_late_record(old) || self.state.ends_outage();
         self.has_outage_failed = old.has_outage_failed && !is_over;
         if (old.state, old_count) != (self.state, count) {
             return true;

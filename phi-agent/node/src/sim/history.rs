@@ -117,6 +117,9 @@ pub(super) enum Observation<'a> {
     Wait(WaitNews),
     /// A pause of the process on `host` begins or ends.
     Pause { host: usize, begins: bool },
+    /// An agent has ended after a graceful leave. Embedded members wait for no confirmation, and
+    /// are left out.
+    Stop(Stop<'a>),
     /// The truth about a program, once a second.
     Program(ProgramFact),
     /// A member was asked whether a service has failed.
@@ -140,6 +143,17 @@ pub(super) struct WaitNews {
     pub(super) subject: usize,
     pub(super) step: Step,
     pub(super) reason: Option<WaitReason>,
+}
+
+/// How the graceful leave of the agent on `host` has ended.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Stop<'a> {
+    pub(super) host: usize,
+    pub(super) confirmed_by: Option<usize>,
+    /// Whether it says that it had no member to tell.
+    pub(super) is_alone: bool,
+    /// The plan of each of its programs, when it was told to leave.
+    pub(super) plans: &'a [Plan],
 }
 
 /// What checkers learn about a deploy.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::history::Plan;
 use super::host_clock::Clock;
 use super::place::{HostId, Place};
 use super::process::{Packet, Process};
@@ -18,6 +19,7 @@ use super::rng::SimRng;
 use super::workload::Program;
 use crate::engine::{Disk, Input};
 use crate::ident::{Name, NodeId};
+use crate::proto::Confirmation;
 use crate::services::{BootId, DeclaredJob};
 
 /// The most datagrams in a socket. Linux allows 212,992 bytes by default, and counts some 850 for a
@@ -46,6 +48,12 @@ pub(super) struct Host {
     pub(super) socket: VecDeque<Arrival>,
     /// The process was told to leave, but has not run since.
     pub(super) told_to_leave: Option<Input<'static>>,
+    /// The plans of its programs at that order.
+    pub(super) announced: Vec<Plan>,
+    /// Whether a member has confirmed the last graceful leave.
+    pub(super) confirmation: Confirmation,
+    /// Whether a new process starts as soon as the one that leaves has ended.
+    pub(super) is_start_queued: bool,
     /// Until when the host is away for maintenance.
     pub(super) maintenance: Option<Timestamp>,
     /// The numbers of the keys on the disk. 0 is plaintext.
@@ -127,6 +135,9 @@ impl Host {
             process: None,
             socket: VecDeque::new(),
             told_to_leave: None,
+            announced: Vec::new(),
+            confirmation: Confirmation::Alone,
+            is_start_queued: false,
             maintenance: None,
             keys: BTreeSet::new(),
             starts: 0,
@@ -172,6 +183,19 @@ impl Host {
         may
     }
 
+    /// Returns why `program` must not count as failed.
+    pub(super) fn plan_of(&self, program: &Program, now: Timestamp) -> Plan {
+        let second = Duration::from_secs(1);
+        // The plan must outlast the second until the next fact, also on a clock that drifts.
+        let lasts = |until| now + 2 * second < until;
+        match program.maintenance {
+            _ if self.maintenance.is_some_and(lasts) => Plan::OfHost,
+            Some((until, _)) if lasts(until) => Plan::Maintenance(until - second),
+            _ if program.is_end_known => Plan::Ended,
+            _ => Plan::None,
+        }
+    }
+
     pub(super) const fn can_run(&self) -> bool {
         self.process.is_some() && self.paused == 0 && self.suspended == 0
     }
@@ -186,6 +210,7 @@ impl Host {
     pub(super) fn end(&mut self) {
         self.process = None;
         self.told_to_leave = None;
+        self.is_start_queued = false;
         self.socket.clear();
         self.wake.token += 1;
     }

@@ -93,12 +93,16 @@
 //!   Within `agree-within`, it lists each known member that one hub reaches, and has its record.
 //! - `split-brain`: two sides of a partition never both hold a majority, under the assumptions in
 //!   "The majority" of `docs/reference/limits.md` (`down-within`).
+//! - `confirmation`: an agent that stops gets a confirmation, if it can exchange messages with a
+//!   member that stays throughout the last second of its wait. Embedded members do not wait.
 //! - `incarnations`: incarnations never decrease unless a disk was restored. No incarnation or
 //!   member is invented, except for the refutations of a liar that `SECURITY.md` names.
 //! - `records`: all members learn each other's services, labels and version (`agree-within`,
 //!   tripled above 250 members).
 //! - `false-failure`: a healthy service or host is not reported as failed, with the exceptions in
-//!   "When failed can be wrong" of `docs/reference/limits.md` (`calm-for`).
+//!   "When failed can be wrong" of `docs/reference/limits.md` (`calm-for`). Nor is one that is off
+//!   as planned. The plans of an agent that has stopped bind the member that has confirmed them,
+//!   and each one that this member reaches within 30 s.
 //! - `missed-failure`: all members report a dead service as failed, if there can be evidence. The
 //!   limit is `down-within` without other faults, plus any grace period, check interval and
 //!   maintenance.

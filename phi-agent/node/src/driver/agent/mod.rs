@@ -1,6 +1,7 @@
 //! The library interface of an agent: start it, ask it, subscribe to events, make it leave.
 
 pub(super) mod available;
+mod departure;
 mod news;
 mod services;
 
@@ -397,21 +398,6 @@ impl Handle {
         self.order(move |it| it.tell(leave)).await?;
         self.commands.closed().await;
         Ok(())
-    }
-
-    /// Leaves for some time, in which the services of this host raise no alarm. Returns whether
-    /// the disk or a neighbour will tell the next process so.
-    #[doc(hidden)]
-    pub async fn leave_for_maintenance(&self, back_within: Duration) -> Result<bool, Stopped> {
-        let order = self.ask(move |it| {
-            // Only the first order counts, and that may have been a signal.
-            let is_first = !it.engine.is_leaving();
-            it.tell(Input::Leave { back_within: Some(back_within), is_maintenance: true });
-            is_first.then(|| it.is_maintenance_kept.subscribe())
-        });
-        let is_kept = order.await?.ok_or(Stopped)?;
-        self.commands.closed().await;
-        Ok(*is_kept.borrow())
     }
 
     /// Lets the loop run `command`, and does not wait for that.

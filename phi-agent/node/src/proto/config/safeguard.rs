@@ -82,6 +82,12 @@ pub enum Safeguard {
     SharedProofs,
     /// Patience grows with a member that has repeatedly fallen silent and come back.
     Lapses,
+    /// The last record and the leave of an absent member are repeated until each neighbour has them.
+    RepeatedNews,
+    /// An agent that stops waits until a member has confirmed its last record and its leave.
+    ConfirmedLeave,
+    /// A recovery in the last record of an absent agent ends the outage of its service.
+    LastRecovery,
 }
 
 impl Safeguard {
@@ -110,7 +116,7 @@ impl Safeguard {
 
     /// The other safeguards. The length of [`ALL`](Self::ALL) is released, so it cannot grow.
     #[cfg(feature = "sim")]
-    const LATER: [(&'static str, Self); 17] = [
+    const LATER: [(&'static str, Self); 20] = [
         ("outsiders", Self::Outsiders),
         ("still-heard", Self::StillHeard),
         ("host-fact", Self::HostFact),
@@ -128,6 +134,9 @@ impl Safeguard {
         ("verified-addresses", Self::VerifiedAddresses),
         ("helper-pulls", Self::HelperPulls),
         ("lapses", Self::Lapses),
+        ("repeated-news", Self::RepeatedNews),
+        ("confirmed-leave", Self::ConfirmedLeave),
+        ("last-recovery", Self::LastRecovery),
     ];
 
     /// Returns every safeguard with its name.

@@ -37,6 +37,8 @@ pub(crate) struct Health {
     next_ping: Timestamp,
     /// Until then this node makes no accusations.
     hold_until: Timestamp,
+    /// From then on, this node claims no majority, because its agent was told to stop.
+    resigns_at: Timestamp,
 }
 
 /// How silent the neighbours are.
@@ -64,6 +66,7 @@ impl Health {
             since,
             next_ping,
             hold_until,
+            resigns_at: Timestamp::MAX,
         }
     }
 
@@ -130,14 +133,21 @@ impl Health {
         neighbours.unanswering == neighbours.all && unheard > patience / 10 * ISOLATED_TENTHS
     }
 
-    /// Returns from when this node has had no contact for the silence timeout, `patience`.
+    /// Lets this node count only itself from `at` on, whatever it hears.
+    pub(crate) const fn resign(&mut self, at: Timestamp) {
+        self.resigns_at = at;
+    }
+
+    /// Returns from when this node has had no contact for the silence timeout, `patience`, or has
+    /// resigned.
     pub(crate) fn alone_from(&self, patience: Duration) -> Timestamp {
-        match self.standing {
+        let without_contact_from = match self.standing {
             Standing::Connected => Timestamp::MAX,
             // That is an early guess, which a short blackout of the whole network causes too.
             Standing::CutOff => self.since + patience / 10 * (10 - ISOLATED_TENTHS),
             Standing::NotHeard => self.since,
-        }
+        };
+        without_contact_from.min(self.resigns_at)
     }
 
     /// Records that a member hears this node.

@@ -21,10 +21,14 @@ pub(super) enum Phase {
 /// A graceful leave.
 #[derive(Debug)]
 pub(crate) struct Leaving {
-    /// When the node ends, even if no member has confirmed.
+    /// When the announcement is over, even if no member has confirmed.
     until: Timestamp,
     told: BTreeSet<NodeId>,
     confirmed: BTreeSet<NodeId>,
+    /// The members that leave too, and have got this node's leave in answer to theirs.
+    answered: BTreeSet<NodeId>,
+    /// Whether the node looks for any member that confirms, also among those that it has not met.
+    is_searching: bool,
     /// How long the node will be away, if this is a restart.
     back_within: Option<Duration>,
 }
@@ -35,7 +39,14 @@ impl Leaving {
         back_within: Option<Duration>,
         until: Timestamp,
     ) -> Self {
-        Self { until, told, confirmed: BTreeSet::new(), back_within }
+        Self {
+            until,
+            told,
+            confirmed: BTreeSet::new(),
+            answered: BTreeSet::new(),
+            is_searching: false,
+            back_within,
+        }
     }
 
     pub(crate) const fn until(&self) -> Timestamp {
@@ -51,10 +62,33 @@ impl Leaving {
         self.told.difference(&self.confirmed).copied().collect()
     }
 
-    /// Records that `id` knows. Returns whether enough members know, so that the node may end.
-    pub(crate) fn confirm(&mut self, id: NodeId) -> bool {
+    /// Returns the members that know.
+    pub(crate) fn confirmed(&self) -> impl Iterator<Item = NodeId> {
+        self.confirmed.iter().copied()
+    }
+
+    /// Records that `id` knows.
+    pub(crate) fn confirm(&mut self, id: NodeId) {
         self.confirmed.insert(id);
-        self.confirmed.len() >= CONFIRMED_MIN.min(self.told.len())
+    }
+
+    /// Returns whether enough members know, or the time for the announcement is up.
+    pub(crate) fn is_over(&self, now: Timestamp) -> bool {
+        now >= self.until || self.confirmed.len() >= CONFIRMED_MIN.min(self.told.len())
+    }
+
+    /// Returns whether the leave of `id` gets this one as its answer. Each member gets only one,
+    /// because the two would otherwise answer each other without end.
+    pub(crate) fn take_answer(&mut self, id: NodeId) -> bool {
+        self.answered.insert(id)
+    }
+
+    pub(crate) const fn begin_search(&mut self) {
+        self.is_searching = true;
+    }
+
+    pub(crate) const fn is_searching(&self) -> bool {
+        self.is_searching
     }
 }
 
@@ -67,13 +101,17 @@ mod tests {
     fn two_members_must_know() {
         let id = |number| NodeId::from_bits(number);
         let leaving = |told: &[u128]| {
-            Leaving::new(told.iter().copied().map(id).collect(), None, Timestamp::ORIGIN)
+            Leaving::new(told.iter().copied().map(id).collect(), None, Timestamp::MAX)
+        };
+        let is_over_after = |leaving: &mut Leaving, number| {
+            leaving.confirm(id(number));
+            leaving.is_over(Timestamp::ORIGIN)
         };
         let mut of_three = leaving(&[1, 2, 3]);
-        assert!(!of_three.confirm(id(1)));
-        assert!(!of_three.confirm(id(1)), "the same member again");
+        assert!(!is_over_after(&mut of_three, 1));
+        assert!(!is_over_after(&mut of_three, 1), "the same member again");
         assert_eq!(of_three.unconfirmed(), [id(2), id(3)]);
-        assert!(of_three.confirm(id(3)));
-        assert!(leaving(&[1]).confirm(id(1)));
+        assert!(is_over_after(&mut of_three, 3));
+        assert!(is_over_after(&mut leaving(&[1]), 1));
     }
 }

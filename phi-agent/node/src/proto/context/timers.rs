@@ -43,10 +43,12 @@ pub(crate) enum Timer {
     Records,
     /// A doubt or a batch of warnings is due.
     Warnings,
-    /// Repeat the leave message, or stop waiting for its confirmation.
+    /// Repeat the leave message, or end its announcement.
     Leave,
     /// The proof of the majority must be renewed, or has expired.
     Majority,
+    /// Ask further members to confirm the graceful leave.
+    Confirmation,
 }
 
 impl Timer {

@@ -72,6 +72,12 @@ fn is_caused(quoted: &[u8], id: NodeId, table: &Table, cx: &Context) -> bool {
         && table.get(id).is_some_and(|member| member.seals.is_unanswered(header.sequence))
 }
 
+/// Returns the members at `to` for which a datagram was meant that their host has refused.
+pub(crate) fn refusing(to: SocketAddr, quoted: &[u8], table: &Table, cx: &Context) -> Vec<NodeId> {
+    let there = table.all_at(to).map(|member| member.id);
+    there.filter(|id| is_caused(quoted, *id, table, cx)).collect()
+}
+
 /// Handles a message "port unreachable": the host at `to` answers, but no process listens there.
 pub(crate) fn on_unreachable(
     to: SocketAddr,
@@ -84,8 +90,7 @@ pub(crate) fn on_unreachable(
     if Header::parse_any(quoted).is_ok_and(|header| header.session == own) {
         hello::on_refusal(to, members, net);
     }
-    let there = members.all_at(to).map(|member| member.id);
-    let there: Vec<NodeId> = there.filter(|id| is_caused(quoted, *id, members, &net.cx)).collect();
+    let there = refusing(to, quoted, members, &net.cx);
     if there.is_empty() {
         return net.cx.outbox.count_drop(DropReason::Unsolicited);
     }

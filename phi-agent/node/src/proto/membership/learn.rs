@@ -168,6 +168,7 @@ fn on_new_process(
         // A node that has just started must count these at once, and may get no second table that
         // has them. For a member that it remembers, its own disk is the second source.
         is_only_source
+            || is_later_farewell(presence, members)
             || members.expected.misses(id)
             || join::is_starting(net.cx.runs_for().get(), &net.cx)
     };
@@ -206,6 +207,16 @@ fn on_new_process(
         messages::send_query(from.id, id, members, net);
     }
     Err(DropReason::Stale)
+}
+
+/// Returns whether `told` is the graceful leave of a later process of a member that is absent here.
+///
+/// That process may have met only one member before it stopped, so no second source may ever come.
+/// One source would be believed about its return too, so this gives a liar no new power.
+fn is_later_farewell(told: &Presence, members: &Membership) -> bool {
+    let is_farewell = matches!(told.finding, Finding::Away { .. } | Finding::Left { .. });
+    let is_absent = members.get(told.id).is_some_and(|known| !known.is_present());
+    is_farewell && is_absent && is_known_at(told, members)
 }
 
 /// Adds the process that `source` has reported to the table.

@@ -13,19 +13,22 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::commit::Membership;
-use super::{memory, verify};
+use super::{memory, search, verify};
 use crate::ident::NodeId;
+use crate::proto::absent::Absent;
 use crate::proto::context::{Context, Leaving, Timer};
 use crate::proto::leave_token::is_own_word;
 use crate::proto::send::{Transport, messages};
-use crate::proto::state::State;
+use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Sender, Table, Urgency};
+use crate::proto::table::{Member, Sender, Table, Urgency};
 use crate::proto::timing;
-use crate::wire::{Cause, Finding, Leave, LeaveAck, Message};
+use crate::wire::{Cause, Finding, Leave, LeaveAck, Message, Rumor};
 
 /// Members next to the neighbours that are told.
 const TOLD_AT_RANDOM: usize = 3;
+/// Members that are told in each round of a [`search`].
+const SEARCHED_AT_ONCE: usize = 16;
 
 /// A request to leave, for good or for a restart.
 #[derive(Clone, Copy, Debug)]
@@ -75,17 +78,74 @@ pub(crate) fn start(graceful_leave: GracefulLeave, members: &mut Membership, net
     repeat(members, net);
 }
 
-/// Announces the leave to all that have not confirmed it, or ends.
+/// Announces the leave to all that have not confirmed it, unless the announcement is over.
 pub(crate) fn repeat(table: &Table, net: &mut Transport) {
     let Some(leaving) = net.cx.me.leaving() else { return };
-    let (until, rest) = (leaving.until(), leaving.unconfirmed());
-    if rest.is_empty() || net.cx.now >= until {
-        return net.cx.stop();
+    if leaving.is_over(net.cx.now) {
+        return;
     }
-    for id in rest {
+    let until = leaving.until();
+    for id in leaving.unconfirmed() {
         messages::send_leave(id, table, net);
     }
     net.cx.timers.set(Timer::Leave, until.min(net.cx.after(timing::LEAVE_AGAIN)));
+}
+
+/// Announces the leave to the members after `last`, in the order of their ids, because no member
+/// has confirmed it. Returns the last one that it has tried.
+///
+/// The neighbours may be behind broken links, and any member may have restarted. So each member
+/// that may still run gets its turn, with a handshake if that is needed.
+pub(crate) fn search(
+    last: Option<NodeId>,
+    members: &Membership,
+    net: &mut Transport,
+) -> Option<NodeId> {
+    net.cx.me.leaving()?.begin_search();
+    let addresses = search::verified_addresses(members);
+    let mut candidates: BTreeSet<NodeId> = addresses.keys().copied().collect();
+    candidates.extend(members.present().map(|member| member.id));
+    candidates.retain(|id| !members.get(*id).is_some_and(has_said_farewell));
+
+    let (earlier, later): (Vec<_>, Vec<_>) =
+        candidates.into_iter().partition(|id| Some(*id) <= last);
+    let chosen: Vec<NodeId> = later.into_iter().chain(earlier).take(SEARCHED_AT_ONCE).collect();
+    for id in &chosen {
+        let is_met = members.get(*id).is_some_and(Member::is_met);
+        match addresses.get(id) {
+            // The usual hellos are seconds apart by now, and this node does not wait that long.
+            Some(addr) if !is_met && !members.is_met_at(*addr) => _ = net.start_handshake(*addr),
+            Some(_) | None => messages::send_leave(*id, members, net),
+        }
+    }
+    chosen.last().copied()
+}
+
+/// Returns the members that have stopped gracefully before `id` last came up in this table.
+///
+/// A stop from before the start of its process is left out, because a new process pulls all tables
+/// and records anyway.
+pub(crate) fn missed_by(id: NodeId, table: &Table, now: Timestamp) -> impl Iterator<Item = NodeId> {
+    let unreached = table.get(id).and_then(|it| Some(it.lasted(now)..it.runs_for(now)?));
+    let unreached = unreached.unwrap_or_default();
+    let stopped = table.iter().filter(|member| has_said_farewell(member));
+    stopped.filter(move |member| unreached.contains(&member.lasted(now))).map(|member| member.id)
+}
+
+/// Tells `to` which of the `subjects` have stopped gracefully.
+pub(crate) fn pass_on(to: NodeId, subjects: &[NodeId], table: &Table, net: &mut Transport) {
+    let known = subjects.iter().filter_map(|id| table.get(*id));
+    let stopped = known.filter(|member| has_said_farewell(member));
+    let rumors: Vec<Rumor> =
+        stopped.map(|member| Rumor::Presence(Box::new(member.presence(net.cx.now)))).collect();
+    messages::send_corrections(to, &rumors, table, net);
+}
+
+/// Returns whether `member` has itself said that it stops, so that it will confirm nothing.
+pub(crate) fn has_said_farewell(member: &Member) -> bool {
+    // One that is missing after a restart of this node is away too, but may well run.
+    let is_away = member.state.liveness == Liveness::Away;
+    member.state.liveness == Liveness::Left || is_away && member.absent() != Some(Absent::Missing)
 }
 
 pub(crate) fn on_leave(
@@ -110,9 +170,12 @@ pub(crate) fn on_leave(
     }
     // A repeated leave message changes nothing, but it must be confirmed all the same.
     members.apply(id, State::told(finding, incarnation, net.cx.now), Some(id), net);
-    // A node that leaves itself cannot pass it on for long, so its word is worth nothing.
     if net.cx.me.is_running() {
         messages::send(id, Message::LeaveAck(LeaveAck { incarnation }), members, net);
+    } else if net.cx.me.leaving().is_some_and(|leaving| leaving.take_answer(id)) {
+        // A node that leaves itself cannot pass it on for long, so its confirmation would be worth
+        // nothing. The sender must not wait for one.
+        messages::send_leave(id, members, net);
     }
     Ok(())
 }
@@ -123,9 +186,7 @@ pub(crate) fn on_leave_ack(id: NodeId, ack: LeaveAck, cx: &mut Context) -> Resul
     if ack.incarnation != own {
         return Err(DropReason::Stale);
     }
-    if leaving.confirm(id) {
-        cx.stop();
-    }
+    leaving.confirm(id);
     Ok(())
 }
 

@@ -1,5 +1,6 @@
 //! One member of the cluster: takes inputs, gives outputs, and passes each to its layer.
 
+mod departure;
 mod inbound;
 #[cfg(feature = "sim")]
 mod inspect;
@@ -34,6 +35,9 @@ use crate::proto::stats::Stats;
 use crate::proto::table::Member;
 use crate::seal::Ring;
 use crate::wire::{Presence, Refusal};
+pub use departure::Confirmation;
+pub(crate) use departure::Deadlines;
+use departure::Departure;
 use records::RecordLayers;
 
 /// The shortest wait for a host check. The kernel repeats its question after this time.
@@ -48,6 +52,7 @@ pub struct Node {
     questions: Questions,
     /// A graceful leave that waits for the first Welcome.
     graceful_leave: Option<leave::GracefulLeave>,
+    departure: Option<Departure>,
     /// The setup of the last process, until its memory arrives.
     earlier_setup: Option<Setup>,
     members: Membership,
@@ -70,6 +75,7 @@ impl Node {
             relays: Relays::default(),
             questions: Questions::default(),
             graceful_leave: None,
+            departure: None,
             earlier_setup: None,
             members,
             net: Transport::new(cx),
@@ -94,6 +100,8 @@ impl Node {
         if let Some(graceful_leave) = graceful_leave.take_if(|it| it.is_due(members, &net.cx)) {
             leave::start(graceful_leave, members, net);
         }
+        self.review_departure();
+        let Self { members, net, .. } = self;
         repair::proceed(members, net);
         majority::keep_up(members, &mut net.cx);
         if self.layers.is_started {
@@ -181,7 +189,10 @@ impl Node {
             Input::Datagram { from, arrived, bytes } => {
                 self.on_datagram(from, arrived.min(self.net.cx.now), bytes);
             }
-            Input::Unreachable { to, quoted } => probe::on_unreachable(to, quoted, members, net),
+            Input::Unreachable { to, quoted } => {
+                probe::on_unreachable(to, quoted, members, net);
+                self.note_refusal_of_leave(to, quoted);
+            }
             Input::HostAnswers(addr) => self.on_host_answer(addr),
             Input::Listen(to) => net.cx.outbox.listen(to),
             Input::Keys(ring) => {

@@ -48,6 +48,8 @@ impl Node {
         match timer {
             Timer::Beat => self.on_beat(due),
             Timer::Heartbeat(id) => heartbeat::send(id, members, net),
+            // A node that leaves sends no heartbeats, so it cannot tell whose link is broken.
+            Timer::Judge(_) if !net.cx.me.is_running() => {}
             Timer::Judge(id) => judge::judge(id, members, net),
             Timer::Count(id) => verdict::on_due(id, members, net),
             Timer::Answer(id) => verify::on_due(id, members, net),
@@ -60,6 +62,7 @@ impl Node {
             Timer::Contact(addr) => hello::on_due(addr, members, net),
             Timer::Handshake(addr) => hello::on_handshake_timeout(addr, members, net),
             Timer::Leave => leave::repeat(members, net),
+            Timer::Confirmation => self.ask_for_confirmation(),
             Timer::Majority => majority::on_due(members, net),
             // These run at the end of this input.
             Timer::Tell | Timer::Repair | Timer::Records | Timer::Warnings => {}

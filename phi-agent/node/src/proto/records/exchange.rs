@@ -1,6 +1,6 @@
 //! The exchange of records with one neighbour: news at once, and repair until the digests agree.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -9,6 +9,7 @@ use super::news;
 use super::store::{Record, Store};
 use crate::ident::{NodeId, SessionId};
 use crate::proto::io::Standing;
+use crate::proto::membership::leave;
 use crate::proto::send::{Transport, messages, records};
 use crate::proto::table::Table;
 use crate::proto::table::digest::{self, Parts};
@@ -20,8 +21,11 @@ const RETRY: Duration = Duration::from_millis(25);
 /// After any news, records without an alarm wait so long and then go together. Each restart writes
 /// several.
 const BATCH: Duration = Duration::from_millis(250);
-/// How often news is sent. After that, it is left to repair.
+/// How often news is sent. After that, it counts as missed.
 const SENDS_MAX: u32 = 8;
+/// How often missed news is repeated for a neighbour that answers, but does not acknowledge it.
+/// That neighbour does not list the owner's process yet, or has forgotten the owner.
+const REPEATS_MAX: u8 = 20;
 /// The longest pause between two attempts at repair, in intervals.
 const BACKOFF_MAX: u32 = 8;
 
@@ -42,6 +46,9 @@ pub(super) struct Exchange {
     unacked: BTreeSet<NodeId>,
     /// How often the unacknowledged news was sent, and when it is due again.
     sends: (u32, Timestamp),
+    /// The news that the neighbour may lack, and how often each was repeated.
+    missed: BTreeMap<NodeId, u8>,
+    has_recalled_stops: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +74,8 @@ impl Exchange {
             batch_at: Timestamp::ORIGIN,
             unacked: BTreeSet::new(),
             sends: (0, Timestamp::ORIGIN),
+            missed: BTreeMap::new(),
+            has_recalled_stops: false,
         }
     }
 
@@ -124,11 +133,49 @@ impl Exchange {
     pub(super) fn on_ack(&mut self, owner: NodeId) {
         self.unsent.remove(&owner);
         self.unacked.remove(&owner);
+        self.missed.remove(&owner);
     }
 
-    /// Returns whether the neighbour has acknowledged all news of `owner`.
-    pub(super) fn has(&self, owner: NodeId) -> bool {
-        self.is_capable && !self.unsent.contains(&owner) && !self.unacked.contains(&owner)
+    /// Records that the neighbour may lack the newest record of `owner`.
+    pub(super) fn miss(&mut self, owner: NodeId) {
+        self.missed.entry(owner).or_default();
+        self.doubt(); // the answer to the next digest shows that the neighbour can be reached
+    }
+
+    /// Records what the neighbour has missed if it was absent here, as behind a partition. Only the
+    /// first call has an effect, because a member that returns gets a new exchange.
+    pub(super) fn recall_stops(&mut self, store: &Store, table: &Table, now: Timestamp) {
+        if std::mem::replace(&mut self.has_recalled_stops, true) {
+            return;
+        }
+        let has_news = |id: &NodeId| store.get(*id).is_some_and(|it| !it.body.content.is_bare());
+        for owner in leave::missed_by(self.id, table, now).filter(has_news) {
+            self.missed.entry(owner).or_default();
+        }
+    }
+
+    /// Queues the missed news about absent members again, because the neighbour has just answered.
+    /// Their records are in no digest, so repair would never bring them. Returns those members.
+    pub(super) fn repeat_missed(&mut self, has_same_digest: bool, table: &Table) -> Vec<NodeId> {
+        let mut repeated = Vec::new();
+        self.missed.retain(|owner, repeats| {
+            let is_absent = table.get(*owner).is_some_and(|member| !member.is_present());
+            if !is_absent {
+                return !has_same_digest; // the owner may still stop before repair is done
+            }
+            let is_on_its_way = self.unsent.contains(owner) || self.unacked.contains(owner);
+            if is_on_its_way {
+                return true;
+            }
+            if *repeats == REPEATS_MAX {
+                return false;
+            }
+            *repeats += 1;
+            repeated.push(*owner);
+            true
+        });
+        self.unsent.extend(&repeated);
+        repeated
     }
 
     /// Sends the news that is due. Returns when to call again.
@@ -145,7 +192,9 @@ impl Exchange {
         let (standing, _since) = net.cx.health.standing();
         let sends_max = if standing == Standing::Connected { SENDS_MAX } else { 1 };
         if now >= self.sends.1 && self.sends.0 >= sends_max {
-            self.unacked.clear(); // repair takes over
+            for owner in std::mem::take(&mut self.unacked) {
+                self.miss(owner);
+            }
         }
         if self.unacked.is_empty() {
             self.sends = (0, now);

@@ -8,6 +8,9 @@
 //!
 //! Neighbours with equal digests are silent. No verdict about a member depends on this layer.
 //!
+//! The record of an absent member is in no digest, so repair cannot bring its last one. News that a
+//! neighbour has missed is therefore sent again if its owner has stopped meanwhile.
+//!
 //! A *bare* record names only the agent's version. Most members have the same one, and it is never
 //! urgent.
 
@@ -19,6 +22,7 @@ pub(crate) mod mock;
 mod news;
 mod overlay;
 mod reading;
+mod receipts;
 mod reminders;
 mod store;
 
@@ -28,8 +32,9 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
+use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::{Membership, refute};
+use crate::proto::membership::{Membership, leave, refute};
 use crate::proto::send::{Transport, records};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
@@ -39,6 +44,7 @@ use chunks::Incomplete;
 use exchange::{long_summary, pull, summary};
 use overlay::Overlay;
 pub(crate) use reading::Reading;
+use receipts::Receipts;
 pub(crate) use reminders::Reminder;
 use reminders::{Earlier, Reminders};
 pub(crate) use store::Store;
@@ -62,6 +68,7 @@ pub(crate) struct Records {
     own: NodeId,
     /// The last version of the own record that a helper around broken links has acknowledged.
     acknowledged: Option<Version>,
+    receipts: Receipts,
     /// Whether a neighbour had the same digest since this node could last have missed news.
     has_agreed: bool,
     /// Whether a member has changed since the services were last read.
@@ -93,6 +100,7 @@ impl Records {
             incomplete: Incomplete::default(),
             own: cx.me.id(),
             acknowledged: None,
+            receipts: Receipts::default(),
             has_agreed: false,
             has_member_changed: false,
             generation: 0,
@@ -229,13 +237,9 @@ impl Records {
             let age = Duration::from_secs(age.into());
             acks.extend(self.on_chunk(chunk, (packet, age), members, net)?);
         }
-        if let Some(own) = self.store.get(self.own)
-            && packet.acks.contains(&(self.own, own.version))
-            && net.bridge(members) == Some(from)
-        {
-            self.acknowledged = Some(own.version);
-        }
-        if packet.digest == self.store.digest()
+        self.note_receipt((from, packet), &acks, members, net);
+        let has_same_digest = packet.digest == self.store.digest();
+        if has_same_digest
             && !std::mem::replace(&mut self.has_agreed, true)
             && members.present_count() < members.len()
         {
@@ -249,6 +253,12 @@ impl Records {
                 self.store.get(*id).is_none_or(|held| held.version <= *version)
             };
             acks.iter().chain(&packet.acks).filter(is_newest).for_each(|it| exchange.on_ack(it.0));
+            if net.cx.has(Safeguard::RepeatedNews) {
+                exchange.recall_stops(&self.store, members, net.cx.now);
+                let owners = exchange.repeat_missed(has_same_digest, members);
+                // A neighbour that has missed the last record has probably missed the leave too.
+                leave::pass_on(from, &owners, members, net);
+            }
         }
         // The answer to a pull needs no acknowledgement: the next digest shows what was lost.
         acks.truncate(if packet.is_news { ACKS_MAX } else { 0 });
@@ -274,6 +284,7 @@ impl Records {
             self.store.retain(|id| id == self.own || table.get(id).is_some());
             self.store.expire_link_reports(cx.now);
             self.reminders.expire(table);
+            self.receipts.expire(table);
             self.overlay.audit(table, cx);
         }
     }
@@ -293,8 +304,19 @@ impl Records {
 
     /// Sends the own record to a member that is no neighbour, and pulls all others from it.
     pub(crate) fn exchange_with(&self, peer: NodeId, table: &Table, net: &mut Transport) {
-        news::send((peer, true), [self.own], &self.store, table, net);
+        self.send_own(peer, table, net);
         pull((peer, None), &self.store, table, net);
+    }
+
+    /// Sends the own record to any member, which acknowledges it and passes it on.
+    pub(crate) fn send_own(&self, peer: NodeId, table: &Table, net: &mut Transport) {
+        news::send((peer, true), [self.own], &self.store, table, net);
+    }
+
+    /// Returns whether the member `id` understands records, and may lack news in the own one.
+    pub(crate) fn lacks_own(&self, id: NodeId, table: &Table) -> bool {
+        let understands = self.may_have_records(id, table) && !self.overlay.has_declined(id, table);
+        understands && table.get(id).is_some_and(|member| !self.receipts.has(member))
     }
 
     /// Sends the own record around broken links, until the helper has acknowledged it. Otherwise
@@ -305,7 +327,7 @@ impl Records {
             return;
         }
         if let Some(bridge) = net.bridge(table).filter(|id| self.may_have_records(*id, table)) {
-            news::send((bridge, true), [self.own], &self.store, table, net);
+            self.send_own(bridge, table, net);
         }
     }
 
@@ -339,6 +361,26 @@ impl Records {
         }
     }
 
+    /// Records if a packet shows that its sender holds the newest own record. The packet has
+    /// brought the records `received`.
+    fn note_receipt(
+        &mut self,
+        (from, packet): (NodeId, &Packet),
+        received: &[(NodeId, Version)],
+        table: &Table,
+        net: &Transport,
+    ) {
+        let (Some(own), Some(sender)) = (self.store.get(self.own), table.get(from)) else { return };
+        let newest = (self.own, own.version);
+        let is_acknowledged = packet.acks.contains(&newest);
+        if is_acknowledged && net.bridge(table) == Some(from) {
+            self.acknowledged = Some(own.version);
+        }
+        if is_acknowledged || received.contains(&newest) || packet.digest == self.store.digest() {
+            self.receipts.add(sender);
+        }
+    }
+
     /// Stores the records that `chunk` completes. Returns those that need not be sent again.
     fn on_chunk(
         &mut self,
@@ -367,6 +409,7 @@ impl Records {
                 continue;
             }
             let held = self.store.get(id);
+            let is_update = held.is_some();
             let earlier =
                 held.filter(|it| it.version.incarnation.start < version.incarnation.start);
             let earlier = earlier.map(Earlier::of);
@@ -376,6 +419,9 @@ impl Records {
             self.store.date(id, age);
             if packet.is_news {
                 self.overlay.flood(id);
+            } else if is_update {
+                // This node has missed the news, so it has not passed it on either.
+                self.overlay.miss(id);
             }
             if let Some(earlier) = earlier {
                 self.reminders.begin((id, earlier), &self.store, members, net);
@@ -455,6 +501,7 @@ impl Records {
         if !self.author.draft().is_bare() || held.is_some_and(|it| !it.body.content.is_bare()) {
             self.overlay.review(members);
             self.overlay.flood(self.own);
+            self.receipts.on_news();
         }
         let bytes = self.author.draft().encode();
         let stored = self.put((self.own, version), &bytes, members, net.cx.now);

@@ -56,9 +56,9 @@ impl Overlay {
         self.exchanges.get_mut(&id)
     }
 
-    /// Returns whether a neighbour has all news of `owner`, or there is none.
-    pub(super) fn has_delivered(&self, owner: NodeId) -> bool {
-        self.exchanges.is_empty() || self.exchanges.values().any(|exchange| exchange.has(owner))
+    /// Returns whether the process of `id` has declined records.
+    pub(super) fn has_declined(&self, id: NodeId, table: &Table) -> bool {
+        table.get(id).is_some_and(|member| self.old.get(&id) == Some(&member.session))
     }
 
     /// Records that a member has changed.
@@ -124,14 +124,18 @@ impl Overlay {
         self.exchanges.values_mut().for_each(|exchange| exchange.push(owner));
     }
 
+    /// Records that all neighbours may lack the newest record of `owner`.
+    pub(super) fn miss(&mut self, owner: NodeId) {
+        self.exchanges.values_mut().for_each(|exchange| exchange.miss(owner));
+    }
+
     /// Chooses the neighbours again, if the table has changed.
     pub(super) fn review(&mut self, table: &Table) {
         if !std::mem::take(&mut self.is_review_due) {
             return;
         }
         let session = |id| table.get(id).map(|member| member.session);
-        let is_old = |id| self.old.get(&id).is_some_and(|old| Some(*old) == session(id));
-        let wanted = table.neighbours_without(&is_old);
+        let wanted = table.neighbours_without(&|id| self.has_declined(id, table));
         self.exchanges
             .retain(|id, exchange| wanted.contains(id) && Some(exchange.session) == session(*id));
         for (id, session) in wanted.into_iter().filter_map(|id| Some((id, session(id)?))) {

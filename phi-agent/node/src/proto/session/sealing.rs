@@ -76,8 +76,11 @@ pub(crate) fn open(
     let body = net.cx.outbox.open(&envelope, bytes.get(1).copied().unwrap_or_default())?;
     let from = UnauthenticatedPeer { addr, header, bytes: bytes.len() };
     let is_handshake = header.kind.is_handshake();
+    // A node that leaves meets further members only if none of the others has confirmed that.
+    let is_searching = net.cx.me.leaving().is_some_and(|leaving| leaving.is_searching());
+    let may_meet = net.cx.me.is_running() || is_searching;
     // A member that cannot open the leave message says so, and must get it again under another key.
-    if is_handshake && header.kind != Kind::Refused && !net.cx.me.is_running() {
+    if is_handshake && header.kind != Kind::Refused && !may_meet {
         return Err(DropReason::Leaving);
     }
     sessions.keys_may_differ |= header.key != net.cx.outbox.sealer().ring().sealing();

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::confirmed_plans::ConfirmedPlans;
 use super::{Checker, Report};
-use crate::sim::facts::Phase;
 use crate::sim::history::{Answer, Observation, Plan, ProgramFact};
 use crate::sim::truth::Truth;
 
@@ -16,28 +16,26 @@ pub(super) struct FalseFailure {
     calm_for: Duration,
     /// Since when each program works, and has no excuse.
     works_since: BTreeMap<(usize, usize), Timestamp>,
-    /// The plan of each program, since when it holds, and whether all members must know it.
+    /// The plan of each program, since when it holds, and whether all members must know it, because
+    /// its agent has kept running.
     plans: BTreeMap<(usize, usize), (Plan, Timestamp, bool)>,
-    /// How many processes the agent of each program had had at its last fact.
-    sessions: BTreeMap<(usize, usize), u32>,
     /// The end of the last maintenance that all members must know, while any plan holds.
     known_until: BTreeMap<(usize, usize), Timestamp>,
-    /// When each program was last reported as failed while its agent ran.
-    failed_at: BTreeMap<(usize, usize), Timestamp>,
+    /// The plans of agents that have stopped.
+    confirmed: ConfirmedPlans,
     /// The address of each host that its agent has had time to announce, and since when it has
     /// another one.
     addresses: BTreeMap<usize, (u8, Timestamp)>,
 }
 
 impl FalseFailure {
-    pub(super) const fn new(calm_for: Duration) -> Self {
+    pub(super) fn new(calm_for: Duration) -> Self {
         Self {
             calm_for,
             works_since: BTreeMap::new(),
             plans: BTreeMap::new(),
-            sessions: BTreeMap::new(),
             known_until: BTreeMap::new(),
-            failed_at: BTreeMap::new(),
+            confirmed: ConfirmedPlans::default(),
             addresses: BTreeMap::new(),
         }
     }
@@ -68,46 +66,36 @@ impl FalseFailure {
         if it.plan == Plan::None {
             self.known_until.remove(&(it.host, it.number));
         }
-        // An agent can return and stop again between two facts. The others must hear of it too.
-        let sessions = truth.fact(it.host).map_or(0, |host| host.sessions);
-        let has_restarted = self.sessions.insert((it.host, it.number), sessions) != Some(sessions);
-        if plan.0 != it.plan || it.plan == Plan::OfHost && has_restarted {
+        if plan.0 != it.plan {
             *plan = new;
         }
-        let has_spoken = truth.fact(it.host).is_some_and(|host| match it.plan {
-            Plan::None => false,
-            Plan::Ended | Plan::Maintenance(_) => {
-                truth.is_calm(it.host, calm_for) && truth.has_lasted(plan.1, calm_for)
-            }
-            Plan::OfHost => {
-                let was_calm =
-                    host.disturbances == 0 && truth.has_lasted(host.calm_since, calm_for);
-                was_calm && host.phase == Phase::Left
-            }
-        });
+        let has_spoken = matches!(it.plan, Plan::Ended | Plan::Maintenance(_))
+            && truth.is_calm(it.host, calm_for)
+            && truth.has_lasted(plan.1, calm_for);
         let has_heard =
             |other| truth.is_calm(other, calm_for) && truth.is_connected(it.host, other, calm_for);
         plan.2 |= has_spoken && (0..truth.hosts()).filter(|other| *other != it.host).all(has_heard);
     }
 
+    fn on_answer(&self, answer: Answer, truth: &Truth, report: Report<'_>) {
+        let Answer { observer, host, number, failed, .. } = answer;
+        let state = match (self.is_wrong(answer, truth), self.is_against_plan(answer, truth)) {
+            (true, _) => "works",
+            (false, true) => "is off as planned",
+            (false, false) => return,
+        };
+        let what = if failed { "it" } else { "its host" };
+        report(format!("n{host}/s{number} {state}, but n{observer} says that {what} has failed"));
+    }
+
     fn is_against_plan(&self, answer: Answer, truth: &Truth) -> bool {
-        // The return of an agent ends the maintenance of its host, before the next fact says so.
-        let is_away = truth.fact(answer.host).is_some_and(|it| it.phase != Phase::Running);
         let program = (answer.host, answer.number);
-        match self.plans.get(&program) {
-            Some((Plan::OfHost, _, true)) => {
-                // The service may have failed before the work began, and no news arrives at once.
-                // See "When failed can be wrong" in docs/reference/limits.md.
-                let view = truth.view(answer.observer, answer.host);
-                let awaits_news = view.is_some_and(|view| view.state.is_present())
-                    && self
-                        .failed_at
-                        .get(&program)
-                        .is_some_and(|at| !truth.has_lasted(*at, self.calm_for));
-                is_away && (answer.failed && !awaits_news || answer.host_failed)
-            }
-            Some((_, _, true)) => answer.failed,
-            _ => answer.failed && self.known_until.get(&program).is_some_and(|it| truth.now < *it),
+        let is_known_to_all = matches!(self.plans.get(&program), Some((_, _, true)))
+            || self.known_until.get(&program).is_some_and(|until| truth.now < *until);
+        match self.confirmed.binding(answer.observer, program, truth) {
+            Plan::OfHost => answer.failed || answer.host_failed,
+            Plan::Ended | Plan::Maintenance(_) => answer.failed,
+            Plan::None => answer.failed && is_known_to_all,
         }
     }
 
@@ -150,22 +138,15 @@ impl FalseFailure {
 
 impl Checker for FalseFailure {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
-        if let Observation::Program(fact) = *observation {
-            self.on_program(fact, truth);
-        } else if let Observation::Failure(answer) = *observation {
-            let Answer { observer, host, number, failed, .. } = answer;
-            if failed && truth.runs(host) {
-                self.failed_at.insert((host, number), truth.now);
+        match *observation {
+            Observation::Program(fact) => {
+                self.on_program(fact, truth);
+                self.confirmed.on_program(fact);
             }
-            let state = match (self.is_wrong(answer, truth), self.is_against_plan(answer, truth)) {
-                (true, _) => "works",
-                (false, true) => "is off as planned",
-                (false, false) => return,
-            };
-            let what = if failed { "it" } else { "its host" };
-            report(format!(
-                "n{host}/s{number} {state}, but n{observer} says that {what} has failed"
-            ));
+            Observation::Stop(stop) => self.confirmed.on_stop(stop, truth),
+            Observation::Tick => self.confirmed.on_tick(self.calm_for, truth),
+            Observation::Failure(answer) => self.on_answer(answer, truth, report),
+            _ => {}
         }
     }
 
@@ -180,8 +161,10 @@ impl Checker for FalseFailure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::checkers::settled::{FIRST, Stage};
-    use crate::sim::history::State;
+    use crate::ident::Incarnation;
+    use crate::sim::checkers::settled::Stage;
+    use crate::sim::facts::Phase;
+    use crate::sim::history::Stop;
 
     const FAILED: Answer = Answer {
         observer: 1,
@@ -192,35 +175,57 @@ mod tests {
         host_failed: false,
     };
 
+    /// Host 0 of four has just stopped for maintenance, and host 1 is cut off from all others.
+    fn after_a_stop(confirmed_by: Option<usize>) -> Stage<FalseFailure> {
+        let mut stage = Stage::new(4, FalseFailure::new(Duration::from_secs(10)));
+        stage.wait(20);
+        cut_off_observer(&mut stage, true);
+        let stop = Stop { confirmed_by, plans: &[Plan::OfHost], ..Stop::default() };
+        stage.show(&Observation::Stop(stop)).truth.ended(0, Phase::Left);
+        stage
+    }
+
+    fn cut_off_observer(stage: &mut Stage<FalseFailure>, begins: bool) {
+        for other in [0, 2, 3] {
+            stage.truth.close(FAILED.observer, other, begins);
+        }
+    }
+
+    fn is_bound(stage: &mut Stage<FalseFailure>, observer: usize) -> bool {
+        stage.found.clear();
+        !stage.show(&Observation::Failure(Answer { observer, ..FAILED })).found.is_empty()
+    }
+
     #[test]
-    fn a_second_stop_between_two_facts_must_be_heard_again() {
-        for (stops_again, findings) in [(false, 1), (true, 0)] {
-            let mut stage = Stage::new(3, FalseFailure::new(Duration::from_secs(10)));
-            let away = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
-            stage.all_meet().wait(20).truth.ended(0, Phase::Left);
-            stage.show(&Observation::Program(away)).truth.close(0, 1, true);
-            if stops_again {
-                stage.truth.started(0, crate::ident::Incarnation::of_start(2));
-                stage.truth.ended(0, Phase::Left);
+    fn a_confirmed_plan_binds_the_confirmer_at_once_and_those_that_it_reaches_soon() {
+        let mut stage = after_a_stop(Some(2));
+        assert_eq!([1, 2, 3].map(|observer| is_bound(&mut stage, observer)), [false, true, false]);
+        stage.wait(3);
+        assert_eq!([1, 2, 3].map(|observer| is_bound(&mut stage, observer)), [false, true, true]);
+        assert!(!is_bound(after_a_stop(None).wait(3), 2));
+    }
+
+    #[test]
+    fn a_confirmed_plan_binds_a_member_that_returns_within_30_s_while_the_confirmer_runs() {
+        for (cut_s, confirmer_restarts, binds) in
+            [(29, false, true), (31, false, false), (5, true, false)]
+        {
+            let mut stage = after_a_stop(Some(2));
+            if confirmer_restarts {
+                stage.truth.started(2, Incarnation::of_start(2));
             }
-            stage.wait(1).show(&Observation::Program(away)).show(&Observation::Failure(FAILED));
-            assert_eq!(stage.found.len(), findings);
+            cut_off_observer(stage.wait(cut_s), false);
+            assert_eq!(is_bound(stage.wait(10), 1), binds, "after {cut_s} s");
         }
     }
 
     #[test]
-    fn an_earlier_failure_may_outlast_a_planned_stop_only_while_that_news_is_on_its_way() {
-        for (view, seconds, findings) in
-            [(State::Alive, 2, 0), (State::Alive, 10, 1), (State::Away, 2, 1)]
-        {
-            let mut stage = Stage::new(3, FalseFailure::new(Duration::from_secs(10)));
-            let away = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
-            stage.all_meet().wait(20).show(&Observation::Failure(FAILED));
-            stage.truth.ended(0, Phase::Left);
-            stage.show(&Observation::Program(away)).says(1, 0, view, FIRST);
-            stage.wait(seconds).show(&Observation::Failure(FAILED));
-            assert_eq!(stage.found.len(), findings, "{view:?} after {seconds} s");
-        }
+    fn a_confirmed_plan_ends_with_its_time_or_with_the_return_of_the_agent() {
+        let mut overdue = after_a_stop(Some(2));
+        assert!(!is_bound(overdue.show(&Observation::Program(ProgramFact::default())), 2));
+        let mut returned = after_a_stop(Some(2));
+        returned.truth.started(0, Incarnation::of_start(2));
+        assert!(!is_bound(&mut returned, 2));
     }
 
     #[test]
@@ -256,15 +261,6 @@ mod tests {
             stage.wait(7).show(&until(40)).show(&Observation::Failure(answer)).found.len(),
             2
         );
-    }
-
-    #[test]
-    fn a_planned_stop_binds_the_others_after_the_agent_has_left() {
-        let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-        stage.wait(20).truth.ended(0, Phase::Left);
-        let planned = ProgramFact { plan: Plan::OfHost, ..ProgramFact::default() };
-        stage.wait(20).show(&Observation::Program(planned));
-        assert_eq!(stage.show(&Observation::Failure(FAILED)).found.len(), 1);
     }
 
     #[test]

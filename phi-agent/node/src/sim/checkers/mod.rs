@@ -8,6 +8,8 @@
 mod accuracy;
 mod agreement;
 mod completeness;
+mod confirmation;
+mod confirmed_plans;
 mod deploys;
 mod false_failure;
 mod incarnation;
@@ -81,6 +83,7 @@ impl Checkers {
             ("agreement", Box::new(agreement)),
             ("split-brain", Box::new(split_brain::SplitBrain::new(bounds))),
             ("majority", Box::new(majority::MajorityReturns::new(bounds))),
+            ("confirmation", Box::new(confirmation::Confirmation)),
             ("incarnations", Box::new(incarnation::Incarnations::new(hosts))),
             ("records", Box::new(records::Records::new(hosts, normal_within))),
             ("false-failure", Box::new(false_failure::FalseFailure::new(bounds.calm_for))),

@@ -105,7 +105,7 @@ impl World {
             (HostFault::Restart, true) => self.restart(id),
             (HostFault::Move, true) => self.change_address(id),
             (HostFault::SwapAddresses, true) => self.swap_address(id, number),
-            (HostFault::Join, true) | (HostFault::Leave { .. }, false) => self.start(id),
+            (HostFault::Join, true) | (HostFault::Leave { .. }, false) => self.start_after_stop(id),
             (HostFault::Leave { back_within }, true) => self.leave(id, back_within),
             (HostFault::Join, false) => self.leave(id, None),
             (HostFault::CopyIdentity, true) => self.copy(id),

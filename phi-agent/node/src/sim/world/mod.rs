@@ -15,6 +15,8 @@ pub(super) mod long_life;
 #[cfg(test)]
 mod majority_tests;
 pub(super) mod ordinary;
+#[cfg(test)]
+mod planned;
 mod records;
 pub(super) mod routing;
 mod script;

@@ -25,13 +25,14 @@ pub(super) const SECOND: Duration = Duration::from_secs(1);
 
 /// The general checkers that apply to a script. The others need a time without faults, or the facts
 /// of programs and deploys that only their own scenarios have.
-const GENERAL_CHECKERS: [&str; 10] = [
+const GENERAL_CHECKERS: [&str; 11] = [
     "completeness",
     "accuracy",
     "resurrection",
     "agreement",
     "split-brain",
     "majority",
+    "confirmation",
     "incarnations",
     "sizes",
     "traffic",

@@ -8,7 +8,7 @@ use super::event_queue::Event;
 use crate::engine::Input;
 use crate::services::verdict::Who;
 use crate::services::{ServiceEvent, ServiceReason};
-use crate::sim::history::{Answer, Observation, Plan, ProgramFact, ServiceNews};
+use crate::sim::history::{Answer, Observation, ProgramFact, ServiceNews};
 use crate::sim::host::Host;
 use crate::sim::place::HostId;
 use crate::sim::process::Outputs;
@@ -60,14 +60,6 @@ impl World {
             // The agent has ended this one itself.
             program.maintenance.take_if(|it| self.now > it.0 + SECOND);
         }
-        // The plan must outlast the second until the next fact, also on a clock that drifts.
-        let lasts = |until| self.now + 2 * SECOND < until;
-        let plan = |it: &Program| match it.maintenance {
-            _ if host.maintenance.is_some_and(lasts) => Plan::OfHost,
-            Some((until, _)) if lasts(until) => Plan::Maintenance(until - SECOND),
-            _ if it.is_end_known => Plan::Ended,
-            _ => Plan::None,
-        };
         let of = |(number, it): (usize, &Program)| ProgramFact {
             host: id.index(),
             number,
@@ -78,7 +70,7 @@ impl World {
             has_port: it.port.is_some(),
             is_firewalled: host.firewalls > 0,
             moves: host.moves,
-            plan: plan(it),
+            plan: host.plan_of(it, self.now),
             delay: it.delay(),
         };
         for fact in host.programs.iter().enumerate().map(of).collect::<Vec<_>>() {

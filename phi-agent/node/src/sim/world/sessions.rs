@@ -6,10 +6,11 @@ use super::event_queue::Event;
 use super::{PAIRS_OFTEN_MAX, World};
 use crate::engine::Input;
 use crate::ident::Incarnation;
-use crate::proto;
+use crate::proto::{self, Confirmation, Safeguard};
 use crate::sim::boot::Boot;
 use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
+use crate::sim::history::{Observation, Stop};
 use crate::sim::place::HostId;
 use crate::sim::process::{Process, ring};
 use crate::sim::workload::{Program, USER};
@@ -64,10 +65,57 @@ impl World {
             self.note_fault(|| format!("n{index} starts with {boot}"));
         }
         self.embed(id);
+        if self.waits_for_confirmation(id) {
+            self.tell(id, Input::RequireConfirmation);
+        }
         self.tell(id, Input::Declare { servers: &all, jobs: &jobs, uid: USER });
         self.read_keys(id);
         self.tell(id, Input::Restore);
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
+    }
+
+    /// Returns whether the member on `id` stops as the `phi` program does.
+    fn waits_for_confirmation(&self, id: HostId) -> bool {
+        let is_agent = self.embedded.program(id).is_none();
+        let safeguards = self.process(id).map(|process| process.node().config().safeguards);
+        is_agent && safeguards.is_some_and(|safeguards| safeguards.has(Safeguard::ConfirmedLeave))
+    }
+
+    /// Starts a process. Like a service manager, this waits for the end of one that is leaving.
+    pub(super) fn start_after_stop(&mut self, id: HostId) {
+        let is_leaving = self.truth.fact(id.index()).is_some_and(|it| it.phase == Phase::Leaving);
+        match self.hosts.get_mut(id.index()) {
+            Some(host) if is_leaving => host.is_start_queued = true,
+            Some(_) | None => self.start(id),
+        }
+    }
+
+    /// Removes a process that has ended after its graceful leave.
+    pub(super) fn on_stopped(&mut self, id: HostId) {
+        let index = id.index();
+        let Some(host) = self.hosts.get_mut(index) else { return };
+        let Some(process) = &host.process else { return };
+        host.confirmation = process.node().confirmation();
+        let (confirmation, is_start_queued) = (host.confirmation, host.is_start_queued);
+        let plans = std::mem::take(&mut host.announced);
+        host.end();
+        if self.embedded.program(id).is_none() {
+            let confirmed_by = match confirmation {
+                Confirmation::By(member) => self.truth.home(member),
+                Confirmation::Missing | Confirmation::Alone => None,
+            };
+            let is_alone = confirmation == Confirmation::Alone;
+            self.check(Observation::Stop(Stop {
+                host: index,
+                confirmed_by,
+                is_alone,
+                plans: &plans,
+            }));
+        }
+        self.truth.ended(index, Phase::Left);
+        if is_start_queued {
+            self.event_queue.schedule(self.now + RESTART[0], Event::Start(id));
+        }
     }
 
     /// Lets a process read its key directory. Like the real agent, it keeps its keys if the new
@@ -108,6 +156,7 @@ impl World {
     pub(super) fn stop_agent(&mut self, id: HostId, order: Input<'static>) {
         let Some(host) = self.hosts.get_mut(id.index()) else { return };
         host.told_to_leave = Some(order);
+        host.announced = host.programs.iter().map(|it| host.plan_of(it, self.now)).collect();
         self.truth.leaves(id.index());
         self.wake(id);
     }

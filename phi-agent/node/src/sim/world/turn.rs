@@ -8,7 +8,6 @@ use super::World;
 use super::event_queue::{Event, Flight};
 use crate::engine::{Answer, Connect, Input};
 use crate::proto;
-use crate::sim::facts::Phase;
 use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
@@ -220,10 +219,7 @@ impl World {
             self.ask_about_services(index);
         }
         if outputs.stopped {
-            self.truth.ended(index, Phase::Left);
-            if let Some(host) = self.hosts.get_mut(index) {
-                host.end();
-            }
+            self.on_stopped(id);
         }
         self.outputs.datagrams = outputs.datagrams; // it is empty, and keeps its memory
         self.plan(id);

@@ -60,8 +60,10 @@ cases! {
     helper_pulls: keeps_quiet("majority", SPOKES_JOIN),
 }
 
-/// Scenario files have no services. So this one is tested in `proto/node/tests/partial.rs`.
-const TESTED_WITH_SERVICES: &str = "objections";
+/// Scenario files have no services. So the first of these is tested in
+/// `proto/node/tests/partial.rs`, and the others in `sim/world/planned`.
+const TESTED_WITH_SERVICES: [&str; 4] =
+    ["objections", "repeated-news", "confirmed-leave", "last-recovery"];
 
 /// The seeds of each scenario below.
 const SEEDS: u64 = 12;
@@ -340,7 +342,7 @@ fn long_a_spoke_that_pauses_breaks_no_promise() {
 #[test]
 fn every_safeguard_has_a_test() {
     let mut shown: Vec<_> = TESTS.iter().map(|test| test.replace('_', "-")).collect();
-    shown.push(TESTED_WITH_SERVICES.to_owned());
+    shown.extend(TESTED_WITH_SERVICES.map(str::to_owned));
     let mut all: Vec<_> = safeguard_names().collect();
     shown.sort_unstable();
     all.sort_unstable();
