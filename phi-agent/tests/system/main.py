@@ -32,6 +32,7 @@ from majority import MAJORITY
 from nat import NAT
 from ordinary import ORDINARY
 from partial import PARTIAL
+from planned import PLANNED
 from policy import POLICY
 from recipes import (
     dnsmasq,
@@ -57,7 +58,7 @@ LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
 GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
-    "services": (*SERVICES, *FAILOVER),
+    "services": (*SERVICES, *FAILOVER, *PLANNED),
     "guides": (*GUIDES, *PARTIAL, *JOBS),
     "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,
@@ -66,7 +67,7 @@ TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}
 RUNS = 3
 TRIALS_AT_ONCE = 2 * (os.cpu_count() or 1)
 # These would delay the others, or their own runs. So they run alone, and one run at a time.
-LARGE = ("speed", "declared", "real_servers", "early_warning")
+LARGE = ("speed", "declared", "real_servers", "early_warning", "all_leave_at_once")
 # These load the machine on purpose, or count the requests that fail until a deadline.
 ALONE = ("starved", "route")
 # These times say how long there could be two primaries. Load is no excuse for them.
