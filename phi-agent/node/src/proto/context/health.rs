@@ -25,6 +25,8 @@ pub(crate) struct Health {
     stalls: VecDeque<(Timestamp, Duration)>,
     /// When any member was last heard.
     heard: Timestamp,
+    /// When any member was last heard before this node called itself cut off.
+    heard_before_cut: Option<Timestamp>,
     /// When the host of a present member last answered "port unreachable".
     refused: Timestamp,
     /// When somebody last asked this node who it is.
@@ -59,6 +61,7 @@ impl Health {
         Self {
             stalls,
             heard,
+            heard_before_cut: None,
             refused: now,
             asked: now,
             confirmed,
@@ -144,7 +147,12 @@ impl Health {
         let without_contact_from = match self.standing {
             Standing::Connected => Timestamp::MAX,
             // That is an early guess, which a short blackout of the whole network causes too.
-            Standing::CutOff => self.since + patience / 10 * (10 - ISOLATED_TENTHS),
+            Standing::CutOff => {
+                let after_guess = self.since + patience / 10 * (10 - ISOLATED_TENTHS);
+                // With a faster neighbour, the guess comes even earlier.
+                let after_contact = self.heard_before_cut.map(|heard| heard + patience);
+                after_contact.map_or(after_guess, |at| at.max(after_guess))
+            }
             Standing::NotHeard => self.since,
         };
         without_contact_from.min(self.resigns_at)
@@ -215,6 +223,9 @@ impl Health {
         if self.standing != Standing::Connected || standing == Standing::CutOff {
             self.hold_until = self.hold_until.max(hold_until);
         }
+        // A node that has met no member is cut off since its start, with no contact before that.
+        let had_contact = self.heard < now;
+        self.heard_before_cut = (standing == Standing::CutOff && had_contact).then_some(self.heard);
         (self.standing, self.since) = (standing, now);
         true
     }
@@ -279,6 +290,21 @@ mod tests {
         assert!(seems(4, 2));
         assert!(!seems(3, 2), "one neighbour answers");
         assert!(!seems(4, 1), "another member was heard just now");
+    }
+
+    /// Method: the last contact is at 10 s, and the timeout is 10 s.
+    #[test]
+    fn a_node_is_alone_after_its_timeout_however_early_it_calls_itself_cut_off() {
+        let patience = Duration::from_secs(10);
+        for (cut_off_s, alone_s) in [(12, 20), (16, 20), (18, 22)] {
+            let mut health = Health::new(at(0));
+            health.heard = at(10);
+            health.stand(Standing::CutOff, at(cut_off_s), at(cut_off_s));
+            assert_eq!(health.alone_from(patience), at(alone_s));
+        }
+        let mut unmet = Health::new(at(0));
+        unmet.stand(Standing::CutOff, at(0), at(0));
+        assert_eq!(unmet.alone_from(patience), at(4), "it has had no contact");
     }
 
     /// Goal: no liar keeps a node from accusing for more than half of the time.
