@@ -53,6 +53,11 @@ impl GracefulLeave {
         !matches!(self.phase, Phase::NotOrdered)
     }
 
+    /// Returns whether the last record is written, so that no member learns of any further change.
+    pub(super) const fn has_begun(&self) -> bool {
+        matches!(self.phase, Phase::Begun { .. })
+    }
+
     pub(super) const fn waits_for_confirmation(&self) -> bool {
         self.waits_for_confirmation
     }

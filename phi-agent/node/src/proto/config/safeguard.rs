@@ -82,7 +82,7 @@ pub enum Safeguard {
     SharedProofs,
     /// Patience grows with a member that has repeatedly fallen silent and come back.
     Lapses,
-    /// The last record and the leave of an absent member are repeated until each neighbour has them.
+    /// The last record and the leave of an absent member are sent until each neighbour has them.
     RepeatedNews,
     /// An agent that stops waits until a member has confirmed its last record and its leave.
     ConfirmedLeave,

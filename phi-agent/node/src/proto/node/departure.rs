@@ -159,6 +159,7 @@ impl Node {
             return;
         }
         let Self { departure, layers, members, net, .. } = self;
+        layers.records.follow_start(members, net);
         let (Some(departure), Some(leaving)) = (departure, net.cx.me.leaving()) else { return };
         let informed: Vec<NodeId> = leaving.confirmed().take(RECORDS_AT_ONCE).collect();
         for id in informed {

@@ -313,6 +313,16 @@ impl Records {
         news::send((peer, true), [self.own], &self.store, table, net);
     }
 
+    /// Writes the last record again if this node has taken a later start while it leaves. Others
+    /// would drop the record of the earlier start.
+    pub(crate) fn follow_start(&mut self, members: &mut Membership, net: &mut Transport) {
+        let start = net.cx.me.incarnation().start;
+        let own = self.store.get(self.own).filter(|own| !own.body.content.is_bare());
+        if own.is_some_and(|own| own.version.incarnation.start < start) {
+            self.write(members, net);
+        }
+    }
+
     /// Returns whether the member `id` understands records, and may lack news in the own one.
     pub(crate) fn lacks_own(&self, id: NodeId, table: &Table) -> bool {
         let understands = self.may_have_records(id, table) && !self.overlay.has_declined(id, table);

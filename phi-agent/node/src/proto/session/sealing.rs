@@ -103,10 +103,14 @@ pub(crate) fn open(
         Body::Message(Message::decode_body(header.kind, &body)?)
     };
     if let Body::Message(Message::Refused(refused)) = &message
-        && refused.reason != Refusal::UnknownKey
         && !net.cx.me.is_running()
     {
-        return Err(DropReason::Leaving);
+        // No member confirms the leave of a process that has lost its start counter, until that
+        // process has taken a later start.
+        let is_outdated = refused.reason == Refusal::OldIncarnation && is_searching;
+        if refused.reason != Refusal::UnknownKey && !is_outdated {
+            return Err(DropReason::Leaving);
+        }
     }
     Ok(Opened { from, member: member.map(|id| Sender { id, arrived }), message })
 }

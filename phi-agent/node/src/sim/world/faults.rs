@@ -283,7 +283,7 @@ impl World {
     }
 
     /// Sets the start counter on the disk back by one.
-    fn forget_start(&mut self, id: HostId) {
+    pub(super) fn forget_start(&mut self, id: HostId) {
         self.truth.forgot(id.index());
         if let Some(host) = self.hosts.get_mut(id.index()) {
             host.starts = host.starts.saturating_sub(1);

@@ -10,7 +10,7 @@ use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
-use crate::sim::workload::Watch;
+use crate::sim::workload::{USER, Watch};
 
 const HOST: HostId = HostId(0);
 
@@ -148,6 +148,42 @@ fn a_member_that_restarts_during_the_wait_confirms() {
     assert!(site.world.process(other).unwrap().node().records().is_in_maintenance(id));
 }
 
+/// Method: the new process is cut off until it has begun to leave, so it learns only then that the
+/// others know a later start.
+#[test]
+fn a_process_that_has_lost_its_start_counter_gets_a_confirmation() {
+    let mut site = site(3, 9);
+    for _ in 0..2 {
+        site.stop(HOST, SIGTERM);
+        site.world.start(HOST);
+        site.pass(ms(2_000));
+    }
+    site.world.kill(HOST, Phase::Crashed, "crash");
+    site.world.forget_start(HOST);
+    site.cut_off_from(Hosts::all(3), true);
+    site.world.start(HOST);
+    site.world.stop_agent(HOST, MAINTENANCE);
+    site.pass(ms(3_000));
+    site.cut_off_from(Hosts::all(3), false);
+    assert!(matches!(site.timed_stop(HOST).1, Confirmation::By(_)));
+    site.pass(ms(3_000));
+    site.assert_all_know_of_maintenance(9);
+}
+
+#[test]
+fn an_agent_that_has_written_its_last_record_refuses_a_maintenance() {
+    let (mut site, name) = (site(3, 10), "s0".parse().unwrap());
+    site.cut_off_from(Hosts::all(3), true);
+    site.world.stop_agent(HOST, SIGTERM);
+    site.pass(ms(2_000));
+    let mut is_accepted = None;
+    site.world.with_process(HOST, |process, now, outputs| {
+        let order = Input::Maintain { name: &name, uid: USER, time: ms(60_000) };
+        is_accepted = Some(process.handle(order, now, outputs));
+    });
+    assert_eq!(is_accepted, Some(false));
+}
+
 /// Method: the host reaches only one member, which is mostly no neighbour. A new process has not
 /// even met any other one, so those hear of it from a single source.
 #[test]
@@ -169,8 +205,8 @@ fn long_one_link_is_enough_for_all_to_learn_of_a_maintenance() {
     }
 }
 
-/// Method: a partition begins with the order or long before, and lasts up to a minute. On the host's
-/// side, a single member is cut off, whereas several give verdicts of their own.
+/// Method: a partition begins with the order or long before, and lasts up to a minute. On the
+/// host's side, a single member is cut off, whereas several give verdicts of their own.
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_the_other_side_learns_of_a_maintenance_as_soon_as_a_partition_heals() {
