@@ -58,6 +58,11 @@ impl GracefulLeave {
         matches!(self.phase, Phase::Begun { .. })
     }
 
+    /// Returns whether the agent would have ended by now, if any member had answered.
+    pub(super) fn is_overdue(&self, now: Timestamp) -> bool {
+        matches!(self.phase, Phase::Begun { at } if now > at + LEAVE_MAX)
+    }
+
     pub(super) const fn waits_for_confirmation(&self) -> bool {
         self.waits_for_confirmation
     }

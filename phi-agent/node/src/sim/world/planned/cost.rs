@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::site::{MAINTENANCE, SIGTERM, Site};
+use super::view::View;
 use crate::engine::Input;
 use crate::proto::{Confirmation, Liveness};
 use crate::sim::facts::Phase;
@@ -80,6 +81,18 @@ fn a_host_that_is_cut_off_gives_up_its_majority_long_before_its_wait_ends() {
         assert!((ms(5_300)..ms(5_500)).contains(&time), "{time:?}");
         assert_eq!(confirmation, Confirmation::Missing);
     }
+}
+
+/// Method: the only other host has just died. The survivor of a pair otherwise keeps giving lists.
+#[test]
+fn an_agent_that_waits_for_a_confirmation_gives_no_list() {
+    let mut site = site(2, 11);
+    let gives_list = |site: &mut Site| View::of(HOST, HOST, &mut site.world).is_listed.is_some();
+    site.world.kill(HostId::new(1), Phase::Dead, "host-death");
+    site.world.stop_agent(HOST, SIGTERM);
+    assert!(gives_list(&mut site));
+    site.pass(ms(1_000));
+    assert!(!gives_list(&mut site));
 }
 
 #[test]
