@@ -74,16 +74,16 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
              repeat this command"
         )));
     }
-    if let Some(warning) = warning(&own, is_unconfirmed, args.back_within.is_some()) {
+    if let Some(warning) = warning(&own, response.outcome, args.back_within.is_some()) {
         exit::warn(&warning);
     }
     Ok(printed)
 }
 
 /// Returns which members may have missed the leave. `own` is from just before it.
-fn warning(own: &SelfView, is_unconfirmed: bool, is_maintenance: bool) -> Option<String> {
+fn warning(own: &SelfView, outcome: Option<LeaveOutcome>, is_maintenance: bool) -> Option<String> {
     let name = &own.name;
-    let cause = if is_unconfirmed {
+    let cause = if outcome == Some(LeaveOutcome::Unconfirmed) {
         "no member has confirmed the leave".to_owned()
     } else if !own.majority.held || !own.is_connected() {
         // A confirmation does not cross a partition.

@@ -32,6 +32,7 @@ const REFUSALS_AT_ONCE: f64 = 6.0;
 
 /// A host and its process.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Host {
     pub(super) place: Place,
     pub(super) id: NodeId,

@@ -84,10 +84,11 @@ impl ConfirmedPlans {
                 continue;
             }
             let mut others = (0..truth.hosts()).filter(|other| *other != stop.owner.host);
-            for other in others.clone() {
-                if truth.is_calm(other, calm_for) && truth.can_meet(confirmer, other, calm_for) {
-                    stop.bound.insert(other, Session::last_of(other, truth));
-                }
+            let is_reached = |other: &usize| {
+                truth.is_calm(*other, calm_for) && truth.can_meet(confirmer, *other, calm_for)
+            };
+            for other in others.clone().filter(is_reached) {
+                stop.bound.insert(other, Session::last_of(other, truth));
             }
             stop.binds_all |= others.all(|other| stop.has_bound(other, truth));
         }

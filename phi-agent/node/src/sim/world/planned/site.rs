@@ -155,7 +155,7 @@ impl Site {
         let name = "s0".parse().unwrap();
         match step {
             Step::Leave => {
-                self.stop(host, Input::Leave { back_within: None, is_maintenance: false })
+                self.stop(host, Input::Leave { back_within: None, is_maintenance: false });
             }
             Step::LeaveForMaintenance => self.stop(host, MAINTENANCE),
             Step::Sigterm => self.stop(host, SIGTERM),
