@@ -167,7 +167,8 @@ def podman(program: Path) -> Figures:
 
 def agent_in_container(program: Path) -> Figures:
     """Runs the commands of the guide, with an image that has the settings of `packaging/image`."""
-    script = GUIDE.read_text().split("```sh\n")[-1].partition("```")[0]
+    blocks = [text.partition("```")[0] for text in GUIDE.read_text().split("```sh\n")]
+    (script,) = (block for block in blocks[1:] if block.startswith("install -d"))
     recipe = (GUIDE.parents[2] / "packaging/image").read_text()
     with testbed(program, 3) as bed, podman_on(bed.hosts[2]) as command:
         asker, _, host = bed.hosts
