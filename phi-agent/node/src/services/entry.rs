@@ -247,11 +247,15 @@ impl Entry {
         self.maintenance.ends_at(self.watch.is_on_time(), self.watch.grace())
     }
 
-    pub(super) fn service(&self, now: Timestamp) -> Service {
+    /// Returns the rest of its maintenance (s), or 0.
+    pub(super) fn maintenance_s(&self, now: Timestamp) -> u32 {
         // Rounded up, so that other members never end the maintenance before this agent does.
         let left = self.maintenance_ends().map(|at| (at - now).as_secs() + 1);
-        let maintenance_s = left.map_or(0, |left| left.try_into().unwrap_or(u32::MAX));
-        Service { maintenance_s, ..self.published.clone() }
+        left.map_or(0, |left| left.try_into().unwrap_or(u32::MAX))
+    }
+
+    pub(super) fn service(&self, now: Timestamp) -> Service {
+        Service { maintenance_s: self.maintenance_s(now), ..self.published.clone() }
     }
 
     /// Returns φ, if the service sends heartbeats, and is up or silent.

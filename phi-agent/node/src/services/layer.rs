@@ -94,7 +94,10 @@ impl Layer {
             self.registry.on_member(now);
         }
         self.registry.judge(now);
-        let Some(services) = self.registry.take_news(now) else { return false };
+        let Some(services) = self.registry.take_news(now) else {
+            node.count_down_maintenance(|name| self.registry.maintenance_s(name, now));
+            return false;
+        };
         // Some news is only for the disk, such as the next deadline of a job.
         let is_changed = node.records().draft().services != services;
         // The time counts from each record, so an extension can look like the last one.

@@ -336,6 +336,11 @@ impl Registry {
         self.entries.iter().filter_map(|(name, it)| Some((name.clone(), it.level(now)?))).collect()
     }
 
+    /// Returns the rest of the maintenance of a service (s), or 0.
+    pub(super) fn maintenance_s(&self, name: &Name, now: Timestamp) -> u32 {
+        self.entries.get(name).map_or(0, |entry| entry.maintenance_s(now))
+    }
+
     /// Returns when each maintenance ends.
     pub(crate) fn maintenance_ends(&self) -> BTreeMap<Name, Timestamp> {
         let entries = self.entries.iter();

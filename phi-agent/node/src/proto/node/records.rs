@@ -8,7 +8,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::Node;
-use crate::ident::NodeId;
+use crate::ident::{Name, NodeId};
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::host_check;
 use crate::proto::hosts::HostChecks;
@@ -117,6 +117,12 @@ impl Node {
         let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.records.edit()
+    }
+
+    /// Updates the rest of each maintenance, without causing a record. Readers count that time from
+    /// each record, so one that is written for another reason would otherwise prolong it.
+    pub(crate) fn count_down_maintenance(&mut self, seconds_left: impl Fn(&Name) -> u32) {
+        self.layers.records.count_down(seconds_left);
     }
 
     pub(crate) fn records(&self) -> Reading<'_> {

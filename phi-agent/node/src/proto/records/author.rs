@@ -4,7 +4,7 @@ use phi_core::Timestamp;
 
 use super::store::Record;
 use crate::bucket::{Bucket, Rate};
-use crate::ident::Incarnation;
+use crate::ident::{Incarnation, Name};
 use crate::wire::Identity;
 use crate::wire::record::{Content, Version};
 
@@ -37,6 +37,13 @@ impl Author {
     pub(super) const fn edit(&mut self) -> &mut Content {
         self.is_changed = true;
         &mut self.draft
+    }
+
+    /// Changes what the next record says about the rest of each maintenance. That is no news.
+    pub(super) fn count_down(&mut self, seconds_left: impl Fn(&Name) -> u32) {
+        for service in self.draft.services.iter_mut().filter(|it| it.maintenance_s > 0) {
+            service.maintenance_s = seconds_left(&service.name);
+        }
     }
 
     pub(super) fn on_rival(&mut self, version: Version, own: &Identity) {

@@ -31,7 +31,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::ident::NodeId;
+use crate::ident::{Name, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::membership::{Membership, leave, refute};
@@ -123,6 +123,11 @@ impl Records {
     /// Returns the own record, to change it.
     pub(crate) const fn edit(&mut self) -> &mut Content {
         self.author.edit()
+    }
+
+    /// See [`Author::count_down`].
+    pub(crate) fn count_down(&mut self, seconds_left: impl Fn(&Name) -> u32) {
+        self.author.count_down(seconds_left);
     }
 
     /// Returns when the own record is written next.

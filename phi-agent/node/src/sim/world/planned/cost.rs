@@ -12,6 +12,7 @@ use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 use crate::sim::workload::{USER, Watch};
+use crate::wire::Labels;
 
 const HOST: HostId = HostId(0);
 
@@ -195,6 +196,28 @@ fn an_agent_that_has_written_its_last_record_refuses_a_maintenance() {
         is_accepted = Some(process.handle(order, now, outputs));
     });
     assert_eq!(is_accepted, Some(false));
+}
+
+/// Method: the host writes a record because of a new label, and then restarts.
+#[test]
+fn a_later_record_does_not_prolong_a_maintenance() {
+    let (mut site, name) = (site(3, 12), "s0".parse().unwrap());
+    let ends = site.world.now + ms(60_000);
+    site.world.tell(HOST, Input::Maintain { name: &name, uid: USER, time: ms(60_000) });
+    site.pass(ms(20_000));
+    let labels = Labels::new([(name, "new".to_owned())].into()).unwrap();
+    site.world.tell(HOST, Input::Labels(&labels));
+    site.pass(ms(1_000));
+    site.world.kill(HOST, Phase::Crashed, "crash");
+    site.world.start(HOST);
+    let is_in_maintenance = |site: &mut Site| {
+        let view = View::of(HostId::new(1), HOST, &mut site.world);
+        view.service.unwrap().is_in_maintenance
+    };
+    site.pass(ends - site.world.now - ms(500));
+    assert!(is_in_maintenance(&mut site));
+    site.pass(ms(2_000));
+    assert!(!is_in_maintenance(&mut site));
 }
 
 /// Method: the host reaches only one member, which is mostly no neighbour. A new process has not
