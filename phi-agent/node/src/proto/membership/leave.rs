@@ -27,7 +27,7 @@ use crate::wire::{Cause, Finding, Leave, LeaveAck, Message, Rumor};
 
 /// Members next to the neighbours that are told.
 const TOLD_AT_RANDOM: usize = 3;
-/// Members that are told in each round of a [`search`].
+/// Members that are told in each round of a [`search()`].
 const SEARCHED_AT_ONCE: usize = 16;
 
 /// A request to leave, for good or for a restart.

@@ -214,7 +214,7 @@ fn a_later_record_does_not_prolong_a_maintenance() {
         let view = View::of(HostId::new(1), HOST, &mut site.world);
         view.service.unwrap().is_in_maintenance
     };
-    site.pass(ends - site.world.now - ms(500));
+    site.pass(ends - ms(500) - site.world.now);
     assert!(is_in_maintenance(&mut site));
     site.pass(ms(2_000));
     assert!(!is_in_maintenance(&mut site));
