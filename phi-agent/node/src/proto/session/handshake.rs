@@ -22,6 +22,8 @@
 
 use std::net::SocketAddr;
 
+use phi_core::Timestamp;
+
 use super::peer::UnauthenticatedPeer;
 use super::sessions::Sessions;
 use super::{identity, paths};
@@ -216,13 +218,21 @@ fn accept(
     }
     establish(from, &join.identity, join.runs_for, members, net)?;
     let is_new = meet(from, (join.identity.id, join.pass, join.challenge), sessions, members, net);
-    // The cookie shows that it has heard this node, but may have waited through a long pause there.
-    // All that is certain is that it is older than neither of the two processes.
-    let their_age = join.runs_for.get().saturating_add(net.cx.waited);
-    let cookie_age_max = their_age.min(net.cx.runs_for().get());
-    let challenged_after = net.cx.now - cookie_age_max;
+    let challenged_after = earliest_start(join.runs_for, &net.cx);
     majority::on_answer(join.identity.id, challenged_after, members, &net.cx);
     Ok(is_new)
+}
+
+/// Returns the earliest time at which a handshake can have begun, if the other process says that it
+/// `runs_for` so long.
+///
+/// A cookie that comes back shows that the other side has heard this node, but it may have waited
+/// through a long pause on either side. All that is certain is that it is older than neither of the
+/// two processes.
+fn earliest_start(runs_for: Span, cx: &Context) -> Timestamp {
+    let their_age = runs_for.get().saturating_add(cx.waited);
+    let cookie_age_max = their_age.min(cx.runs_for().get());
+    cx.now - cookie_age_max
 }
 
 pub(crate) fn on_welcome(
@@ -264,7 +274,10 @@ pub(crate) fn on_welcome(
         duties::on_handshake(id, net.cx.since(sent), members, net);
     }
     // Only a few Joins are remembered, but none is older than this process.
-    majority::on_answer(id, sent.unwrap_or_else(|| net.cx.started()), members, &net.cx);
+    let last_asked = sent.unwrap_or_else(|| net.cx.started());
+    // A Welcome does not say which Join it answers, so it may be much older than the last one.
+    let asked = last_asked.min(earliest_start(welcome.runs_for, &net.cx));
+    majority::on_answer(id, asked, members, &net.cx);
     if let Some(claim) = welcome.accused {
         refute::refute(claim, Some(id), members, net);
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Input, Liveness};
 use crate::seal::Ring;
-use crate::wire::Reason;
+use crate::wire::{Header, Kind, Reason};
 
 fn cut(net: &mut Net, from: RangeInclusive<u16>, to: &RangeInclusive<u16>) {
     net.cuts.extend(from.flat_map(|from| to.clone().map(move |to| (from, to))));
@@ -19,6 +19,15 @@ fn partition(net: &mut Net, one: RangeInclusive<u16>, other: RangeInclusive<u16>
 
 fn holders(net: &Net) -> Vec<u16> {
     net.nodes.iter().filter(|(_, node)| node.majority().is_held()).map(|(at, _)| *at).collect()
+}
+
+/// Returns the last datagram of this kind from one host to another. There must be one.
+#[track_caller]
+fn last_sent(net: &Net, (from, to): (u16, u16), kind: Kind) -> Vec<u8> {
+    let is_of_kind = |bytes: &[u8]| Header::parse(bytes).is_ok_and(|header| header.kind == kind);
+    let mut sent = net.transmissions.iter().rev();
+    let found = sent.find(|it| (it.0, it.1) == (addr(from), addr(to)) && is_of_kind(&it.2));
+    found.expect("it was sent").2.clone()
 }
 
 /// Runs for 30 s. Only the `expected` nodes may hold a majority at any moment.
@@ -153,6 +162,33 @@ fn a_handshake_that_has_waited_through_a_pause_is_no_answer() {
         net.run_ms(1_000);
         cut(&mut net, 1..=4, &(5..=5));
         net.run_ms(15_000);
+        assert_holders_stay(&mut net, &[]);
+    }
+}
+
+/// Method: a Join waits at a slow seed. One of the two then pauses, and the new process can no
+/// longer send. A late challenge makes it repeat its Join just before it reads the old Welcome.
+#[test]
+fn a_welcome_is_no_answer_to_a_later_join() {
+    for (paused, pause_ms) in [(3, 14_000), (3, 40_000), (1, 14_000), (1, 40_000)] {
+        let mut net = Net::cluster(3);
+        net.power_off(2);
+        net.power_off(3);
+        net.run_ms(20_000);
+        net.start(3, config(3, 2), &[addr(1)]);
+        net.run(Duration::from_micros(600));
+        let challenge = last_sent(&net, (1, 3), Kind::Challenge);
+        net.pause(1, Duration::from_millis(1_500));
+        net.run_ms(1_400);
+
+        net.cut(3, 1);
+        net.pause(paused, Duration::from_millis(pause_ms));
+        net.run_ms(pause_ms - 1);
+        net.transmissions.clear();
+        net.deliver(3, addr(1), &challenge);
+        last_sent(&net, (3, 1), Kind::Join);
+        net.run_ms(10);
+        assert_eq!(net.holds(3, 1), Some(Liveness::Up), "the Welcome has arrived");
         assert_holders_stay(&mut net, &[]);
     }
 }
