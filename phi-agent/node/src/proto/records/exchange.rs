@@ -13,7 +13,7 @@ use crate::proto::membership::leave;
 use crate::proto::send::{Transport, messages, records};
 use crate::proto::table::Table;
 use crate::proto::table::digest::{self, Parts};
-use crate::wire::record::Packet;
+use crate::wire::record::{Packet, Version};
 use crate::wire::{Digest, extension};
 
 /// The first wait for an acknowledgement, next to the round trip. Later waits are multiples.
@@ -148,7 +148,10 @@ impl Exchange {
         if std::mem::replace(&mut self.has_recalled_stops, true) {
             return;
         }
-        let has_news = |id: &NodeId| store.get(*id).is_some_and(|it| !it.body.content.is_bare());
+        // Only a record that has always been bare has the default version. Any later bare record is
+        // news, because it may withdraw the last service.
+        let has_news =
+            |id: &NodeId| store.get(*id).is_some_and(|it| it.version != Version::default());
         for owner in leave::missed_by(self.id, table, now).filter(has_news) {
             self.missed.entry(owner).or_default();
         }

@@ -30,6 +30,7 @@ pub(super) enum Step {
 }
 
 pub(super) const MAINTENANCE: &[Step] = &[LeaveForMaintenance, PowerOff];
+pub(super) const REMOVAL: &[Step] = &[Remove, Sigterm, PowerOff];
 pub(super) const RECOVERY: &[Step] = &[Recover, Sigterm];
 
 const OPERATIONS: [&[Step]; 17] = [
@@ -46,7 +47,7 @@ const OPERATIONS: [&[Step]; 17] = [
     &[End, Sigterm, PowerOff],
     &[End, Leave, PowerOff],
     &[Remove],
-    &[Remove, Sigterm, PowerOff],
+    REMOVAL,
     &[Forget],
     &[Relabel],
     &[Relabel, Sigterm],

@@ -127,6 +127,18 @@ fn all_planned_work_survives_one_fault() {
     assert_no_difference(&case::all(seed));
 }
 
+/// Method: the removal leaves a bare record. The other member is down for a moment, which takes
+/// timing that the sweep rarely draws.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_member_that_was_briefly_down_learns_that_the_last_service_is_gone() {
+    let length = Duration::from_millis(3_300);
+    let fault = Some(Fault { kind: Kind::PauseOfOther, offset_us: -3_100_000, length });
+    let gap = Duration::from_millis(20);
+    let cases = (0..20).map(|seed| Case { steps: case::REMOVAL, members: 3, gap, fault, seed });
+    assert_no_difference(&cases.collect::<Vec<_>>());
+}
+
 /// Method: the cases of one operation among three members, without one part of the remedy.
 #[test]
 #[ignore = "long: .ci/run"]
