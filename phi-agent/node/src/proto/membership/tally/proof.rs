@@ -14,8 +14,10 @@
 //! cannot both have more than half. That holds if both sides have known the same members for a
 //! lease, and no member lies.
 //!
-//! Each date is a time on this node's clock, and never later than the truth, with two exceptions:
+//! Each date is a time on this node's clock, and never later than the truth, with three exceptions:
 //!
+//! - A handshake has no echo of the time. If it is dated by the age of the other process, its time
+//!   on the way extends the lease.
 //! - A vouch has no echo, so its time on the way extends the lease. So does a stop of its helper's
 //!   clock, by at most [`HELPER_GAP_MAX`]: a longer one leaves a gap in the helper's answers.
 //! - A host whose clock has stood still takes its proof for younger than it is. Others refuse that
