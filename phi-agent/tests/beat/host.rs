@@ -170,7 +170,11 @@ impl Run {
     }
 
     pub(crate) fn say(&mut self, line: &str) {
-        writeln!(self.child.stdin.as_mut().expect("piped"), "{line}").expect("it reads");
+        // `writeln!` would write twice, and a program that ends at its first input can close the
+        // pipe in between.
+        let whole_line = format!("{line}\n");
+        let stdin = self.child.stdin.as_mut().expect("piped");
+        stdin.write_all(whole_line.as_bytes()).expect("it reads");
     }
 
     #[track_caller]
