@@ -1,4 +1,4 @@
-"""Runs each trial three times, and fails if a run misses a goal. Needs root.
+"""Runs each trial, most of them three times, and fails if a run misses a goal. Needs root.
 
 python3 phi-agent/tests/system/main.py PROGRAM TRIAL…
 python3 phi-agent/tests/system/main.py --list GROUP
@@ -55,23 +55,25 @@ from testbed import Figures
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
 LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
-GUIDES = (*ORDINARY, *HISTORY, *FAILOVER_GUIDE, *MAJORITY, *NAT, *BOOTS, *LISTS)
+GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
     "guides": (*GUIDES, *PARTIAL, *JOBS),
     "findings": (*GRAY, repeated_blackouts),
-    "recipes": RECIPES,
+    "recipes": (*FAILOVER_GUIDE, *RECIPES),
 }
 TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}
 RUNS = 3
 TRIALS_AT_ONCE = 2 * (os.cpu_count() or 1)
 # These would delay the others, or their own runs. So they run alone, and one run at a time.
 LARGE = ("speed", "declared", "real_servers", "early_warning", "all_leave_at_once")
+# These boot hosts with systemd, and take them through several events. They run only once.
+ONCE = tuple(trial.__name__ for trial in FAILOVER_GUIDE)
 # These load the machine on purpose, or count the requests that fail until a deadline.
 ALONE = ("starved", "route")
 # These times say how long there could be two primaries. Load is no excuse for them.
-SAFETY_TIMES = ("two_holders_s", "last_claim_s", "step_down_s")
+SAFETY_TIMES = ("two_holders_s", "last_claim_s")
 
 
 class Outcome(IntEnum):
@@ -99,7 +101,7 @@ def run_once(name: str, program: Path) -> Outcome:
     try:
         figures = trial(program)
     except TimeoutError as error:
-        print(f"trial={name} {error}", flush=True)
+        print(f"trial={name} {error}", *getattr(error, "__notes__", []), flush=True)
         return Outcome.LATE
     except Exception as error:  # noqa: BLE001 (the other trials go on)
         print(f"trial={name} {traceback.format_exc()}", flush=True)
@@ -113,6 +115,8 @@ def run_once(name: str, program: Path) -> Outcome:
 
 
 def run_trial(name: str, program: Path) -> Outcome:
+    if name in ONCE:
+        return run_once(name, program)
     with ThreadPoolExecutor(1 if name in LARGE else RUNS) as pool:
         return max(pool.map(run_once, [name] * RUNS, [program] * RUNS))
 

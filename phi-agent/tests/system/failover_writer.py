@@ -1,0 +1,47 @@
+"""A client that inserts five rows a second into each of the named servers, whatever their role.
+
+It prints a line for each acknowledged row: the client, the server, the row's ID, and when the insert
+began and ended. All hosts of a site share the monotonic clock.
+"""
+
+import os
+import socket
+import sys
+import threading
+import time
+import uuid
+
+import psycopg2
+
+
+def write(server: str) -> None:
+    client = socket.gethostname()
+    while True:
+        try:
+            connection = psycopg2.connect(
+                host=server,
+                user="app",
+                dbname="postgres",
+                sslmode="disable",
+                connect_timeout=2,
+                tcp_user_timeout=2000,
+                keepalives_idle=1,
+                keepalives_interval=1,
+            )
+            connection.autocommit = True
+            while True:
+                row, began = uuid.uuid4().hex, time.monotonic()
+                try:
+                    connection.cursor().execute("insert into rows values (%s)", [row])
+                except psycopg2.errors.ReadOnlySqlTransaction:
+                    pass  # The connection to a standby outlasts its promotion.
+                else:
+                    os.write(1, f"{client} {server} {row} {began} {time.monotonic()}\n".encode())
+                time.sleep(0.2)
+        except psycopg2.Error:
+            time.sleep(0.5)
+
+
+if __name__ == "__main__":
+    for name in sys.argv[1:]:
+        threading.Thread(target=write, args=[name]).start()
