@@ -1,29 +1,19 @@
-"""Follows the guide to jobs on n1, with shorter times, and the steps for a rollback to 0.11.0.
-
-PHI_BEFORE_JOBS names the program of that version.
-"""
+"""Follows the guide to jobs on n1, with shorter times, while the agent restarts and loses its state."""
 
 import contextlib
-import os
-import re
 import shutil
 import signal
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from testbed import RECIPES, Figures, Host, Testbed, testbed, until
+from scheduled_jobs import blocks, scheduled_jobs
+from testbed import Figures, Host, Testbed, testbed, until
 
-GUIDE = (RECIPES.parent / "docs/guides/services.md").read_text().partition("## A job\n")[2]
 EVERY_S, GRACE_S = 25, 5
 LIMIT_S = EVERY_S + GRACE_S
 # The agent runs as root here, so the group of its socket is that of root.
 AS_BACKUP = "setpriv --reuid=backup --regid=backup --groups=0"
-
-
-def block(language: str) -> str:
-    text: str = re.findall(rf"(?s)```{language}\n(.*?)```", GUIDE)[0]
-    return text
 
 
 class Job:
@@ -32,23 +22,22 @@ class Job:
     def __init__(self, host: Host, name: str) -> None:
         self.host, self.name = host, name
         self.script = host.folder / f"{name}.sh"
-        table = block("toml").replace("services.backup", f"services.{name}")
+        table = blocks("A job")[0].replace("services.backup", f"services.{name}")
         self.table = table.replace("24h", f"{EVERY_S}s").replace("2h", f"{GRACE_S}s")
         self.file = host.folder / "services.d" / f"{name}.toml"
 
-    def command(self, script: str, flags: str = "", program: str = "phi") -> str:
+    def command(self, script: str) -> str:
         """Returns what cron runs for the guide's line."""
         self.script.write_text(f"#!/bin/sh\n{script}\n")
         self.script.chmod(0o755)
-        *_times, user, line = block("text").strip().split(maxsplit=6)
+        *_times, user, line = blocks("With cron")[0].strip().split(maxsplit=6)
         assert user == "backup", user
-        line = line.replace("phi beat backup", f"{program} beat {self.name} {flags}")
-        line = line.replace("/run/lock/backup", f"{self.host.folder}/locks/{self.name}")
+        line = line.replace("phi beat backup", f"phi beat {self.name}")
         return f"{AS_BACKUP} {line.replace('/usr/local/bin/backup', str(self.script))}"
 
-    def run(self, script: str, flags: str = "", program: str = "phi") -> str:
+    def run(self, script: str) -> str:
         """Returns what cron would mail."""
-        return self.host.output(self.command(script, flags, program))
+        return self.host.output(self.command(script))
 
     def until(self, reason: str, member: Host, limit_s: float = 10) -> float:
         """Returns when the member has this reason."""
@@ -57,10 +46,10 @@ class Job:
         return time.monotonic()
 
 
-def install(bed: Testbed, program: Path, name: str = "phi") -> None:
+def install(bed: Testbed, program: Path) -> None:
     """Copies the program, because the job's user may have no access to the build."""
-    (bed.folder / name).unlink(missing_ok=True)
-    shutil.copy(program, bed.folder / name)
+    (bed.folder / "phi").unlink()
+    shutil.copy(program, bed.folder / "phi")
 
 
 @contextlib.contextmanager
@@ -69,8 +58,6 @@ def site(program: Path) -> Iterator[Testbed]:
         host = bed.hosts[0]
         install(bed, program)
         (host.folder / "services.d").mkdir()
-        (host.folder / "locks").mkdir()
-        shutil.chown(host.folder / "locks", "backup")
         host.declare("")
         yield bed
 
@@ -122,6 +109,16 @@ def declared_jobs(program: Path) -> Figures:
             declare(*jobs)
             assert all(host.service(job.name)["state"] == "down" for job in jobs)
         until(lambda: other.output("phi").count("SERVICE DOWN") == 3, "all alarms stay")
+
+        host.stop(signal.SIGTERM)
+        (host.folder / "state/services.json").unlink()
+        host.start_agent()
+        # The job's own host comes first, because the others keep an alarm while its agent is away.
+        for member in (host, other):
+            for job, reason in ((never, "overdue"), (hangs, "overdue"), (fails, "exited")):
+                job.until(reason, member)
+        assert "success: not known" in host.output("phi status /hangs")
+
         for job in (never, fails):
             mail += job.run("true")
             job.until("alive", other)
@@ -134,45 +131,4 @@ def declared_jobs(program: Path) -> Figures:
     }
 
 
-def job_rollback(program: Path) -> Figures:
-    """An old `phi beat` meets the new agent. Then the host is rolled back, and upgraded again."""
-    old = Path(os.environ["PHI_BEFORE_JOBS"])
-    flags = f"--every {EVERY_S}s --grace {GRACE_S}s"
-    with site(program) as bed:
-        host, other, _ = bed.hosts
-        install(bed, old, "phi-old")
-        install(bed, program, "phi-new")
-        jobs = idle, runs, mixed, failed = [
-            Job(host, name) for name in ("idle", "runs", "mixed", "failed")
-        ]
-        declare(*jobs)
-        assert "upgrade `phi beat`" in failed.run("true", program="phi-old")
-        assert host.service("failed")["reason"] == "starting"
-        failed.run("exit 3", program="phi-old")
-        failed.until("exited", other)
-
-        mail = "".join(job.run("true", flags) for job in (runs, mixed, idle))
-        idle_since = time.monotonic()
-        for job in jobs:
-            job.file.unlink()
-        install(bed, old)
-        restart(host, signal.SIGTERM)
-        assert host.service("failed")["reason"] == "exited"
-        idle.until("alive", other)
-        time.sleep(5)
-        mail += runs.run("true", flags) + mixed.run("true", flags, "phi-new")
-        runs_since = time.monotonic()
-        idle_s = idle.until("silent", other, 2 * LIMIT_S) - idle_since - LIMIT_S
-        assert [host.service(job.name)["state"] for job in (runs, mixed)] == ["ended"] * 2
-        run_s = runs.until("overdue", other, LIMIT_S) - runs_since - LIMIT_S
-        mixed.until("overdue", other)
-
-        install(bed, program)
-        restart(host, signal.SIGTERM)
-        declare(*jobs)
-        assert all(host.service(job.name)["state"] == "down" for job in jobs)
-    assert not mail, mail
-    return {"early": (min(idle_s, run_s) < -1, 0), "late_s": (max(idle_s, run_s), 2)}
-
-
-JOBS = (declared_jobs, job_rollback)
+JOBS = (declared_jobs, scheduled_jobs)
