@@ -78,6 +78,17 @@ fn settings_and_key_of_54e8a3e_are_accepted() {
     assert_accepted_with_service(key, include_str!("../released/54e8a3e/phi.toml"));
 }
 
+/// Method: the sample also has the table of a job.
+#[test]
+fn settings_and_key_of_9c39669_are_accepted() {
+    let key = include_str!("../released/9c39669/test.key");
+    let sample = include_str!("../released/9c39669/phi.toml");
+    let (settings, job) = sample.split_once("#[services.backup]\n").expect("a job");
+    assert_accepted_with_service(key, settings.rsplit_once("\n\n").expect("a comment").0);
+    let job = job.replace('#', "").trim().replace('\n', ", ");
+    assert_accepted(key, &format!("#services.backup = {{ {job} }}"), 1);
+}
+
 /// Method: the sample ends with the table of a service, whose lines are legal only together.
 fn assert_accepted_with_service(key: &str, sample: &str) {
     let (settings, table) = sample.split_once("#[services.web]\n").expect("a table");

@@ -294,6 +294,20 @@ fn members_and_services_of_54e8a3e_open_whole() {
     assert_members_and_services_open("54e8a3e", &services, &[("web", "alive")]);
 }
 
+/// Method: the same cluster, with three declared jobs in place of the programs. One has succeeded,
+/// one has failed, and one has never run.
+#[test]
+fn members_and_services_of_9c39669_open_whole() {
+    let services = without_boot(include_str!("../released/9c39669/services.json"));
+    // The job that has never run is overdue by now, or will be.
+    let mut services: Vec<Value> = serde_json::from_str(&services).expect("a list");
+    for service in services.iter_mut().filter(|service| service["name"] == "new") {
+        service.as_object_mut().expect("fields").remove("reason");
+    }
+    let reasons = [("web", "alive"), ("failing", "exited")];
+    assert_members_and_services_open("9c39669", &json!(services).to_string(), &reasons);
+}
+
 /// Returns the file of services without the boot in which it was written.
 fn without_boot(text: &str) -> String {
     let mut services: Vec<Value> = serde_json::from_str(text).expect("a list");

@@ -330,6 +330,17 @@ fn datagrams_of_earlier_versions_are_understood() {
     }
 }
 
+/// Method: these datagrams were captured in a cluster of 14 agents, of which one died and one left.
+#[test]
+fn datagrams_of_9c39669_encode_to_the_same_bytes() {
+    let released = include_str!("../../../tests/released/9c39669/datagrams.txt");
+    assert_eq!(released.lines().count(), 32);
+    for line in released.lines() {
+        let decoded = Datagram::decode(&unhex(line)).expect(line);
+        assert_eq!(hex(&decoded.encode().expect("fits")), line);
+    }
+}
+
 /// Method: check that there is a sample of all sixteen kinds, and that every other number is
 /// refused.
 #[test]
