@@ -75,7 +75,7 @@ pub(super) async fn run(command: &str, args: &BeatArgs, reporter: Reporter) -> R
         () = beating => {}
     }
     reporter.set_message("");
-    reporter.finish(Report::of(ServiceReason::Ended)).await;
+    reporter.finish(Report::of(ServiceReason::Ended), async {}).await;
     Ok(())
 }
 

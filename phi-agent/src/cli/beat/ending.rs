@@ -85,6 +85,17 @@ impl Requests {
         }
     }
 
+    /// Returns the end of the program as the result of a job. A trap can turn the stop of an
+    /// unfinished run into status 0, so a run that was asked to stop has never succeeded.
+    pub(super) fn result_of_run(self, status: ExitStatus) -> ExitStatus {
+        let request = self.term.map(|_| SIGTERM).or_else(|| self.int.map(|_| SIGINT));
+        request.filter(|_| status.success()).map_or(status, ExitStatus::from_raw)
+    }
+
+    pub(super) const fn was_asked_to_stop(self) -> bool {
+        self.term.is_some() || self.int.is_some()
+    }
+
     pub(super) fn is_stopping(self, now: Timestamp) -> bool {
         is_within(self.term, AFTER_TERM, now) || is_within(self.int, AFTER_INT, now)
     }
@@ -163,6 +174,17 @@ mod tests {
             let now = Timestamp::from_nanos(second * 1_000_000_000);
             requests.record(signal, false, now);
             assert_eq!(requests.is_draining(now), is_draining, "second {second}");
+        }
+    }
+
+    #[test]
+    fn a_run_that_was_asked_to_stop_has_failed() {
+        for (request, status, result) in
+            [(SIGTERM, 0, SIGTERM), (SIGINT, 0, SIGINT), (SIGTERM, 3 << 8, 3 << 8), (SIGHUP, 0, 0)]
+        {
+            let mut requests = Requests::default();
+            requests.record(request, false, Timestamp::ORIGIN);
+            assert_eq!(requests.result_of_run(ExitStatus::from_raw(status)).into_raw(), result);
         }
     }
 

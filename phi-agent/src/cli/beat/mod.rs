@@ -109,6 +109,11 @@ impl BeatArgs {
         self.every.unwrap_or(Duration::from_secs(1))
     }
 
+    /// Returns whether a flag shows that the program is a server.
+    const fn has_server_flag(&self) -> bool {
+        self.port.is_some() || self.watchdog || self.forking
+    }
+
     /// Returns the request that the flags stand for.
     fn request(&self) -> BeatRequest {
         let seconds = |time: Option<Duration>| time.map(|time| time.as_secs_f64());
@@ -133,9 +138,9 @@ Examples:
   phi beat pg --back-within 30m             maintenance: no alerts for half an hour
 
 `phi beat` forwards signals to the program and returns its exit status. Exit status 0, SIGTERM and
-SIGINT count as a planned stop and raise no alert. For a declared job, only exit status 0 is a
-success, and any other end raises an alert. The program or health check keeps running even if the
-agent is unavailable.";
+SIGINT count as a planned stop and raise no alert. A run of a declared job succeeds only if it exits
+with 0 and was not asked to stop; any other end raises an alert. The program or health check keeps
+running even if the agent is unavailable.";
 
 /// Also takes `/NAME`, so that a name may look like a flag.
 fn name(text: &str) -> Result<Name, SelectorError> {

@@ -4,12 +4,12 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use nix::libc::SIGTERM;
+use nix::libc::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use phi_core::Timestamp;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{self, SignalKind};
-use tokio::time::{Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
 use super::ending::{Ending, Requests};
 use super::forward::Forwarder;
@@ -33,6 +33,8 @@ const LOOK: Duration = Duration::from_millis(250);
 const LEFT_MAX: Duration = Duration::from_secs(5);
 /// The same after exit status 0. Some helpers end when they notice that the program has ended.
 const LEFT_FINISHED_MAX: Duration = Duration::from_millis(100);
+/// The signals that end the wait of a job's result for its agent.
+const STOPS: [i32; 4] = [SIGTERM, SIGINT, SIGHUP, SIGQUIT];
 
 /// Runs the program, and ends as it did.
 pub(super) async fn run(args: &BeatArgs) -> Exit {
@@ -48,7 +50,7 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
     let status = program.watch().await;
     let ending = program.wind_up(status).await;
     let leftovers = program.warning_of_leftovers(ending);
-    let taken_as = program.into_reporter().finish(ending.report(leftovers.is_none())).await;
+    let taken_as = program.finish(ending.report(leftovers.is_none())).await;
     // They do not change the result of a job, and cron would mail the warning.
     if let Some(warning) = leftovers.filter(|_| taken_as != Some(TakenAs::Job)) {
         stderr::warn(&warning);
@@ -230,24 +232,38 @@ impl<'a> Program<'a> {
             self.reporter.set_message("out of memory");
             self.is_message_final = true;
         }
-        self.reporter.set_status(status);
+        self.reporter.set_status(self.requests.result_of_run(status));
         // Even after a crash, the sender of a SIGTERM may have reached the other processes.
         let is_stop = ending == Ending::Stopped || self.requests.is_stopping(now);
         if is_stop {
             self.forwarder.wait_for_term().await;
         }
         self.forwarder.dismiss_sentinel();
-        if !self.is_gone() {
+        if self.is_gone() {
+            return ending;
+        }
+        let limit = if ending == Ending::Finished { LEFT_FINISHED_MAX } else { LEFT_MAX };
+        let deadline = Instant::now() + limit;
+        if ending != Ending::Finished {
+            // What a job has started may be meant to stay, such as a server that it has restarted.
+            if !self.is_server().await {
+                return ending;
+            }
             if matches!(ending, Ending::Crashed(..)) {
                 self.reporter.send(ending.report(false));
             }
-            let limit = if ending == Ending::Finished { LEFT_FINISHED_MAX } else { LEFT_MAX };
-            if ending != Ending::Finished {
-                self.tree.terminate(|pid| is_stop && self.forwarder.has_got_term(pid));
-            }
-            let _some_remain = tokio::time::timeout(limit, self.until_gone(ending)).await;
+            self.tree.terminate(|pid| is_stop && self.forwarder.has_got_term(pid));
         }
+        let _some_remain = tokio::time::timeout_at(deadline, self.until_gone(ending)).await;
         ending
+    }
+
+    /// Returns whether the agent, or else a flag, shows that the program is no declared job.
+    async fn is_server(&mut self) -> bool {
+        match self.reporter.await_answer().await {
+            Some(taken_as) => taken_as == TakenAs::Service,
+            None => self.args.has_server_flag(),
+        }
     }
 
     async fn until_gone(&mut self, ending: Ending) {
@@ -283,9 +299,19 @@ impl<'a> Program<'a> {
         Some(format!("the program has left processes behind ({pids}), {result}"))
     }
 
-    /// Removes the socket, which a death by a signal would leave behind.
-    fn into_reporter(self) -> Reporter {
-        self.reporter
+    /// Sends the last report. Returns what the agent has taken the reports for.
+    async fn finish(self, report: Report) -> Option<TakenAs> {
+        let Self { reporter, mut forwarder, requests, tree, notifications, .. } = self;
+        drop(notifications); // a death by a signal would leave its socket behind
+        let stop = async {
+            let mut is_stopped = requests.was_asked_to_stop();
+            while !is_stopped {
+                forwarder.changed().await;
+                let signals = forwarder.forward(&tree, clock::now());
+                is_stopped = signals.iter().any(|signal| STOPS.contains(signal));
+            }
+        };
+        reporter.finish(report, stop).await
     }
 }
 

@@ -23,6 +23,10 @@ pub(super) const MESSAGE_MAX: usize = 400;
 const RETRY_REFUSED: Duration = Duration::from_secs(1);
 /// How long the last report waits for an agent that restarts.
 const LAST_MAX: Duration = Duration::from_secs(3);
+/// The same for the result of a job, which nothing else would tell the agent.
+const RESULT_MAX: Duration = Duration::from_secs(60);
+/// How long a decision waits for the agent's first answer.
+const ANSWER_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(super) struct Reporter {
@@ -50,6 +54,12 @@ impl Reporter {
         let (outcomes, contact) = watch::channel(Contact::new(link.name.clone(), clock::now()));
         let task = tokio::spawn(deliver(link, reports, outcomes));
         Self { every: args.interval(), grace: args.grace, newest, contact, task }
+    }
+
+    /// Returns what the agent takes the reports for. A short program can end before the answer.
+    pub(super) async fn await_answer(&mut self) -> Option<TakenAs> {
+        let answer = self.contact.wait_for(|contact| contact.taken_as().is_some());
+        timeout(ANSWER_MAX, answer).await.ok()?.ok()?.taken_as()
     }
 
     /// Returns a timer for the heartbeats. Its first tick is at once.
@@ -92,12 +102,21 @@ impl Reporter {
         });
     }
 
-    /// Sends the last report, and waits a moment for its delivery. Returns what the agent has taken
-    /// the reports for, if it has taken any.
-    pub(super) async fn finish(self, report: Report) -> Option<TakenAs> {
+    /// Sends the last report, and waits a moment for its delivery. The result of a job waits
+    /// longer, unless `stop` ends. Returns what the agent has taken the reports for, if any.
+    pub(super) async fn finish(self, report: Report, stop: impl Future) -> Option<TakenAs> {
         self.send(report);
         self.newest.send_modify(|newest| newest.last = true);
-        let is_lost = timeout(LAST_MAX, self.task).await.is_err();
+        let patience = async {
+            sleep(LAST_MAX).await;
+            if self.contact.borrow().is_job() {
+                let _has_waited = timeout(RESULT_MAX.saturating_sub(LAST_MAX), stop).await;
+            }
+        };
+        let is_lost = tokio::select! {
+            _ = self.task => false,
+            () = patience => true,
+        };
         let contact = self.contact.borrow();
         if is_lost {
             warn(&contact.warning_of_lost_end());
