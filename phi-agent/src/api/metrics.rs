@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use axum::response::{IntoResponse, Response};
 use prometheus_client::collector::Collector;
@@ -54,6 +55,7 @@ impl Collector for Metrics {
         self.write_levels(&mut out)?;
         self.write_absences(&mut out)?;
         self.write_services(&mut out)?;
+        self.write_jobs(&mut out)?;
         self.write_findings(&mut out)?;
         self.write_neighbours(&mut out)?;
         self.write_network(&mut out)
@@ -146,6 +148,17 @@ impl Metrics {
         out.gauges("service_down", "Services that are down, until they return", None, down)?;
         let help = "Services with evidence of a failure, until they return";
         out.gauges("service_failed", help, None, series(|it| it.failed))
+    }
+
+    fn write_jobs(&self, out: &mut Writer<'_>) -> fmt::Result {
+        let member = self.seen.node.config.identity.name.as_str();
+        let series = self.seen.jobs.iter().map(|(name, times)| {
+            let since_epoch = Duration::from_millis(times.last_success.unix_ms().unwrap_or(0));
+            ([("member", member), ("name", name.as_str())], since_epoch.as_secs_f64())
+        });
+        let help = "Unix time of the last success of each declared job on this host, or 0 if none \
+                    is known";
+        out.gauges("job_last_success_timestamp", help, Some(&Unit::Seconds), series)
     }
 
     fn write_findings(&self, out: &mut Writer<'_>) -> fmt::Result {

@@ -8,6 +8,7 @@ use futures_util::{Stream, StreamExt};
 use nix::sys::signal::Signal;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, timeout_at};
 use tracing::field::display;
 
 use super::exit::Exit;
@@ -24,6 +25,9 @@ use crate::views::filter::Filter;
 
 /// The maximum time for clients to read their last answers and events.
 const CLOSING_MAX: Duration = Duration::from_millis(300);
+
+/// The longest time from a signal to the end of the agent. `docker stop` kills it after 10 s.
+const STOPPING_MAX: Duration = Duration::from_millis(8_500);
 
 /// How long a start may go on after a signal. If it takes longer, a disk hangs.
 const STARTING_MAX: Duration = Duration::from_secs(2);
@@ -139,31 +143,48 @@ async fn run_until_end(
             }
         };
         if signal != Signal::SIGHUP {
-            return leave(agent, signal, &mut signals, away_on_stop).await;
+            let stop = Stop::after(signal, away_on_stop);
+            return stop.carry_out(agent, &mut signals).await;
         }
         reloader.reload(&agent.handle()).await;
     }
 }
 
-/// Stops the agent because of `signal`. Any of the further `signals` ends its wait for the others.
-async fn leave(
-    agent: &mut Agent,
+/// A stop that a signal has asked for.
+#[derive(Debug)]
+struct Stop {
     signal: Signal,
-    signals: &mut Signals,
-    away: Option<Duration>,
-) -> Result<(), Broken> {
-    tracing::info!(%signal, "Leaving");
-    systemd::report_stopping();
-    let handle = agent.handle();
-    tokio::select! {
-        biased; // the order must come first, even if the second signal is there already
-        _stopped_already = handle.leave(away) => {}
-        signal = signals.next_stop() => {
-            tracing::info!(%signal, "No longer waiting for a confirmation");
-            let _stopped_already = handle.stop_waiting().await;
-        }
+    back_within: Option<Duration>,
+    deadline: Instant,
+}
+
+impl Stop {
+    fn after(signal: Signal, back_within: Option<Duration>) -> Self {
+        Self { signal, back_within, deadline: Instant::now() + STOPPING_MAX }
     }
-    agent.ended().await
+
+    /// Stops the agent. Any of the further `signals` ends its wait for the others.
+    async fn carry_out(self, agent: &mut Agent, signals: &mut Signals) -> Result<(), Broken> {
+        tracing::info!(signal = %self.signal, "Leaving");
+        systemd::report_stopping();
+        let handle = agent.handle();
+        let leave = async {
+            tokio::select! {
+                biased; // the order must come first, even if the second signal is there already
+                _stopped_already = handle.leave(self.back_within) => {}
+                signal = signals.next_stop() => {
+                    tracing::info!(%signal, "No longer waiting for a confirmation");
+                    let _stopped_already = handle.stop_waiting().await;
+                }
+            }
+            agent.ended().await
+        };
+        // The waits for a member and for the disk can add up to more than that.
+        timeout_at(self.deadline, leave).await.unwrap_or_else(|_elapsed| {
+            tracing::warn!("The disk is too slow: the latest state is not saved");
+            Ok(())
+        })
+    }
 }
 
 /// Starts the agent. Returns `None` if a signal comes first.
@@ -177,9 +198,10 @@ async fn start_until_signal(
         started = &mut start => return started.map(Some),
         signal = signals.next_stop() => signal,
     };
+    let stop = Stop::after(signal, settings.away_on_stop);
     // The agent runs before its thread reports that, so the others may list it already.
     if let Ok(Ok((_server, mut agent))) = tokio::time::timeout(STARTING_MAX, start).await {
-        let left = leave(&mut agent, signal, signals, settings.away_on_stop).await;
+        let left = stop.carry_out(&mut agent, signals).await;
         return left.map(|()| None).map_err(|error| Exit::Failed(error.to_string()));
     }
     let state_dir = settings.options.state_dir.as_ref().map(|dir| display(dir.display()));

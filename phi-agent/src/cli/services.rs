@@ -8,7 +8,9 @@ use super::exit::{self, Exit};
 use super::{SocketArg, available, connect, formats};
 use crate::api::client::ApiClient;
 use crate::api::own::SelfView;
-use crate::diagnosis::services::{advice, incomplete, maintenance_end, notes, unchecked};
+use crate::diagnosis::services::{
+    advice, incomplete, last_success, maintenance_end, notes, unchecked,
+};
 use crate::diagnosis::words::{coarse, date, exact_time, level, time};
 use crate::services::verdict::{Question, Who};
 use crate::services::{ServiceReason, ServiceState};
@@ -203,6 +205,7 @@ fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
         format!("{}  {} since {since} ({age})\n", it.title(), state(it)),
         format!("Why   {}{phi}", it.story()),
     ];
+    lines.extend(last_success(it).map(|last| format!("Last  success: {last}")));
     let awaited = if it.is_declared_job() { "a successful run" } else { "its next heartbeat" };
     lines.extend(it.due.iter().map(|due| format!("Due   {awaited}, by {}", date(due))));
     lines.extend(maintenance_end(it).map(|end| format!("Ends  its maintenance, by {end}")));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::problem::{Kind, Problem};
 use super::status::Status;
-use super::words::{few, time};
+use super::words::{date, few, time};
 use crate::services::{ServiceReason, ServiceState};
 use crate::views::check_hint::CheckHint;
 use crate::views::own::{MajorityView, SelfView};
@@ -65,6 +65,15 @@ pub(crate) fn maintenance_end(service: &ServiceView) -> Option<String> {
     Some(time(service.back_by.as_ref()?, service.back_within_s?))
 }
 
+/// Returns when a declared job on this host last succeeded, in words.
+pub(crate) fn last_success(job: &ServiceView) -> Option<String> {
+    Some(match (&job.last_success, job.last_success_known?) {
+        (Some(time), _) => date(time),
+        (None, true) => "none yet".to_owned(),
+        (None, false) => "not known".to_owned(),
+    })
+}
+
 pub(super) fn problem(it: &ServiceView) -> Option<Problem> {
     let is_unwatched = matches!(it.reason, ServiceReason::Unreported | ServiceReason::DeadlineLost);
     let unwatched = is_unwatched.then_some(Kind::ServiceUnwatched);
@@ -98,6 +107,8 @@ pub(crate) fn advice(it: &ServiceView) -> String {
     };
     let name =
         if service.as_str().starts_with('-') { format!("/{service}") } else { service.to_string() };
+    // Next to a standby that has been promoted, a restart makes a second primary.
+    let restart = format!("restart it on {member}, unless a standby has replaced it");
     let is_of_host =
         it.state == ServiceState::Unknown || it.reason == ServiceReason::HostUnreachable;
     match (it.reason, is_of_host) {
@@ -134,27 +145,27 @@ pub(crate) fn advice(it: &ServiceView) -> String {
                  and see whether the agent has run out of open files"
             ),
             Some(CheckHint::OtherListener(ip)) => format!(
-                "restart it on {member}; if the socket at {ip} is the server itself, and not the \
+                "{restart}; if the socket at {ip} is the server itself, and not the \
                  proxy of a container, add `address = \"{ip}\"` to its settings there, and reload"
             ),
             None => format!(
-                "restart it on {member}; if it is gone for good, remove it from the settings \
-                 there, and reload"
+                "{restart}; if it is gone for good, remove it from the settings there, and reload"
             ),
         },
-        // An older agent does not say whether it or `phi beat` runs the check.
+        // A check command can test anything, even a server on another host.
         (ServiceReason::CheckFailed | ServiceReason::CheckTimeout, false) => format!(
-            "restart it on {member}; if it is gone for good, remove it from the settings there, \
-             or, if they do not declare it, run: phi beat {name} --forget"
+            "see on {member} why its check fails; if a server has stopped, restart that server, \
+             unless a standby has replaced it. If the service is gone for good, end its \
+             `phi beat` there, and run: phi beat {name} --forget"
         ),
         // It may be a job, for which a restart means nothing. Other hosts cannot tell.
         (ServiceReason::Silent | ServiceReason::Overdue, false) => format!(
             "see on {member} whether it hangs, has failed or did not start; if it is gone for \
              good, run there: phi beat {name} --forget"
         ),
-        (_, false) => format!(
-            "restart it on {member}; if it is gone for good, run there: phi beat {name} --forget"
-        ),
+        (_, false) => {
+            format!("{restart}; if it is gone for good, run there: phi beat {name} --forget")
+        }
     }
 }
 
@@ -232,6 +243,24 @@ mod tests {
     use serde_json::{from_value, json};
 
     use super::*;
+
+    #[test]
+    fn no_advice_is_a_plain_restart_or_the_restart_of_a_check() {
+        for reason in ["failed", "exited", "killed", "check-failed", "check-timeout", "port-closed"]
+        {
+            for (declared, failed) in [(false, false), (false, true), (true, false), (true, true)] {
+                let service = json!({
+                    "member": "db1", "id": "1", "addr": "192.0.2.1:1", "service": "pg", "port": 1,
+                    "state": "down", "reason": reason, "why": "", "since": "", "state_age_s": 0,
+                    "host_check": true, "declared": declared, "failed": failed,
+                });
+                let advice = advice(&from_value(service).unwrap());
+                assert!(advice.contains("unless a standby has replaced it"), "{advice}");
+                let is_command = reason.starts_with("check") && !declared;
+                assert_eq!(advice.contains("restart it"), !is_command, "{advice}");
+            }
+        }
+    }
 
     #[test]
     fn only_a_service_that_is_missed_counts_as_in_maintenance() {

@@ -6,12 +6,14 @@ use std::net::{IpAddr, SocketAddr};
 use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::value::{MonoNs, seconds, wall, wall_after, with_id};
+use super::value::{MonoNs, seconds, wall, wall_after, wall_at, with_id};
 use super::view::MembersView;
 use crate::driver::{ServiceSnapshot, finite};
 use crate::ident::Name;
 use crate::services::verdict::{Ground, Question, Verdict, Who};
-use crate::services::{Exclusion, ServiceEvent, ServiceObservation, ServiceReason, ServiceState};
+use crate::services::{
+    Exclusion, LastSuccess, ServiceEvent, ServiceObservation, ServiceReason, ServiceState,
+};
 
 /// `GET /v1/services`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -84,9 +86,15 @@ pub(crate) struct ServiceView {
     /// Whether it is up, but its port refuses connections.
     #[serde(default)]
     pub(crate) port_refuses: bool,
-    /// When its next heartbeat is overdue, if it is a job on this host.
+    /// When its next heartbeat is overdue, or was, if it is a job on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) due: Option<String>,
+    /// When it last succeeded, if it is a declared job on this host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) last_success: Option<String>,
+    /// For such a job without that time: whether it has never succeeded, or that is not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) last_success_known: Option<bool>,
     /// Whether another member has the name of its member. See [`ServicesView::with_namesakes`].
     #[serde(skip)]
     has_namesake: bool,
@@ -216,6 +224,11 @@ impl Default for ServicesView {
 
 impl ServiceView {
     fn new(it: &ServiceObservation, now: Timestamp) -> Self {
+        let last_success = it.job_times.map(|times| times.last_success);
+        let due = match it.job_times {
+            Some(times) => times.due_ms.and_then(wall_at),
+            None => it.due_at.map(|at| wall_after(now, at - now)),
+        };
         Self {
             member: it.member.clone(),
             id: it.id.to_string(),
@@ -242,7 +255,9 @@ impl ServiceView {
             check_refused: it.refuses_check,
             flaps: it.flaps(),
             port_refuses: it.is_port_closed(),
-            due: it.due_at.map(|at| wall_after(now, at - now)),
+            due,
+            last_success: last_success.and_then(LastSuccess::unix_ms).and_then(wall_at),
+            last_success_known: last_success.map(|last| last != LastSuccess::Unknown),
             has_namesake: false,
         }
     }
@@ -309,10 +324,10 @@ impl ServiceView {
     }
 }
 
-/// Returns the reason in words. Some mean another thing for a declared job, which has no port.
+/// Returns the reason in words. Some mean another thing for a declared job.
 #[expect(clippy::wildcard_enum_match_arm, reason = "all others have the usual words")]
 fn why(service: &ServiceObservation) -> String {
-    let is_job = service.is_declared && service.port.is_none();
+    let is_job = service.is_job();
     match service.reason {
         ServiceReason::Starting if is_job => "it has not run yet".to_owned(),
         ServiceReason::Alive if is_job => "its last run succeeded".to_owned(),

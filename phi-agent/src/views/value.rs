@@ -69,6 +69,12 @@ pub(crate) fn wall_after(then: Timestamp, left: Duration) -> String {
     humantime::format_rfc3339_millis(wall).to_string()
 }
 
+/// Returns a Unix time (ms) in the same form, unless it is beyond any calendar.
+pub(crate) fn wall_at(unix_ms: u64) -> Option<String> {
+    let time = jiff::Timestamp::from_millisecond(unix_ms.try_into().ok()?).ok()?;
+    Some(format!("{time:.3}"))
+}
+
 /// Returns `length` in seconds, rounded to microseconds, because more digits are only noise.
 pub(crate) fn seconds(length: Duration) -> f64 {
     (length.as_secs_f64() * 1e6).round() / 1e6

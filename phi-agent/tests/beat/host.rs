@@ -131,13 +131,18 @@ impl Host {
         }
     }
 
+    /// Returns the body of the agent's answer to a request for `path`.
+    pub(crate) fn get(&self, path: &str) -> String {
+        let mut stream = std::os::unix::net::UnixStream::connect(self.socket()).expect("it runs");
+        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).expect("it reads");
+        let answer = std::io::read_to_string(stream).expect("text");
+        answer.split_once("\r\n\r\n").expect("a body").1.to_owned()
+    }
+
     /// Returns the states that `job` has had, without `unknown`.
     pub(crate) fn history(&self) -> Vec<String> {
-        let mut stream = std::os::unix::net::UnixStream::connect(self.socket()).expect("it runs");
-        stream.write_all(b"GET /v1/services?history=true HTTP/1.0\r\n\r\n").expect("it reads");
-        let answer = std::io::read_to_string(stream).expect("text");
         let all: Value =
-            serde_json::from_str(answer.split_once("\r\n\r\n").expect("a body").1).expect("JSON");
+            serde_json::from_str(&self.get("/v1/services?history=true")).expect("JSON");
         let events = all.get("events").and_then(Value::as_array).expect("a list").iter();
         let states = events.filter_map(|it| it.get("state")?.as_str().map(str::to_owned));
         let mut states: Vec<_> = states.filter(|state| state != "unknown").collect();

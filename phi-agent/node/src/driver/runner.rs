@@ -1,5 +1,6 @@
 //! The loop of an agent: waits for something to happen, reads the network, and drives the core.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -154,8 +155,8 @@ impl Runner {
                  down, and its services as failed"
             );
         }
-        let has_maintenance = self.engine.services().registry.has_announced();
-        let is_saved = self.outputs.state_writer.finish(has_maintenance).await;
+        let awaits_services = self.engine.waits_for_confirmation();
+        let is_saved = self.outputs.state_writer.finish(awaits_services).await;
         self.departure.send_replace(Departure {
             confirmation: self.engine.node().confirmation(),
             is_maintenance_kept: is_saved || !self.engine.needs_disk(),
@@ -297,6 +298,7 @@ impl Runner {
         Observation {
             members: MemberObservation::all(node, own.as_of),
             services: self.engine.services().board.listing().rated(node, own.as_of),
+            jobs: self.engine.services().registry.job_times(),
             findings: self.engine.findings().findings(),
             ..own
         }
@@ -334,6 +336,7 @@ impl Runner {
             },
             members: Vec::new(),
             services: Listing::default(),
+            jobs: BTreeMap::new(),
             findings: Vec::new(),
         }
     }

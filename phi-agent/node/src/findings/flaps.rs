@@ -179,7 +179,8 @@ impl Flaps {
         let key = (service.id, service.name.clone());
         if service.state == ServiceState::Up {
             self.services.entry(key).and_modify(|it| it.set_failing(false));
-        } else if service.reason == ServiceReason::Removed {
+        } else if service.reason == ServiceReason::Removed || service.is_job() {
+            // A success clears the alarm of a job, however many runs have failed before.
             self.services.remove(&key);
         } else if self.services.len() >= SERVICES_MAX && !self.services.contains_key(&key) {
             // There is no room.
@@ -282,6 +283,10 @@ mod tests {
     }
 
     fn flaps_after(rounds: usize, round: &[(ServiceReason, bool)]) -> bool {
+        flaps_as(false, rounds, round)
+    }
+
+    fn flaps_as(is_job: bool, rounds: usize, round: &[(ServiceReason, bool)]) -> bool {
         let (mut net, mut flaps) = (Net::agents(3, |_| true), Flaps::default());
         let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
         let steps = [(ServiceReason::Alive, false)].iter().chain(round);
@@ -291,6 +296,7 @@ mod tests {
             net.report(1, reason);
             let service = &mut net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0];
             (service.failed, service.changes) = (Some(failed), changes);
+            service.is_declared = is_job;
             net.run_ms(5_000);
             for event in layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now) {
                 flaps.on_service(&event.service, event.at);
@@ -298,6 +304,11 @@ mod tests {
             flaps.expire(net.now);
         }
         flaps.services(net.now).next().is_some()
+    }
+
+    #[test]
+    fn a_job_never_flaps() {
+        assert!(!flaps_as(true, 3, &[(ServiceReason::Exited, true)]));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use phi_core::{Phi, Timestamp};
 
 use super::exclusion::Exclusion;
 use super::failure;
+use super::job_times::JobTimes;
 use super::reading::{changes_at, services_of};
 use super::removed::{Instance, Removed};
 use super::route::{Facts, Reserve};
@@ -66,6 +67,9 @@ pub struct ServiceObservation {
     /// Whether the server has refused its check. It runs then, and the check may be wrong.
     #[doc(hidden)]
     pub refuses_check: bool,
+    /// Its last success and its deadline, if it is a declared job on this host.
+    #[doc(hidden)]
+    pub job_times: Option<JobTimes>,
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
     /// The reason in its record. A doubt about its agent can replace that in `reason`.
@@ -292,6 +296,13 @@ impl ServiceObservation {
         self.other_ip.unwrap_or_else(|| member.ip())
     }
 
+    /// Returns whether the settings of its agent declare it as a job.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_job(&self) -> bool {
+        self.is_declared && self.port.is_none()
+    }
+
     /// Returns whether it needs attention.
     #[doc(hidden)]
     #[must_use]
@@ -438,6 +449,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         host_check,
         phi: None,
         due_at: None,
+        job_times: None,
         failed: it.failed == Some(true),
         maintenance: is_away || it.reason == ServiceReason::Maintenance,
         message: Some(it.message).filter(|it| !it.is_empty()),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use phi_core::{Phi, Timestamp};
 
 use super::check::Declared;
-use super::failure::{self, Evidence};
+use super::failure;
 use super::freshness::Freshness;
 use super::job::DeclaredJob;
 use super::last_record::may_be_up;
@@ -72,7 +72,9 @@ impl Entry {
     /// Restores a service of an earlier process, unless its interval is illegal.
     pub(super) fn restore(saved: &Saved, calendar: Calendar) -> Option<Self> {
         let had_maintenance = saved.back_by_ms.is_some() || saved.reboot.is_some();
-        let had_alarm = saved.reason.is_some() && !had_maintenance;
+        // Only a success clears the alarm of a job. A maintenance on the disk still hides it.
+        let was_down = saved.reason.is_some_and(|reason| reason.state() == ServiceState::Down);
+        let had_alarm = saved.reason.is_some() && !had_maintenance || saved.job && was_down;
         Some(Self {
             first_alarm: if had_alarm { FirstAlarm::Past } else { FirstAlarm::MayCome },
             uid: saved.uid,
@@ -119,8 +121,8 @@ impl Entry {
     }
 
     /// Waits for the runs of `job` from now on.
-    pub(super) fn declare_job(&mut self, job: &DeclaredJob, now: Timestamp) {
-        self.watch.declare_job(job, now);
+    pub(super) fn declare_job(&mut self, job: &DeclaredJob, calendar: Calendar) {
+        self.watch.declare_job(job, calendar);
         self.uid = job.uid;
     }
 
@@ -171,12 +173,7 @@ impl Entry {
         };
         let planned = Some(own).filter(|own| in_maintenance && failure::has_ended(*own));
         let code = self.watch.said().code_of(reason);
-        // The neighbours may know of a maintenance that the disk has lost.
-        let evidence = if freshness.joining_since.is_some() {
-            Evidence::Outdated
-        } else {
-            self.watch.evidence(blames_silence, freshness, now)
-        };
+        let evidence = self.watch.evidence(blames_silence, freshness, now);
         let failed = failure::of_service(reason, evidence);
         // A declared service is starting until its first check has ended.
         let is_unchecked = own == ServiceReason::Starting && self.is_checked();
@@ -244,7 +241,7 @@ impl Entry {
     }
 
     pub(super) fn maintenance_ends(&self) -> Option<Timestamp> {
-        self.maintenance.ends_at(self.watch.is_on_time(), self.watch.grace())
+        self.maintenance.ends_at(self.watch.is_missing(), self.watch.grace())
     }
 
     /// Returns the rest of its maintenance (s), or 0.

@@ -19,6 +19,8 @@ pub(super) enum Evidence<'a> {
     Reporter { says_failed: bool },
     /// It sends its own heartbeats.
     Heartbeats { says_failed: bool, have_stopped: bool },
+    /// It is a declared job, whose run has failed, or whose agent has seen its deadline pass.
+    Runs { has_failed: bool },
     /// Its `phi beat` is lost after the report `last`, and its agent tries its port.
     Port { last: ServiceReason, has_closed: bool },
     /// Its agent is absent after the record `last`, and witnesses try its host and its port.
@@ -45,6 +47,7 @@ pub(super) fn of_service(reason: ServiceReason, evidence: Evidence<'_>) -> Optio
         Evidence::Check { is_confirmed, warms_up } => is_confirmed && !warms_up,
         // Its own heartbeats.
         Evidence::Heartbeats { says_failed, have_stopped } => says_failed || have_stopped,
+        Evidence::Runs { has_failed } => has_failed,
         // A planned end is no failure, whatever happens to the host later.
         Evidence::Witnesses { last, .. } if has_ended(last.reason) => false,
         Evidence::Witnesses { results, .. } if !results.has_details() => return None,

@@ -30,6 +30,9 @@ impl Flapping {
         if self.ends_at().is_some_and(|at| now >= at) {
             self.flaps = false;
         }
+        if written.is_job() {
+            return Self::NEVER; // each success clears its alarm
+        }
         if written.reason == Alive || written.was_up {
             self.up_since.get_or_insert(now);
             return self;
@@ -78,6 +81,16 @@ mod tests {
             assert!(flapping_seconds(reason, &[1, 3, 61]).is_empty());
             assert!(flapping_seconds(reason, &[1, 2, 3, 4, 5, 9]).is_empty());
         }
+    }
+
+    #[test]
+    fn a_job_never_flaps() {
+        let mut flapping = Flapping::NEVER;
+        for reason in [Alive, Exited].into_iter().cycle().take(20) {
+            let job = Service { is_declared: true, ..Service::new("job".parse().unwrap(), reason) };
+            flapping = flapping.after(&job, Timestamp::ORIGIN);
+        }
+        assert!(!flapping.flaps());
     }
 
     #[test]

@@ -74,6 +74,7 @@ impl Layer {
     /// may have to change.
     pub(crate) fn judge(&mut self, node: &mut Node, at: Calendar) -> bool {
         let now = at.now;
+        self.registry.calendar = at;
         // A process can take a later start, and readers expect each start to count from 0.
         if self.start != node.incarnation().start {
             self.start = node.incarnation().start;

@@ -180,10 +180,10 @@ impl Maintenance {
         self.wait.take_if(|it| now >= it.ends_at(grace));
     }
 
-    /// Returns when the maintenance ends, if the service is in one. A reboot hides no service that
-    /// `is_up`, such as a job that is not due.
-    pub(super) fn ends_at(&self, is_up: bool, grace: Option<Duration>) -> Option<Timestamp> {
-        let wait = self.wait.filter(|_| self.is_awaited() && !is_up);
+    /// Returns when the maintenance ends, if the service is in one. A reboot hides only a service
+    /// that `is_missing`, and so no job that is not due.
+    pub(super) fn ends_at(&self, is_missing: bool, grace: Option<Duration>) -> Option<Timestamp> {
+        let wait = self.wait.filter(|_| self.is_awaited() && is_missing);
         self.back_by.max(wait.map(|it| it.ends_at(grace)))
     }
 

@@ -18,6 +18,7 @@ mod freshness;
 mod ground;
 mod http;
 mod job;
+mod job_times;
 mod last_record;
 mod layer;
 mod listeners;
@@ -55,6 +56,8 @@ pub use exclusion::Exclusion;
 pub use http::{HttpCheck, HttpHeader, HttpServer};
 #[doc(hidden)]
 pub use job::{DeclaredJob, JOB_EVERY_MIN, TakenAs};
+#[doc(hidden)]
+pub use job_times::{JobTimes, LastSuccess};
 pub(crate) use layer::Layer;
 pub(crate) use listeners::Listeners;
 pub(crate) use plan::{Choice, ConnectProbe, Plan, Sighting};

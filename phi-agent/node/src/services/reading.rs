@@ -17,7 +17,6 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
     let records = node.records();
     let Some(record) = records.get(id) else { return Vec::new() };
     let (written, member) = (&record.body.content.services, node.member(id));
-    // Why the record cannot be taken at its word. The own one always can.
     let doubt = member.and_then(|member| match member.state.liveness {
         _ if node.standing().0 != Standing::Connected => Some(CutOff),
         // A member that was in doubt or gone may have changed meanwhile. One that has only taken a
@@ -30,37 +29,31 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         Liveness::Away | Liveness::Down => Some(AgentAbsent),
     });
     let absent = member.filter(|_| doubt == Some(AgentAbsent) && !written.is_empty());
-    let results = absent.map(|member| CheckResults::of(member, records));
+    let host = Host {
+        doubt,
+        results: absent.map(|member| CheckResults::of(member, records)),
+        is_away: absent.is_some_and(|member| member.state.liveness == Liveness::Away),
+        is_in_maintenance: records.is_in_maintenance(id),
+        may_be_gone: member.is_some_and(|member| may_be_gone(member, node)),
+    };
     let is_current =
         node.may_judge() && (member.is_none() || now >= Readiness::for_failures_from(node));
-    // A node that was cut off may hold the last record of a member that is long gone.
-    let may_be_old = member.is_some_and(|it| may_be_gone(it, node));
     let read = |last: &Service| {
         // If its agent is absent when a maintenance ends, what lay beneath that counts again.
-        let reason = last.planned.filter(|_| results.is_some()).unwrap_or(last.reason);
+        let reason = last.planned.filter(|_| absent.is_some()).unwrap_or(last.reason);
         let last = &Service { reason, ..last.clone() };
-        let (reason, evidence) = match (doubt, &results) {
-            (None, _) if last.failed == Some(true) && may_be_old => {
-                (last.reason, Evidence::Nothing)
-            }
-            (None, _) => (last.reason, Evidence::Published(last.failed)),
-            // An absent agent cannot end the maintenance of a service, so each reader does.
-            (_, Some(_)) if record.maintenance_ends(last) > Some(now) => {
-                (Maintenance, Evidence::Maintenance)
-            }
-            (_, Some(results)) if records.is_in_maintenance(id) => {
-                (without_agent(last, results), Evidence::Maintenance)
-            }
-            (_, Some(results)) => {
-                (without_agent(last, results), Evidence::Witnesses { last, results })
-            }
-            (Some(AgentLeft), None) if last.reason == Ended => (Ended, Evidence::Nothing),
-            (Some(doubt), None) => (doubt, Evidence::Nothing),
+        // An absent agent cannot end the maintenance of a service, so each reader does.
+        let (reason, evidence) = if absent.is_some() && record.maintenance_ends(last) > Some(now) {
+            (Maintenance, Evidence::Maintenance)
+        } else if last.is_job() {
+            host.read_job(last)
+        } else {
+            host.read_server(last)
         };
         let evidence = if is_current { evidence } else { Evidence::Nothing };
         let mut service =
             Service { reason, failed: failure::of_service(reason, evidence), ..last.clone() };
-        if doubt.is_some() {
+        if doubt.is_some() && reason != last.reason {
             // These explain the old reason.
             service.code = 0;
             service.message.clear();
@@ -69,6 +62,59 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         service
     };
     written.iter().map(read).collect()
+}
+
+/// What a reader knows of the member that has written a record.
+#[derive(Debug)]
+struct Host<'a> {
+    /// Why the record cannot be taken at its word. The own one always can.
+    doubt: Option<ServiceReason>,
+    /// What the witnesses have found, if the agent is away or down.
+    results: Option<CheckResults<'a>>,
+    /// Whether the agent has announced a restart, and still has time to return.
+    is_away: bool,
+    is_in_maintenance: bool,
+    /// A reader that was cut off may hold the last record of a member that is long gone.
+    may_be_gone: bool,
+}
+
+impl Host<'_> {
+    /// A server must work at each moment, so any doubt about its host is one about the server.
+    fn read_server<'a>(&'a self, last: &'a Service) -> (ServiceReason, Evidence<'a>) {
+        match (self.doubt, &self.results) {
+            (None, _) if last.failed == Some(true) && self.may_be_gone => {
+                (last.reason, Evidence::Nothing)
+            }
+            (None, _) => (last.reason, Evidence::Published(last.failed)),
+            (_, Some(results)) if self.is_in_maintenance => {
+                (without_agent(last, results), Evidence::Maintenance)
+            }
+            (_, Some(results)) => {
+                (without_agent(last, results), Evidence::Witnesses { last, results })
+            }
+            (Some(AgentLeft), None) if last.reason == Ended => (Ended, Evidence::Nothing),
+            (Some(doubt), None) => (doubt, Evidence::Nothing),
+        }
+    }
+
+    /// A job needs its host only by its deadline, and only a success clears its alarm.
+    fn read_job<'a>(&'a self, last: &'a Service) -> (ServiceReason, Evidence<'a>) {
+        match (self.doubt, &self.results) {
+            (None, _) => (last.reason, Evidence::Published(last.failed)),
+            // A reader that is cut off may have missed any number of runs, and a host that has left
+            // runs no more jobs.
+            (Some(doubt @ (CutOff | AgentLeft)), _) => (doubt, Evidence::Nothing),
+            _ if self.is_in_maintenance => (AgentAbsent, Evidence::Maintenance),
+            _ if last.has_job_alarm() => (last.reason, Evidence::Published(last.failed)),
+            _ if self.is_away => (AgentAbsent, Evidence::Runs { has_failed: false }),
+            (_, Some(results)) => {
+                let reason =
+                    if results.is_unreachable(None) { HostUnreachable } else { AgentAbsent };
+                (reason, Evidence::Witnesses { last, results })
+            }
+            (Some(doubt), None) => (doubt, Evidence::Nothing),
+        }
+    }
 }
 
 /// Returns when time alone next changes what [`services_of`] says.

@@ -10,6 +10,7 @@ use super::check::{CheckId, Checked, Declared, OwnCheck};
 use super::entry::Entry;
 use super::freshness::Freshness;
 use super::job::{DeclaredJob, TakenAs};
+use super::job_times::JobTimes;
 use super::last_record::{self, LastRecord};
 use super::report::{Beat, EVERY_USUAL, Reporter, ServiceError, Source};
 use super::saved::{BootId, Calendar, Saved};
@@ -49,6 +50,8 @@ pub(crate) struct Registry {
     pub(super) blames_silence: bool,
     /// The present boot of this host, where the system tells.
     pub(crate) boot: Option<BootId>,
+    /// The latest reading of both clocks.
+    pub(super) calendar: Calendar,
     /// The checks to make.
     checks: Vec<OwnCheck>,
     last_check_number: u64,
@@ -124,6 +127,7 @@ impl Registry {
 
     /// Converts the deadlines from the disk again, because the wall clock has been set.
     pub(crate) fn on_clock_set(&mut self, calendar: Calendar) {
+        self.calendar = calendar;
         for entry in self.entries.values_mut() {
             entry.on_clock_set(calendar);
         }
@@ -150,6 +154,7 @@ impl Registry {
         self.credit_stall(now);
         let uid = beat.uid;
         let stamp = self.freshness.stamp();
+        let calendar = self.calendar.advanced_to(now);
         self.entry(&beat.name, uid, beat.every.unwrap_or(EVERY_USUAL), now)?;
         let entry = match self.taken_as(&beat.name) {
             TakenAs::Job => self.owned(&beat.name, uid)?,
@@ -169,7 +174,7 @@ impl Registry {
         // The settings decide who owns a declared job.
         let is_reporter = matches!(beat.source, Source::Reporter(_));
         let is_taken = entry.uid == NOBODY || is_reporter && !entry.is_job();
-        let must_save = entry.watch.on_report(beat, stamp, now)?;
+        let must_save = entry.watch.on_report(beat, stamp, calendar)?;
         let is_handed_over = is_taken && entry.uid != uid;
         if is_handed_over {
             entry.uid = uid;
@@ -213,13 +218,14 @@ impl Registry {
         // Those that exist go first, so that none of them is dropped to make room for another.
         let (known, new): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|it| self.entries.contains_key(it.name()));
+        let calendar = self.calendar.advanced_to(now);
         let mut result = Ok(());
         for declaration in known.into_iter().chain(new) {
             // The settings get room with the rights of root.
             let entry = self.entry(declaration.name(), ROOT, EVERY_USUAL, now);
             let done = entry.map(|entry| match declaration {
                 Declaration::Server(server) => entry.declare(server, uid, now),
-                Declaration::Job(job) => entry.declare_job(job, now),
+                Declaration::Job(job) => entry.declare_job(job, calendar),
             });
             result = result.and(done);
         }
@@ -354,7 +360,17 @@ impl Registry {
         self.entries.iter().filter_map(|(name, job)| Some((name.clone(), job.due_at()?))).collect()
     }
 
+    /// Returns the last success and the deadline of each declared job.
+    pub(crate) fn job_times(&self) -> BTreeMap<Name, JobTimes> {
+        let times = |(name, entry): (&Name, &Entry)| {
+            let Watch::Job(job) = &entry.watch else { return None };
+            Some((name.clone(), job.times(self.calendar)))
+        };
+        self.entries.iter().filter_map(times).collect()
+    }
+
     fn add(&mut self, saved: Vec<Saved>, calendar: Calendar) {
+        self.calendar = calendar;
         for saved in saved {
             let name = saved.name.clone();
             if self.entries.len() < SERVICES_MAX && !self.entries.contains_key(&name) {

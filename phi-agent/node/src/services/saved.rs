@@ -7,6 +7,7 @@ use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::address::Whereabouts;
+use super::job_times::LastSuccess;
 use super::report::{EVERY_USUAL, Reporter, TIME_MAX};
 use crate::ident::Name;
 use crate::wire::service::ServiceReason;
@@ -65,6 +66,12 @@ pub(crate) struct Saved {
     /// The same for a job. Version 0.11.0 drops what is `declared`, but continues this job.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) job: bool,
+    /// Whether the alarm of that job is evidence of a failure. Version 0.12.0 did not save this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) failed: Option<bool>,
+    /// The last success of that job. Version 0.12.0 did not save this either.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) last_success: Option<LastSuccess>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reboot: Option<SavedReboot>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -121,7 +128,7 @@ pub(super) struct SavedReboot {
 }
 
 /// One instant on both clocks. Deadlines on the disk need the wall clock, which outlasts a reboot.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Calendar {
     pub(crate) now: Timestamp,
     pub(crate) unix: Duration,
@@ -207,6 +214,8 @@ impl Saved {
             warms_up_ms: None,
             declared: false,
             job: false,
+            failed: None,
+            last_success: None,
             reboot: None,
             passed: None,
             fallback: false,
@@ -258,6 +267,12 @@ impl Calendar {
 
     pub(super) fn unix_ms(self, at: Timestamp) -> u64 {
         self.advanced_to(at).unix.as_millis().try_into().unwrap_or(u64::MAX)
+    }
+
+    /// The same for a time that may be past, where [`unix_ms`](Self::unix_ms) gives the present.
+    pub(super) fn past_unix_ms(self, at: Timestamp) -> u64 {
+        let unix = self.unix.saturating_sub(self.now - at);
+        unix.as_millis().try_into().unwrap_or(u64::MAX)
     }
 
     /// Returns a saved time, but none before now or after `longest`: the clock may have been set.

@@ -648,6 +648,30 @@ mod tests {
         contents
     }
 
+    /// Method: the first record has services of each kind. The others are those of witnesses, after
+    /// the agent of a member with a port was killed.
+    #[test]
+    fn records_of_9c39669_are_understood() {
+        use ServiceReason::{Alive, Exited, Maintenance, Starting};
+
+        let contents = captured(include_str!("../../../tests/released/9c39669/records.txt"));
+        let own = &contents[0];
+        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.12.0");
+        let find = |name| own.services.iter().find(|it| it.name.as_str() == name).unwrap();
+        let jobs = own.services.iter().filter(|service| service.is_job());
+        let jobs = jobs.map(|job| (job.name.as_str(), job.reason, job.code));
+        assert!(jobs.eq([("backup", Alive, 0), ("failing", Exited, 3), ("new", Starting, 0)]));
+        let (sick, local, locked) = (find("sick"), find("local"), find("locked"));
+        assert_eq!((sick.failed, sick.message.as_str()), (Some(true), "GET /: status 503"));
+        assert_eq!((local.place, local.port), (Place::Loopback, NonZeroU16::new(8082)));
+        assert_eq!((locked.refuses_check, locked.failed), (true, Some(false)));
+        assert!(sick.is_fallback && find("drains").is_port_closed);
+        assert!(find("repaired").reason == Maintenance && find("repaired").maintenance_s > 3_500);
+        let mut trials = contents.iter().flat_map(|content| &content.trials);
+        assert!(trials.any(|trial| trial.host == Outcome::Answers));
+        assert!(contents.iter().any(|content| !content.reaches.is_empty()));
+    }
+
     /// Method: the agent has just restarted. The other datagrams have doubts, warnings and
     /// all-clears, which must encode to the same bytes.
     #[test]

@@ -171,6 +171,16 @@ impl Service {
         }
     }
 
+    /// Returns whether the settings declare it as a job. Each declared server has a port.
+    pub(crate) const fn is_job(&self) -> bool {
+        self.is_declared && self.port.is_none()
+    }
+
+    /// Returns whether it is a job whose run has failed or is overdue.
+    pub(crate) const fn has_job_alarm(&self) -> bool {
+        self.is_job() && matches!(self.reason.state(), ServiceState::Down)
+    }
+
     /// Returns the port that witnesses try. They connect only to the member's address, where
     /// another server may have the port of a service that listens elsewhere.
     pub(crate) fn witnessed_port(&self) -> Option<NonZeroU16> {

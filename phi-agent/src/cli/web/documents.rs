@@ -11,7 +11,7 @@ use crate::api::own::SelfView;
 use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::api::view::{MemberView, MembersView};
-use crate::diagnosis::services::{IN_MAINTENANCE, incomplete, maintenance_end};
+use crate::diagnosis::services::{IN_MAINTENANCE, incomplete, last_success, maintenance_end};
 use crate::diagnosis::{Bearing, MemberReport, Problem, Status, is_about, words};
 use crate::ident::Name;
 use crate::proto::Liveness;
@@ -171,8 +171,8 @@ impl Snapshot {
             bearing.on_link(member).map(|it| it.map(|it| format!("{} {}", it.subject, it.title)));
         let entries = self.entries(Some(member));
         let services = self.services.services.iter().filter(|it| it.id == member.id);
-        let services =
-            services.map(|it| service_entry(it, words::time(&it.since, it.state_age_s))).collect();
+        let since = |it: &ServiceView| format!("since {}", words::time(&it.since, it.state_age_s));
+        let services = services.map(|it| service_entry(it, since(it))).collect();
         json(&Detail {
             member,
             report,
@@ -298,7 +298,10 @@ fn why(service: &ServiceView) -> Option<String> {
         service.remark()
     };
     let end = maintenance_end(service).map(|end| format!("ends by {end}"));
-    let parts: Vec<String> = end.into_iter().chain(reason).collect();
+    let last = last_success(service).map(|last| format!("last success: {last}"));
+    let due = service.due.as_ref().filter(|_| service.is_declared_job());
+    let due = due.map(|due| format!("due by {}", words::date(due)));
+    let parts: Vec<String> = [end, reason, last, due].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 

@@ -1,6 +1,6 @@
 //! A copy of everything that a node sees at one instant, for other tasks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::proto::{
     Config, Extension, Fault, Liveness, Majority, Member, Node, Patience, RecentWarnings, Standing,
     State, Stats, Suspicion, UnknownKey, Watch,
 };
-use crate::services::Listing;
+use crate::services::{JobTimes, Listing};
 use crate::wire::{Cause, Labels, Refusal, Values};
 
 /// Everything that a node sees at one instant.
@@ -33,6 +33,9 @@ pub struct Observation {
     pub members: Vec<MemberObservation>,
     #[doc(hidden)]
     pub services: Listing,
+    /// The declared jobs of this host.
+    #[doc(hidden)]
+    pub jobs: BTreeMap<Name, JobTimes>,
     #[doc(hidden)]
     pub findings: Vec<Finding>,
 }

@@ -13,7 +13,7 @@ use crate::driver::network::interfaces;
 use crate::engine::{Engine, Stale};
 use crate::ident::{Name, NodeId};
 use crate::proto::Node;
-use crate::services::{Listing, ServiceEvent, ServiceObservation};
+use crate::services::{JobTimes, Listing, ServiceEvent, ServiceObservation};
 use crate::wire::Labels;
 
 /// A member that is up or suspect. The local agent is one, too.
@@ -49,6 +49,7 @@ pub struct ServiceSnapshot {
     own: (NodeId, SocketAddr),
     levels: BTreeMap<Name, Phi>,
     job_deadlines: BTreeMap<Name, Timestamp>,
+    job_times: BTreeMap<Name, JobTimes>,
     maintenance_ends: BTreeMap<Name, Timestamp>,
 }
 
@@ -67,6 +68,7 @@ impl ServiceSnapshot {
             own: (node.config().identity.id, interfaces::own_addr(node, bound).unwrap_or(bound)),
             levels: services.registry.levels(as_of),
             job_deadlines: services.registry.job_deadlines(),
+            job_times: services.registry.job_times(),
             maintenance_ends: services.registry.maintenance_ends(),
         }
     }
@@ -79,6 +81,7 @@ impl ServiceSnapshot {
         for own in all.iter_mut().filter(|it| it.id == self.own.0) {
             (own.addr, own.phi) = (self.own.1, self.levels.get(&own.name).copied());
             own.due_at = self.job_deadlines.get(&own.name).copied();
+            own.job_times = self.job_times.get(&own.name).copied();
             if own.maintenance {
                 // The record gives only an upper bound.
                 own.back_by = self.maintenance_ends.get(&own.name).copied();

@@ -23,8 +23,9 @@ const LOG_TARGET: &str = "phi_agent::driver::keeper";
 /// The longest wait for the disk when the agent ends.
 const FINISH_MAX: Duration = Duration::from_millis(500);
 
-/// The same if it has announced a maintenance. systemd's watchdog leaves it at least 5 s.
-const MAINTENANCE_MAX: Duration = Duration::from_secs(4);
+/// The same while the disk lacks the services, and so a maintenance or the result of a job.
+/// systemd's watchdog leaves the agent at least 5 s.
+const SERVICES_MAX: Duration = Duration::from_secs(4);
 
 /// The time between two attempts to write to a disk that fails.
 const RETRY: Duration = Duration::from_secs(60);
@@ -109,16 +110,21 @@ impl StateWriter {
 
     /// Returns whether the disk has refused the newest services.
     pub(crate) fn lacks_services(&self) -> bool {
-        self.0.as_ref().is_some_and(|writer| {
-            writer.problem.borrow().is_some()
-                && writer.newest.borrow().services != *writer.services.borrow()
-        })
+        let is_failing = self.0.as_ref().is_some_and(|writer| writer.problem.borrow().is_some());
+        is_failing && self.has_unsaved_services()
     }
 
-    /// Waits until everything is written, but not for long. Returns whether the disk has the
-    /// newest services.
-    pub(crate) async fn finish(self, has_maintenance: bool) -> bool {
-        self.finish_within(if has_maintenance { MAINTENANCE_MAX } else { FINISH_MAX }).await
+    fn has_unsaved_services(&self) -> bool {
+        self.0
+            .as_ref()
+            .is_some_and(|writer| writer.newest.borrow().services != *writer.services.borrow())
+    }
+
+    /// Waits until everything is written, but not for long. An agent that `awaits_services` waits
+    /// longer while those are unsaved. Returns whether the disk has the newest services.
+    pub(crate) async fn finish(self, awaits_services: bool) -> bool {
+        let waits_longer = awaits_services && self.has_unsaved_services();
+        self.finish_within(if waits_longer { SERVICES_MAX } else { FINISH_MAX }).await
     }
 
     async fn finish_within(self, limit: Duration) -> bool {
@@ -151,6 +157,7 @@ async fn write_newest(
     let mut written = Changes::default();
     let mut is_failing = newest.borrow().start.is_some();
     loop {
+        let is_last_attempt = newest.has_changed().is_err();
         let now = newest.borrow_and_update().clone();
         let (shared, last, wanted) = (Arc::clone(&dir), written.clone(), now.clone());
         let services = services.clone();
@@ -177,7 +184,9 @@ async fn write_newest(
             }
             Err(error) => log!(target: LOG_TARGET, error, %error, "The writer of the state failed"),
         }
-        if !wait_for_work(&mut newest, &now, is_failing).await {
+        // A disk that has failed gets one more attempt at the end, because it may have room by now.
+        let has_work = wait_for_work(&mut newest, &now, is_failing).await;
+        if is_last_attempt || !has_work && !is_failing {
             return;
         }
     }
@@ -316,6 +325,20 @@ mod tests {
         state_writer.finish_within(LIMIT).await;
         let next = State::open(dir.path()).expect("unlocked");
         assert_eq!((next.id, next.incarnation), (id, Incarnation::of_start(2)));
+    }
+
+    #[tokio::test]
+    async fn services_that_a_full_disk_has_refused_are_saved_at_the_end() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let state_writer = StateWriter::start(State::open(dir.path()).expect("new"));
+        let obstacle = dir.path().join("services.new");
+        std::fs::create_dir(&obstacle).expect("writable");
+        state_writer.save_services(&[]);
+        while !state_writer.lacks_services() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        std::fs::remove_dir(&obstacle).expect("writable");
+        assert!(state_writer.finish_within(LIMIT).await);
     }
 
     /// Goal: a member without a state directory needs no special treatment.

@@ -50,7 +50,13 @@ impl Earlier {
     fn matters(&self, new: &[Service]) -> bool {
         let content = &self.body.content;
         let is_lost = |old: &Service| new.iter().all(|service| service.name != old.name);
+        // The settings bring a job back, but not its alarm.
+        let has_lost_alarm = |old: &Service| {
+            old.has_job_alarm()
+                && !new.iter().any(|job| job.name == old.name && job.has_job_alarm())
+        };
         content.back_within_s.is_some()
+            || content.services.iter().any(has_lost_alarm)
             || content.is_unsaved
             || content.services.iter().any(|old| old.maintenance_s > 0 || is_lost(old))
     }

@@ -290,3 +290,56 @@ fn a_service_stays_failed_while_its_host_moves() {
     let member = net.nodes[&2].member(id(1)).unwrap();
     assert_eq!((member.addr, member.state.incarnation.refutation), (moved, 1));
 }
+
+fn with_job(reason: ServiceReason) -> Net {
+    Net::with_service(4, |job| {
+        (job.is_declared, job.reason, job.failed) = (true, reason, Some(reason == Exited));
+    })
+}
+
+#[test]
+fn a_job_keeps_its_alarm_and_gets_no_new_one_until_its_host_is_overdue() {
+    for (reason, away, overdue) in [(Alive, AgentAbsent, HostUnreachable), (Exited, Exited, Exited)]
+    {
+        let mut net = with_job(reason);
+        net.handle(1, Input::Leave { back_within: Some(Duration::from_secs(20)) });
+        net.lose_host(1);
+        for _ in 0..18 {
+            net.run_ms(1_000);
+            net.assert_verdict(away, reason == Exited);
+        }
+        net.run_ms(15_000);
+        net.assert_verdict(overdue, true);
+    }
+}
+
+#[test]
+fn a_job_goes_down_with_a_host_that_dies_and_has_no_alarm_in_maintenance() {
+    let mut net = with_job(Alive);
+    net.lose_host(1);
+    net.run_ms(20_000);
+    net.assert_verdict(HostUnreachable, true);
+
+    let mut net = with_job(Exited);
+    net.nodes.get_mut(&1).unwrap().edit_record(net.now).in_maintenance = true;
+    net.run_ms(0);
+    net.handle(1, Input::Leave { back_within: Some(Duration::from_secs(30)) });
+    net.lose_host(1);
+    net.run_ms(20_000);
+    net.assert_verdict(AgentAbsent, false);
+}
+
+#[test]
+fn neighbours_remind_a_new_agent_of_an_alarm_that_its_job_lacks() {
+    for (before, after, is_reminded) in
+        [(Exited, Starting, true), (Exited, Exited, false), (Alive, Starting, false)]
+    {
+        let mut net = with_job(before);
+        let mut services = net.node(1).records().draft().services.clone();
+        services[0].reason = after;
+        net.start_agent(1, 2, true);
+        net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = services;
+        net.run_ms(10_000);
+        assert_eq!(net.node_mut(1).take_inherited().is_some(), is_reminded);
+    }
+}

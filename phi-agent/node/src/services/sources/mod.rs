@@ -115,13 +115,13 @@ impl Watch {
     }
 
     /// Waits for the runs of `job` from now on. A deadline or an alarm from its reports stays.
-    pub(super) fn declare_job(&mut self, job: &DeclaredJob, now: Timestamp) {
+    pub(super) fn declare_job(&mut self, job: &DeclaredJob, calendar: Calendar) {
         let runs = match self {
-            Self::Job(runs) => return runs.declare(job, now),
+            Self::Job(runs) => return runs.declare(job, calendar.now),
             // What was known about a server says nothing about the job that takes its name.
-            Self::Declared(_) => ByRuns::new(job, now),
-            Self::Reporter(old) => ByRuns::adopt(job, &old.reports, old.is_followed(), now),
-            Self::Heartbeats(old) => ByRuns::adopt(job, &old.reports, false, now),
+            Self::Declared(_) => ByRuns::new(job, calendar),
+            Self::Reporter(old) => ByRuns::adopt(job, &old.reports, old.is_followed(), calendar),
+            Self::Heartbeats(old) => ByRuns::adopt(job, &old.reports, false, calendar),
         };
         *self = Self::Job(Box::new(runs));
     }
@@ -131,10 +131,11 @@ impl Watch {
         &mut self,
         beat: &Beat,
         stamp: Stamp,
-        now: Timestamp,
+        calendar: Calendar,
     ) -> Result<bool, ServiceError> {
+        let now = calendar.now;
         let must_save = match (&mut *self, beat.source) {
-            (Self::Job(it), _) => it.on_report(beat, now),
+            (Self::Job(it), _) => it.on_report(beat, calendar),
             (Self::Reporter(it), Source::Reporter(who)) => it.on_report(beat, who, now),
             (Self::Heartbeats(it), Source::Own | Source::Unknown) => it.on_report(beat, now),
             _ => self.hand_over(beat, now).map(|()| true),
@@ -197,13 +198,14 @@ impl Watch {
         freshness: &Freshness,
         now: Timestamp,
     ) -> Evidence<'static> {
+        // The neighbours may know of a maintenance that the disk has lost.
+        let is_joining = freshness.joining_since.is_some();
         let is_port_current = self.reports().is_some_and(|it| it.is_port_current(freshness, now));
-        if self.is_port_needed() && !is_port_current {
-            return Evidence::Outdated;
-        }
         match self {
-            Self::Declared(it) => it.evidence(freshness, now),
+            // Nothing fails over for a job, so its evidence need not be current.
             Self::Job(it) => it.evidence(),
+            _ if is_joining || self.is_port_needed() && !is_port_current => Evidence::Outdated,
+            Self::Declared(it) => it.evidence(freshness, now),
             Self::Reporter(it) => it.evidence(blames_silence),
             Self::Heartbeats(it) => it.evidence(),
         }
@@ -290,18 +292,20 @@ impl Watch {
         self.reason() == ServiceReason::Alive && !is_from_disk
     }
 
-    /// Returns whether nothing is missing: the service is up, or is a declared job that is not due.
-    pub(super) fn is_on_time(&self) -> bool {
-        self.reason() == ServiceReason::Alive
-            || matches!(self, Self::Job(job) if job.due_at().is_some())
+    /// Returns whether a reboot could explain its state. It explains no failed run of a job.
+    pub(super) fn is_missing(&self) -> bool {
+        if let Self::Job(job) = self {
+            return job.misses_run();
+        }
+        self.reason() != ServiceReason::Alive
     }
 
-    /// Returns when a job that [is on time](Self::is_on_time) is overdue.
+    /// Returns when a job that is on time is overdue.
     pub(super) fn due_at(&self) -> Option<Timestamp> {
         if let Self::Job(job) = self {
             return job.due_at();
         }
-        self.reports()?.due_at().filter(|_| self.is_on_time())
+        self.reports()?.due_at().filter(|_| !self.is_missing())
     }
 
     /// Returns whether time alone can change anything.

@@ -519,7 +519,11 @@ impl Reports {
         match (self.schedule.comeback, self.restored) {
             (Comeback::Due(at), _) => Some(at),
             (_, Some(restored)) => restored.due_at,
-            (_, None) => Some(self.heard + self.limit()),
+            (_, None) => {
+                // After an end without a grace period, silence does not count.
+                let is_expected = matches!(self.said.reason(), Alive | Starting);
+                is_expected.then(|| self.heard + self.limit())
+            }
         }
     }
 

@@ -12,6 +12,7 @@ use super::reports::Reports;
 use super::said::Said;
 use crate::services::failure::Evidence;
 use crate::services::job::DeclaredJob;
+use crate::services::job_times::{JobTimes, LastSuccess};
 use crate::services::report::{Beat, ServiceError};
 use crate::services::saved::{Calendar, Lost, Saved, Stored};
 use crate::wire::service::ServiceReason::{
@@ -31,6 +32,7 @@ pub(in crate::services) struct ByRuns {
     judged_until: Timestamp,
     /// This is `None` once a run has reported to this process.
     restored: Option<FromDisk>,
+    last_success: LastSuccess,
 }
 
 /// What an earlier process has left of the job.
@@ -44,7 +46,8 @@ struct FromDisk {
 
 impl ByRuns {
     /// Begins to wait for the first run.
-    pub(super) fn new(job: &DeclaredJob, now: Timestamp) -> Self {
+    pub(super) fn new(job: &DeclaredJob, calendar: Calendar) -> Self {
+        let now = calendar.now;
         Self {
             said: Said::new(Starting, "", false),
             every: job.every,
@@ -52,6 +55,7 @@ impl ByRuns {
             due_at: now + job.every + job.grace,
             judged_until: now,
             restored: None,
+            last_success: LastSuccess::Never { declared_ms: calendar.unix_ms(now) },
         }
     }
 
@@ -60,15 +64,22 @@ impl ByRuns {
         job: &DeclaredJob,
         reports: &Reports,
         is_running: bool,
-        now: Timestamp,
+        calendar: Calendar,
     ) -> Self {
-        let mut adopted = Self::new(job, now);
+        let mut adopted = Self::new(job, calendar);
+        // The heartbeats of a `phi beat` whose program still runs are no success.
+        let is_fresh_word = reports.restored().is_none() && !is_running;
+        if reports.said.word == Alive && is_fresh_word {
+            let unix_ms = calendar.past_unix_ms(reports.heard());
+            adopted.last_success = LastSuccess::At { unix_ms };
+        } else if reports.said.word != Starting {
+            adopted.last_success = LastSuccess::Unknown;
+        }
         if reports.reason().state() == ServiceState::Down {
             let has_failed_run = reports.said.reason().state() == ServiceState::Down;
             adopted.said = if has_failed_run { reports.said.clone() } else { overdue(false) };
             return adopted;
         }
-        // The heartbeats of a `phi beat` whose program still runs are no success.
         let Some(due_at) = reports.deadline().filter(|_| !is_running) else { return adopted };
         let word = if reports.said.word == Detached { Ended } else { reports.said.word };
         adopted.said = Said::new(word, "", false);
@@ -86,8 +97,19 @@ impl ByRuns {
         let now = calendar.now;
         let (every, grace) = (saved.every(), saved.grace.unwrap_or_default());
         let deadline = saved.deadline_ms.map(|ms| Stored::new(ms, every + grace, now));
+        let is_overdue = saved.reason == Some(Overdue);
+        let mut said = if is_overdue { overdue(false) } else { Said::restore(saved) };
+        // Unlike the last word of a server, the result of a run does not go out of date.
+        said.is_evidence = saved.failed.unwrap_or(!is_overdue);
+        let last_success = saved.last_success.unwrap_or_else(|| match saved.deadline_ms {
+            Some(deadline_ms) if said.word == Alive => {
+                LastSuccess::before(deadline_ms, every + grace)
+            }
+            Some(_) | None => LastSuccess::Unknown,
+        });
         Self {
-            said: if saved.reason == Some(Overdue) { overdue(false) } else { Said::restore(saved) },
+            said,
+            last_success,
             every,
             grace,
             // Only a job that is down has no deadline.
@@ -97,9 +119,10 @@ impl ByRuns {
         }
     }
 
-    /// Writes the fields of a job that sends heartbeats, so that older versions continue it as one.
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
         saved.job = true;
+        saved.failed = self.is_down().then(|| self.has_failed());
+        saved.last_success = Some(self.last_success);
         saved.set_every(self.every);
         saved.grace = Some(self.grace);
         // A deadline from the disk goes back unchanged, because the clock may be wrong.
@@ -116,7 +139,7 @@ impl ByRuns {
         self.judge(now);
         if self.reason() == Overdue {
             // A later deadline must not clear the alarm.
-            self.said = overdue(self.has_seen_deadline_pass() || self.said.says_failed());
+            self.said = overdue(self.has_failed());
         }
         let old_limit = self.limit();
         (self.every, self.grace) = (job.every, job.grace);
@@ -136,10 +159,15 @@ impl ByRuns {
     }
 
     /// Records a report. Returns whether it was the result of a run, which the disk must learn.
-    pub(super) fn on_report(&mut self, beat: &Beat, now: Timestamp) -> Result<bool, ServiceError> {
+    pub(super) fn on_report(
+        &mut self,
+        beat: &Beat,
+        calendar: Calendar,
+    ) -> Result<bool, ServiceError> {
         let Some(result) = beat.run_result()? else { return Ok(false) };
         if result.reason == Alive {
-            self.due_at = now + self.limit();
+            self.due_at = calendar.now + self.limit();
+            self.last_success = LastSuccess::At { unix_ms: calendar.unix_ms(calendar.now) };
         }
         self.said = Said::of(&result);
         self.restored = None;
@@ -174,10 +202,14 @@ impl ByRuns {
             return;
         }
         self.doubt_disk();
+        if last.reason != Starting {
+            self.last_success = LastSuccess::Unknown;
+        }
         // A maintenance hides that the job is overdue.
         let reason = last.planned.unwrap_or(last.reason);
         if reason.state() == ServiceState::Down {
             self.said = if reason.is_reportable() { Said::recall(last) } else { overdue(false) };
+            self.said.is_evidence = last.failed == Some(true);
         } else if reason == Alive && is_doubted {
             self.said = Said::new(Alive, "", false);
         }
@@ -194,9 +226,19 @@ impl ByRuns {
     }
 
     pub(super) fn evidence(&self) -> Evidence<'static> {
-        Evidence::Heartbeats {
-            says_failed: self.said.says_failed(),
-            have_stopped: self.has_seen_deadline_pass(),
+        Evidence::Runs { has_failed: self.has_failed() }
+    }
+
+    /// Returns whether a run is missing, which a timer may make up for after a reboot.
+    pub(super) fn misses_run(&self) -> bool {
+        matches!(self.reason(), Overdue | DeadlineLost)
+    }
+
+    pub(in crate::services) fn times(&self, calendar: Calendar) -> JobTimes {
+        let ahead_ms = self.due_at().map(|due_at| calendar.unix_ms(due_at));
+        JobTimes {
+            last_success: self.last_success,
+            due_ms: ahead_ms.or_else(|| self.last_success.deadline_ms(self.limit())),
         }
     }
 
@@ -216,6 +258,10 @@ impl ByRuns {
     /// Returns whether time alone can change the reason.
     pub(super) fn is_waiting(&self) -> bool {
         !self.is_down()
+    }
+
+    fn has_failed(&self) -> bool {
+        self.said.says_failed() || self.has_seen_deadline_pass()
     }
 
     fn is_down(&self) -> bool {

@@ -41,7 +41,7 @@ impl Said {
         Self { code: saved.code.unwrap_or(0), ..Self::new(word, message, false) }
     }
 
-    /// Reads the word from the record of an earlier process. It is no evidence either.
+    /// Reads the word from the record of an earlier process.
     pub(super) fn recall(last: &Service) -> Self {
         Self { code: last.code, ..Self::new(last.reason, &last.message, false) }
     }

@@ -7,7 +7,9 @@ const SEEDS: std::ops::Range<u64> = 0..20;
 
 impl Host {
     pub(super) fn in_2020() -> Self {
-        Self { boot: 18_262 * DAY, ..Self::default() }
+        let mut host = Self { boot: 18_262 * DAY, ..Self::default() };
+        host.registry.calendar = host.calendar();
+        host
     }
 
     /// Starts from `disk` after `off` seconds, with a clock that is `ahead` by so many.

@@ -3,7 +3,7 @@
 use std::num::NonZeroU8;
 
 use super::*;
-use crate::services::ProgramEnd;
+use crate::services::{LastSuccess, ProgramEnd};
 
 const SEEDS: std::ops::Range<u64> = 0..20;
 const SUCCESS: ProgramEnd = ProgramEnd::Status(0);
@@ -85,7 +85,7 @@ fn any_other_end_than_status_0_is_an_alarm_that_only_a_success_clears() {
         let mut host = Host::in_2020();
         host.job(60, 5).beat(failure).is(reason, true);
         host.beat(reported(2, Starting)).beat(reported(2, Alive)).beat(own("a", 1, Starting));
-        host.job(DAY, 5).wait(99).is(reason, true).reboot(9).job(60, 5).wait(99).is(reason, false);
+        host.job(DAY, 5).wait(99).is(reason, true).reboot(9).job(60, 5).wait(99).is(reason, true);
         assert_eq!(host.services()[0].code, code);
         host.beat(run(2, Ended, SUCCESS)).is_due_in(65, Alive);
     }
@@ -174,7 +174,7 @@ fn a_job_that_was_registered_by_hand_keeps_its_alarm() {
     for (first, reason) in [(Alive, Overdue), (Ended, Overdue), (Exited, Exited)] {
         let mut host = Host::in_2020();
         host.beat(with_times(60, 5, own("a", 1, first))).wait(70).job(DAY, 5).wait(9);
-        host.reboot(0).job(DAY, 5).wait(9).is(reason, false);
+        host.reboot(0).job(DAY, 5).wait(9).is(reason, reason == Exited);
     }
 }
 
@@ -223,10 +223,10 @@ fn the_neighbours_restore_an_alarm_that_the_disk_has_lost_but_no_older_one() {
         let record = host.beat(failure).wait(70).record();
         let after = host.beat(own("a", 1, Alive)).disk();
         host.boot_from(after, 0, 0).job(60, 5).remind(&record, 0).is(Alive, false);
-        host.boot_from(Vec::new(), 0, 0).job(60, 5).remind(&record, 0).is(reason, false);
+        host.boot_from(Vec::new(), 0, 0).job(60, 5).remind(&record, 0).is(reason, true);
         host.boot_from(Vec::new(), 0, 0).remind(&record, 0).job(60, 5).is(reason, false);
         let unsaved = LastRecord { is_unsaved: true, ..record };
-        host.boot_from(before, 0, 0).job(60, 5).remind(&unsaved, 0).is(reason, false);
+        host.boot_from(before, 0, 0).job(60, 5).remind(&unsaved, 0).is(reason, true);
     }
 }
 
@@ -238,16 +238,6 @@ fn a_job_whose_success_the_disk_has_missed_is_unmonitored_until_it_must_have_run
         let record = host.wait(60).beat(own("a", 1, Alive)).record();
         host.boot_from(old, 9, 0).job(60, 5).remind(&LastRecord { is_unsaved: true, ..record }, 9);
         host.wait(64).is(DeadlineLost, false).wait(1).is(Overdue, false);
-    }
-}
-
-#[test]
-fn an_older_version_continues_the_job_as_if_it_were_registered_by_hand() {
-    for (report, before, after) in [(Alive, Alive, Silent), (Failed, Failed, Failed)] {
-        let mut host = Host::in_2020();
-        let mut disk = host.job(60, 5).beat(own("a", 1, report)).wait(20).disk();
-        disk[0].job = false;
-        host.boot_from(disk, 0, 0).declare(&[]).wait(44).is(before, false).wait(1).is(after, false);
     }
 }
 
@@ -267,5 +257,82 @@ fn a_restart_does_not_postpone_an_undeclared_job_in_the_middle_of_a_run() {
         let is_down = |host: &mut Host| host.services()[0].reason.state() == ServiceState::Down;
         assert!(!is_down(host.wait(every - age - 8)), "seed {seed}");
         assert!(is_down(host.wait(1)), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_reboot_hides_a_missing_run_but_no_failed_one() {
+    for fails_before_the_boot in [false, true] {
+        let mut host = Host::in_2020();
+        host.job(60, 3_600).beat(own("a", 1, Alive)).leave(DAY);
+        if fails_before_the_boot {
+            host.beat(run(1, Ended, SIGTERM)).reboot(9).job(60, 3_600);
+        } else {
+            host.reboot(9).job(60, 3_600).is(Alive, false).beat(run(1, Ended, SIGTERM));
+        }
+        host.is(Killed, true);
+    }
+    let mut host = Host::in_2020();
+    host.job(60, 30).leave(DAY).reboot(99).job(60, 30).is(Maintenance, false);
+    host.beat(run(1, Ended, SIGTERM)).is(Killed, true);
+}
+
+#[test]
+fn a_wrapped_run_without_times_gives_a_later_declaration_no_deadline() {
+    for (word, restarts) in [(Ended, false), (Detached, false), (Ended, true), (Detached, true)] {
+        let mut host = Host::in_2020();
+        host.beat(run(1, word, SUCCESS)).wait(99);
+        if restarts {
+            host.reboot(0).wait(99);
+        }
+        host.job(60, 5).is_due_in(65, Starting);
+    }
+}
+
+#[test]
+fn a_failed_run_counts_while_a_new_agent_joins() {
+    let mut host = Host::in_2020();
+    let disk = host.job(60, 5).leave(DAY).beat(run(1, Ended, SIGTERM)).disk();
+    host.registry = Registry::rejoin(disk, host.calendar());
+    host.job(60, 5).is(Killed, true);
+}
+
+impl Host {
+    /// Checks the last success and the deadline, in seconds since the first boot.
+    #[track_caller]
+    fn shows(&mut self, last_success: Option<u64>, due: Option<u64>) -> &mut Self {
+        let times = self.registry.job_times().into_values().next().unwrap();
+        let unix_ms = |seconds: u64| (Self::in_2020().boot + seconds) * 1_000;
+        assert_eq!(times.last_success.unix_ms(), last_success.map(unix_ms));
+        assert_eq!(times.due_ms, due.map(unix_ms));
+        self
+    }
+
+    fn last_success(&self) -> LastSuccess {
+        self.registry.job_times().into_values().next().unwrap().last_success
+    }
+}
+
+#[test]
+fn the_last_success_and_the_deadline_are_shown_in_each_state_and_after_a_restart() {
+    let mut host = Host::in_2020();
+    host.wait(1).job(60, 5).shows(None, Some(66)).wait(70).reboot(0).shows(None, Some(66));
+    assert!(matches!(host.last_success(), LastSuccess::Never { .. }));
+    host.beat(own("a", 1, Alive)).shows(Some(71), Some(136));
+    host.wait(9).beat(own("a", 1, Failed)).shows(Some(71), Some(136));
+    host.reboot(999).job(60, 5).maintain(30).shows(Some(71), Some(136));
+    host.job(90, 5).shows(Some(71), Some(166));
+    Host::in_2020().beat(daily(own("a", 1, Alive))).wait(9).job(60, 5).shows(Some(0), Some(65));
+}
+
+#[test]
+fn a_last_success_that_the_disk_lacks_follows_from_the_deadline_or_is_not_known() {
+    for (word, last_success) in [(Alive, Some(9)), (Failed, None)] {
+        let mut host = Host::in_2020();
+        let mut disk = host.job(60, 5).wait(9).beat(own("a", 1, word)).wait(9).disk();
+        (disk[0].last_success, disk[0].failed) = (None, None);
+        host.boot_from(disk, 0, 0).job(60, 5).reboot(0).is(word, word == Failed);
+        host.shows(last_success, last_success.map(|at| at + 65));
+        assert_eq!(host.last_success() == LastSuccess::Unknown, word == Failed);
     }
 }

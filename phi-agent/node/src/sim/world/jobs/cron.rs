@@ -16,8 +16,10 @@ const TROUBLE: f64 = 0.15;
 /// The longest usual run, and the longest one that hangs.
 const RUN_MAX: Duration = Duration::from_secs(5);
 const HANG_MAX: Duration = Duration::from_secs(200);
-/// How long the result of a run waits for an agent.
+/// How long the result of a run waits for an agent, …
 const RESULT_WAIT: Duration = Duration::from_secs(3);
+/// … and how long if an agent has called it a job, and it has got no signal.
+const KNOWN_RESULT_WAIT: Duration = Duration::from_secs(60);
 const SIGTERM: NonZeroU8 = NonZeroU8::new(15).expect("it is not 0");
 
 #[derive(Debug)]
@@ -33,6 +35,7 @@ struct Run {
     next_report: Timestamp,
     ends_at: Timestamp,
     end: ProgramEnd,
+    result_wait: Duration,
 }
 
 impl Cron {
@@ -59,7 +62,7 @@ impl Cron {
             self.next_start = now + job.every;
             self.runs.push(Run::draw(rng, now));
         }
-        self.runs.retain(|run| now < run.ends_at + RESULT_WAIT);
+        self.runs.retain(|run| now < run.ends_at + run.result_wait);
         if !has_agent {
             return Vec::new();
         }
@@ -82,6 +85,7 @@ impl Run {
             next_report: now,
             ends_at: now + rng.between(Duration::ZERO, longest),
             end,
+            result_wait: RESULT_WAIT,
         }
     }
 
@@ -91,6 +95,9 @@ impl Run {
             return None;
         }
         self.next_report = now + SECOND;
+        if matches!(self.end, ProgramEnd::Status(_)) {
+            self.result_wait = KNOWN_RESULT_WAIT;
+        }
         let program_end = (now >= self.ends_at).then_some(self.end);
         let reason = match program_end {
             None => ServiceReason::Alive,

@@ -13,6 +13,8 @@ use phi_core::Timestamp;
 use super::World;
 use super::script::{self, AWAY_ON_STOP, SECOND, Script};
 use crate::engine::Input;
+use crate::ident::Name;
+use crate::proto::Liveness;
 use crate::services::{DeclaredJob, JOB_EVERY_MIN};
 use crate::sim::facts::Phase;
 use crate::sim::history::{Finding, Moment};
@@ -82,11 +84,13 @@ impl Site {
     }
 
     fn episode(&mut self) {
-        match self.rng.below(7) {
+        match self.rng.below(9) {
             0 | 1 => self.reload(),
             2 => self.restart(),
             3 | 4 => self.crash_loop(),
             5 => self.cut_power(),
+            6 => self.reboot(false),
+            7 => self.reboot(true),
             _ => self.maintain(),
         }
     }
@@ -100,13 +104,29 @@ impl Site {
 
     fn restart(&mut self) {
         self.note("restart");
-        let leave = Input::Leave { back_within: Some(AWAY_ON_STOP), is_maintenance: false };
+        self.stop(AWAY_ON_STOP, false);
+        self.pass_up_to(TIME_MAX / 4);
+        self.start();
+    }
+
+    /// Shuts the host down, and starts it again. It may stay off for longer than it has said.
+    fn reboot(&mut self, is_announced: bool) {
+        self.note(if is_announced { "announced-reboot" } else { "reboot" });
+        let back_within = self.rng.between(SECOND, 3 * TIME_MAX);
+        if is_announced {
+            let ends = self.world.now + back_within;
+            self.jobs.iter_mut().for_each(|job| job.ledger.on_announced_reboot(ends));
+        }
+        self.stop(back_within, is_announced);
+        self.switch_off();
+    }
+
+    fn stop(&mut self, back_within: Duration, is_maintenance: bool) {
+        let leave = Input::Leave { back_within: Some(back_within), is_maintenance };
         self.world.stop_agent(HOST, leave);
         while self.world.process(HOST).is_some() {
             self.pass(LOOK);
         }
-        self.pass_up_to(TIME_MAX / 4);
-        self.start();
     }
 
     fn crash_loop(&mut self) {
@@ -125,6 +145,10 @@ impl Site {
 
     fn cut_power(&mut self) {
         self.note("power-cut");
+        self.switch_off();
+    }
+
+    fn switch_off(&mut self) {
         self.kill(Phase::Dead, "host-death");
         self.jobs.iter_mut().for_each(|job| job.cron.kill_runs());
         self.pass_up_to(TIME_MAX);
@@ -199,23 +223,48 @@ impl Site {
         }
     }
 
+    /// Returns how long the agent of the jobs has run, unless it has ended or is leaving.
+    fn agent_age(&self) -> Option<Duration> {
+        let agent = self.world.process(HOST).filter(|agent| !agent.engine().is_leaving());
+        agent.map(|_| self.world.now - self.started)
+    }
+
+    /// Returns what the agent of the jobs has decided about the job `name`.
+    fn decision(&self, name: &Name) -> Option<View> {
+        let agent_age = Some(self.agent_age()?);
+        let services = &self.world.process(HOST)?.node().records().draft().services;
+        let job = services.iter().find(|service| service.name == *name);
+        Some(View {
+            reason: job.map(|job| job.reason),
+            is_failed: job.is_some_and(|job| job.failed == Some(true)),
+            is_host_away: false,
+            is_decision: true,
+            agent_age,
+        })
+    }
+
+    /// Returns what the agent on `member` lists, if it runs.
+    fn listed(&self, name: &Name, member: HostId) -> Option<View> {
+        let agent = self.world.process(member)?;
+        let job = agent.engine().services().board.listing().named(name).next();
+        let host = job.and_then(|job| agent.node().member(job.id));
+        Some(View {
+            reason: job.map(|job| job.reason),
+            is_failed: job.is_some_and(|job| job.failed),
+            is_host_away: host.is_some_and(|host| host.state.liveness == Liveness::Away),
+            is_decision: false,
+            agent_age: self.agent_age(),
+        })
+    }
+
     /// Returns the first thing that the agent of the jobs, or the list of any member, has wrong.
     fn wrong_view(&self) -> Option<String> {
         let now = self.world.now;
-        let agent = self.world.process(HOST).filter(|agent| !agent.engine().is_leaving());
-        let agent_age = agent.map(|_| now - self.started);
         self.jobs.iter().find_map(|Job { ledger, .. }| {
             let name = &ledger.job().name;
-            let decided = agent.map(|agent| {
-                let mut services = agent.node().records().draft().services.iter();
-                let reason = services.find(|service| service.name == *name).map(|it| it.reason);
-                (HOST.index(), View { reason, is_decision: true, agent_age })
-            });
-            let listed = (0..self.world.scenario.nodes).filter_map(|member| {
-                let board = &self.world.process(HostId::new(member))?.engine().services().board;
-                let reason = board.listing().named(name).next().map(|service| service.reason);
-                Some((member, View { reason, is_decision: false, agent_age }))
-            });
+            let decided = self.decision(name).map(|view| (HOST.index(), view));
+            let listed = (0..self.world.scenario.nodes)
+                .filter_map(|member| Some((member, self.listed(name, HostId::new(member))?)));
             decided.into_iter().chain(listed).find_map(|(member, view)| {
                 let truth = ledger.contradicts(view, now)?;
                 Some(format!("n{member} has {view:?} of {name}, which {truth}"))
@@ -252,6 +301,9 @@ impl Script for Site {
         self.next_look = self.world.now + LOOK;
         if self.world.hosts.get(HOST.index()).is_some_and(|host| host.powered) {
             self.run_jobs();
+        }
+        if let Some(age) = self.agent_age() {
+            self.jobs.iter_mut().for_each(|job| job.ledger.on_agent_running(age, self.world.now));
         }
         if self.violation.is_none() {
             let at = self.world.elapsed();
