@@ -13,7 +13,7 @@ from testbed import Figures, until
 
 # Long enough for a failover that should not happen: the verdict, FAILED_FOR, and a margin.
 QUIET_S = 35
-# An alert can take this long from the start of its problem.
+# A shorter problem can end before its alert is sent. So events that must raise none last this long.
 ALERT_S = 50
 # Asynchronous replication can lose the last row of each of the two clients.
 IN_FLIGHT = 2
@@ -63,7 +63,7 @@ def failover_planned_work(program: Path) -> Figures:
         announce_stop, announce_reboot = pair.printed("Planned work")
         event = Event(pair, "announced_reboot")
         pair.primary.run(announce_reboot)
-        pair.primary.reboot(QUIET_S)
+        pair.primary.reboot(ALERT_S)
         figures = event.judge(fails_over=False, alerts=0)
 
         event = Event(pair, "plain_reboot")
@@ -72,7 +72,7 @@ def failover_planned_work(program: Path) -> Figures:
 
         event = Event(pair, "announced_stop")
         pair.primary.run(announce_stop + "systemctl stop postgresql@15-main")
-        time.sleep(QUIET_S)
+        time.sleep(ALERT_S)
         pair.primary.run(START)
         return figures | event.judge(fails_over=False, alerts=0)
 
@@ -112,7 +112,7 @@ def failover_everyday(program: Path) -> Figures:
         pair.primary.run("systemd-run --unit=fill --uid=postgres python3 /usr/local/lib/fill.py")
         is_full = "runuser -u postgres -- psql -Xwl 2>&1 | grep 'too many clients'"
         pair.primary.until(is_full)
-        time.sleep(QUIET_S)
+        time.sleep(ALERT_S)
         pair.primary.until(is_full, 5)
         pair.primary.run("systemctl stop fill")
         figures |= event.judge(fails_over=False, outage_s=NO_OUTAGE_S, alerts=0)
@@ -222,9 +222,12 @@ def failover_fence_fails(program: Path) -> Figures:
         pair.switch.works = False
         pair.primary.cut()
         until(lambda: pair.switch.refused >= 2, "two tries to fence", 120)
+        event.until_alert("db1 is down")
+        # Both recover just after a try. A loop that retried only the fence would now hit the primary.
+        tries = pair.switch.refused
+        until(lambda: pair.switch.refused > tries, "another try to fence", 120)
         pair.primary.reconnect()
         pair.switch.works = True
-        event.until_alert("db1 is down")
         time.sleep(QUIET_S - SETTLE_S)
         figures = event.judge(fails_over=False)
 
@@ -249,9 +252,8 @@ def failover_fence_fails(program: Path) -> Figures:
 def failover_standby_faults(program: Path) -> Figures:
     with armed_pair(program) as pair:
         event = Event(pair, "standby_reboots")
-        pair.standby.reboot(QUIET_S)
+        pair.standby.reboot(ALERT_S)
         pair.until_armed()
-        time.sleep(ALERT_S - QUIET_S)
         figures = event.judge(fails_over=False, outage_s=NO_OUTAGE_S, alerts=0)
 
         event = Event(pair, "standby_cut_off")
