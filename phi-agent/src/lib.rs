@@ -1,16 +1,19 @@
-//! A gossip agent for cluster membership, failure detection and health checks.
+//! The code of the `phi` program; see the README for how to run it.
 //!
-//! This crate builds the `phi` binary; see its README for how to run it. It re-exports the modules
-//! of [`phi_node`], and adds [`api`] (the local HTTP API), [`settings`] and [`cli`]. To embed a
-//! member in your own program, use `phi_node` directly, which has far fewer dependencies.
+//! **This crate promises no Rust API.** It is a library only so that its tests and fuzz targets can
+//! reach the code. To embed a member in your own program, use [`phi_node`].
 
+#[doc(hidden)]
 pub mod api;
+#[doc(hidden)]
 pub mod cli;
 mod diagnosis;
+#[doc(hidden)]
 pub mod settings;
 mod system;
 mod views;
 
+use phi_node::ident;
 #[cfg(feature = "sim")]
-pub use phi_node::sim;
-pub use phi_node::{driver, ident, proto, seal, services, wire};
+use phi_node::internal::sim;
+use phi_node::internal::{driver, proto, seal, services, wire};

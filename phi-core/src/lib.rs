@@ -196,7 +196,6 @@ mod error;
 pub mod guide;
 mod heartbeat;
 pub mod model;
-mod moved;
 #[cfg(feature = "std")]
 mod peers;
 mod phi;
@@ -215,8 +214,6 @@ pub use error::ConfigError;
 pub use heartbeat::Heartbeat;
 pub use model::calibrated::Calibrated;
 pub use model::responsive::Responsive;
-#[doc(hidden)]
-pub use moved::*;
 #[cfg(feature = "std")]
 pub use peers::{Change, Config, Peers, Status};
 pub use phi::{Phi, Threshold};

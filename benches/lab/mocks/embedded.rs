@@ -7,7 +7,7 @@ use std::{fs, thread};
 
 use anyhow::{Context as _, Result, ensure};
 use phi_node::Cluster;
-use phi_node::proto::CLUSTER_DEFAULT;
+use phi_node::internal::proto::CLUSTER_DEFAULT;
 
 use crate::network::Network;
 use crate::{KEY, SETTLE, wait};

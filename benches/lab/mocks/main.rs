@@ -25,7 +25,7 @@ use std::{env, thread};
 use anyhow::{Context as _, Result};
 use clap::{Parser as _, value_parser};
 use humantime::parse_duration;
-use phi_node::proto::MembersMax;
+use phi_node::internal::proto::MembersMax;
 
 use crate::agent::Agent;
 use crate::figures::{Answers, Figures};

@@ -14,8 +14,8 @@ use nix::sys::socket::{
     sockopt,
 };
 use phi_core::Timestamp;
-use phi_node::proto::mocks::{Mocks, Transmit};
-use phi_node::seal::Key;
+use phi_node::internal::proto::{Mocks, Transmit};
+use phi_node::internal::seal::Key;
 
 /// The headers of Ethernet, IP and UDP (bytes).
 const HEADERS: usize = 42;

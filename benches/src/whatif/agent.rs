@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use phi_node::proto::{Detection, Profile};
-use phi_node::wire::Interval;
+use phi_node::internal::proto::{Detection, Profile};
+use phi_node::internal::wire::Interval;
 use rayon::prelude::*;
 use serde::Serialize;
 

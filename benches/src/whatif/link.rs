@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use phi_node::proto::{Detection, Profile};
-use phi_node::sim::LinkSample;
+use phi_node::internal::proto::{Detection, Profile};
+use phi_node::internal::sim::LinkSample;
 
 use crate::course::Course;
 use crate::outages::{Silence, gaps};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use phi_node::sim::{self, Levels, Moment, Scenario, State};
+use phi_node::internal::sim::{self, Levels, Moment, Scenario, State};
 use rayon::prelude::*;
 
 use super::link::Link;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use arbitrary::Arbitrary;
 use phi_agent::api::listener::ApiListener;
 use phi_agent::api::server;
-use phi_agent::driver::{Agent, Options};
+use phi_node::internal::driver::{Agent, Control, Options};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
@@ -158,7 +158,7 @@ impl Served {
                 met.events.recv().await.expect("it meets the other one");
             }
             let listener = ApiListener::bind(&socket).expect("a free path");
-            tokio::spawn(server::serve(listener, a.handle(), std::future::pending()));
+            tokio::spawn(server::serve(listener, Control::of(&a), std::future::pending()));
             [a, b]
         });
         Self { runtime, agents, socket, _dir: dir }

@@ -1,6 +1,6 @@
 //! Random bytes as a datagram: they are rejected, or they can be sent again with the same meaning.
 
-use phi_agent::wire::{
+use phi_node::internal::wire::{
     DATAGRAM_BYTES_MAX, Datagram, EncodeError, HEADER_LEN, Pass, SEAL_BYTES, VERSION,
 };
 

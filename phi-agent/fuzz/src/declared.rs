@@ -5,8 +5,8 @@
 
 use std::io::Write as _;
 
-use phi_agent::driver::read_status;
 use phi_agent::settings::{Layer, Sources, Surroundings};
+use phi_node::internal::driver::read_status;
 use tokio::io::AsyncReadExt as _;
 
 /// Bytes from 128 on stand for these pieces, so that random inputs get past the first line.

@@ -16,9 +16,10 @@ mod test_network;
 use std::collections::BTreeMap;
 
 use arbitrary::{Arbitrary, Result, Unstructured};
-use phi_agent::wire::Kind;
+use phi_node::internal::wire::Kind;
 // The test network looks for these at the root of its crate.
-use phi_node::{ident, proto, seal, wire};
+use phi_node::ident;
+use phi_node::internal::{proto, seal, wire};
 use test_network::Nodes;
 
 /// A target: the code that runs one input.

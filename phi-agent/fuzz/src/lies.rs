@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
-use phi_agent::ident::{Incarnation, Name, NodeId, SessionId};
-use phi_agent::wire::{
+use phi_node::ident::{Incarnation, Name, NodeId, SessionId};
+use phi_node::internal::wire::{
     Accusation, Ack, Challenge, Digest, Echo, Farewell, Finding, Gossip, Grounds, Heartbeat, Hello,
     Identity, Interval, Join, Labels, Leave, LeaveAck, List, Message, Page, Pass, Presence, Probe,
     Proof, Pull, Query, Refusal, Refused, Relay, Report, Rumor, SentAt, Sight, Span, Welcome,

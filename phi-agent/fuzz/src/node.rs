@@ -8,9 +8,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
-use phi_agent::ident::SessionId;
-use phi_agent::proto::{Config, MembersMax, Memory};
-use phi_agent::wire::{Datagram, Envelope, Kind, Message, Pass, Proof, VERSION};
+use phi_node::ident::SessionId;
+use phi_node::internal::proto::{Config, MembersMax, Memory};
+use phi_node::internal::wire::{Datagram, Envelope, Kind, Message, Pass, Proof, VERSION};
 
 use crate::lies::{HOSTS, Host, Lie, News};
 use crate::test_network::{Net, Nodes, addr, config, id};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
-use phi_agent::wire::{HEADER_LEN, Labels, Pass};
+use phi_node::internal::wire::{HEADER_LEN, Labels, Pass};
 
 use crate::test_network::{Net, addr, config, id};
 

@@ -12,8 +12,8 @@ use std::time::Duration;
 use arbitrary::Arbitrary;
 use phi_agent::api::listener::ApiListener;
 use phi_agent::api::server;
-use phi_agent::driver::{Agent, Options};
-use phi_agent::services::{ServiceObservation, ServiceState};
+use phi_node::internal::driver::{Agent, Control, Options};
+use phi_node::internal::services::{ServiceObservation, ServiceState};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 
@@ -132,7 +132,7 @@ pub(crate) fn run(input: Input) {
     runtime.expect("a runtime").block_on(async {
         let agent = start(dir).await;
         let listener = ApiListener::bind(&socket).expect("a free path");
-        tokio::spawn(server::serve(listener, agent.handle(), std::future::pending()));
+        tokio::spawn(server::serve(listener, Control::of(&agent), std::future::pending()));
         // The list can lag behind the reports, because a host limits its changes.
         let mut accepted = names(&agent).await;
         for report in &input.reports {

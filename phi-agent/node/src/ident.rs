@@ -205,13 +205,12 @@ impl Name {
     }
 
     /// Returns whether `text` is this name, or the host name that it is the short form of.
-    #[doc(hidden)]
     #[must_use]
     pub fn is(&self, text: &str) -> bool {
         self.0 == text || self.is_short_form() && Self::of_host(text).as_ref() == Ok(self)
     }
 
-    #[doc(hidden)]
+    /// Returns whether it is the short form of a host name that is too long.
     #[must_use]
     pub fn is_short_form(&self) -> bool {
         let hash = self.0.get(KEPT_BYTES..).and_then(|rest| rest.strip_prefix("--"));
@@ -226,7 +225,6 @@ impl Name {
 
     /// Returns false if other programs would read the name as an option, an address or their own
     /// host. Members choose their names, so such a name must not enter a command or `/etc/hosts`.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_host_name(&self) -> bool {
         let name = self.0.to_ascii_lowercase();

@@ -4,37 +4,39 @@
 //!
 //! ## The low-level modules
 //!
-//! Most applications need only [`Cluster`]. For more control, [`driver`] runs an agent as a task on
-//! your tokio runtime, and exposes everything that `phi` can show. [`proto`] is the sans-IO
-//! protocol core, with no sockets, clocks or threads. Both build on [`ident`], [`wire`], [`seal`]
-//! and [`services`]. The `sim` feature adds the simulator.
+//! Most applications need only [`Cluster`], and the module `testing` for their tests. For more
+//! control, [`driver`] runs an [`Agent`](driver::Agent) as a task on your tokio runtime. [`proto`]
+//! has the [`Node`](proto::Node), the sans-IO protocol core, with no sockets, clocks or threads.
+//! Both use the ids and names of [`ident`].
 //!
-//! Items hidden from this documentation are internal to `phi`, and may change in any release.
 //! Paths that begin with `docs/` name pages of the manual, in the repository's `phi-agent/docs`.
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
 #[macro_use]
 mod log;
 
-#[doc(hidden)]
-pub mod bucket;
+#[expect(missing_docs, reason = "only `internal` has these items")]
+mod bucket;
 mod cluster;
 pub mod driver;
 mod engine;
 mod error;
 mod event_log;
-#[doc(hidden)]
-pub mod findings;
+#[expect(missing_docs, reason = "only `internal` has these items")]
+mod findings;
 pub mod ident;
+#[doc(hidden)]
+pub mod internal;
 mod mailbox;
 pub mod proto;
-pub mod seal;
-pub mod services;
+mod seal;
+#[expect(missing_docs, reason = "only `internal` has most of these items")]
+mod services;
 #[cfg(feature = "sim")]
-pub mod sim;
+mod sim;
 #[cfg(feature = "testing")]
 pub mod testing;
-pub mod wire;
+mod wire;
 
 pub use cluster::{Builder, Cluster, Events, new_key};
 pub use engine::{Absence, AbsentMember, Event, Member};

@@ -12,17 +12,17 @@ use futures_util::stream;
 use super::json::{self, Json};
 use super::peer::Peer;
 use super::problem::Problem;
-use crate::driver::Handle;
+use crate::driver::Control;
 use crate::views::available::StaleView;
 use feeds::Feeds;
 use query::AvailableQuery;
 
-pub(super) fn route() -> MethodRouter<Handle> {
+pub(super) fn route() -> MethodRouter<Control> {
     routing::get(get).layer(Extension(Feeds::default()))
 }
 
 async fn get(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
     Extension(feeds): Extension<Feeds>,
     query: Result<Query<AvailableQuery>, QueryRejection>,

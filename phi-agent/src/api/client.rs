@@ -14,6 +14,7 @@ use hyper::Request;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use phi_core::Timestamp;
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
@@ -323,14 +324,8 @@ fn member_path(name_or_id: &str) -> String {
     format!("/v1/members/{}", escape(name_or_id))
 }
 
-/// Returns a part of a path or of a query, with all special characters escaped.
+/// Returns `text` as one segment of a path, or one value of a query.
 pub(crate) fn escape(text: &str) -> String {
-    let escape = |byte: u8| {
-        if byte.is_ascii_alphanumeric() || b"._-".contains(&byte) {
-            char::from(byte).to_string()
-        } else {
-            format!("%{byte:02X}")
-        }
-    };
-    text.bytes().map(escape).collect()
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'_').remove(b'-');
+    utf8_percent_encode(text, ESCAPED).to_string()
 }

@@ -24,7 +24,7 @@ use super::line::SnapshotView;
 use super::peer::Peer;
 use super::problem::Problem;
 use super::view::MembersView;
-use crate::driver::{Handle, News, Subscription};
+use crate::driver::{Control, News};
 use crate::proto::{Change, Event};
 use crate::views::filter::{Filter, Label, States};
 
@@ -38,7 +38,7 @@ pub(super) struct EventsQuery {
 }
 
 pub(super) async fn get(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
     query: Result<Query<EventsQuery>, QueryRejection>,
 ) -> Result<Response, Problem> {
@@ -49,30 +49,22 @@ pub(super) async fn get(
         let (first, rest) = relabelling::follow(agent, filter).await?;
         return Ok(json::stream(first, rest, place));
     }
-    let reader = filter.clone();
-    let subscribe = move || subscribe_to_news(agent.clone(), filter.clone());
-    let (first, news) = subscribe().await?;
-    let show = move |news: &News| {
-        let News::Member(event) = news else { return None };
-        event_line(event, &reader)
-    };
-    Ok(json::stream(first, json::follow(news, subscribe, show), place))
+    let (first, news) = subscribe(agent.clone(), filter.clone()).await?;
+    Ok(json::stream(first, changes(agent, news, filter), place))
 }
 
-async fn subscribe_to_news(agent: Handle, filter: Filter) -> Subscribed<News> {
-    let (snapshot, news) = agent.follow_member_news(false).await?;
-    Ok((line(&SnapshotView::new(MembersView::new(&snapshot, &filter))), news))
-}
-
-/// Returns the `events` that `filter` admits, as lines. They must come from `agent`.
+/// Returns the events in `news` that `filter` admits, as lines. They must come from `agent`.
 pub(crate) fn changes(
-    agent: Handle,
-    events: broadcast::Receiver<Arc<Event>>,
+    agent: Control,
+    news: broadcast::Receiver<Arc<News>>,
     filter: Filter,
 ) -> impl Stream<Item = Vec<u8>> + Send {
     let again = filter.clone();
-    let show = move |event: &Event| event_line(event, &filter);
-    json::follow(events, move || subscribe(agent.clone(), again.clone()), show)
+    let show = move |news: &News| {
+        let News::Member(event) = news else { return None };
+        event_line(event, &filter)
+    };
+    json::follow(news, move || subscribe(agent.clone(), again.clone()), show)
 }
 
 fn event_line(event: &Event, filter: &Filter) -> Option<Vec<u8>> {
@@ -82,7 +74,7 @@ fn event_line(event: &Event, filter: &Filter) -> Option<Vec<u8>> {
     is_wanted.then(|| line(&EventView::from(event)))
 }
 
-async fn subscribe(agent: Handle, filter: Filter) -> Subscribed<Event> {
-    let Subscription { snapshot, events } = agent.subscribe().await?;
-    Ok((line(&SnapshotView::new(MembersView::new(&snapshot, &filter))), events))
+async fn subscribe(agent: Control, filter: Filter) -> Subscribed<News> {
+    let (snapshot, news) = agent.follow_member_news(false).await?;
+    Ok((line(&SnapshotView::new(MembersView::new(&snapshot, &filter))), news))
 }

@@ -5,7 +5,7 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::response::Response;
 use axum::routing::get;
-use phi_node::findings::FindingEvent;
+use phi_node::internal::findings::FindingEvent;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 
@@ -13,7 +13,7 @@ use super::json::{self, Json, Subscribed, line};
 use super::peer::Peer;
 use super::problem::Problem;
 use super::services::ListQuery;
-use crate::driver::Handle;
+use crate::driver::Control;
 use crate::views::findings::{FindingEventView, FindingsView, LinksView, is_own_inbound_loss};
 
 #[derive(Debug, Serialize)]
@@ -23,7 +23,7 @@ struct Snapshot {
     findings: FindingsView,
 }
 
-pub(super) fn routes() -> Router<Handle> {
+pub(super) fn routes() -> Router<Control> {
     Router::new()
         .route("/v1/findings", get(list))
         .route("/v1/finding-events", get(follow))
@@ -31,14 +31,14 @@ pub(super) fn routes() -> Router<Handle> {
 }
 
 async fn list(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     query: Result<Query<ListQuery>, QueryRejection>,
 ) -> Result<Json<FindingsView>, Problem> {
     let with_history = query?.history;
     Ok(Json(view(&agent, with_history).await?))
 }
 
-pub(super) async fn view(agent: &Handle, with_history: bool) -> Result<FindingsView, Problem> {
+pub(super) async fn view(agent: &Control, with_history: bool) -> Result<FindingsView, Problem> {
     let seen = agent.findings().await?;
     // Reading the drops takes long, and the page asks several times a second.
     let may_matter = seen.findings.iter().any(|it| !it.is_over && is_own_inbound_loss(it));
@@ -47,16 +47,16 @@ pub(super) async fn view(agent: &Handle, with_history: bool) -> Result<FindingsV
 }
 
 /// Reads a table of all sockets on the host, which may take long.
-pub(super) async fn receive_drops(agent: Handle) -> Option<u64> {
+pub(super) async fn receive_drops(agent: Control) -> Option<u64> {
     spawn_blocking(move || agent.receive_drops()).await.unwrap_or_default()
 }
 
-async fn links(State(agent): State<Handle>) -> Result<Json<LinksView>, Problem> {
+async fn links(State(agent): State<Control>) -> Result<Json<LinksView>, Problem> {
     Ok(Json(LinksView::new(agent.link_matrices().await?)))
 }
 
 async fn follow(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
 ) -> Result<Response, Problem> {
     let (place, (first, events)) = (peer.place_for_stream()?, subscribe(agent.clone()).await?);
@@ -64,7 +64,7 @@ async fn follow(
     Ok(json::stream(first, json::follow(events, move || subscribe(agent.clone()), show), place))
 }
 
-async fn subscribe(agent: Handle) -> Subscribed<FindingEvent> {
+async fn subscribe(agent: Control) -> Subscribed<FindingEvent> {
     let (seen, events) = agent.follow_findings().await?;
     Ok((line(&Snapshot { findings: FindingsView::new(&seen, false, None) }), events))
 }

@@ -23,9 +23,8 @@ pub struct LeaveResponse {
     pub left: bool,
     /// The announced duration of the restart, if it is one (s).
     pub back_within_s: Option<f64>,
-    /// Whether another member has confirmed it. Agents before version 0.12.0 do not say.
-    #[serde(default)]
-    pub outcome: Option<LeaveOutcome>,
+    /// Whether another member has confirmed it.
+    pub outcome: LeaveOutcome,
 }
 
 /// Whether another member knows that the agent has left.
@@ -77,7 +76,7 @@ impl LeaveResponse {
             Confirmation::Alone => LeaveOutcome::Alone,
         };
         let back_within_s = back_within.map(|time| time.as_secs_f64());
-        Self { left: true, back_within_s, outcome: Some(outcome) }
+        Self { left: true, back_within_s, outcome }
     }
 }
 

@@ -15,7 +15,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::exposition::Format;
-use crate::driver::{MemberObservation, Observation, finite};
+use crate::driver::{Figures, MemberObservation, finite};
 use crate::proto::{DropReason, Liveness, Standing};
 use crate::services::{ServiceObservation, ServiceState};
 
@@ -25,14 +25,14 @@ const DOWN_MAX: usize = 256;
 /// The figures of an agent at one instant.
 #[derive(Debug)]
 pub(super) struct Metrics {
-    seen: Observation,
+    figures: Figures,
     receive_drops: Option<u64>,
     format: Format,
 }
 
 impl Metrics {
-    pub(super) const fn new(seen: Observation, receive_drops: Option<u64>, format: Format) -> Self {
-        Self { seen, receive_drops, format }
+    pub(super) const fn new(figures: Figures, receive_drops: Option<u64>, format: Format) -> Self {
+        Self { figures, receive_drops, format }
     }
 }
 
@@ -64,7 +64,7 @@ impl Collector for Metrics {
 
 impl Metrics {
     fn write_cluster(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let node = &self.seen.node;
+        let node = &self.figures.seen.node;
         let version = [("version", env!("CARGO_PKG_VERSION"))];
         out.gauges("build_info", "The version of the agent", None, [(version, 1.0)])?;
         let is_connected = f64::from(node.standing == Standing::Connected);
@@ -78,11 +78,12 @@ impl Metrics {
         let states =
             [Liveness::Up, Liveness::Suspect, Liveness::Away, Liveness::Down, Liveness::Left];
         let counts = states.map(|state| {
-            let count = self.seen.members.iter().filter(|it| it.liveness == state).count();
+            let count = self.figures.seen.members.iter().filter(|it| it.liveness == state).count();
             ([("state", state.as_str())], count_as_f64(count))
         });
         out.gauges("members", "Other members, by state", None, counts)?;
-        let down = self.seen.members.iter().filter(|member| member.liveness == Liveness::Down);
+        let down =
+            self.figures.seen.members.iter().filter(|member| member.liveness == Liveness::Down);
         let down = down.take(DOWN_MAX).map(|member| {
             let addr = member.addr.to_string();
             ([("member", member.name.to_string()), ("addr", addr)], 1.0)
@@ -95,7 +96,7 @@ impl Metrics {
 
     fn write_levels(&self, out: &mut Writer<'_>) -> fmt::Result {
         // Each agent has a series for each member, so a large cluster must leave out the calm ones.
-        let mut members: Vec<_> = self.seen.members.iter().collect();
+        let mut members: Vec<_> = self.figures.seen.members.iter().collect();
         members.sort_by_key(|it| (it.liveness == Liveness::Left, Reverse(it.suspicion)));
         let series = members.into_iter().take(DOWN_MAX).map(|it| {
             ([("member", it.name.to_string()), ("addr", it.addr.to_string())], it.suspicion.get())
@@ -104,13 +105,13 @@ impl Metrics {
             "Suspicion of each other member, from 0 to 10, which is not φ; at most the 256 highest";
         out.gauges("member_suspicion", help, None, series)?;
         let help = "Whether those levels may be wrong: the agent is starting, stalled or cut off";
-        out.gauge("suspicion_stale", help, f64::from(self.seen.node.stale.is_some()))
+        out.gauge("suspicion_stale", help, f64::from(self.figures.seen.node.stale.is_some()))
     }
 
     /// Names the agents whose metrics are missing as planned, so that the rules raise no alert.
     fn write_absences(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let own = self.seen.node.as_member(self.seen.as_of);
-        let agents = || self.seen.members.iter().filter(|it| !it.is_embedded);
+        let own = self.figures.seen.node.as_member(self.figures.seen.as_of);
+        let agents = || self.figures.seen.members.iter().filter(|it| !it.is_embedded);
         let staying = || agents().chain([&own]).filter(|it| it.liveness != Liveness::Left);
         let ips: BTreeSet<_> = staying().map(|it| it.addr.ip()).collect();
         let names: BTreeSet<_> = staying().map(|it| &it.name).collect();
@@ -135,13 +136,13 @@ impl Metrics {
     }
 
     fn write_services(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let with = |state| self.seen.services.iter().filter(move |it| it.state == state);
+        let with = |state| self.figures.services.iter().filter(move |it| it.state == state);
         let states =
             [ServiceState::Up, ServiceState::Down, ServiceState::Ended, ServiceState::Unknown];
         let counts = states.map(|it| ([("state", it.as_str())], count_as_f64(with(it).count())));
         out.gauges("services", "Services of all members, by state", None, counts)?;
         let series = |is_wanted: fn(&&ServiceObservation) -> bool| {
-            let all = self.seen.services.iter().filter(is_wanted).take(DOWN_MAX);
+            let all = self.figures.services.iter().filter(is_wanted).take(DOWN_MAX);
             all.map(|it| ([("member", it.member.as_str()), ("name", it.name.as_str())], 1.0))
         };
         let down = series(|it| it.is_alarm());
@@ -151,8 +152,8 @@ impl Metrics {
     }
 
     fn write_jobs(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let member = self.seen.node.config.identity.name.as_str();
-        let series = self.seen.jobs.iter().map(|(name, times)| {
+        let member = self.figures.seen.node.config.identity.name.as_str();
+        let series = self.figures.jobs.iter().map(|(name, times)| {
             let since_epoch = Duration::from_millis(times.last_success.unix_ms().unwrap_or(0));
             ([("member", member), ("name", name.as_str())], since_epoch.as_secs_f64())
         });
@@ -162,7 +163,7 @@ impl Metrics {
     }
 
     fn write_findings(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let series = self.seen.findings.iter().filter(|it| !it.is_over).map(|it| {
+        let series = self.figures.findings.iter().filter(|it| !it.is_over).map(|it| {
             let subject = it.subject.to_string();
             ([("kind", it.kind.as_str().to_owned()), ("subject", subject)], 1.0)
         });
@@ -175,7 +176,7 @@ impl Metrics {
     }
 
     fn write_neighbours(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let observed = || self.seen.members.iter().filter(|member| member.observed);
+        let observed = || self.figures.seen.members.iter().filter(|member| member.observed);
         // Two members can have one name.
         let labels = |it: &MemberObservation| {
             [("member", it.name.to_string()), ("addr", it.addr.to_string())]
@@ -205,7 +206,7 @@ impl Metrics {
     }
 
     fn write_network(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let node = &self.seen.node;
+        let node = &self.figures.seen.node;
         let stats = &node.stats;
         out.counter("received_datagrams", "Datagrams received", stats.datagrams_received)?;
         out.counter("sent_datagrams", "Datagrams sent", stats.datagrams_sent)?;

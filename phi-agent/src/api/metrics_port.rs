@@ -15,12 +15,12 @@ use super::connections::{Limits, serve_tcp};
 use super::problem::Problem;
 use super::server::metrics;
 use super::targets;
-use crate::driver::Handle;
+use crate::driver::Control;
 
 const LIMITS: Limits = Limits { connections: 64, time: Duration::from_secs(5) };
 
 /// Serves the figures of `agent` at `listener` until the future is dropped.
-pub async fn serve(listener: TcpListener, agent: Handle) {
+pub async fn serve(listener: TcpListener, agent: Control) {
     let routes = Router::new()
         .route("/metrics", get(metrics))
         .route("/v1/targets", targets::route(listener.local_addr().ok().map(|it| it.port())))
@@ -31,13 +31,13 @@ pub async fn serve(listener: TcpListener, agent: Handle) {
 }
 
 /// Succeeds if the loop that sends heartbeats answers.
-async fn health(State(agent): State<Handle>) -> Result<&'static str, Problem> {
+async fn health(State(agent): State<Control>) -> Result<&'static str, Problem> {
     agent.is_leaving().await?;
     Ok("ok\n")
 }
 
 /// The same, but fails as soon as the agent begins to stop.
-async fn readiness(State(agent): State<Handle>) -> Result<&'static str, Problem> {
+async fn readiness(State(agent): State<Control>) -> Result<&'static str, Problem> {
     if agent.is_leaving().await? { Err(Problem::Stopping) } else { Ok("ok\n") }
 }
 
@@ -45,14 +45,16 @@ async fn readiness(State(agent): State<Handle>) -> Result<&'static str, Problem>
 mod tests {
     use super::*;
     use crate::driver::{Agent, Options};
+    use crate::proto::Leave;
 
     #[tokio::test]
     async fn readiness_ends_with_the_graceful_leave_and_health_with_the_loop() {
         let options = Options::new("one".parse().unwrap(), "test".parse().unwrap());
         let agent = Agent::start(Options { bind: "127.0.0.1:0".parse().unwrap(), ..options });
-        let agent = State(agent.unwrap().handle());
+        let agent = State(Control::of(&agent.unwrap()));
         assert!(health(agent.clone()).await.is_ok() && readiness(agent.clone()).await.is_ok());
-        let (left, ready) = tokio::join!(biased; agent.leave(None), readiness(agent.clone()));
+        let (left, ready) =
+            tokio::join!(biased; agent.leave(Leave::Permanent), readiness(agent.clone()));
         assert!(left.is_ok() && ready.is_err() && health(agent).await.is_err());
     }
 }

@@ -15,41 +15,33 @@ use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView}
 
 impl ApiClient {
     pub(crate) async fn services(&self, history: bool) -> Result<ServicesView, AskError> {
-        self.get_or_none(&format!("/v1/services?history={history}")).await
+        self.get(&format!("/v1/services?history={history}")).await
     }
 
     /// Sends `GET /v1/available` with this `query`.
     pub(crate) async fn available(&self, query: &str) -> Result<AvailableView, AskError> {
-        self.get(&format!("/v1/available?{query}")).await.map_err(too_old)
+        self.get(&format!("/v1/available?{query}")).await
     }
 
     pub(crate) async fn follow_available<T>(&self, query: &str) -> Result<Lines<T>, AskError> {
         let request = Request::get(format!("/v1/available?follow=true&{query}"));
-        self.lines(request).await.map_err(too_old)
+        self.lines(request).await
     }
 
     pub(crate) async fn findings(&self, history: bool) -> Result<FindingsView, AskError> {
-        self.get_or_none(&format!("/v1/findings?history={history}")).await
+        self.get(&format!("/v1/findings?history={history}")).await
     }
 
     pub(crate) async fn links(&self) -> Result<LinksView, AskError> {
-        self.get_or_none("/v1/links").await
-    }
-
-    /// An older agent lacks the route, and has nothing of that kind.
-    async fn get_or_none<T: DeserializeOwned + Default>(&self, path: &str) -> Result<T, AskError> {
-        match self.get(path).await {
-            Err(AskError::Refused { status: 404, .. }) => Ok(T::default()),
-            answer => answer,
-        }
+        self.get("/v1/links").await
     }
 
     pub(crate) async fn service_events<T>(&self) -> Result<Lines<T>, AskError> {
-        self.lines(Request::get("/v1/service-events")).await.map_err(too_old)
+        self.lines(Request::get("/v1/service-events")).await
     }
 
     pub(crate) async fn finding_events<T>(&self) -> Result<Lines<T>, AskError> {
-        self.lines(Request::get("/v1/finding-events")).await.map_err(too_old)
+        self.lines(Request::get("/v1/finding-events")).await
     }
 
     pub(crate) async fn beat(&self, name: &Name, beat: &BeatRequest) -> Result<TakenAs, AskError> {
@@ -73,7 +65,7 @@ impl ApiClient {
     ) -> Result<T, AskError> {
         let mut answer = self.fetch(request, body).await;
         if let Err(AskError::Refused { status: 404, detail, .. }) = &mut answer {
-            let all: ServicesView = self.get("/v1/services").await.map_err(too_old)?;
+            let all: ServicesView = self.get("/v1/services").await?;
             let own = self.own().await?.id;
             let names = all.services.iter().filter(|it| it.id == own).map(|it| it.service.as_str());
             if let Some(nearest) = names.min_by_key(|it| strsim::osa_distance(it, name.as_str())) {
@@ -90,19 +82,6 @@ impl ApiClient {
     ) -> Result<VerdictView, AskError> {
         let failed = if question == Question::Failure { "&failed=true" } else { "" };
         let query = who.map(|who| format!("?who={who}{failed}")).unwrap_or_default();
-        self.get(&format!("/v1/verdict{query}")).await.map_err(|mut error| {
-            if let AskError::Refused { status: status @ 400, .. } = &mut error {
-                *status = 404; // it does not know the question
-            }
-            too_old(error)
-        })
+        self.get(&format!("/v1/verdict{query}")).await
     }
-}
-
-/// Explains why an agent does not know a route.
-fn too_old(mut error: AskError) -> AskError {
-    if let AskError::Refused { status: 404, detail, .. } = &mut error {
-        "the running agent is older than this program; restart the agent".clone_into(detail);
-    }
-    error
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::json::{self, Subscribed, line};
 use super::peer::Peer;
 use super::problem::Problem;
-use crate::driver::{Handle, News, ServiceSnapshot};
+use crate::driver::{Control, News, ServiceSnapshot};
 use crate::ident::Name;
 use crate::services::OneService;
 use crate::services::ServiceEvent;
@@ -37,7 +37,7 @@ struct Current {
 }
 
 pub(super) async fn get(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
     query: Result<Query<StreamQuery>, QueryRejection>,
 ) -> Result<Response, Problem> {
@@ -51,7 +51,7 @@ pub(super) async fn get(
 }
 
 impl StreamQuery {
-    async fn subscribe(self, agent: Handle) -> Subscribed<News> {
+    async fn subscribe(self, agent: Control) -> Subscribed<News> {
         let (seen, news) = agent.follow_service_news().await?;
         Ok((self.snapshot_line(&seen), news))
     }

@@ -14,7 +14,7 @@ use super::json::Json;
 use super::peer::Peer;
 use super::problem::Problem;
 use super::service_events;
-use crate::driver::Handle;
+use crate::driver::Control;
 use crate::ident::Name;
 use crate::services::OneService;
 use crate::services::verdict::Question;
@@ -40,7 +40,7 @@ struct VerdictQuery {
 #[derive(Debug, Serialize)]
 struct Done {}
 
-pub(super) fn routes() -> Router<Handle> {
+pub(super) fn routes() -> Router<Control> {
     Router::new()
         .route("/v1/services", get(list))
         .route("/v1/services/{name}", put(beat).delete(remove))
@@ -49,7 +49,7 @@ pub(super) fn routes() -> Router<Handle> {
 }
 
 async fn list(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     query: Result<Query<ListQuery>, QueryRejection>,
 ) -> Result<Json<ServicesView>, Problem> {
     let with_history = query?.history;
@@ -57,7 +57,7 @@ async fn list(
 }
 
 async fn beat(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
     path: Result<Path<String>, PathRejection>,
     body: Result<Bytes, BytesRejection>,
@@ -92,11 +92,8 @@ fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem
         let legal = "alive, starting, ended, failed, exited, killed, check-failed or check-timeout";
         return Err(Problem::BadBody(format!("the reason must be {legal}")));
     }
-    // `phi beat` of version 0.2.0 sends an interval and a code in each report, and nothing newer.
-    let is_old = BeatRequest { every_s, reason, code, ..BeatRequest::default() } == request;
     let source = match reporter {
         Some(token) => Source::Reporter(Reporter { token, pid: peer.pid }),
-        None if is_old && every_s.is_some() && code.is_some() => Source::Unknown,
         None => Source::Own,
     };
     let every = every_s.map(Duration::try_from_secs_f64).transpose();
@@ -137,7 +134,7 @@ fn time(field: &str, seconds: Option<f64>) -> Result<Option<Duration>, Problem> 
 }
 
 async fn remove(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
     path: Result<Path<String>, PathRejection>,
 ) -> Result<Json<Done>, Problem> {
@@ -151,7 +148,7 @@ fn name(text: &str) -> Result<Name, Problem> {
 }
 
 async fn verdict(
-    State(agent): State<Handle>,
+    State(agent): State<Control>,
     query: Result<Query<VerdictQuery>, QueryRejection>,
 ) -> Result<Json<VerdictView>, Problem> {
     let Query(VerdictQuery { who, failed }) = query?;

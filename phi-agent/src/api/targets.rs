@@ -12,7 +12,7 @@ use super::connections::AskedAt;
 use super::json::Json;
 use super::problem::Problem;
 use super::view::{MemberView, MembersView};
-use crate::driver::{Handle, Observation};
+use crate::driver::{Control, Observation};
 use crate::ident::Name;
 use crate::proto::Liveness;
 use crate::services::OneService;
@@ -40,7 +40,7 @@ enum Client {
 }
 
 /// Returns the route of an agent that serves its metrics at this port. It assumes that all do.
-pub(super) fn route(metrics_port: Option<u16>) -> MethodRouter<Handle> {
+pub(super) fn route(metrics_port: Option<u16>) -> MethodRouter<Control> {
     get(
         move |State(agent),
               asked_at: Option<Extension<AskedAt>>,
@@ -65,7 +65,7 @@ fn members(seen: &Observation) -> Vec<MemberView> {
     members
 }
 
-async fn agents(agent: &Handle, port: u16, client: Client) -> Result<Vec<Group>, Problem> {
+async fn agents(agent: &Control, port: u16, client: Client) -> Result<Vec<Group>, Problem> {
     let seen = agent.observe().await?;
     let members = members(&seen);
     let embedded = seen.members.iter().filter(|it| it.is_embedded);
@@ -89,7 +89,7 @@ async fn agents(agent: &Handle, port: u16, client: Client) -> Result<Vec<Group>,
     Ok(members.iter().filter_map(of).collect())
 }
 
-async fn instances(agent: &Handle, service: &Name, client: Client) -> Result<Vec<Group>, Problem> {
+async fn instances(agent: &Control, service: &Name, client: Client) -> Result<Vec<Group>, Problem> {
     let snapshot = agent.service_snapshot().await?;
     // Prometheus keeps its targets after an error, but drops all that a short list lacks.
     if !snapshot.has_been_current {

@@ -13,7 +13,7 @@ use super::signal::Signals;
 use super::sources::in_thread;
 use super::systemd;
 use crate::api::server;
-use crate::driver::{Handle, local_addrs};
+use crate::driver::{Control, local_addrs};
 use crate::settings::{Bind, Layer, Settings, Sources, Surroundings};
 
 /// Between two looks at the addresses of this host.
@@ -108,7 +108,7 @@ fn is_missing(mut addr: SocketAddr) -> bool {
 }
 
 /// Keeps `agent` on the address of the interface or network in `bind`.
-pub(super) async fn follow(bind: Bind, agent: Handle) {
+pub(super) async fn follow(bind: Bind, agent: Control) {
     let (mut current, mut failed) = (agent.local_addr(), None);
     loop {
         sleep(LOOK_AGAIN).await;

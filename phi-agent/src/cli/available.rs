@@ -114,7 +114,7 @@ pub(super) async fn run(args: &AvailableArgs) -> Exit {
 async fn try_run(args: &AvailableArgs) -> Result<(), Exit> {
     let client = connect::client(&args.socket)?;
     if !args.follow {
-        let list = client.available(&args.query()).await.map_err(|error| args.failure(error))?;
+        let list = client.available(&args.query()).await.map_err(failure)?;
         if args.json {
             return Err(exit::print(&exit::json(&without_reasons(&list))?));
         }
@@ -145,15 +145,6 @@ fn failure(error: AskError) -> Exit {
 }
 
 impl AvailableArgs {
-    fn failure(&self, error: AskError) -> Exit {
-        let is_pattern = self.service.as_ref().is_some_and(Selector::is_pattern);
-        // All arguments are legal, so only an older agent rejects them. It blames the name.
-        if is_pattern && matches!(error, AskError::Refused { status: 400, .. }) {
-            return Exit::Failed("this agent is too old for a pattern; upgrade it".to_owned());
-        }
-        failure(error)
-    }
-
     fn query(&self) -> String {
         let parts = [
             self.service.as_ref().map(|service| format!("service={service}")),
@@ -173,7 +164,7 @@ async fn read(
 ) -> Result<(), Exit> {
     let query = args.query();
     let opened = open(|| client.follow_available(&query)).await;
-    let mut lines = opened.map_err(|error| args.failure(error))?;
+    let mut lines = opened.map_err(failure)?;
     let mut said = None;
     loop {
         match lines.next().await {

@@ -86,7 +86,7 @@ fn text(args: CheckConfigArgs) -> Result<String, Exit> {
     let is_addr = settings.values.bind.as_ref().is_none_or(Bind::is_addr);
     let bind = format!("# On this host, the agent listens on {}.\n", settings.options.bind);
     let both = "# Without bind and advertise, the agent listens on all IPv6 addresses, too.\n";
-    let both = if settings.is_dual_stack { both } else { "" };
+    let both = if settings.options.dual_stack { both } else { "" };
     let cap = threshold_cap(&settings).unwrap_or_default();
     Ok(lines + &patience + &cap + if is_addr { both } else { &bind })
 }

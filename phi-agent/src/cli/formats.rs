@@ -48,7 +48,7 @@ pub(super) fn service_hosts(
     }
     let entry = |it: &ServiceView| {
         let name = it.service.as_str().to_ascii_lowercase();
-        let ip = it.ip.unwrap_or_else(|| it.addr.ip());
+        let ip = it.ip;
         let owns_name = is_dns_name(&name) && spellings.get(&name) == Some(&it.service.as_str());
         // A host that has not met any other may not know its address yet.
         (owns_name && !ip.is_unspecified()).then_some((name, ip))

@@ -56,7 +56,7 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
     let own = client.own().await?;
     let response = client.leave(args.back_within.map(|time| time.0)).await?;
     let name = &own.name;
-    let is_unconfirmed = response.outcome == Some(LeaveOutcome::Unconfirmed);
+    let is_unconfirmed = response.outcome == LeaveOutcome::Unconfirmed;
     let text = match args.back_within {
         _ if args.json => exit::json(&response)?,
         Some(_) if is_unconfirmed => format!("{name} has stopped.\n"),
@@ -81,9 +81,9 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
 }
 
 /// Returns which members may have missed the leave. `own` is from just before it.
-fn warning(own: &SelfView, outcome: Option<LeaveOutcome>, is_maintenance: bool) -> Option<String> {
+fn warning(own: &SelfView, outcome: LeaveOutcome, is_maintenance: bool) -> Option<String> {
     let name = &own.name;
-    let cause = if outcome == Some(LeaveOutcome::Unconfirmed) {
+    let cause = if outcome == LeaveOutcome::Unconfirmed {
         "no member has confirmed the leave".to_owned()
     } else if !own.majority.held || !own.is_connected() {
         // A confirmation does not cross a partition.

@@ -19,9 +19,6 @@ use crate::views::terms::Standing;
 /// The width of a terminal that states none.
 const COLUMNS: usize = 80;
 
-/// How long the version of a member may take to arrive (s).
-const VERSION_WITHIN_S: f64 = 10.0;
-
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is a flag")]
@@ -117,19 +114,15 @@ struct Columns {
 
 /// Returns whether an upgrade is under way.
 fn versions_differ(view: &MembersView) -> bool {
-    // Agents of 0.1.0 send no version. Those of the others may only be on their way.
-    let is_settled = |it: &&MemberView| {
-        it.version.is_some() || it.state.is_present() && it.state_age_s > Some(VERSION_WITHIN_S)
-    };
-    let staying = view.members.iter().filter(|it| it.state != Liveness::Left).filter(is_settled);
-    staying.map(|it| &it.version).collect::<BTreeSet<_>>().len() > 1
+    let staying = view.members.iter().filter(|member| member.state != Liveness::Left);
+    staying.filter_map(|member| member.version.as_ref()).collect::<BTreeSet<_>>().len() > 1
 }
 
 fn text(mut view: MembersView, bearing: Bearing<'_>, shown: Columns) -> String {
     sort(&mut view.members);
     // Among those that are up, the ones with a finding or a warning come first.
     let is_plain = |it: &MemberView| {
-        it.state == Liveness::Up && bearing.detail(it).is_none() && it.suspicion <= Some(0.0)
+        it.state == Liveness::Up && bearing.detail(it).is_none() && it.suspicion <= 0.0
     };
     view.members.sort_by_cached_key(|it| is_plain(it) || it.state == Liveness::Left);
     let is_alone = view.majority.known < 2 || view.members.len() < 2;
@@ -231,9 +224,9 @@ fn table(
     table
 }
 
-/// Formats the level of suspicion. An older agent has none.
+/// Formats the level of suspicion.
 pub(super) fn suspicion(member: &MemberView) -> String {
-    member.suspicion.map_or_else(String::new, |level| format!("{level:.1}"))
+    format!("{:.1}", member.suspicion)
 }
 
 /// Returns the cells that only `--wide` shows.
@@ -290,17 +283,15 @@ mod tests {
         let seen = Agent::start(options).unwrap().handle().observe().await.unwrap();
         let mut view = MembersView::new(&seen, &Filter::default());
         let own = view.members[0].clone();
-        for (version, state, age_s, differ) in [
-            (own.version.as_deref(), Liveness::Up, 60.0, false),
-            (Some("0.3.0"), Liveness::Left, 60.0, false),
-            (None, Liveness::Up, 1.0, false),
-            (None, Liveness::Up, 60.0, true),
-            (Some("0.3.0"), Liveness::Away, 1.0, true),
+        for (version, state, differ) in [
+            (own.version.as_deref(), Liveness::Up, false),
+            (Some("0.3.0"), Liveness::Left, false),
+            (None, Liveness::Up, false),
+            (Some("0.3.0"), Liveness::Away, true),
         ] {
-            let version = version.map(str::to_owned);
-            let other = MemberView { version, state, state_age_s: Some(age_s), ..own.clone() };
+            let other = MemberView { version: version.map(str::to_owned), state, ..own.clone() };
             view.members = vec![own.clone(), other];
-            assert_eq!(versions_differ(&view), differ, "{state:?} for {age_s} s");
+            assert_eq!(versions_differ(&view), differ, "{version:?} {state:?}");
         }
         let (findings, columns) = (FindingsView::default(), Columns { wide: false, version: true });
         let table = text(view.clone(), Bearing::new(&findings, &view), columns);

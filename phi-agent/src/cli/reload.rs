@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::exit::Exit;
 use super::logging::Logging;
 use super::sources::{in_thread, sources};
-use crate::driver::{Handle, Options};
+use crate::driver::{Control, Options};
 use crate::settings::{Layer, Settings, Surroundings, changed_keys};
 
 /// Settings that take effect at once. All others need a restart.
@@ -22,14 +22,14 @@ pub(super) struct Reloader {
 
 impl Reloader {
     /// Reads the settings again. If they are invalid, the agent keeps those that it has.
-    pub(super) async fn reload(&mut self, agent: &Handle) {
+    pub(super) async fn reload(&mut self, agent: &Control) {
         if let Err(reason) = self.try_reload(agent).await {
             tracing::error!("The settings are invalid, so nothing changes: {reason}");
             agent.set_reload_error(Some(reason)).await;
         }
     }
 
-    async fn try_reload(&mut self, agent: &Handle) -> Result<(), String> {
+    async fn try_reload(&mut self, agent: &Control) -> Result<(), String> {
         let (config, flags) = (self.config.clone(), self.flags.clone());
         let read = move || read(config.as_ref(), flags);
         let settings = in_thread(read).await.map_err(|exit| exit.parts().1.unwrap_or_default())?;
@@ -69,7 +69,7 @@ impl Reloader {
 }
 
 /// Lets the agent monitor the services of `settings`. `phi` names a service without room.
-pub(super) async fn declare_services(settings: &Settings, agent: &Handle) {
+pub(super) async fn declare_services(settings: &Settings, agent: &Control) {
     let error = agent.declare_services(settings.services(), settings.jobs.clone()).await.err();
     let error = error.map(|error| format!("cannot declare all services: {error}"));
     agent.set_reload_error(error.inspect(|error| tracing::error!("{error}"))).await;

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use futures_util::{Stream, StreamExt};
 use nix::sys::signal::Signal;
+use phi_core::Timestamp;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 use tracing::field::display;
 
 use super::exit::Exit;
@@ -19,7 +20,8 @@ use super::signal::Signals;
 use super::sources::{ignored_variables, in_thread, sources};
 use super::{address, path_or_nothing, secret, systemd};
 use crate::api::events::changes;
-use crate::driver::{Agent, Broken};
+use crate::driver::{Agent, Broken, Control, clock};
+use crate::proto::Leave;
 use crate::settings::{Layer, Settings};
 use crate::views::filter::Filter;
 
@@ -93,26 +95,27 @@ async fn try_run(args: RunArgs) -> Result<(), Exit> {
     let Some((server, mut agent)) = start_until_signal(&settings, &mut signals).await? else {
         return Ok(());
     };
-    let first_events = agent.take_first_events().filter(|_| args.events.is_some());
+    let first_events = Control::take_first_news(&mut agent).filter(|_| args.events.is_some());
     log_start(&settings, &agent);
     if let Some(bind) = bind.filter(|bind| !bind.is_addr()) {
-        tokio::spawn(address::follow(bind, agent.handle()));
+        tokio::spawn(address::follow(bind, Control::of(&agent)));
     }
 
-    let changes = first_events.map(|events| changes(agent.handle(), events, Filter::default()));
+    let changes =
+        first_events.map(|events| changes(Control::of(&agent), events, Filter::default()));
     let events = changes.map(|changes| tokio::spawn(write_events(changes)));
     // Before the socket answers, so that no report takes the name of a declared service.
-    declare_services(&settings, &agent.handle()).await;
+    declare_services(&settings, &Control::of(&agent)).await;
     let (stop, stopped) = oneshot::channel::<()>();
-    let api = server.serve(agent.handle(), stopped);
-    let systemd = tokio::spawn(systemd::report(agent.handle()));
+    let api = server.serve(Control::of(&agent), stopped);
+    let systemd = tokio::spawn(systemd::report(Control::of(&agent)));
 
     let Settings { values: current, away_on_stop, options, .. } = settings;
     let new_keys = secret::changes(current.keys.clone(), options.keys);
     let mut reloader = Reloader { config: args.config, flags: args.flags, current, logging };
     let ended = run_until_end(&mut agent, signals, new_keys, &mut reloader, away_on_stop).await;
     systemd.abort();
-    let closing = tokio::time::timeout(CLOSING_MAX, async {
+    let closing = timeout(CLOSING_MAX, async {
         let _server_is_gone = stop.send(());
         if let Some(events) = events {
             let _written = events.await;
@@ -146,7 +149,7 @@ async fn run_until_end(
             let stop = Stop::after(signal, away_on_stop);
             return stop.carry_out(agent, &mut signals).await;
         }
-        reloader.reload(&agent.handle()).await;
+        reloader.reload(&Control::of(agent)).await;
     }
 }
 
@@ -154,24 +157,25 @@ async fn run_until_end(
 #[derive(Debug)]
 struct Stop {
     signal: Signal,
-    back_within: Option<Duration>,
-    deadline: Instant,
+    leave: Leave,
+    deadline: Timestamp,
 }
 
 impl Stop {
     fn after(signal: Signal, back_within: Option<Duration>) -> Self {
-        Self { signal, back_within, deadline: Instant::now() + STOPPING_MAX }
+        let leave = back_within.map_or(Leave::Permanent, Leave::Restart);
+        Self { signal, leave, deadline: clock::now() + STOPPING_MAX }
     }
 
     /// Stops the agent. Any of the further `signals` ends its wait for the others.
     async fn carry_out(self, agent: &mut Agent, signals: &mut Signals) -> Result<(), Broken> {
         tracing::info!(signal = %self.signal, "Leaving");
         systemd::report_stopping();
-        let handle = agent.handle();
+        let handle = Control::of(agent);
         let leave = async {
             tokio::select! {
                 biased; // the order must come first, even if the second signal is there already
-                _stopped_already = handle.leave(self.back_within) => {}
+                _stopped_already = handle.leave(self.leave) => {}
                 signal = signals.next_stop() => {
                     tracing::info!(%signal, "No longer waiting for a confirmation");
                     let _stopped_already = handle.stop_waiting().await;
@@ -180,7 +184,7 @@ impl Stop {
             agent.ended().await
         };
         // The waits for a member and for the disk can add up to more than that.
-        timeout_at(self.deadline, leave).await.unwrap_or_else(|_elapsed| {
+        timeout(self.deadline - clock::now(), leave).await.unwrap_or_else(|_elapsed| {
             tracing::warn!("The disk is too slow: the latest state is not saved");
             Ok(())
         })
@@ -200,7 +204,7 @@ async fn start_until_signal(
     };
     let stop = Stop::after(signal, settings.away_on_stop);
     // The agent runs before its thread reports that, so the others may list it already.
-    if let Ok(Ok((_server, mut agent))) = tokio::time::timeout(STARTING_MAX, start).await {
+    if let Ok(Ok((_server, mut agent))) = timeout(STARTING_MAX, start).await {
         let left = stop.carry_out(&mut agent, signals).await;
         return left.map(|()| None).map_err(|error| Exit::Failed(error.to_string()));
     }
@@ -216,9 +220,7 @@ async fn start_until_signal(
 /// Opens the sockets and starts the agent.
 async fn start(settings: Settings) -> Result<(Server, Agent), Exit> {
     let (server, settings) = in_thread(move || Ok((Server::open(&settings)?, settings))).await?;
-    let Settings { options, is_dual_stack, .. } = settings;
-    let agent = in_thread(move || Ok(Agent::start_on(options, is_dual_stack)?)).await?;
-    let _stopped_already = agent.handle().require_confirmation().await;
+    let agent = in_thread(move || Ok(Agent::start(settings.options)?)).await?;
     Ok((server, agent))
 }
 

@@ -12,7 +12,7 @@ use crate::diagnosis::services::{
     advice, incomplete, last_success, maintenance_end, notes, unchecked,
 };
 use crate::diagnosis::words::{coarse, date, exact_time, level, time};
-use crate::services::verdict::{Question, Who};
+use crate::services::verdict::Who;
 use crate::services::{ServiceReason, ServiceState};
 use crate::views::services::{ServiceView, ServicesView};
 
@@ -80,12 +80,7 @@ async fn list(args: &ServicesArgs) -> Result<Exit, Exit> {
 /// Prints a whole list or nothing, because a resolver would drop each name that the list lacks.
 async fn hosts(client: &ApiClient, who: Option<&Who>) -> Result<Exit, Exit> {
     let view = client.services(false).await?;
-    let is_current = match view.current {
-        Some(is_current) => is_current,
-        // An older agent can only say whether it has the majority.
-        None => client.verdict(None, Question::State).await?.state == ServiceState::Up,
-    };
-    if !is_current {
+    if !view.current {
         let why = "this host sees no majority of the members, or is still catching up with it, \
                    so it cannot list the services; see `phi status`";
         return Err(Exit::CannotTell(why.to_owned()));

@@ -16,7 +16,7 @@ use super::exit::Exit;
 use crate::api::clients::Clients;
 use crate::api::listener::ApiListener;
 use crate::api::{metrics_port, server};
-use crate::driver::Handle;
+use crate::driver::Control;
 use crate::settings::{Settings, create_private_dir};
 
 /// The file descriptors that must be left after the start: two for the timer, and one each for a
@@ -26,7 +26,7 @@ const SPARE_FILES: usize = 4;
 /// Open sockets, with a thread of their own, so that no client can delay heartbeats.
 pub(super) struct Server {
     sockets: Sockets,
-    begin: mpsc::Sender<(Sockets, Handle, oneshot::Receiver<()>)>,
+    begin: mpsc::Sender<(Sockets, Control, oneshot::Receiver<()>)>,
     ended: oneshot::Receiver<()>,
     /// They are held while the agent starts, so that it fails if it would leave too few.
     _spare: Vec<File>,
@@ -59,7 +59,11 @@ impl Server {
     }
 
     /// Answers for `agent` until `stop` completes. The result completes after the last response.
-    pub(super) fn serve(self, agent: Handle, stop: oneshot::Receiver<()>) -> oneshot::Receiver<()> {
+    pub(super) fn serve(
+        self,
+        agent: Control,
+        stop: oneshot::Receiver<()>,
+    ) -> oneshot::Receiver<()> {
         let _the_thread_waits_for_this = self.begin.send((self.sockets, agent, stop));
         self.ended
     }
@@ -73,7 +77,7 @@ impl Sockets {
         Ok(Self { api, metrics: values.metrics.map(listen_for_metrics).transpose()? })
     }
 
-    async fn answer(self, agent: Handle, stop: oneshot::Receiver<()>) {
+    async fn answer(self, agent: Control, stop: oneshot::Receiver<()>) {
         let port = self.metrics.as_ref().and_then(|it| Some(it.local_addr().ok()?.port()));
         if let Some(metrics) = self.metrics {
             tokio::spawn(metrics_port::serve(metrics, agent.clone()));

@@ -90,7 +90,7 @@ async fn members(client: &ApiClient, name: Option<&str>) -> Result<MembersView, 
 fn frame(mut view: MembersView, is_whole: bool) -> String {
     sort(&mut view.members);
     // A member that has left is absent too, but needs no attention.
-    let urgency = |it: &MemberView| it.suspicion.filter(|_| it.state != Liveness::Left);
+    let urgency = |it: &MemberView| (it.state != Liveness::Left).then_some(it.suspicion);
     view.members.sort_by(|a, b| urgency(b).unwrap_or(-1.0).total_cmp(&urgency(a).unwrap_or(-1.0)));
     let width = view.members.iter().map(|member| name(member).chars().count()).max().unwrap_or(0);
     let lines = view.members.iter().map(|member| line(member, width));
@@ -118,7 +118,7 @@ fn line(member: &MemberView, width: usize) -> String {
         name(member),
         words::state_of(member),
         suspicion(member),
-        suspicion_bar(member.suspicion.unwrap_or(0.0)),
+        suspicion_bar(member.suspicion),
         here.or(link).unwrap_or_default(),
     );
     text.trim_end().to_owned()

@@ -17,6 +17,7 @@ mod setup;
 mod size;
 mod split;
 mod status;
+mod versions;
 pub(crate) mod words;
 
 pub(crate) use findings::Bearing;

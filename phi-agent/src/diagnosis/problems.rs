@@ -44,7 +44,7 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
         return problems; // what this host knows about the others is old
     }
     problems.extend(not_met_yet(own, view));
-    problems.extend(size::problems(view, own));
+    problems.extend(size::problem(view, own));
     let mut members: Vec<&MemberView> = view.members.iter().collect();
     members.sort_by_key(|member| member.state != Liveness::Down);
     problems.extend(members.iter().filter_map(|member| missed(member, view, own, past)));

@@ -52,7 +52,7 @@ pub(crate) fn incomplete(view: &ServicesView, own: &SelfView) -> Option<String> 
         "CUT OFF: this host does not reach the others".to_owned()
     } else if !held {
         format!("NO MAJORITY: this host sees only {present} of {known} members")
-    } else if view.current == Some(false) {
+    } else if !view.current {
         "This host is still catching up with the others".to_owned()
     } else {
         return None;
@@ -240,7 +240,7 @@ pub(crate) fn unchecked(all: &[ServiceView]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{from_value, json};
+    use serde_json::json;
 
     use super::*;
 
@@ -249,12 +249,9 @@ mod tests {
         for reason in ["failed", "exited", "killed", "check-failed", "check-timeout", "port-closed"]
         {
             for (declared, failed) in [(false, false), (false, true), (true, false), (true, true)] {
-                let service = json!({
-                    "member": "db1", "id": "1", "addr": "192.0.2.1:1", "service": "pg", "port": 1,
-                    "state": "down", "reason": reason, "why": "", "since": "", "state_age_s": 0,
-                    "host_check": true, "declared": declared, "failed": failed,
-                });
-                let advice = advice(&from_value(service).unwrap());
+                let fields =
+                    json!({"reason": reason, "port": 1, "declared": declared, "failed": failed});
+                let advice = advice(&ServiceView::example(&fields));
                 assert!(advice.contains("unless a standby has replaced it"), "{advice}");
                 let is_command = reason.starts_with("check") && !declared;
                 assert_eq!(advice.contains("restart it"), !is_command, "{advice}");
@@ -265,12 +262,7 @@ mod tests {
     #[test]
     fn only_a_service_that_is_missed_counts_as_in_maintenance() {
         let service = |(state, maintenance)| {
-            let service = json!({
-                "member": "db1", "id": "1", "addr": "192.0.2.1:1", "service": "pg", "state": state,
-                "reason": "host-unreachable", "why": "", "since": "", "state_age_s": 0,
-                "host_check": true, "maintenance": maintenance,
-            });
-            from_value(service).unwrap()
+            ServiceView::example(&json!({"state": state, "maintenance": maintenance}))
         };
         let all =
             [("down", true), ("unknown", true), ("ended", true), ("down", false)].map(service);

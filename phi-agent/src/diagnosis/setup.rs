@@ -19,7 +19,6 @@ pub(super) fn no_key(own: &SelfView) -> Option<Problem> {
 
 /// Returns whether this seed is out of reach because the agent has no key.
 pub(super) fn needs_key(seed: &SeedView, own: &SelfView) -> bool {
-    // An agent of 0.1.0 may not list its keys.
     let has_no_key = matches!(&own.keys[..], [only] if only.is_plaintext());
     // The loopback address of the other IP version is out of reach too.
     let is_local = seed.seed.parse().is_ok_and(|it: std::net::SocketAddr| it.ip().is_loopback());

@@ -3,28 +3,19 @@
 use std::collections::BTreeSet;
 
 use super::problem::{Kind, Problem};
-use super::words::few;
 use crate::proto::{Liveness, MembersMax};
 use crate::views::change::WhyView;
 use crate::views::own::SelfView;
 use crate::views::terms::Reason;
 use crate::views::view::{MemberView, MembersView};
 
-/// The most other members that agents before version 0.3.0 keep.
-const OLD_MAX: usize = 2_048;
-
-/// Version 0.1.0 writes no record with its version. That of a later one has arrived when both
-/// agents have run for so long (s).
-const RECORD_WITHIN_S: f64 = 600.0;
-
 /// The default of `away-on-stop` (s).
 const AWAY_ON_STOP_S: f64 = 300.0;
 
-pub(super) fn problems(view: &MembersView, own: &SelfView) -> impl Iterator<Item = Problem> {
+pub(super) fn problem(view: &MembersView, own: &SelfView) -> Option<Problem> {
     let has_refused = own.stats.pointer("/dropped/table-full").is_some();
     let full = full(view, own).filter(|_| has_refused);
-    let full = full.map(|(what, advice)| Problem::new(Kind::Size, what, advice));
-    full.into_iter().chain(older(view, own))
+    full.map(|(what, advice)| Problem::new(Kind::Size, what, advice))
 }
 
 /// Warns of a full table that no joining node has met yet.
@@ -71,40 +62,15 @@ fn has_turnover(view: &MembersView) -> bool {
 
 /// Says that the own table has no room, and what to do. Members that are gone would make room.
 fn full(view: &MembersView, own: &SelfView) -> Option<(String, &'static str)> {
-    let most = own.members_max.unwrap_or(OLD_MAX);
+    let most = own.members_max;
     let stays =
         |it: &&MemberView| !it.is_self && !matches!(it.state, Liveness::Down | Liveness::Left);
-    let advice = match own.members_max {
-        None => "upgrade this agent",
-        Some(MembersMax::MAX) => "split the cluster",
-        Some(_) => "raise `members-max`, and restart this agent",
+    let advice = match most {
+        MembersMax::MAX => "split the cluster",
+        _ => "raise `members-max`, and restart this agent",
     };
     let what = format!("this agent's table is full: it keeps {most} members, and refuses more");
     (view.members.iter().filter(stays).count() >= most).then_some((what, advice))
-}
-
-/// Returns the problem of older agents in a cluster that they cannot hold.
-fn older(view: &MembersView, own: &SelfView) -> Option<Problem> {
-    let others = || view.members.iter().filter(|it| !it.is_self);
-    let known = others().filter(|it| it.state != Liveness::Left).count();
-    if known <= OLD_MAX {
-        return None;
-    }
-    let is_settled = |it: &MemberView| it.agent_age_s >= Some(RECORD_WITHIN_S);
-    let has_records = view.members.iter().any(|it| it.is_self && is_settled(it));
-    let is_older = |it: &&MemberView| match &it.version {
-        Some(version) => *version != own.version && version.starts_with("0.2."),
-        None => has_records && is_settled(it),
-    };
-    let old = others().filter(|it| it.state.is_present()).filter(is_older);
-    let old: Vec<&str> = old.map(|it| it.name.as_str()).collect();
-    (!old.is_empty()).then(|| {
-        let what = format!(
-            "agents before version 0.3.0 keep only {OLD_MAX} of the {known} other members: {}",
-            few(&old)
-        );
-        Problem::new(Kind::Size, what, "upgrade them; `phi members --json` has the versions")
-    })
 }
 
 #[cfg(test)]
@@ -123,27 +89,6 @@ pub(super) mod tests {
         let other = MemberView { is_self: false, ..view.members[0].clone() };
         view.members.extend(vec![other; others]);
         (view, SelfView::new(&seen, None))
-    }
-
-    #[tokio::test]
-    async fn older_agents_are_named_once_they_cannot_follow() {
-        let (mut view, own) = cluster(OLD_MAX + 1).await;
-        let count = |view: &MembersView| problems(view, &own).count();
-        assert_eq!(count(&view), 0);
-        view.members[1].name = "old".parse().unwrap();
-        for (version, expected) in [("0.2.9", 1), ("0.3.0", 0), ("0.20.0", 0), ("1.0.0", 0)] {
-            view.members[1].version = Some(version.to_owned());
-            assert_eq!(count(&view), expected, "{version}");
-        }
-        view.members[1].version = None;
-        for (own_s, its_s, expected) in [(9.0, 900.0, 0), (900.0, 9.0, 0), (900.0, 900.0, 1)] {
-            (view.members[0].agent_age_s, view.members[1].agent_age_s) = (Some(own_s), Some(its_s));
-            assert_eq!(count(&view), expected, "the record may be on its way");
-        }
-        let what = problems(&view, &own).next().unwrap().what;
-        assert!(what.ends_with("only 2048 of the 2049 other members: old"), "{what}");
-        view.members[2].state = Liveness::Left;
-        assert_eq!(count(&view), 0);
     }
 
     #[tokio::test]
@@ -180,9 +125,11 @@ pub(super) mod tests {
     #[tokio::test]
     async fn a_full_table_is_a_problem_once_it_has_refused_a_member() {
         let (mut view, mut own) = cluster(3).await;
-        let said = |view: &_, own: &_| (note(view, own).is_some(), problems(view, own).count());
-        assert_eq!((own.members_max, said(&view, &own)), (Some(10_000), (false, 0)));
-        own.members_max = Some(3);
+        let said = |view: &_, own: &_| {
+            (note(view, own).is_some(), usize::from(problem(view, own).is_some()))
+        };
+        assert_eq!((own.members_max, said(&view, &own)), (10_000, (false, 0)));
+        own.members_max = 3;
         assert_eq!(said(&view, &own), (true, 0));
         let dropped = std::collections::BTreeMap::from([(crate::proto::DropReason::TableFull, 1)]);
         own.stats["dropped"] = serde_json::to_value(dropped).unwrap();

@@ -1,7 +1,7 @@
 //! The silent hosts that a host without a majority misses. It cannot tell whether they have died,
 //! or still run on the far side of a split.
 
-use phi_node::findings::is_place;
+use phi_node::internal::findings::is_place;
 
 use super::keys::wrong_key;
 use super::words::{bearer, few, name};

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::problem::Problem;
 use super::words::{address, due, is_missing, is_new, just_connected, since};
-use super::{keys, problems, setup, size};
+use super::{keys, problems, setup, size, versions};
 use crate::driver::PORT_DEFAULT;
 use crate::ident::Name;
 use crate::proto::Liveness;
@@ -145,6 +145,7 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
     let others = [
         size::absent(members),
         size::note(members, own),
+        versions::note(members),
         keys::note(members, own),
         setup::restart_note(own),
         new,

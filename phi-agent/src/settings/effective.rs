@@ -8,7 +8,7 @@ use super::{
     HumanDuration, Layer, LogFormat, LogLevels, ModelName, Services, SettingsError, Surroundings,
 };
 use crate::driver::{Options, Seed, reaches};
-use crate::proto::{Profile, SEEDS_MAX};
+use crate::proto::{CONFIRMATION_WAIT, Profile, SEEDS_MAX};
 use crate::services::{Declared, DeclaredJob};
 use crate::wire::Interval;
 
@@ -28,8 +28,6 @@ pub struct Settings {
     pub patience: HumanDuration,
     /// Values that are legal, but probably mistakes. [`Sources`](super::Sources) finds them.
     pub(crate) warnings: Vec<String>,
-    /// Whether the agent listens on all IPv6 addresses, too.
-    pub(crate) is_dual_stack: bool,
     /// The declared jobs, with the ids that their users have now.
     pub(crate) jobs: Vec<DeclaredJob>,
 }
@@ -53,18 +51,10 @@ impl Settings {
         options.check_reach().map_err(SettingsError::Plaintext)?;
         let socket = values.socket.get_or_insert_with(|| surroundings.socket.clone()).clone();
         let away_on_stop = values.away_on_stop.map(|away| away.0).filter(|away| !away.is_zero());
-        let is_dual_stack = names_no_addr && !options.keys.is_empty();
+        let dual_stack = names_no_addr && !options.keys.is_empty();
+        let options = Options { dual_stack, confirmation_wait: CONFIRMATION_WAIT, ..options };
         let jobs = values.services.as_ref().map(Services::jobs).unwrap_or_default();
-        Ok(Self {
-            values,
-            options,
-            socket,
-            away_on_stop,
-            patience,
-            warnings: Vec::new(),
-            is_dual_stack,
-            jobs,
-        })
+        Ok(Self { values, options, socket, away_on_stop, patience, warnings: Vec::new(), jobs })
     }
 
     /// Returns what the log contains.

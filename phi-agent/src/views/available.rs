@@ -20,7 +20,7 @@ pub(crate) struct AvailableView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) below_floor: Option<bool>,
     /// Why the others are left out, by their [`entry_key`]. It has no names of hosts, so that a
-    /// search of the line for one finds only what is listed. Older agents do not always say.
+    /// search of the line for one finds only what is listed. Commands omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) left_out: Option<BTreeMap<String, String>>,
 }

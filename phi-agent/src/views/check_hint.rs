@@ -1,6 +1,6 @@
 //! What the message of a failed health check says about the cause.
 //!
-//! Released agents send these hints to other hosts only as text. So two phrases of that text belong
+//! Agents send these hints to other hosts only as text. So two phrases of that text belong
 //! to the wire format, and this is the only place that reads them.
 
 use std::net::IpAddr;
@@ -34,7 +34,7 @@ mod tests {
 
     /// The messages are written out, so that this test fails if a phrase is reworded.
     #[test]
-    fn the_messages_of_released_agents_are_understood() {
+    fn the_phrases_on_the_wire_are_understood() {
         let other_listener = CheckHint::OtherListener(IpAddr::from([127, 0, 0, 1]));
         for (message, hint) in [
             ("the agent cannot check: Too many open files", Some(CheckHint::CannotCheck)),

@@ -1,6 +1,6 @@
 //! A finding in words: its heading, its evidence, and what to do.
 
-use phi_node::findings::{Direction, Finding, Hint, Kind, Subject, is_place};
+use phi_node::internal::findings::{Direction, Finding, Hint, Kind, Subject, is_place};
 
 pub(super) fn title(it: &Finding) -> &'static str {
     let is_several = matches!(it.subject, Subject::Pair(..) | Subject::Link(_) | Subject::Among(_));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use phi_core::Timestamp;
-use phi_node::findings::{Cell, Finding, FindingEvent, Group, Kind, Matrix, Subject};
+use phi_node::internal::findings::{Cell, Finding, FindingEvent, Group, Kind, Matrix, Subject};
 use serde::{Deserialize, Serialize};
 
 use super::finding_words;
@@ -85,8 +85,7 @@ pub(crate) struct MatrixView {
 struct GroupView {
     value: String,
     members: usize,
-    /// The members that the agent does not hear. Older agents do not say.
-    #[serde(default)]
+    /// The members that the agent does not hear.
     unheard: usize,
 }
 
@@ -266,7 +265,7 @@ fn median<T: Ord + Copy>(mut all: Vec<T>) -> Option<T> {
 
 #[cfg(test)]
 mod tests {
-    use phi_node::findings::{Direction, Hint, Who};
+    use phi_node::internal::findings::{Direction, Hint, Who};
 
     use super::*;
     use crate::ident::NodeId;

@@ -53,10 +53,8 @@ pub struct UnknownKeyView {
     /// How long ago the last one arrived (s).
     pub age_s: f64,
     /// How long any sender has been using this key (s).
-    #[serde(default)]
     pub in_use_s: f64,
     /// How long this sender has tried in vain to meet the agent (s). Null if they have met.
-    #[serde(default)]
     pub refused_s: Option<f64>,
 }
 

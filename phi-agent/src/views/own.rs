@@ -34,7 +34,6 @@ pub struct SelfView {
     /// The address at which others reach it, if it is set.
     pub advertise: Option<SocketAddr>,
     /// Whether no member reaches it there, although all reach it where its datagrams come from.
-    #[serde(default)]
     pub advertise_unreached: bool,
     /// Its incarnation.
     pub incarnation: Incarnation,
@@ -42,9 +41,8 @@ pub struct SelfView {
     pub interval_s: f64,
     /// The number of members that watch each member.
     pub observers: usize,
-    /// The most other members that it keeps. Agents of version 0.2.0 do not tell.
-    #[serde(default)]
-    pub members_max: Option<usize>,
+    /// The most other members that it keeps.
+    pub members_max: usize,
     /// The model that computes φ: `calibrated` or `normal`.
     pub model: String,
     /// The φ at which silence counts, for a member with the same interval as this agent.
@@ -62,7 +60,6 @@ pub struct SelfView {
     /// Whether this agent sees a majority of the members.
     pub majority: MajorityView,
     /// The members from before its start that it has not met since.
-    #[serde(default)]
     pub not_met: Vec<NotMetView>,
     /// Whether other hosts can reach it, although datagrams are not authenticated.
     pub insecure_plaintext: bool,
@@ -77,13 +74,10 @@ pub struct SelfView {
     /// Datagrams that could not be sent. The log shows their destinations and the causes.
     pub unsent: u64,
     /// Why it cannot save its state now, with the directory. Null if it can.
-    #[serde(default)]
     pub unsaved: Option<String>,
     /// Why the last reload of its settings has failed. Null if it has not.
-    #[serde(default)]
     pub reload_error: Option<String>,
     /// The settings that a reload has found changed, and that take effect only at the next start.
-    #[serde(default)]
     pub needs_restart: Vec<String>,
     /// How late its timers ran. High values mean that the host is overloaded.
     pub timers_late: LatenessView,
@@ -92,10 +86,8 @@ pub struct SelfView {
     /// The seeds from its settings.
     pub seeds: Vec<SeedView>,
     /// Its keys, in order. The last one seals.
-    #[serde(default)]
     pub keys: Vec<KeyView>,
     /// The last keys that it lacks and that others used, up to 8.
-    #[serde(default)]
     pub unknown_keys: Vec<UnknownKeyView>,
     /// Its counters.
     pub stats: serde_json::Value,
@@ -240,7 +232,7 @@ impl SelfView {
             incarnation: identity.incarnation,
             interval_s: seconds(identity.interval.get()),
             observers: node.config.observers.get(),
-            members_max: Some(node.config.members_max.get()),
+            members_max: node.config.members_max.get(),
             model: node.config.detection.model().as_str().to_owned(),
             patience_s: seconds(node.config.detection.patience(identity.interval)),
             threshold: node.config.detection.threshold(identity.interval).value(),

@@ -24,11 +24,9 @@ pub(crate) struct ServicesView {
     pub(crate) services: Vec<ServiceView>,
     /// The newest events, if the client asked for them.
     pub(crate) events: Vec<ServiceEventView>,
-    /// Whether the agent sees a majority, and has caught up with it. Older agents do not say.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) current: Option<bool>,
+    /// Whether the agent sees a majority, and has caught up with it.
+    pub(crate) current: bool,
     /// Why the levels of suspicion may be wrong.
-    #[serde(default)]
     pub(crate) stale: Option<String>,
     /// The copy of a damaged file of services, while it exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,13 +41,10 @@ pub(crate) struct ServiceView {
     pub(crate) id: String,
     pub(crate) addr: SocketAddr,
     pub(crate) service: Name,
-    /// Where the service listens, as far as phi knows. Older agents say neither.
-    #[serde(default)]
-    pub(crate) ip: Option<IpAddr>,
-    #[serde(default)]
+    /// Where the service listens, as far as phi knows.
+    pub(crate) ip: IpAddr,
     pub(crate) port: Option<u16>,
     /// Whether it listens only on loopback.
-    #[serde(default)]
     pub(crate) local_only: bool,
     pub(crate) state: ServiceState,
     pub(crate) reason: ServiceReason,
@@ -60,31 +55,22 @@ pub(crate) struct ServiceView {
     pub(crate) state_age_s: f64,
     pub(crate) host_check: bool,
     pub(crate) phi: Option<f64>,
-    /// Older agents do not say.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) suspicion: Option<f64>,
-    #[serde(default)]
+    pub(crate) suspicion: f64,
     pub(crate) failed: bool,
-    #[serde(default)]
     pub(crate) maintenance: bool,
-    /// When that maintenance ends at the latest, and the time until then. Older agents do not say.
+    /// When that maintenance ends at the latest, and the time until then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) back_by: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) back_within_s: Option<f64>,
-    #[serde(default)]
     pub(crate) message: Option<String>,
-    /// Whether the settings of its agent declare it. Older agents do not say.
-    #[serde(default)]
+    /// Whether the settings of its agent declare it.
     pub(crate) declared: bool,
     /// Whether the server has refused its check.
-    #[serde(default)]
     pub(crate) check_refused: bool,
     /// Whether it has gone down so often that a list may leave it out.
-    #[serde(default)]
     pub(crate) flaps: bool,
     /// Whether it is up, but its port refuses connections.
-    #[serde(default)]
     pub(crate) port_refuses: bool,
     /// When its next heartbeat is overdue, or was, if it is a job on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -108,13 +94,12 @@ pub(crate) struct ServiceEventView {
     pub(crate) time: String,
     pub(crate) mono_ns: MonoNs,
     /// Whether this is the first event of an outage that says `failed`.
-    #[serde(default)]
     pub(crate) newly_failed: bool,
     #[serde(flatten)]
     pub(crate) service: ServiceView,
 }
 
-/// The body of `PUT /v1/services/{name}`. Agents of version 0.2.0 take only the first three fields.
+/// The body of `PUT /v1/services/{name}`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct BeatRequest {
@@ -143,7 +128,7 @@ pub(crate) struct BeatRequest {
     /// The status with which the reporter's program has exited, …
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) exit_status: Option<u8>,
-    /// … or the signal that has killed it. Agents up to version 0.11.0 take neither.
+    /// … or the signal that has killed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) signal: Option<u8>,
     /// Begins maintenance, or ends it with 0. It is no heartbeat.
@@ -167,13 +152,10 @@ pub(crate) struct VerdictView {
     pub(crate) as_of_ns: MonoNs,
     pub(crate) since_ns: MonoNs,
     /// Whether it has failed, if the client asked and the agent can tell.
-    #[serde(default)]
     pub(crate) failed: Option<bool>,
     /// Whether the agent knows nothing of that name.
-    #[serde(default)]
     pub(crate) never_seen: bool,
     /// Whether the state is unknown only for a moment, which does not interrupt the last one.
-    #[serde(default)]
     pub(crate) paused: bool,
 }
 
@@ -185,7 +167,7 @@ impl ServicesView {
             seq: seen.history.last().map_or(0, |event| event.number),
             services: seen.sorted().iter().map(|it| ServiceView::new(it, seen.as_of)).collect(),
             events: events.map(|event| ServiceEventView::new(event)).collect(),
-            current: Some(seen.is_current),
+            current: seen.is_current,
             stale: seen.stale.map(|stale| stale.as_str().to_owned()),
             damaged_file: seen
                 .damaged
@@ -215,7 +197,7 @@ impl Default for ServicesView {
             seq: 0,
             services: Vec::new(),
             events: Vec::new(),
-            current: None,
+            current: false,
             stale: None,
             damaged_file: None,
         }
@@ -234,7 +216,7 @@ impl ServiceView {
             id: it.id.to_string(),
             addr: it.addr,
             service: it.name.clone(),
-            ip: Some(it.ip()),
+            ip: it.ip(),
             port: it.port,
             local_only: it.local_only,
             state: it.state,
@@ -245,7 +227,7 @@ impl ServiceView {
             state_age_s: seconds(now - it.since),
             host_check: it.host_check,
             phi: it.phi.and_then(finite),
-            suspicion: Some(it.suspicion.get()),
+            suspicion: it.suspicion.get(),
             failed: it.failed,
             maintenance: it.maintenance,
             back_by: it.back_by.map(|at| wall_after(now, at - now)),
@@ -324,6 +306,22 @@ impl ServiceView {
     }
 }
 
+#[cfg(test)]
+impl ServiceView {
+    /// Returns a service on a dead host, with these `fields` in place of its own.
+    pub(crate) fn example(fields: &serde_json::Value) -> Self {
+        let mut service = serde_json::json!({
+            "member": "db1", "id": "1", "addr": "192.0.2.1:1", "service": "pg", "ip": "192.0.2.1",
+            "local_only": false, "state": "down", "reason": "host-unreachable", "why": "",
+            "since": "", "state_age_s": 0, "host_check": true, "suspicion": 10, "failed": false,
+            "maintenance": false, "declared": false, "check_refused": false, "flaps": false,
+            "port_refuses": false,
+        });
+        service.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+        serde_json::from_value(service).unwrap()
+    }
+}
+
 /// Returns the reason in words. Some mean another thing for a declared job.
 #[expect(clippy::wildcard_enum_match_arm, reason = "all others have the usual words")]
 fn why(service: &ServiceObservation) -> String {
@@ -393,8 +391,7 @@ impl VerdictView {
             Ground::Unsettled => "more hosts are suspect; this may be a partition".to_owned(),
             Ground::NeverSeen => "this agent does not know that name".to_owned(),
             Ground::NoEvidence => {
-                "it is down, but an older agent or `phi beat` cannot say whether it has failed"
-                    .to_owned()
+                "it is down, but there is no evidence yet whether it has failed".to_owned()
             }
             Ground::NoOrder => "this agent does not know which instance was up last".to_owned(),
             Ground::Unchecked => {

@@ -8,6 +8,7 @@ use super::terms::PatienceReason;
 use super::value::seconds;
 use crate::driver::{MemberObservation, finite};
 use crate::ident::Name;
+use crate::proto::Extension;
 use crate::wire::{Level, Sight, Stall};
 
 /// How long a member may be silent before that counts.
@@ -46,7 +47,8 @@ impl PatienceView {
     /// Describes the patience of this agent with `member`, if it is an observer.
     pub(crate) fn own(member: &MemberObservation) -> Option<Self> {
         let patience = member.patience?;
-        Some(Self::of(patience.length, patience.stall, member.expects_lapses))
+        let expects_lapses = patience.extension == Some(Extension::Lapses);
+        Some(Self::of(patience.length, patience.stall(), expects_lapses))
     }
 
     /// Describes the patience of another observer with `member`.

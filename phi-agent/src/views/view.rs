@@ -32,7 +32,6 @@ pub struct MembersView {
     /// Whether this agent sees a majority of the members.
     pub majority: MajorityView,
     /// Why the levels of suspicion may be wrong: this agent is `starting`, `stalled` or `cut-off`.
-    #[serde(default)]
     pub stale: Option<String>,
     /// The members, this agent included, sorted by name.
     pub members: Vec<MemberView>,
@@ -53,9 +52,8 @@ pub struct MemberView {
     pub addr: SocketAddr,
     /// Its state, as this agent sees it.
     pub state: Liveness,
-    /// Its level of suspicion, from 0 to 10. Only agents up to version 0.6.0 omit it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub suspicion: Option<f64>,
+    /// Its level of suspicion, from 0 to 10.
+    pub suspicion: f64,
     /// The recent warnings that it was silent, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) warnings: Option<WarningsView>,
@@ -93,7 +91,7 @@ pub struct MemberView {
     /// Whether it is a `Cluster` in another program, and not the program `phi`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub embedded: bool,
-    /// The version of its agent, once its record has arrived. Older agents have none.
+    /// The version of its agent, once its record has arrived.
     pub version: Option<String>,
     /// Whether this agent is one of its observers. If not, the fields below are null or zero.
     /// `GET /v1/members/{name-or-id}` then asks the observers for `phi`, `last_heartbeat_age_s` and
@@ -141,8 +139,7 @@ pub(crate) struct WarningsView {
     pub(crate) last_age_s: f64,
     /// Null while the last one stands.
     pub(crate) last_length_s: Option<f64>,
-    /// Null until the member is back. Older agents do not say.
-    #[serde(default)]
+    /// Null until the member is back.
     pub(crate) last_silence_s: Option<f64>,
 }
 
@@ -226,7 +223,7 @@ impl MemberView {
             id: member.id.to_string(),
             addr: member.addr,
             state: member.liveness,
-            suspicion: Some(member.suspicion.get()),
+            suspicion: member.suspicion.get(),
             warnings: member.warnings.map(|recent| WarningsView {
                 count: recent.count,
                 last_time: wall(recent.last_began),

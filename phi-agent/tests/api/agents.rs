@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use phi_agent::api::listener::ApiListener;
 use phi_agent::api::server;
-use phi_agent::driver::{Agent, Handle, Options};
-use phi_agent::proto::{Change, Liveness};
+use phi_node::internal::driver::{Agent, Control, Options};
+use phi_node::internal::proto::{Change, Liveness};
 use tokio::sync::oneshot;
 
 /// The time limit of every wait. No test comes near it.
@@ -30,7 +30,7 @@ pub(crate) fn start(name: &str, seed: Option<SocketAddr>) -> Agent {
 }
 
 /// Waits until `agent` sees `count` members up.
-pub(crate) async fn until_up(agent: &Handle, count: usize) {
+pub(crate) async fn until_up(agent: &Control, count: usize) {
     let mut subscription = agent.subscribe().await.expect("it runs");
     let members = subscription.snapshot.members.iter();
     let mut up: BTreeSet<_> =
@@ -51,7 +51,7 @@ pub(crate) fn serve(agent: &Agent, dir: &Path) -> (PathBuf, oneshot::Sender<()>)
     let path = dir.join("phi.sock");
     let listener = ApiListener::bind(&path).expect("a free path");
     let (stop, stopped) = oneshot::channel::<()>();
-    tokio::spawn(server::serve(listener, agent.handle(), async {
+    tokio::spawn(server::serve(listener, Control::of(&agent), async {
         let _dropped = stopped.await;
     }));
     (path, stop)

@@ -5,10 +5,11 @@ use std::num::NonZeroU16;
 use std::path::Path;
 use std::time::Duration;
 
-use phi_agent::driver::{Agent, Handle};
-use phi_agent::proto::Liveness;
-use phi_agent::services::{Beat, Reporter, ServiceReason, Source};
-use phi_agent::wire::Labels;
+use phi_node::internal::driver::{Agent, Control};
+use phi_node::internal::proto::Liveness;
+use phi_node::internal::services::{Beat, Reporter, ServiceReason, Source};
+use phi_node::internal::wire::Labels;
+use phi_node::proto::Leave;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::UnixStream;
@@ -52,13 +53,13 @@ fn ports(list: &Value) -> Option<Value> {
     Some(list.get("available")?.as_array()?.iter().map(|it| it["port"].clone()).collect())
 }
 
-async fn report(agent: &Handle, name: &str, port: u16, reason: ServiceReason) {
+async fn report(agent: &Control, name: &str, port: u16, reason: ServiceReason) {
     let mut beat = Beat::own(name.parse().expect("a name"), 0, reason);
     (beat.every, beat.port) = (Some(Duration::from_secs(600)), NonZeroU16::new(port));
     agent.report_service(beat).await.expect("it is legal");
 }
 
-async fn set_label(agent: &Handle, pool: &str, rack: &str) {
+async fn set_label(agent: &Control, pool: &str, rack: &str) {
     let pairs = [("pool", pool), ("rack", rack)];
     let pairs = pairs.map(|(key, value)| (key.parse().expect("a name"), value.to_owned()));
     agent.set_labels(Labels::new(pairs.into()).expect("legal")).await.expect("it runs");
@@ -68,7 +69,7 @@ async fn three() -> [Agent; 3] {
     let first = start("a", None);
     let seed = Some(first.handle().local_addr());
     let others = [start("b", seed), start("c", seed)];
-    until_up(&first.handle(), 2).await;
+    until_up(&Control::of(&first), 2).await;
     let [second, third] = others;
     [first, second, third]
 }
@@ -79,15 +80,15 @@ async fn the_list_follows_ports_and_failures_but_not_an_absent_agent() {
     let [a, b, c] = three().await;
     let (socket, _stop) = serve(&a, dir.path());
     let mut lists = Stream::open(&socket, "/v1/available?service=web&follow=true").await;
-    report(&b.handle(), "web", 81, ServiceReason::Alive).await;
-    report(&c.handle(), "web", 82, ServiceReason::Alive).await;
+    report(&Control::of(&b), "web", 81, ServiceReason::Alive).await;
+    report(&Control::of(&c), "web", 82, ServiceReason::Alive).await;
     check("Available", &lists.until_ports(&[81, 82]).await);
-    report(&b.handle(), "web", 91, ServiceReason::Alive).await;
+    report(&Control::of(&b), "web", 91, ServiceReason::Alive).await;
     lists.until_ports(&[91, 82]).await;
 
-    c.handle().leave(Some(Duration::from_secs(300))).await.expect("it runs");
-    until(&a.handle(), "c", Liveness::Away).await;
-    report(&b.handle(), "web", 91, ServiceReason::Failed).await;
+    c.handle().leave(Leave::Restart(Duration::from_secs(300))).await.expect("it runs");
+    until(&Control::of(&a), "c", Liveness::Away).await;
+    report(&Control::of(&b), "web", 91, ServiceReason::Failed).await;
     lists.until_ports(&[82]).await;
     let services = ask(&socket, "GET", "/v1/services", 1).await.remove(0);
     let levels = [0, 1].map(|place| services["services"][place]["suspicion"].clone());
@@ -113,7 +114,7 @@ async fn report_check(agent: &Agent, port: u16, reason: ServiceReason) {
         port: NonZeroU16::new(port),
         ..Beat::own("web".parse().expect("a name"), 0, reason)
     };
-    agent.handle().report_service(beat).await.expect("it is legal");
+    Control::of(&agent).report_service(beat).await.expect("it is legal");
 }
 
 #[tokio::test]
@@ -137,14 +138,14 @@ async fn below_its_floor_the_list_has_all_candidates_and_says_so() {
     report_check(&c, all[2], ServiceReason::CheckFailed).await;
     lists("floor=67", &all, true).await;
     lists("floor=66", &all[..2], false).await;
-    set_label(&c.handle(), "live", "1").await;
+    set_label(&Control::of(&c), "live", "1").await;
     lists("floor=50&label=pool=live", &all[2..], true).await;
 
     report_check(&b, all[1], ServiceReason::CheckTimeout).await;
     lists("floor=50", &all, true).await;
     lists("floor=0", &all[..1], false).await;
-    c.handle().leave(Some(Duration::from_secs(300))).await.expect("it runs");
-    until(&a.handle(), "c", Liveness::Away).await;
+    c.handle().leave(Leave::Restart(Duration::from_secs(300))).await.expect("it runs");
+    until(&Control::of(&a), "c", Liveness::Away).await;
     lists("floor=50&below=2", &all, true).await;
 
     // One of two is not less than half.
@@ -161,15 +162,15 @@ async fn a_pattern_makes_one_list_whose_entries_name_their_service() {
     let (socket, _stop) = serve(&a, dir.path());
     let mut lists = Stream::open(&socket, "/v1/available?service=web-*&follow=true").await;
     for (name, port) in [("web-2", 82), ("web-1", 81), ("web", 80), ("webmail", 83)] {
-        report(&b.handle(), name, port, ServiceReason::Alive).await;
+        report(&Control::of(&b), name, port, ServiceReason::Alive).await;
     }
-    report(&a.handle(), "web-3", 84, ServiceReason::Alive).await;
+    report(&Control::of(&a), "web-3", 84, ServiceReason::Alive).await;
     let list = lists.until_ports(&[84, 81, 82]).await;
     check("Available", &list);
     assert_eq!(list["available"][1]["service"], "web-1");
     let id = list["available"][1]["id"].as_str().expect("an id");
 
-    report(&b.handle(), "web-1", 81, ServiceReason::Ended).await;
+    report(&Control::of(&b), "web-1", 81, ServiceReason::Ended).await;
     lists.until_ports(&[84, 82]).await;
     let get = async |target: &str| ask(&socket, "GET", target, 1).await.remove(0);
     for (service, key) in [("web-*", format!("{id}/web-1")), ("web-1", id.to_owned())] {
@@ -220,7 +221,7 @@ async fn a_stream_tells_on_request_who_enters_or_leaves_its_filter() {
             ("live", "2", "labels-changed"),
             ("spare", "2", "filter-left"),
         ] {
-            set_label(&agent.handle(), pool, rack).await;
+            set_label(&Control::of(&agent), pool, rack).await;
             let line = events.until(|it| it["seq"].is_null() && it["name"].is_string()).await;
             check("LabelEvent", &line);
             assert_eq!((&line["event"], &line["labels"]["rack"]), (&json!(expected), &json!(rack)));
@@ -233,7 +234,7 @@ async fn a_stream_of_one_service_has_its_new_port_and_says_whether_it_is_current
     let dir = tempfile::tempdir().expect("a directory");
     let [a, b, c] = three().await;
     let (socket, _stop) = serve(&a, dir.path());
-    report(&a.handle(), "db", 5432, ServiceReason::Alive).await;
+    report(&Control::of(&a), "db", 5432, ServiceReason::Alive).await;
     let mut events = Stream::open(&socket, "/v1/service-events?service=web&current=true").await;
     let snapshot = events.until(|_| true).await;
     assert_eq!(snapshot["services"], json!([]));
@@ -241,13 +242,13 @@ async fn a_stream_of_one_service_has_its_new_port_and_says_whether_it_is_current
         events.until(|it| it["current"] == true).await;
     }
     for port in [81, 91] {
-        report(&a.handle(), "db", port, ServiceReason::Alive).await;
-        report(&b.handle(), "web", port, ServiceReason::Alive).await;
+        report(&Control::of(&a), "db", port, ServiceReason::Alive).await;
+        report(&Control::of(&b), "web", port, ServiceReason::Alive).await;
         let event = events.until(|it| it["port"] == port).await;
         assert_eq!(event["service"], "web");
     }
     for agent in [b, c] {
-        agent.handle().leave(Some(Duration::from_secs(300))).await.expect("it runs");
+        agent.handle().leave(Leave::Restart(Duration::from_secs(300))).await.expect("it runs");
     }
     check("ServiceCurrent", &events.until(|it| it["current"] == false).await);
 }

@@ -12,9 +12,9 @@ use crate::needs::Need;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
 use phi_agent::api::listener::{ApiListener, BindSocketError};
-use phi_agent::driver::{Agent, Options, StartError};
-use phi_agent::proto::{Change, Liveness};
 use phi_core::Timestamp;
+use phi_node::internal::driver::{Agent, Control, Options, StartError};
+use phi_node::internal::proto::{Change, Liveness};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::UnixStream;
 use tokio::process::Command;
@@ -60,7 +60,7 @@ async fn agents_leave_and_restart_on_request() {
     let seed = Some(one.handle().local_addr());
     let mut leaver = start("leaver", seed);
     let mut restarter = start("restarter", seed);
-    until_up(&one.handle(), 2).await;
+    until_up(&Control::of(&one), 2).await;
     let mut events = one.handle().subscribe().await.expect("it runs").events;
     let (path, _stop) = serve(&leaver, dirs[0].path());
     let (status, body) = raw(&path, &post("/v1/leave", "")).await;
@@ -91,7 +91,7 @@ async fn members_are_shown_with_all_figures() {
     let dir = tempfile::tempdir().expect("a directory");
     let one = start("one", None);
     let two = start("two", Some(one.handle().local_addr()));
-    until_up(&one.handle(), 1).await;
+    until_up(&Control::of(&one), 1).await;
     let (path, _stop) = serve(&one, dir.path());
     let client = ApiClient::new(path);
     let own = client.own().await.expect("an answer");
@@ -131,7 +131,7 @@ async fn metrics_name_members_that_are_down() {
         });
     });
     let addr = told.await.expect("it starts");
-    until_up(&one.handle(), 1).await;
+    until_up(&Control::of(&one), 1).await;
     let (path, _stop) = serve(&one, dir.path());
     let (status, body) = raw(&path, &get("/metrics")).await;
     assert!(status.contains(" 200 "), "{status}");
@@ -170,8 +170,8 @@ async fn metrics_follow_accept_and_start_at_zero() {
 async fn the_first_events_are_not_lost() {
     let mut one = start("one", None);
     let two = start("two", Some(one.handle().local_addr()));
-    until_up(&one.handle(), 1).await;
-    until_up(&two.handle(), 1).await;
+    until_up(&Control::of(&one), 1).await;
+    until_up(&Control::of(&two), 1).await;
     let mut events = one.take_first_events().expect("not taken before");
     let first = events.recv().await.expect("an event");
     assert_eq!((first.number, first.name.as_str()), (1, "two"));
@@ -186,7 +186,7 @@ async fn an_ambiguous_name_is_a_conflict() {
     let one = start("twin", None);
     let seed = Some(one.handle().local_addr());
     let _others = [start("twin", seed), start("twin", seed)];
-    until_up(&one.handle(), 2).await;
+    until_up(&Control::of(&one), 2).await;
     let (path, _stop) = serve(&one, dir.path());
     let (status, body) = raw(&path, &get("/v1/members/twin")).await;
     assert!(status.contains(" 409 "), "{status}");
@@ -376,7 +376,7 @@ async fn events_follow_a_snapshot_without_gaps() {
     assert_eq!((&up["event"], &up["name"], &up["seq"]), (&"up".into(), &"two".into(), &1.into()));
     assert!(up["mono_ns"].is_string() && up["incarnation"]["start"] == 1);
     assert!(up["phi"].is_null(), "the member is not watched yet: {up}");
-    until_up(&two.handle(), 1).await;
+    until_up(&Control::of(&two), 1).await;
     two.leave().await.expect("it leaves");
     let left = next().await.expect("an event");
     assert_eq!((&left["event"], &left["seq"]), (&"left".into(), &2.into()));
@@ -451,6 +451,6 @@ async fn ipv6_works_and_bad_seeds_do_no_harm() {
     let seeds = [one.handle().local_addr().to_string(), "[::1]:9".into(), "nowhere.invalid".into()];
     let seeds = seeds.map(|seed| seed.parse().expect("a seed")).to_vec();
     let two = Agent::start(Options { bind, seeds, ..options("two", None) }).expect("it starts");
-    until_up(&one.handle(), 1).await;
-    until_up(&two.handle(), 1).await;
+    until_up(&Control::of(&one), 1).await;
+    until_up(&Control::of(&two), 1).await;
 }

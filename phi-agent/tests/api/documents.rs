@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use clap_complete::{Shell, generate};
 use phi_agent::cli;
 use phi_agent::settings::{Key, Sources, keys};
+use phi_node::internal::driver::Control;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
@@ -158,7 +159,7 @@ fn the_reference_lists_every_reason() {
 async fn the_table_of_metrics_is_complete() {
     let agent = agents::start("one", None);
     let _two = agents::start("two", Some(agent.handle().local_addr()));
-    agents::until_up(&agent.handle(), 1).await;
+    agents::until_up(&Control::of(&agent), 1).await;
     let dir = tempfile::tempdir().expect("a directory");
     let (socket, _stop) = agents::serve(&agent, dir.path());
     let mut stream = UnixStream::connect(socket).await.expect("it is served");

@@ -7,9 +7,9 @@ use std::process::Output;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use phi_agent::driver::{Agent, Options};
-use phi_agent::proto::Liveness;
-use phi_agent::wire::Labels;
+use phi_node::internal::driver::{Agent, Control, Options};
+use phi_node::internal::proto::Liveness;
+use phi_node::internal::wire::Labels;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -46,7 +46,7 @@ async fn a_lost_zone_is_one_problem() {
     }
     let zone = ["b1", "b2"].map(|name| process(name, agents[0].handle().local_addr()));
     for agent in &agents {
-        until_up(&agent.handle(), 4).await;
+        until_up(&Control::of(&agent), 4).await;
     }
     let (socket, _stop) = serve(&agents[0], dir.path());
     let get = async |target| ask(&socket, "GET", target, 1).await.remove(0);
@@ -62,7 +62,7 @@ async fn a_lost_zone_is_one_problem() {
             launcher::send(&agent.child, Signal::SIGSTOP);
         }
         for name in ["b1", "b2"] {
-            until(&agents[0].handle(), name, Liveness::Down).await;
+            until(&Control::of(&agents[0]), name, Liveness::Down).await;
         }
     };
     let both = async { tokio::join!(ask(&socket, "GET", "/v1/finding-events", 1), lose) };
@@ -97,7 +97,7 @@ async fn a_lost_zone_is_one_problem() {
 
     for (agent, name, is_lost) in [(&zone[0], "b1", true), (&zone[1], "b2", false)] {
         launcher::send(&agent.child, Signal::SIGCONT);
-        until(&agents[0].handle(), name, Liveness::Up).await;
+        until(&Control::of(&agents[0]), name, Liveness::Up).await;
         let text = String::from_utf8(phi(&socket, &["status"]).await.unwrap().stdout).unwrap();
         assert_eq!([text.contains("IS LOST"), text.contains("was lost")], [is_lost, !is_lost]);
         let text = String::from_utf8(phi(&socket, &["status", name]).await.unwrap().stdout);

@@ -11,7 +11,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use phi_agent::api::client::ApiClient;
-use phi_agent::driver::Agent;
+use phi_node::internal::driver::{Agent, Control};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWriteExt, BufReader, Lines};
@@ -77,7 +77,7 @@ impl Host {
 
     async fn beat(&self, name: &str) {
         let (name, hour) = (name.parse().expect("a name"), Duration::from_secs(3_600));
-        self.agent.handle().beat(&name, hour).await.expect("accepted");
+        Control::of(&self.agent).beat(&name, hour).await.expect("accepted");
     }
 }
 
@@ -139,7 +139,7 @@ async fn a_handler_learns_where_a_service_listens() {
     assert_eq!(follower.next().await, "service-snapshot::0");
     let other = start("other", Some(host.agent.handle().local_addr()));
     let (name, hour) = ("web".parse().expect("a name"), Duration::from_secs(3_600));
-    other.handle().beat(&name, hour).await.expect("accepted");
+    Control::of(&other).beat(&name, hour).await.expect("accepted");
     assert_eq!(follower.next().await, "service-up:127.0.0.1:0");
 }
 
@@ -219,7 +219,7 @@ async fn an_old_event_causes_a_warning() {
 async fn snapshots_hold_only_what_was_asked_for() {
     let host = Host::new("cat").serving();
     let _other = start("other", Some(host.agent.handle().local_addr()));
-    until_up(&host.agent.handle(), 1).await;
+    until_up(&Control::of(&host.agent), 1).await;
     host.beat("web").await;
     host.beat("pg").await;
     for (who, list, field, expected) in [

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use super::agents::{LIMIT, serve, start, until_up};
 use crate::launcher;
-use phi_agent::driver::Handle;
-use phi_agent::proto::Liveness;
+use phi_node::internal::driver::Control;
+use phi_node::internal::proto::Liveness;
+use phi_node::proto::Leave;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
@@ -86,7 +87,7 @@ async fn program(socket: &Path, args: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).expect("JSON")
 }
 
-pub(crate) async fn until(agent: &Handle, name: &str, state: Liveness) {
+pub(crate) async fn until(agent: &Control, name: &str, state: Liveness) {
     let reached = async {
         while !agent
             .observe()
@@ -108,7 +109,7 @@ async fn answers_match_the_document() {
     let db = start("db", None);
     let seed = Some(db.handle().local_addr());
     let (_web, late) = (start("web", seed), start("late", seed));
-    until_up(&db.handle(), 2).await;
+    until_up(&Control::of(&db), 2).await;
     let (socket, _stop) = serve(&db, dir.path());
     let socket = socket.as_path();
 
@@ -116,8 +117,8 @@ async fn answers_match_the_document() {
     let arrivals = ask(socket, "GET", "/v1/members/web/arrivals", 2).await;
     check("Listening", &arrivals[0]);
     check("Heartbeat", &arrivals[1]);
-    late.handle().leave(Some(Duration::from_millis(300))).await.expect("it runs");
-    until(&db.handle(), "late", Liveness::Down).await;
+    late.handle().leave(Leave::Restart(Duration::from_millis(300))).await.expect("it runs");
+    until(&Control::of(&db), "late", Liveness::Down).await;
 
     let members = one(socket, "/v1/members").await;
     check("Members", &members);

@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use phi_agent::driver::{Agent, Options};
+use phi_node::internal::driver::{Agent, Control, Options};
 
 use super::agents::{options, start, until_up};
 use crate::launcher;
@@ -131,7 +131,7 @@ async fn state_of_0e5c395_is_taken_from_its_default_directory() {
     fs::write(old.join("members"), format!("{}\n", other.handle().local_addr())).expect("writable");
     let state_dir = Some(home.path().join("phi"));
     let agent = Agent::start(Options { state_dir, ..options("own", None) }).expect("it starts");
-    until_up(&agent.handle(), 1).await;
+    until_up(&Control::of(&agent), 1).await;
     let identity = agent.handle().observe().await.expect("it runs").node.config.identity;
     assert!(state.contains(&identity.id.to_string()));
     assert_eq!(identity.incarnation.start, 2);

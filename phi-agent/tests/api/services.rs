@@ -12,10 +12,11 @@ use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
-use phi_agent::driver::{Agent, Handle, Options};
-use phi_agent::proto::Liveness;
-use phi_agent::services::ServiceReason as Reason;
-use phi_agent::wire::Labels;
+use phi_node::internal::driver::{Agent, Control, Options};
+use phi_node::internal::proto::Liveness;
+use phi_node::internal::services::ServiceReason as Reason;
+use phi_node::internal::wire::Labels;
+use phi_node::proto::Leave;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
@@ -37,7 +38,7 @@ async fn code(command: &mut Command) -> i32 {
     output.status.code().expect("no signal")
 }
 
-async fn until_service(agent: &Handle, name: &str, reason: Reason) {
+async fn until_service(agent: &Control, name: &str, reason: Reason) {
     let is_so = async || {
         let all = agent.services().await.expect("it runs");
         all.iter().any(|it| it.name.as_str() == name && it.reason == reason)
@@ -64,7 +65,7 @@ async fn with_state(name: &str, seed: &Agent, dir: &Path) -> Agent {
 #[tokio::test]
 async fn each_source_reports_its_reason() {
     let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
-    let ((socket, _stop), db) = (serve(&db, dir.path()), db.handle());
+    let ((socket, _stop), db) = (serve(&db, dir.path()), Control::of(&db));
     for (script, status, reason) in [
         ("exit 3", (Some(3), None), Reason::Exited),
         ("true", (Some(0), None), Reason::Ended),
@@ -149,7 +150,7 @@ async fn only_evidence_about_the_instance_that_was_up_last_is_a_failure() {
         std::fs::create_dir(dir.path().join(name)).expect("writable");
         serve(agent, &dir.path().join(name))
     });
-    until_up(&a.handle(), 2).await;
+    until_up(&Control::of(&a), 2).await;
     let steps = async |steps: &[(usize, &str, i32)]| {
         for (host, words, expected) in steps {
             assert_eq!(code(&mut phi(&served[*host].0, words)).await, *expected, "{words}");
@@ -181,7 +182,7 @@ async fn only_evidence_about_the_instance_that_was_up_last_is_a_failure() {
     ])
     .await;
     let (host, pg) = ("b".parse().expect("a name"), "pg".parse().expect("a name"));
-    assert_eq!(a.handle().has_failed(Some(&host), Some(&pg)).await, Ok(Some(true)));
+    assert_eq!(Control::of(&a).has_failed(Some(&host), Some(&pg)).await, Ok(Some(true)));
     let listed = ask(&served[0].0, "GET", "/v1/services", 1).await;
     assert_eq!(listed[0]["services"][0]["failed"], true);
 }
@@ -194,7 +195,7 @@ async fn the_advice_works_for_a_name_that_looks_like_a_flag() {
     let status = ask(&socket, "GET", "/v1/status", 1).await;
     let advice = status[0]["problems"][0]["advice"].as_str().expect("an advice");
     assert_eq!(code(&mut phi(&socket, advice.split_once(": phi ").expect("a command").1)).await, 0);
-    assert!(db.handle().services().await.expect("it runs").is_empty());
+    assert!(Control::of(&db).services().await.expect("it runs").is_empty());
 }
 
 #[tokio::test]
@@ -222,20 +223,20 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
     std::fs::write(&script, "#!/bin/sh\ngrep -q $PHI_EVENT && echo $PHI_EVENT:$PHI_EVENT_SERVICE")
         .and_then(|()| std::fs::set_permissions(&script, PermissionsExt::from_mode(0o700)))
         .expect("writable");
-    until_up(&db.handle(), 1).await;
+    until_up(&Control::of(&db), 1).await;
     let handler = phi(&socket, "events /pg -f --exec").arg(script).stdout(Stdio::piped()).spawn();
     let mut handler = handler.expect("it runs");
     let mut lines = BufReader::new(handler.stdout.take().expect("piped")).lines();
     let mut next = async || timeout(LIMIT, lines.next_line()).await.ok()?.ok()?;
     assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
-    db.handle().beat(&pg, HOUR).await.expect("accepted");
+    Control::of(&db).beat(&pg, HOUR).await.expect("accepted");
     assert_eq!(next().await.as_deref(), Some("service-up:pg"));
-    until_service(&other.handle(), "pg", Reason::Alive).await;
+    until_service(&Control::of(&other), "pg", Reason::Alive).await;
 
     drop(stop);
-    db.handle().leave(Some(HOUR)).await.expect("it runs");
+    db.handle().leave(Leave::Restart(HOUR)).await.expect("it runs");
     assert_eq!(next().await.as_deref(), Some("gap:"));
-    until_service(&other.handle(), "pg", Reason::AgentAbsent).await;
+    until_service(&Control::of(&other), "pg", Reason::AgentAbsent).await;
     let (minority, _stop) = serve(&other, &dir.path().join("db"));
     assert_eq!(code(&mut phi(&minority, "wait db down --timeout 0s")).await, 75);
     assert_eq!(code(&mut phi(&minority, "wait --majority --timeout 0s")).await, 1);
@@ -244,8 +245,8 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
     let db = with_state("db", &other, dir.path()).await;
     let _served = serve(&db, dir.path());
     assert_eq!(next().await.as_deref(), Some("service-snapshot:"));
-    until_service(&other.handle(), "pg", Reason::Alive).await; // its next heartbeat is not due
-    db.handle().end_service(&pg).await.expect("accepted");
+    until_service(&Control::of(&other), "pg", Reason::Alive).await; // its next heartbeat is not due
+    Control::of(&db).end_service(&pg).await.expect("accepted");
     assert_eq!(next().await.as_deref(), Some("service-ended:pg"));
     let pid = Pid::from_raw(handler.id().expect("it runs").cast_signed());
     kill(pid, Signal::SIGTERM).expect("its own child");
@@ -256,10 +257,10 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
 async fn the_live_members_show_new_labels_and_a_panic_is_down() {
     let db = start("db", None);
     let web = start("web", Some(db.handle().local_addr()));
-    let mut live = db.handle().watch().await.expect("it runs");
-    until_up(&web.handle(), 1).await;
+    let mut live = Control::of(&db).watch().await.expect("it runs");
+    until_up(&Control::of(&web), 1).await;
     let labels = Labels::new([("a".parse().expect("a name"), "b".into())].into()).expect("legal");
-    web.handle().set_labels(labels.clone()).await.expect("it runs");
+    Control::of(&web).set_labels(labels.clone()).await.expect("it runs");
     let relabelled = live.wait_for(|all| all.len() == 2 && all[1].labels == labels);
     timeout(LIMIT, relabelled).await.expect("in time").expect("it runs");
     let owner = tokio::spawn(async move {
@@ -267,7 +268,7 @@ async fn the_live_members_show_new_labels_and_a_panic_is_down() {
         panic!("as planned");
     });
     assert!(owner.await.is_err());
-    until(&db.handle(), "web", Liveness::Down).await;
+    until(&Control::of(&db), "web", Liveness::Down).await;
     assert_eq!(live.borrow().len(), 1);
 }
 
@@ -275,13 +276,13 @@ async fn the_live_members_show_new_labels_and_a_panic_is_down() {
 async fn the_program_shows_the_values_of_a_cluster_and_each_sees_the_services_of_the_other() {
     let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
     let (socket, _stop) = serve(&db, dir.path());
-    db.handle().beat(&"pg".parse().expect("a name"), HOUR).await.expect("it runs");
+    Control::of(&db).beat(&"pg".parse().expect("a name"), HOUR).await.expect("it runs");
     let web = phi_node::Cluster::builder("test", "web").seed(db.handle().local_addr());
     let web = web.set("a key", "\"text\"\n\u{1b}[2J").start().expect("it starts");
     web.beat("api", HOUR).expect("room");
     timeout(LIMIT, web.joined()).await.expect("in time").expect("it runs");
     let both_see = async {
-        while db.handle().services().await.expect("it runs").len() < 2
+        while Control::of(&db).services().await.expect("it runs").len() < 2
             || !web.members()[0].is_serving("pg")
         {
             sleep(Duration::from_millis(20)).await;
@@ -302,14 +303,14 @@ async fn a_graceful_leave_right_after_a_rejoin_arrives() {
     let b = start("b", Some(a.handle().local_addr()));
     for (name, met) in [("at-once", 0), ("after-the-seed", 1)] {
         let first = with_state(name, &a, dir.path()).await;
-        until(&b.handle(), name, Liveness::Up).await;
-        first.handle().leave(Some(HOUR)).await.expect("it runs");
-        until(&b.handle(), name, Liveness::Away).await;
+        until(&Control::of(&b), name, Liveness::Up).await;
+        first.handle().leave(Leave::Restart(HOUR)).await.expect("it runs");
+        until(&Control::of(&b), name, Liveness::Away).await;
         let second = with_state(name, &a, dir.path()).await;
-        until_up(&second.handle(), met).await;
+        until_up(&Control::of(&second), met).await;
         second.leave().await.expect("it leaves");
-        until(&a.handle(), name, Liveness::Left).await;
-        until(&b.handle(), name, Liveness::Left).await;
+        until(&Control::of(&a), name, Liveness::Left).await;
+        until(&Control::of(&b), name, Liveness::Left).await;
     }
 }
 
@@ -328,4 +329,29 @@ async fn a_stream_notices_a_frozen_agent() {
     let (_open, events) = tokio::join!(begin, client.events());
     let end = timeout(LIMIT, events.expect("a stream").next()).await.expect("in time");
     assert!(matches!(end, Err(AskError::TimedOut { .. })), "{end:?}");
+}
+
+#[tokio::test]
+async fn a_service_that_reports_its_own_crash_has_failed() {
+    let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
+    let (socket, _stop) = serve(&db, dir.path());
+    let crash = r#"{"every_s":60,"reason":"exited","code":3}"#;
+    let request =
+        format!("PUT /v1/services/app HTTP/1.0\r\ncontent-length: {}\r\n\r\n{crash}", crash.len());
+    let mut stream = tokio::net::UnixStream::connect(&socket).await.expect("it is served");
+    stream.write_all(request.as_bytes()).await.expect("it reads");
+    assert_eq!(code(&mut phi(&socket, "wait db/app failed --timeout 30s")).await, 0);
+}
+
+#[tokio::test]
+async fn an_illegal_label_is_blamed_with_a_pattern_too() {
+    let (dir, db) = (tempfile::tempdir().expect("a directory"), start("db", None));
+    let (socket, _stop) = serve(&db, dir.path());
+    let mut errors = Vec::new();
+    for service in ["/web", "/web-*"] {
+        let words = format!("available {service} --label topology.kubernetes.io/zone=a");
+        let output = phi(&socket, &words).output().await.expect("it runs");
+        errors.push(String::from_utf8(output.stderr).expect("text"));
+    }
+    assert!(errors[0].contains("label") && errors[0] == errors[1], "{errors:?}");
 }

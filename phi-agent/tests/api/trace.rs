@@ -6,7 +6,7 @@ use crate::launcher;
 use phi_agent::api::arrivals::ArrivalView;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
-use phi_agent::driver::Agent;
+use phi_node::internal::driver::{Agent, Control};
 use tokio::process::Command;
 
 /// Method: start two agents, and record one at the other with the program. Then read the file.
@@ -15,7 +15,7 @@ async fn the_program_writes_a_trace() {
     let dir = tempfile::tempdir().expect("a directory");
     let one = start("one", None);
     let _two = start("two", Some(one.handle().local_addr()));
-    until_up(&one.handle(), 1).await;
+    until_up(&Control::of(&one), 1).await;
     let (socket, _stop) = serve(&one, dir.path());
     let out = dir.path().join("two.txt");
     let record = async |more: &[&str]| {
@@ -68,7 +68,7 @@ async fn only_observers_can_record_a_member() {
     let seed = first.handle().local_addr();
     let _others: Vec<Agent> =
         (1..AGENTS).map(|number| start(&format!("a{number}"), Some(seed))).collect();
-    until_up(&first.handle(), AGENTS - 1).await;
+    until_up(&Control::of(&first), AGENTS - 1).await;
     let (socket, _stop) = serve(&first, dir.path());
     let client = ApiClient::new(socket);
     let refused = tokio::time::timeout(LIMIT, refusal(&client)).await.expect("in time");

@@ -1,18 +1,16 @@
 //! Goal: no trouble with the agent keeps a program from starting, and no report is lost to it.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::os::unix::process::CommandExt;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
 
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
-use serde_json::{Map, Value, json};
+use serde_json::json;
 
-use super::host::{Host, Run, SEES_ALL, send};
-use crate::launcher::{LIMIT, PHI};
+use super::host::{Host, Run, send};
+use crate::launcher::PHI;
 use crate::needs::Need;
 
 const SH: &str = "--every 100ms -- sh -c";
@@ -158,79 +156,4 @@ fn a_single_heartbeat_gives_up_and_repeats_no_refusal() {
         let _stream = refuse(&listener, status);
         assert_eq!(beat.end().code(), Some(code));
     }
-}
-
-/// Answers a request as version 0.2.0 or 0.5.0 does. Returns the body if it is accepted.
-fn answer(stream: &UnixStream, is_old: bool) -> Option<Value> {
-    let mut reader = BufReader::new(stream);
-    let head = reader.by_ref().lines().map_while(Result::ok).take_while(|it| !it.is_empty());
-    let len = head.filter_map(|it| it.strip_prefix("content-length: ")?.parse().ok()).last()?;
-    let body: Map<String, Value> = serde_json::from_reader(reader.take(len)).ok()?;
-    let is_known = body.keys().all(|key| ["every_s", "reason", "code"].contains(&key.as_str()))
-        && !["silent", "detached"].iter().any(|it| body.get("reason") == Some(&json!(it)));
-    let is_new = ["check_age_s", "exit_status", "signal"].iter().any(|key| body.contains_key(*key));
-    let is_rejected = is_new || (is_old && !is_known);
-    let status = if is_rejected { 400 } else { 200 };
-    let problem = json!({"code": "", "title": "", "status": status, "detail": "unknown field"});
-    write!(&mut &*stream, "HTTP/1.0 {status} \r\n\r\n{problem}").ok()?;
-    (status == 200).then_some(body.into())
-}
-
-#[test]
-fn an_older_agent_gets_what_it_understands() {
-    let host = Host::start();
-    let path = host.dir.path().join("old.sock");
-    let listener = UnixListener::bind(&path).expect("a free path");
-    let (is_old, (sender, accepted)) = (Arc::new(AtomicBool::new(true)), mpsc::channel());
-    let version = Arc::clone(&is_old);
-    std::thread::spawn(move || {
-        let streams = listener.incoming().map_while(Result::ok);
-        let mut bodies = streams.filter_map(|it| answer(&it, version.load(Ordering::SeqCst)));
-        bodies.try_for_each(|body| sender.send(body))
-    });
-    let until = |key: &str, value: Value| {
-        let bodies = std::iter::from_fn(|| accepted.recv_timeout(LIMIT).ok());
-        bodies.take(300).find(|it| it.get(key) == Some(&value)).expect("a report")
-    };
-    let socket = format!("--socket {}", path.display());
-    let mut beat = host.beat(&format!("{socket} --port 80 {SH}"), PROGRAM);
-    assert_eq!(until("reason", json!("alive")), json!({"every_s": 0.1, "reason": "alive"}));
-    beat.warning("--port");
-    is_old.store(false, Ordering::SeqCst);
-    until("port", json!(80));
-    is_old.store(true, Ordering::SeqCst);
-    beat.say("3");
-    until("code", json!(3));
-    beat.end();
-    assert_eq!(beat.warnings(), [""; 0]);
-    assert_eq!(host.code(&format!("beat job {socket} --back-within 1h")), 1);
-    host.beat(&format!("{socket} --every 1h -- sh -c"), "sleep 99 &").end();
-    let last = accepted.try_iter().last();
-    let reason = if SEES_ALL { "starting" } else { "ended" };
-    assert_eq!(last, Some(json!({"every_s": 3600.0, "reason": reason})));
-}
-
-#[test]
-fn an_agent_that_rejects_the_age_of_a_check_still_gets_the_port() {
-    let host = Host::start();
-    let listener = UnixListener::bind(host.dir.path().join("old.sock")).expect("a free path");
-    // Only a failed check has an age. This one passes once.
-    let _beat = host.beat("--socket old.sock --port 80 --while", "mkdir once");
-    let mut requests = listener.incoming().map_while(Result::ok).take(300);
-    let is_rejected = requests.any(|request| answer(&request, false).is_none());
-    assert!(is_rejected, "a report has the age");
-    let repeated = answer(&requests.next().expect("a second attempt"), false).expect("accepted");
-    assert_eq!((&repeated["evidence"], &repeated["port"]), (&json!(true), &json!(80)));
-}
-
-#[test]
-fn an_agent_that_rejects_the_status_of_a_program_still_gets_its_end() {
-    let host = Host::start();
-    let listener = UnixListener::bind(host.dir.path().join("old.sock")).expect("a free path");
-    let mut beat = host.beat("--socket old.sock --every 24h --grace 2h --", "true");
-    let requests = listener.incoming().map_while(Result::ok);
-    let mut accepted = requests.filter_map(|request| answer(&request, false));
-    let last = accepted.find(|body| body["last"] == true).expect("a last report");
-    assert_eq!((&last["reason"], &last["grace_s"]), (&json!("ended"), &json!(7_200.0)));
-    assert_eq!((beat.end().code(), beat.all_warnings()), (Some(0), vec![]));
 }

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use phi_agent::driver::clock;
+use phi_node::internal::driver::clock;
 use serde_json::{Value, json};
 
 use super::*;

@@ -4,7 +4,7 @@
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 
-use phi_agent::driver::clock;
+use phi_node::internal::driver::clock;
 use serde_json::{Value, json};
 
 use super::declared::{ask, serve, until, with_settings};

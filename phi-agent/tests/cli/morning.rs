@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use phi_agent::driver::clock;
+use phi_node::internal::driver::clock;
 use serde_json::json;
 
 use super::declared::{ask, serve, until, with_settings};

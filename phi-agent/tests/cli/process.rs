@@ -170,10 +170,10 @@ fn a_full_disk_is_reported() {
     assert!(std::iter::repeat_with(says_so).take(100).any(|said| said), "it never says so");
 }
 
-/// Goal: a log filter reaches a module of the library under its released name.
+/// Goal: a log filter reaches a module of the library under the documented prefix.
 #[test]
 fn log_filters_name_the_library_as_phi_agent() {
-    let filter = "off,phi_agent::cli=info,phi_agent::driver::outputs=info";
+    let filter = "off,phi_agent::cli=info,phi_agent::driver=info";
     let one = Running::start("one", &["--log", filter]);
     let _two = Running::start("two", &["--seed", &one.addr()]);
     one.logged(&["Member changed", "two"]);

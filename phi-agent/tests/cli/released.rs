@@ -55,8 +55,11 @@ fn assert_saves_again(own: &mut Running, released: &str) {
         [&saved, released].map(|text| serde_json::from_str::<Vec<Value>>(text).expect("a list"));
     assert_eq!(saved.len(), released.len() + 1);
     for (saved, released) in saved.iter().zip(&released) {
-        let fields = released.as_object().expect("fields").iter();
-        for (key, value) in fields.filter(|(key, _)| !key.ends_with("_ms")) {
+        let mut fields = released.as_object().expect("fields").clone();
+        if let Some(every) = fields.remove("long_every") {
+            fields.insert("every".to_owned(), every);
+        }
+        for (key, value) in fields.iter().filter(|(key, _)| !key.ends_with("_ms")) {
             assert_eq!(&saved[key], value, "{key} of {released}");
         }
     }

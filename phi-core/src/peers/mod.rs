@@ -354,7 +354,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// **If your program has a clock of its own and never polls, use [`up_at`](Self::up_at).** This
     /// method follows such a clock only if most peers, and at least two, were last heard more than
     /// a tenth of an interval ahead of the real clock. Otherwise, it cannot tell your clock from a
-    /// peer's wrong one, and a dead peer can stay up. Until 0.7.0, it followed any time ahead.
+    /// peer's wrong one, and a dead peer can stay up.
     pub fn up(&self) -> impl Iterator<Item = &K> {
         self.table.up(self.now())
     }

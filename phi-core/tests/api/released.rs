@@ -10,12 +10,9 @@ use std::fs;
 
 use bincode::config::standard;
 use bincode::serde::BorrowedSerdeDecoder;
-// These are the paths of 0e5c395.
-use phi_core::{
-    CAPACITY_MAX, Calibrated, Detector, Exponential, ExponentialConfig, INTERVAL_MAX, Learnt,
-    Model, Nanos, Normal, NormalConfig, RobustScore, Sample, Storage, Threshold, Timestamp,
-    Unlearnable, Window, tail,
-};
+use phi_core::model::{Learnt, Model, Nanos, RobustScore};
+use phi_core::ported::{Exponential, ExponentialConfig, Normal, NormalConfig};
+use phi_core::{Calibrated, Detector, Timestamp};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -78,22 +75,4 @@ fn responsive_snapshots_of_releases_keep_their_limit() {
     for (release, phi) in [("4bf7314", 3.222_792_966), ("d2b94f3", 2.696_076_673)] {
         assert_file_opens(&format!("{release}/responsive"), &model, Nanos::new(6_000_000_000), phi);
     }
-}
-
-#[test]
-#[expect(deprecated, unused_qualifications, reason = "the old names are under test")]
-fn moved_names_are_the_same_items() {
-    use phi_core::{model, ported};
-
-    fn window<T: Sample>(sample: T) -> ported::Window<[T; 4]>
-    where
-        [T; 4]: Storage,
-    {
-        Window::new([sample; 4]).expect("legal")
-    }
-    assert_eq!(window(0_u32).capacity(), 4);
-    assert_eq!((CAPACITY_MAX, INTERVAL_MAX), (ported::CAPACITY_MAX, model::INTERVAL_MAX));
-    assert_eq!(Threshold::from_logistic(8.0), ported::from_logistic(8.0));
-    assert_eq!(tail::normal_phi(3.0).to_bits(), ported::tail::normal_phi(3.0).to_bits());
-    assert_eq!(Unlearnable::from(1), model::Unlearnable::Unreadable(1));
 }

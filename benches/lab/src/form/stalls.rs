@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use anyhow::{Context as _, Result};
-use phi_node::proto::Profile;
-use phi_node::wire::Interval;
+use phi_node::internal::proto::Profile;
+use phi_node::internal::wire::Interval;
 use serde::Deserialize;
 
 /// The fields of phi's events that matter here.

@@ -109,7 +109,7 @@ fn time(count: u64, mut operation: impl FnMut()) -> Duration {
 fn main() {
     let mut criterion = Criterion::default().configure_from_args();
     let mut ratios = Ratios::default();
-    measure::<phi_node::proto::Node>(&mut criterion, &mut ratios);
+    measure::<phi_node::internal::proto::Node>(&mut criterion, &mut ratios);
     for others in sizes() {
         let _cluster = measure_member::<phi::Sealed>(*others, &mut criterion, &mut ratios);
     }

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use criterion::Criterion;
 use phi_core::Timestamp;
-use phi_node::driver::MemberObservation;
-use phi_node::proto::{MembersMax, Node};
-use phi_node::wire::{LABELS_MAX, Labels};
+use phi_node::internal::driver::MemberObservation;
+use phi_node::internal::proto::{MembersMax, Node};
+use phi_node::internal::wire::{LABELS_MAX, Labels};
 
 use super::network::{Host, addr};
 use super::phi::start;

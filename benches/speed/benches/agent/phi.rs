@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 
 use phi_core::Timestamp;
 use phi_node::ident::{Incarnation, NodeId};
-use phi_node::proto::{Config, Input, Node, Output};
-use phi_node::seal::Ring;
-use phi_node::wire::{Datagram, Envelope, Kind, Labels, Message};
+use phi_node::internal::proto::{Config, Input, Node, Output};
+use phi_node::internal::seal::Ring;
+use phi_node::internal::wire::{Datagram, Envelope, Kind, Labels, Message};
 
 use super::INTERVAL;
 use super::network::{Host, Outgoing, addr};

@@ -28,7 +28,10 @@ pub fn new_key() -> io::Result<Key> {
 }
 
 /// Returns 128 bits that cannot be guessed.
-#[doc(hidden)]
+///
+/// # Errors
+///
+/// When the kernel gives no random bytes.
 pub fn bits() -> io::Result<u128> {
     let seed = seed()?;
     Ok(u128::from_be_bytes(seed.first_chunk().copied().unwrap_or_default()))

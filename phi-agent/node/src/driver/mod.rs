@@ -24,21 +24,21 @@
 //! }
 //! ```
 
-// `agent` starts the loop in `runner`, and sends it the requests of each `Handle`. The loop drives
-// the core, and `outputs` passes the results on to `network`, `state`, `seeds`, `checks`, `clients`
-// and `journal`. Only `system` knows the operating system.
+// `agent` starts the loop in `runner`, and sends it the requests of each `Handle` and `Control`.
+// The loop drives the core, and `outputs` passes the results on to `network`, `state`, `seeds`,
+// `checks`, `clients` and `journal`. Only `system` knows the operating system.
 mod agent;
 mod alarm;
 mod checks;
 mod clients;
-pub mod clock;
+pub(crate) mod clock;
+mod control;
 mod entropy;
 mod journal;
 mod network;
 mod options;
 mod outputs;
-#[doc(hidden)]
-pub mod private;
+pub(crate) mod private;
 mod runner;
 mod seeds;
 mod state;
@@ -46,45 +46,43 @@ mod system;
 mod thread;
 
 pub use crate::engine::Stale;
-#[doc(hidden)]
-pub use crate::engine::{LeftOut, Relabelled, Route, Target};
-#[doc(hidden)]
-pub use agent::available::Availability;
+pub use crate::services::{ServiceError, ServiceObservation, ServiceReason, ServiceState};
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
-#[doc(hidden)]
-pub use checks::own_port::read_status;
-#[doc(hidden)]
 pub use clients::departure::Departure;
-#[doc(hidden)]
-pub use clients::findings::{FindingEvents, FindingSnapshot};
-pub use clients::history::Recent;
-pub use clients::inquiries::Testimony;
 pub use clients::keys::KeyObservation;
 pub use clients::lateness::Lateness;
-pub use clients::listeners::ListenError;
-#[doc(hidden)]
-pub use clients::news::News;
+pub use clients::news::MemberEvents;
 pub use clients::observation::{MemberObservation, Observation, SelfObservation};
 pub use clients::services::LiveMember;
-#[doc(hidden)]
-pub use clients::services::ServiceSnapshot;
-#[doc(hidden)]
-pub use entropy::bits as random_bits;
-pub use entropy::new_key;
-#[doc(hidden)]
-pub use journal::finite;
-pub use network::interfaces::{LocalAddr, local_addrs};
 pub use network::socket::BindError;
 pub use options::{Options, StartError};
-#[doc(hidden)]
-pub use outputs::explain_refusal;
+pub use seeds::seed::{PORT_DEFAULT, ParseSeedError, Seed};
+pub use seeds::watch::{SeedObservation, SeedProblem};
+pub use state::error::StateError;
+
+pub(crate) use entropy::new_key;
 #[cfg(feature = "testing")]
 pub(crate) use seeds::join_problem::join_problem;
-pub use seeds::seed::{PORT_DEFAULT, ParseSeedError, Seed, reaches};
-pub use seeds::watch::{SeedObservation, SeedProblem};
-#[doc(hidden)]
-pub use state::dir::{LEFT_FILE, STATE_FILE};
-pub use state::error::StateError;
 #[cfg(feature = "testing")]
 pub(crate) use thread::reworded;
 pub(crate) use thread::start_thread;
+
+/// The part of [`crate::internal`] that is defined here.
+pub(crate) mod internal {
+    pub use super::checks::own_port::read_status;
+    pub use super::clients::findings::{FindingEvents, FindingSnapshot};
+    pub use super::clients::history::Recent;
+    pub use super::clients::inquiries::Testimony;
+    pub use super::clients::listeners::ListenError;
+    pub use super::clients::news::News;
+    pub use super::clients::services::ServiceSnapshot;
+    pub use super::control::available::Availability;
+    pub use super::control::{Control, Figures};
+    pub use super::entropy::{bits as random_bits, new_key};
+    pub use super::journal::finite;
+    pub use super::network::interfaces::{LocalAddr, local_addrs};
+    pub use super::outputs::explain_refusal;
+    pub use super::seeds::seed::reaches;
+    pub use super::state::dir::{LEFT_FILE, STATE_FILE};
+    pub use crate::engine::{LeftOut, Relabelled, Route, Target};
+}

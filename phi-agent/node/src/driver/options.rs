@@ -22,9 +22,12 @@ use crate::wire::Labels;
 // A new option starts here. The compiler then asks for its default in `Options::new`, and for its
 // way to the protocol in `Options::node_config`.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct Options {
     /// The address to listen on. With port 0, the kernel chooses the port.
     pub bind: SocketAddr,
+    /// Whether an agent that is bound to `0.0.0.0` listens on all IPv6 addresses too.
+    pub dual_stack: bool,
     /// The address at which others reach this agent, if it is not the one that its datagrams come
     /// from. Port 0 means the port of the bound address.
     pub advertise: Option<SocketAddr>,
@@ -50,6 +53,9 @@ pub struct Options {
     pub forget_after: Duration,
     /// Whether the agent asks the host of a silent member if it lives, with a TCP connect.
     pub host_check: bool,
+    /// How long a graceful leave may wait for another member to confirm it. Unless this is zero,
+    /// the agent then also waits up to 4 s for the disk to take its services.
+    pub confirmation_wait: Duration,
     /// The directory that keeps the identity of this member. Without it, the agent is a new member
     /// at each start.
     pub state_dir: Option<PathBuf>,
@@ -66,6 +72,7 @@ impl Options {
     pub fn new(name: Name, cluster: Name) -> Self {
         Self {
             bind: SocketAddr::from(([127, 0, 0, 1], PORT_DEFAULT)),
+            dual_stack: false,
             advertise: None,
             seeds: Vec::new(),
             name,
@@ -78,6 +85,7 @@ impl Options {
             members_per_address: MEMBERS_PER_ADDRESS,
             forget_after: FORGET_AFTER,
             host_check: true,
+            confirmation_wait: Duration::ZERO,
             state_dir: None,
             insecure_plaintext: false,
             keys: Vec::new(),
@@ -133,6 +141,8 @@ impl Options {
             forget_after,
             advertise,
             bind: _,
+            dual_stack: _,
+            confirmation_wait: _,
             seeds: _,
             state_dir: _,
             host_check: _,

@@ -24,6 +24,7 @@ use crate::engine::{Engine, Input, Output, Update};
 use crate::event_log::EventLog;
 use crate::findings::FindingEvent;
 use crate::mailbox::Mailbox;
+use crate::proto::NodeControl as _;
 use crate::proto::{self, Event, Node};
 use crate::services::ServiceError;
 use crate::wire::Refusal;
@@ -37,7 +38,6 @@ pub(super) struct Outputs {
     pub(super) connects: Connects,
     pub(super) inquiries: Inquiries,
     pub(super) member_log: EventLog<Event>,
-    pub(super) of_members: Subscribers<Event, 4_096>,
     pub(super) of_findings: Subscribers<FindingEvent, 256>,
     pub(super) news: NewsChannel,
     /// It is there if this agent is the node of a `Cluster`.
@@ -59,7 +59,6 @@ impl Outputs {
             connects: Connects::default(),
             inquiries: Inquiries::default(),
             member_log: EventLog::default(),
-            of_members: Subscribers::NONE,
             of_findings: Subscribers::NONE,
             news: NewsChannel::NONE,
             mailbox: None,
@@ -167,8 +166,7 @@ impl Outputs {
             Output::Event(event) => {
                 let event = self.member_log.add(|_numbered_by_the_node| *event);
                 self.journal.on_member(&event, self.mailbox.is_some());
-                self.news.send(News::Member(Arc::clone(&event)));
-                self.of_members.send(event);
+                self.news.send(News::Member(event));
             }
             Output::Refused { by, reason } => {
                 let (what, advice) = explain_refusal(reason);
@@ -201,7 +199,6 @@ impl Outputs {
 }
 
 /// Returns the cause of a refusal, and what an operator can do.
-#[doc(hidden)]
 #[must_use]
 pub const fn explain_refusal(reason: Refusal) -> (&'static str, &'static str) {
     match reason {

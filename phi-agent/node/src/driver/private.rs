@@ -10,7 +10,10 @@ use std::path::Path;
 use super::system;
 
 /// Creates `path` and its missing parents with `mode`. Existing directories are not changed.
-#[doc(hidden)]
+///
+/// # Errors
+///
+/// When a directory cannot be created.
 pub fn make_dir(path: &Path, mode: u32) -> io::Result<()> {
     system::dir_builder(mode).recursive(true).create(path)
 }
@@ -21,7 +24,6 @@ pub fn make_dir(path: &Path, mode: u32) -> io::Result<()> {
 ///
 /// If `path` is a symbolic link, not a regular file, or the file of another user. An agent that
 /// runs as root could otherwise overwrite a file that another user chose.
-#[doc(hidden)]
 pub fn open(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     let file = system::restrict(options).open(path)?;
     let metadata = file.metadata()?;

@@ -1,6 +1,5 @@
 //! The loop of an agent: waits for something to happen, reads the network, and drives the core.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,19 +17,20 @@ use super::clients::lateness::Lateness;
 use super::clients::listeners::ListenError;
 use super::clients::observation::{MemberObservation, Observation, SelfObservation};
 use super::clients::services::{LiveMember, LiveMembers, ServiceSnapshot};
-use super::clock;
 use super::network::interfaces;
 use super::network::socket::{Inbox, Socket};
 use super::outputs::Outputs;
 use super::seeds::join_problem::join_problem;
 use super::seeds::resolver::{self, Resolved};
 use super::seeds::seed::Seed;
+use super::{clock, system};
 use crate::engine::{Answer, Engine, Input};
 use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
 use crate::proto::{self, Heard, Member};
 use crate::seal::Ring;
-use crate::services::{Listing, ServiceError};
+use crate::services::verdict::{Question, Verdict, Who};
+use crate::services::{Beat, Reporter, ServiceError, TakenAs};
 
 /// How long a backlog of datagrams may delay a timer that is due, such as that of a heartbeat.
 const READ_MAX: Duration = Duration::from_millis(5);
@@ -121,7 +121,7 @@ impl Runner {
                 Wake::Requested => self.serve_mailbox(),
                 Wake::NoHandles => {
                     self.has_handles = false;
-                    self.tell(Input::Leave { back_within: None, is_maintenance: false });
+                    self.tell(Input::Leave(proto::Leave::Permanent));
                 }
             }
             self.update_listeners();
@@ -293,18 +293,29 @@ impl Runner {
         ServiceSnapshot::of(&self.engine, self.local_addr(), self.damaged.clone())
     }
 
-    pub(super) fn observe(&self) -> Observation {
-        let (own, node) = (self.observe_self(), self.engine.node());
-        Observation {
-            members: MemberObservation::all(node, own.as_of),
-            services: self.engine.services().board.listing().rated(node, own.as_of),
-            jobs: self.engine.services().registry.job_times(),
-            findings: self.engine.findings().findings(),
-            ..own
-        }
+    /// Hands in a report about a service. Returns what the engine has taken it for.
+    pub(super) fn report(&mut self, beat: &Beat) -> Result<TakenAs, ServiceError> {
+        self.request(Input::Beat { beat, runs })?;
+        Ok(self.engine.services().registry.taken_as(&beat.name))
     }
 
-    /// Leaves out all that grows with the cluster: members, services and findings.
+    /// Returns the answer about `who` or the majority, and its time.
+    pub(super) fn verdict(
+        &mut self,
+        who: Option<&Who>,
+        question: Question,
+    ) -> (Verdict, Timestamp) {
+        self.tell(Input::Look { has_failed: who.filter(|_| question == Question::Failure) });
+        let now = clock::now();
+        (self.engine.verdict(who, question, now), now)
+    }
+
+    pub(super) fn observe(&self) -> Observation {
+        let (own, node) = (self.observe_self(), self.engine.node());
+        Observation { members: MemberObservation::all(node, own.as_of), ..own }
+    }
+
+    /// Leaves out the other members.
     pub(super) fn observe_self(&self) -> Observation {
         let (now, node, socket) = (clock::now(), self.engine.node(), self.inbox.socket());
         let (standing, standing_since) = node.standing();
@@ -335,9 +346,11 @@ impl Runner {
                 unknown_keys: node.unknown_keys().copied().collect(),
             },
             members: Vec::new(),
-            services: Listing::default(),
-            jobs: BTreeMap::new(),
-            findings: Vec::new(),
         }
     }
+}
+
+/// Returns whether the process of a reporter may still exist.
+fn runs(reporter: Reporter) -> bool {
+    reporter.pid.filter(|pid| *pid > 0).is_none_or(system::may_run)
 }

@@ -44,7 +44,7 @@ fn start(options: Options, mailbox: &Arc<Mailbox>) -> Result<(Runtime, Agent), E
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(no_thread)?;
     let entered = runtime.enter();
-    let agent = Agent::start_with(options, false, Some(mailbox)).map_err(reworded)?;
+    let agent = Agent::start_with(options, Some(mailbox)).map_err(reworded)?;
     drop(entered);
     Ok((runtime, agent))
 }

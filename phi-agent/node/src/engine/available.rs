@@ -12,7 +12,6 @@ use crate::wire::Labels;
 
 /// The answer to a [`Query`].
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct Route {
     /// The same targets always have the same order.
     pub targets: Vec<Target>,
@@ -24,7 +23,6 @@ pub struct Route {
 
 /// A member or an instance that is not in the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct LeftOut {
     pub id: NodeId,
     /// Only for a pattern, as in a [`Target`].
@@ -34,7 +32,6 @@ pub struct LeftOut {
 
 /// A member, or an instance of a service on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Target {
     pub name: Name,
     pub id: NodeId,

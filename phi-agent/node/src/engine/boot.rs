@@ -6,10 +6,11 @@
 //! 4. Hand in the seeds, as soon as they have addresses.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
 
-use super::graceful_leave::GracefulLeave;
 use super::{Engine, Turn};
 use crate::findings;
+use crate::proto::NodeControl as _;
 use crate::proto::{Config, Memory, Node, Setup};
 use crate::services::{BootId, Calendar, Checkpoint, Layer, Registry, Saved};
 
@@ -18,7 +19,7 @@ use crate::services::{BootId, Calendar, Checkpoint, Layer, Registry, Saved};
 pub(crate) struct Disk {
     /// The other members, and the tombstones.
     pub(crate) memory: Memory,
-    /// The setup that was saved with the members. Agents up to 0.4.0 save none.
+    /// The setup that was saved with the members. Versions up to 0.4.0 saved none.
     pub(crate) setup: Option<Setup>,
     pub(crate) services: Vec<Saved>,
     /// Whether the disk took no write at this start, so that its services may be out of date.
@@ -35,6 +36,7 @@ pub(crate) struct Launch {
     /// Whether the process runs for a while before its driver has looked up the seeds.
     pub(crate) has_unresolved_seeds: bool,
     pub(crate) checks_hosts: bool,
+    pub(crate) confirmation_wait: Duration,
     pub(crate) boot: Option<BootId>,
 }
 
@@ -42,8 +44,15 @@ impl Engine {
     /// Returns the core of a new process. The members on the `disk` wait for
     /// [`Input::Restore`](super::Input::Restore).
     pub(crate) fn start(launch: Launch, disk: Disk, at: Calendar) -> Self {
-        let Launch { config, entropy, seed_names, has_unresolved_seeds, checks_hosts, boot } =
-            launch;
+        let Launch {
+            config,
+            entropy,
+            seed_names,
+            has_unresolved_seeds,
+            checks_hosts,
+            confirmation_wait,
+            boot,
+        } = launch;
         let Disk { memory, setup, services: saved, is_unwritable } = disk;
 
         let mut node = Node::new(config, &entropy, at.now);
@@ -65,7 +74,7 @@ impl Engine {
             node,
             services,
             findings: findings::Board::default(),
-            graceful_leave: GracefulLeave::default(),
+            confirmation_wait,
             roster: None,
             labels: None,
             checkpoint: Checkpoint::new(saved, at),

@@ -1,6 +1,6 @@
 //! What goes into the core of an agent, and what comes out of it.
 //!
-//! The input and the output of the node are released and closed, so these types wrap them.
+//! These types add the services and the findings to the input and the output of the node.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -89,13 +89,8 @@ pub(crate) enum Input<'a> {
         has_failed: Option<&'a Who>,
     },
     /// Leave gracefully, as soon as the others will believe it. Only the first order counts.
-    Leave {
-        back_within: Option<Duration>,
-        is_maintenance: bool,
-    },
-    /// Let a later [`Input::Leave`] wait some seconds for a member to confirm it.
-    RequireConfirmation,
-    /// The operator does not want to wait for that any longer.
+    Leave(proto::Leave),
+    /// The operator does not want to wait for a confirmation of that any longer.
     StopWaiting,
     /// Ends a turn: all that arrived before `read_until` was handed in. `unix` is the wall clock,
     /// which only dates what goes to the disk and comes from there.

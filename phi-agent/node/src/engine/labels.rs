@@ -9,7 +9,6 @@ use crate::wire::Labels;
 
 /// A member whose labels differ from those in its last event.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Relabelled {
     pub id: NodeId,
     pub name: Name,

@@ -23,6 +23,7 @@ fn start(checks_hosts: bool) -> Engine {
         seed_names: BTreeSet::new(),
         has_unresolved_seeds: false,
         checks_hosts,
+        confirmation_wait: Duration::ZERO,
         boot: None,
     };
     Engine::start(launch, Disk::default(), Calendar { now: at(0), unix: Duration::ZERO })
@@ -64,31 +65,34 @@ fn an_input_makes_the_deadline_due_but_a_look_does_not() {
 
 #[test]
 fn only_a_permanent_leave_is_noted_on_the_disk() {
-    for back_within in [None, Some(Duration::from_secs(30))] {
-        let (mut engine, leave) = (engine(), Input::Leave { back_within, is_maintenance: false });
-        let mut outputs = turn(&mut engine, Some(leave), at(0));
+    for leave in [Leave::Permanent, Leave::Restart(Duration::from_secs(30))] {
+        let mut engine = engine();
+        let mut outputs = turn(&mut engine, Some(Input::Leave(leave)), at(0));
         outputs.extend(turn(&mut engine, None, at(600)));
         assert!(engine.is_leaving());
         assert!(outputs.iter().any(|it| matches!(it, Output::Node(proto::Output::Stopped))));
-        assert_eq!(outputs.iter().any(|it| matches!(it, Output::SaveLeft)), back_within.is_none());
+        assert_eq!(
+            outputs.iter().any(|it| matches!(it, Output::SaveLeft)),
+            leave == Leave::Permanent
+        );
     }
 }
 
 /// Method: the second of two calm records in a row waits for a quiet moment.
 #[test]
 fn a_graceful_leave_waits_until_a_neighbour_knows_that_a_service_has_ended() {
-    let (mut net, mut graceful_leave) = (Net::agents(3, |_| true), GracefulLeave::default());
+    let mut net = Net::agents(3, |_| true);
     net.run_ms(5_000);
     for reason in [ServiceReason::Alive, ServiceReason::Ended] {
         net.run_ms(10);
         let service = Service::new("a".parse().unwrap(), reason);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
     }
-    let back_within = Some(Duration::from_secs(300));
-    graceful_leave.order(back_within, false, net.nodes.get_mut(&1).unwrap(), net.now);
-    assert!(graceful_leave.due_at(&net.nodes[&1]) > net.now);
+    let leave = Leave::Restart(Duration::from_secs(300));
+    net.nodes.get_mut(&1).unwrap().order_leave(leave, Duration::ZERO, net.now);
+    assert!(net.nodes[&1].leave_due_at() > net.now);
     net.run_ms(1_000);
-    assert!(graceful_leave.due_at(&net.nodes[&1]) <= net.now);
+    assert!(net.nodes[&1].leave_due_at() <= net.now);
 }
 
 #[test]
@@ -123,7 +127,7 @@ fn saved_deadlines_follow_a_step_of_the_wall_clock() {
     }
 }
 
-/// Method: node 3 is of version 0.1.0, which has no records. The two others have bare ones.
+/// Method: node 3 is a bare `Node`, which has no record. The two others have bare ones.
 #[test]
 fn a_member_without_a_record_is_listed_after_three_intervals() {
     let net = Net::agents(3, |number| number != 3);

@@ -9,16 +9,13 @@ use std::sync::Arc;
 use tracing::field::{DisplayValue, display};
 
 /// Writes a log line with the macro `$level` of `tracing`. On behalf of a `Cluster`, the line names
-/// its [`Author`]. The target is the path of the module, unless `target:` names another one.
+/// its [`Author`]. The target is the path of the module.
 macro_rules! log {
     ($level:ident, $($line:tt)+) => {{
         const BYTES: [u8; module_path!().len() + 1] = crate::log::renamed(module_path!());
         const TARGET: &str = crate::log::text(&BYTES);
-        log!(target: TARGET, $level, $($line)+)
-    }};
-    (target: $target:expr, $level:ident, $($line:tt)+) => {{
         tracing::$level!(
-            target: $target,
+            target: TARGET,
             cluster = crate::log::author_field(|it| &it.cluster),
             local_member = crate::log::author_field(|it| &it.member),
             $($line)+

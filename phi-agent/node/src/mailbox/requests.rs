@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::engine::Input;
 use crate::error::Error;
 use crate::ident::{Name, NodeId};
+use crate::proto::Leave;
 use crate::services::{Beat, EVERY, ServiceReason};
 use crate::wire::service::SERVICES_MAX;
 use crate::wire::values::{Excess, KEYS_MAX, VALUE_BYTES_MAX};
@@ -147,7 +148,7 @@ impl New {
             tell(Input::Beat { beat: &beat, runs: |_| true });
         }
         if self.leaves {
-            tell(Input::Leave { back_within: None, is_maintenance: false });
+            tell(Input::Leave(Leave::Permanent));
         }
         self.seeds
     }

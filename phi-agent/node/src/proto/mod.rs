@@ -103,8 +103,7 @@ mod leave_token;
 mod links;
 mod membership;
 #[cfg(feature = "sim")]
-#[doc(hidden)]
-pub mod mocks;
+pub(crate) mod mocks;
 mod node;
 mod records;
 mod rng;
@@ -118,44 +117,64 @@ mod wait;
 mod warnings;
 mod watch;
 
-pub(crate) use absent::Absent;
-pub use config::{
-    Arrivals, CLUSTER_DEFAULT, Config, Detection, FORGET_AFTER, MEMBERS_PER_ADDRESS, MembersMax,
-    ModelKind, NodeConfigError, Observers, Places, Profile, Safeguard, Safeguards,
+pub use crate::seal::{Key, ParseKeyError, Ring, RingError};
+pub use crate::wire::{
+    Cause, Farewell, Finding, Identity, Interval, Labels, LabelsError, Level, List, Presence,
+    Reason, Refusal, Report, Sight, Span, Stall, Staller, Values,
 };
-pub(crate) use context::Extension;
-pub use context::Patience;
+pub use config::{
+    Arrivals, Config, Detection, MembersMax, ModelKind, NodeConfigError, Observers, Profile,
+    Safeguards,
+};
+pub use context::{Extension, Patience};
+pub use io::{
+    Change, Event, Fault, ForgetError, Heard, Input, Majority, Memory, NotDrained, Output,
+    SeedState, Standing,
+};
+pub use node::{Confirmation, Leave, Node};
+pub use send::UnknownKey;
+pub use state::{Liveness, State};
+pub use stats::{DropReason, Stats};
+pub use table::Member;
+pub use warnings::{RecentWarnings, Suspicion};
+
+pub(crate) use absent::Absent;
+pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
 pub(crate) use hosts::reach;
 pub(crate) use hosts::results::{CheckResults, is_uncheckable};
-pub use io::{
-    Change, Event, Fault, ForgetError, Heard, Input, LISTENED_MAX, Majority, Memory, NotDrained,
-    Output, REMEMBERED_MAX, SEEDS_MAX, SeedState, Standing,
-};
-pub(crate) use membership::FORGET_EPHEMERAL;
-#[doc(hidden)]
-pub use membership::Setup;
+pub(crate) use io::{LISTENED_MAX, SEEDS_MAX};
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;
-#[doc(hidden)]
-pub use node::Confirmation;
-pub(crate) use node::Deadlines;
-pub use node::Node;
+pub(crate) use membership::{FORGET_EPHEMERAL, Setup};
+#[cfg(feature = "sim")]
+pub(crate) use node::CONFIRMATION_WAIT;
 #[cfg(test)]
 pub(crate) use node::test_network;
+pub(crate) use node::{LeaveStep, NodeControl};
 pub(crate) use records::Reading;
 #[cfg(any(feature = "sim", feature = "testing"))]
 pub(crate) use rng::Rng;
-pub use send::UnknownKey;
-pub use state::{AWAY_MAX, Liveness, State};
-pub use stats::{DropReason, Stats};
 #[cfg(feature = "sim")]
 pub(crate) use table::rings::Rings;
-pub use table::{Member, Seals};
 #[cfg(feature = "sim")]
 pub(crate) use wait::{Step, WaitReason};
-pub use warnings::{RecentWarnings, Suspicion};
 #[cfg(feature = "sim")]
 pub(crate) use watch::Gauge;
-pub use watch::{Counts, Watch};
+pub(crate) use watch::Watch;
+
+/// The part of [`crate::internal`] that is defined here.
+pub(crate) mod internal {
+    pub use super::config::{
+        CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Places, Safeguard,
+    };
+    pub use super::io::{LISTENED_MAX, REMEMBERED_MAX, SEEDS_MAX};
+    pub use super::membership::Setup;
+    #[cfg(feature = "sim")]
+    pub use super::mocks::{Mocks, Transmit};
+    pub use super::node::{CONFIRMATION_WAIT, NodeControl};
+    pub use super::state::AWAY_MAX;
+    pub use super::table::Seals;
+    pub use super::watch::{Counts, Watch};
+}

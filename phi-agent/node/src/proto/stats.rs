@@ -51,7 +51,7 @@ pub enum DropReason {
     /// No room in the table of members.
     TableFull,
     /// This node is leaving.
-    Leaving,
+    Announcement,
     /// About an unknown member.
     Unknown,
     /// From a member that is down, about others.
@@ -64,7 +64,6 @@ pub enum DropReason {
 
 impl DropReason {
     /// All reasons, so that each counter can start at zero.
-    #[doc(hidden)]
     pub const ALL: &[Self] = &[
         Self::Short,
         Self::Oversize,
@@ -85,7 +84,7 @@ impl DropReason {
         Self::Late,
         Self::SameIdentity,
         Self::TableFull,
-        Self::Leaving,
+        Self::Announcement,
         Self::Unknown,
         Self::Gone,
         Self::Overtaken,

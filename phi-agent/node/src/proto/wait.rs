@@ -139,9 +139,6 @@ reasons! {
         SlowAnswers = "slow-answers",
         /// A new process at the member's address has begun a handshake: 0.5 η.
         Restart = "restart",
-        /// No verdict waits for this any more, because one member is believed about a refutation.
-        #[cfg_attr(not(feature = "sim"), expect(dead_code, reason = "a key of `simulate --json`"))]
-        Refutation = "refutation",
         /// The verdict may come from across a partition: 0.5 η, and as long for one question.
         RecentVerdict = "recent-verdict",
         /// The verdict may be from before a partition healed: 0.5 η, or up to 5 s while other

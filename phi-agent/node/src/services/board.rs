@@ -24,6 +24,7 @@ use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+#[warn(missing_docs, reason = "it is public")]
 pub struct ServiceObservation {
     /// The name of its member.
     pub member: Name,
@@ -61,14 +62,11 @@ pub struct ServiceObservation {
     pub port: Option<u16>,
     /// Whether it listens only on loopback, so that no other host can use it.
     pub local_only: bool,
-    /// Whether the settings of its agent declare it. Agents before version 0.5.0 do not say.
-    #[doc(hidden)]
+    /// Whether the settings of its agent declare it.
     pub is_declared: bool,
     /// Whether the server has refused its check. It runs then, and the check may be wrong.
-    #[doc(hidden)]
     pub refuses_check: bool,
     /// Its last success and its deadline, if it is a declared job on this host.
-    #[doc(hidden)]
     pub job_times: Option<JobTimes>,
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
@@ -89,7 +87,6 @@ pub struct ServiceObservation {
 
 /// A change of a service. Their numbers are apart from those of the events about members.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct ServiceEvent {
     pub number: u64,
     pub at: Timestamp,
@@ -104,11 +101,9 @@ impl Logged for ServiceEvent {
 
 /// The services of all members. A copy is cheap.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct Listing(BTreeMap<NodeId, Arc<[ServiceObservation]>>);
 
 impl Listing {
-    #[doc(hidden)]
     pub fn iter(&self) -> impl Iterator<Item = &ServiceObservation> {
         self.0.values().flat_map(|host| host.iter())
     }
@@ -297,28 +292,24 @@ impl ServiceObservation {
     }
 
     /// Returns whether the settings of its agent declare it as a job.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_job(&self) -> bool {
         self.is_declared && self.port.is_none()
     }
 
     /// Returns whether it needs attention.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_alarm(&self) -> bool {
         self.state == ServiceState::Down && !self.maintenance
     }
 
     /// Returns whether it has gone down so often that a list may leave it out.
-    #[doc(hidden)]
     #[must_use]
     pub const fn flaps(&self) -> bool {
         self.usability.facts.flaps
     }
 
     /// Returns whether its program runs, while its port refuses connections.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_port_closed(&self) -> bool {
         self.state == ServiceState::Up && self.usability.is_port_closed

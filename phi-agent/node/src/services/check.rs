@@ -20,7 +20,6 @@ use crate::wire::service::ServiceReason::{self, Alive, CheckFailed, CheckTimeout
 
 /// A service that the agent checks itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Declared {
     pub name: Name,
     pub port: NonZeroU16,

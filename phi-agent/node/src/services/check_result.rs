@@ -1,10 +1,8 @@
 //! How one check of a service on this host has ended.
 
 /// The start of the message if the agent could not make a check.
-#[doc(hidden)]
 pub const CANNOT_CHECK: &str = "the agent cannot check";
 /// The end of the message about a closed port, before an address at which the service might be.
-#[doc(hidden)]
 pub const LISTENS_AT: &str = ", but a socket listens at ";
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -72,9 +72,7 @@ impl Entry {
     /// Restores a service of an earlier process, unless its interval is illegal.
     pub(super) fn restore(saved: &Saved, calendar: Calendar) -> Option<Self> {
         let had_maintenance = saved.back_by_ms.is_some() || saved.reboot.is_some();
-        // Only a success clears the alarm of a job. A maintenance on the disk still hides it.
-        let was_down = saved.reason.is_some_and(|reason| reason.state() == ServiceState::Down);
-        let had_alarm = saved.reason.is_some() && !had_maintenance || saved.job && was_down;
+        let had_alarm = saved.reason.is_some() && !had_maintenance;
         Some(Self {
             first_alarm: if had_alarm { FirstAlarm::Past } else { FirstAlarm::MayCome },
             uid: saved.uid,
@@ -165,7 +163,9 @@ impl Entry {
         if !in_maintenance && self.published.reason == ServiceReason::Maintenance {
             self.watch.on_maintenance_end(now);
         }
-        self.first_alarm = self.first_alarm.next(own, freshness.awaits_reminder(now));
+        // The members may have the alarm of a job already, and only a success may clear it.
+        let holds_back = freshness.awaits_reminder(now) && !self.is_job();
+        self.first_alarm = self.first_alarm.next(own, holds_back);
         let reason = match self.first_alarm {
             _ if in_maintenance => ServiceReason::Maintenance,
             FirstAlarm::HeldBack => AgentRestarted,

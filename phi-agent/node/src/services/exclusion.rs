@@ -7,7 +7,6 @@ use crate::wire::service::ServiceReason;
 
 /// Its text is a clause about one member or instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 #[non_exhaustive]
 pub enum Exclusion {
     Member(Liveness),

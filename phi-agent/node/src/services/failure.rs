@@ -31,8 +31,8 @@ pub(super) enum Evidence<'a> {
     Maintenance,
     /// Its agent knows it only from the disk, or has stalled since its last check.
     Outdated,
-    /// There is no source to trust: its reporter is of version 0.2.0, its agent is suspect, or the
-    /// member that is asked has no majority.
+    /// There is no source to trust: its agent is suspect, or the member that is asked has no
+    /// majority.
     Nothing,
 }
 

@@ -5,7 +5,6 @@ use crate::wire::service::ServiceReason;
 
 /// What decided an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum Ground {
     Majority,

@@ -14,7 +14,6 @@ const PATH_SHOWN_MIN: usize = 16;
 
 /// A request that must be answered with the right status.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct HttpCheck {
     /// What a URL says next to the path. It directs only the check.
     pub server: Option<HttpServer>,
@@ -26,7 +25,6 @@ pub struct HttpCheck {
 
 /// The scheme, the host and the port of a URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct HttpServer {
     pub is_tls: bool,
     /// A name or an address, without brackets. It is never resolved.
@@ -38,7 +36,6 @@ pub struct HttpServer {
 
 /// A header of the request. Its value is a secret.
 #[derive(Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct HttpHeader {
     pub name: String,
     pub value: Zeroizing<String>,
@@ -46,7 +43,6 @@ pub struct HttpHeader {
 
 impl HttpCheck {
     /// Returns the request for a server at `addr`.
-    #[doc(hidden)]
     #[must_use]
     pub fn request(&self, addr: SocketAddr) -> Zeroizing<String> {
         // Some servers and firewalls refuse a client that names no type.

@@ -7,14 +7,11 @@ use crate::ident::Name;
 use crate::wire::service::ServiceReason::{Alive, Detached, Ended, Exited, Killed};
 use crate::wire::service::ServiceState;
 
-/// The shortest interval of a declared job. Each success costs a write to the disk, and after a
-/// rollback, an older agent would not keep the deadline of a more frequent job.
-#[doc(hidden)]
+/// The shortest interval of a declared job. Each success costs a write to the disk.
 pub const JOB_EVERY_MIN: Duration = Duration::from_secs(10);
 
 /// A table `[services.NAME]` with a `user`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct DeclaredJob {
     pub name: Name,
     /// Only this user and root may report it.
@@ -25,7 +22,6 @@ pub struct DeclaredJob {
 
 /// What the agent has taken a report for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum TakenAs {
     Service,
@@ -49,12 +45,10 @@ impl Beat {
             (None, Source::Own, reason) if reason.state() == ServiceState::Down => {
                 Ok(Some(self.clone()))
             }
-            // An older `phi beat` reports a crash as it is. But it reports a success and SIGTERM
-            // alike, and version 0.2.0 does not even say whether it stays.
+            // A reporter that omits the status still names a crash. But its planned end may be a
+            // success or a SIGTERM.
             (None, _, Exited | Killed) => Ok(Some(self.clone())),
-            (None, Source::Reporter(_), Ended | Detached) | (None, Source::Unknown, _) => {
-                Err(ServiceError::NoResult)
-            }
+            (None, Source::Reporter(_), Ended | Detached) => Err(ServiceError::NoResult),
             (None, Source::Own | Source::Reporter(_), _) => Ok(None),
         }
     }

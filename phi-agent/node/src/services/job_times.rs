@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 /// What the agent of a declared job shows about its runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct JobTimes {
     pub last_success: LastSuccess,
     /// The deadline as Unix time (ms), even if it has passed. It can be lost with the last success.
@@ -18,7 +17,6 @@ pub struct JobTimes {
 /// The last success of a job. Times are Unix time (ms).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum LastSuccess {
     /// There has been none since the job was first declared.

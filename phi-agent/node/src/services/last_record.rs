@@ -15,7 +15,7 @@ pub(super) struct LastRecord {
     pub(super) back_within: Option<Duration>,
     /// Whether its disk was refusing changes of the services.
     pub(super) is_unsaved: bool,
-    /// How long the neighbour has had the record. Agents up to version 0.6.0 do not say.
+    /// How long the neighbour has had the record. It is `None` if the reminder came too late.
     pub(super) age: Option<Duration>,
 }
 

@@ -41,22 +41,15 @@ pub mod verdict;
 pub use crate::wire::service::{SERVICES_MAX, ServiceReason, ServiceState};
 pub(crate) use address::{AgentAddress, HostAddresses};
 pub use board::ServiceObservation;
-#[doc(hidden)]
 pub use board::{Listing, ServiceEvent};
-#[doc(hidden)]
 pub use check::Declared;
 pub(crate) use check::{Checked, OwnCheck};
 pub(crate) use check_result::CheckResult;
-#[doc(hidden)]
 pub use check_result::{CANNOT_CHECK, LISTENS_AT};
 pub(crate) use checkpoint::Checkpoint;
-#[doc(hidden)]
 pub use exclusion::Exclusion;
-#[doc(hidden)]
 pub use http::{HttpCheck, HttpHeader, HttpServer};
-#[doc(hidden)]
 pub use job::{DeclaredJob, JOB_EVERY_MIN, TakenAs};
-#[doc(hidden)]
 pub use job_times::{JobTimes, LastSuccess};
 pub(crate) use layer::Layer;
 pub(crate) use listeners::Listeners;
@@ -66,13 +59,9 @@ pub(crate) use readiness::Readiness;
 pub(crate) use reading::services_of;
 pub(crate) use registry::Registry;
 pub use report::ServiceError;
-#[doc(hidden)]
 pub use report::{Beat, EVERY, ProgramEnd, Reporter, Source, TIME_MAX};
-#[doc(hidden)]
 pub use route::Query;
 pub(crate) use saved::{BootId, Calendar, Saved};
-#[doc(hidden)]
 pub use selector::{OneService, Selector, SelectorError};
-#[doc(hidden)]
 pub use streak::FailedChecks;
 pub(crate) use unheard::Unheard;

@@ -66,6 +66,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
 
 /// What a reader knows of the member that has written a record.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Host<'a> {
     /// Why the record cannot be taken at its word. The own one always can.
     doubt: Option<ServiceReason>,

@@ -11,17 +11,14 @@ use crate::ident::Name;
 use crate::wire::service::{SERVICES_MAX, ServiceReason};
 
 /// The longest interval, grace period and maintenance. A monthly job fits.
-#[doc(hidden)]
 pub const TIME_MAX: Duration = Duration::from_secs(32 * 86_400);
 /// The time between two heartbeats of a service that names none.
 pub(super) const EVERY_USUAL: Duration = Duration::from_secs(1);
 /// The legal times between two heartbeats.
-#[doc(hidden)]
 pub const EVERY: RangeInclusive<Duration> = Duration::from_millis(10)..=TIME_MAX;
 
 /// One report about a service.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Beat {
     pub name: Name,
     pub uid: u32,
@@ -46,20 +43,16 @@ pub struct Beat {
 
 /// Who reports a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum Source {
     /// The service itself, so silence is evidence about it.
     Own,
     /// A `phi beat` that stays. It can fail while the service works.
     Reporter(Reporter),
-    /// Perhaps `phi beat` of version 0.2.0, which gives no evidence.
-    Unknown,
 }
 
 /// One process of `phi beat`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Reporter {
     /// The random number that it chose.
     pub token: u32,
@@ -69,7 +62,6 @@ pub struct Reporter {
 
 /// How the program of a `phi beat` has ended, whether it was asked to stop or not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum ProgramEnd {
     Status(u8),
@@ -79,6 +71,7 @@ pub enum ProgramEnd {
 /// Why an agent rejects a request about a service. Nothing was changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
+#[warn(missing_docs, reason = "it is public")]
 pub enum ServiceError {
     /// The host has [`SERVICES_MAX`] services, and none of them has ended.
     #[error(
@@ -114,7 +107,6 @@ pub enum ServiceError {
 
 impl Beat {
     /// Returns what a service says about itself.
-    #[doc(hidden)]
     #[must_use]
     pub const fn own(name: Name, uid: u32, reason: ServiceReason) -> Self {
         Self {

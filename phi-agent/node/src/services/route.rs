@@ -144,7 +144,6 @@ pub(super) enum EvidenceAgainst {
 
 /// Which list a client asks for.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[doc(hidden)]
 pub struct Query {
     /// Without a service, the list has members.
     pub service: Option<Selector>,

@@ -12,10 +12,7 @@ use super::report::{EVERY_USUAL, Reporter, TIME_MAX};
 use crate::ident::Name;
 use crate::wire::service::ServiceReason;
 
-/// Version 0.2.0 drops a service with a longer interval.
-const OLD_EVERY_MAX: Duration = Duration::from_secs(86_400);
-
-/// Version 0.2.0 reads the first four fields, and ignores the others.
+/// One entry of the file of services. Version 0.2.0 wrote only the first four fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Saved {
@@ -23,8 +20,8 @@ pub(crate) struct Saved {
     pub(super) uid: u32,
     pub(super) every: Duration,
     pub(super) ended: bool,
-    /// The interval, if it is longer than `every` may be.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Versions 0.3.0 to 0.12.0 wrote an interval of more than a day here, and a day in `every`.
+    #[serde(skip_serializing)]
     pub(super) long_every: Option<Duration>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) grace: Option<Duration>,
@@ -63,7 +60,7 @@ pub(crate) struct Saved {
     /// Whether the settings declared it. It then goes with its declaration.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) declared: bool,
-    /// The same for a job. Version 0.11.0 drops what is `declared`, but continues this job.
+    /// The same for a job.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) job: bool,
     /// Whether the alarm of that job is evidence of a failure. Version 0.12.0 did not save this.
@@ -171,7 +168,7 @@ impl Stored {
 }
 
 impl Saved {
-    /// More than the longest file. Released agents read no more than this.
+    /// More than the longest file. No agent reads more than this.
     pub(crate) const FILE_BYTES_MAX: u64 = 64 << 10;
 
     /// Returns the content of the file.
@@ -246,11 +243,6 @@ impl Saved {
 
     pub(super) fn every(&self) -> Duration {
         self.long_every.unwrap_or(self.every)
-    }
-
-    pub(super) fn set_every(&mut self, every: Duration) {
-        self.every = every.min(OLD_EVERY_MAX);
-        self.long_every = (every > OLD_EVERY_MAX).then_some(every);
     }
 
     /// Returns whether an agent could have written this.

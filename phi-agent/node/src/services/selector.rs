@@ -11,7 +11,6 @@ use crate::ident::{Name, ParseNameError};
 /// `web`, or a pattern such as `web-*`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum Selector {
     Name(Name),
@@ -22,12 +21,10 @@ pub enum Selector {
 /// The name of one service, where a pattern would be a likely mistake.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-#[doc(hidden)]
 pub struct OneService(pub Name);
 
 /// Why a text selects no service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[doc(hidden)]
 #[non_exhaustive]
 pub enum SelectorError {
     #[error(transparent)]
@@ -46,7 +43,6 @@ impl Selector {
         }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_pattern(&self) -> bool {
         matches!(self, Self::Prefix(_))

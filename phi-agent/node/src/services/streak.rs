@@ -13,24 +13,20 @@ const CONFIRM_WITHIN: Duration = Duration::from_secs(2);
 
 /// Counts the checks in a row that ran and failed.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct FailedChecks(u8);
 
 impl FailedChecks {
     /// Records a result. Any other than a failure of the service ends the streak.
-    #[doc(hidden)]
     pub const fn record(&mut self, is_failure: bool) {
         self.0 = if is_failure { self.0.saturating_add(1) } else { 0 };
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn are_evidence(self) -> bool {
         self.0 >= FAILED_CHECKS
     }
 
     /// Returns the pause after the last check, unless the usual interval `every` applies.
-    #[doc(hidden)]
     #[must_use]
     pub fn pause(self, every: Duration) -> Option<Duration> {
         match self.0 {

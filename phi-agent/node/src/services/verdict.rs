@@ -8,7 +8,6 @@ use phi_core::Timestamp;
 
 use super::board::{Board, ServiceObservation};
 use super::freshness::Basis;
-#[doc(hidden)]
 pub use super::ground::Ground;
 use super::readiness::Readiness;
 use super::selector::OneService;
@@ -22,7 +21,6 @@ const PARTITION: u32 = 5;
 
 /// `host`, `host/service`, or `/service` on any host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Who {
     pub host: Option<Name>,
     pub service: Option<Name>,
@@ -30,7 +28,6 @@ pub struct Who {
 
 /// What a program wants to know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
 pub enum Question {
     /// May it be used?
@@ -41,7 +38,6 @@ pub enum Question {
 
 /// An answer. Its state is never `Ended`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Verdict {
     pub state: ServiceState,
     /// Only the answer about a failure says so.
@@ -87,7 +83,6 @@ impl Verdict {
     }
 
     /// Returns the answer about a failure, or `None` if nobody can tell.
-    #[doc(hidden)]
     #[must_use]
     pub fn failed(self) -> Option<bool> {
         (self.state != Unknown).then_some(self.is_failed)
@@ -131,7 +126,6 @@ fn may_be_minority(found: Verdict, node: &Node, now: Timestamp) -> bool {
 
 impl Who {
     /// Returns whether this means a member, or a service on it. A host includes its services.
-    #[doc(hidden)]
     #[must_use]
     pub fn covers(&self, member: &Name, service: Option<&Name>) -> bool {
         self.host.as_ref().is_none_or(|host| host == member)

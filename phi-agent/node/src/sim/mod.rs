@@ -8,7 +8,7 @@
 //!
 //! ```
 //! use std::time::Duration;
-//! use phi_node::sim::{Scenario, run};
+//! use phi_node::internal::sim::{Scenario, run};
 //!
 //! let scenario = Scenario::quiet("three", 3, Duration::from_secs(30));
 //! let outcome = run(&scenario, 7);
@@ -217,7 +217,6 @@ mod world;
 
 pub use fault::{FaultKind, faults};
 pub use history::{Change, Finding, Moment, State};
-#[doc(hidden)]
 pub use measure::{CALM_HOSTS, GRAY_CASES, Grade, GrayCase, Trouble, WorldGrade, false_findings};
 pub use measure::{Figure, Goal, Row, Summary, rows};
 pub use network::Counts;
@@ -229,7 +228,6 @@ pub use scenario::{
     Bounds, NAMED, Named, ParseScenarioError, Scenario, SizeError, UnknownSafeguard,
     UnknownScenario, random_faults,
 };
-#[doc(hidden)]
 pub use world::levels::{Levels, run_with_levels};
 
 use world::World;

@@ -17,7 +17,9 @@ use crate::engine::{Answer, Connect, Disk, Engine, Input, Launch, Output, Update
 use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
 pub(super) use crate::proto::Safeguards;
-use crate::proto::{self, Config, Liveness, MembersMax, Memory, Node, Safeguard};
+use crate::proto::{
+    self, CONFIRMATION_WAIT, Config, Liveness, MembersMax, Memory, Node, Safeguard,
+};
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Who};
 use crate::services::{Beat, BootId, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
@@ -79,12 +81,12 @@ pub(super) fn ring(numbers: &BTreeSet<u8>) -> Option<Ring> {
 
 /// Returns the names of all safeguards.
 pub fn safeguard_names() -> impl Iterator<Item = &'static str> {
-    Safeguard::named().map(|(name, _)| name)
+    Safeguard::ALL.into_iter().map(|(name, _)| name)
 }
 
 /// Switches one safeguard off. Returns `None` if no safeguard has this name.
 pub(super) fn without(safeguards: Safeguards, name: &str) -> Option<Safeguards> {
-    let (_, safeguard) = Safeguard::named().find(|(known, _)| *known == name)?;
+    let (_, safeguard) = Safeguard::ALL.into_iter().find(|(known, _)| *known == name)?;
     Some(safeguards.without(safeguard))
 }
 
@@ -157,12 +159,15 @@ pub(super) struct Process {
 impl Process {
     /// Starts a process at `now`, with what it finds on the disk.
     pub(super) fn start(
-        config: Config,
-        seed: &[u8; 32],
+        (config, seed): (Config, &[u8; 32]),
+        is_agent: bool,
         disk: Disk,
         (boot_id, boot): (BootId, Boot),
         now: Timestamp,
     ) -> Self {
+        // An agent stops as that of the `phi` program does, and an embedded member does not wait.
+        let waits = is_agent && config.safeguards.has(Safeguard::ConfirmedLeave);
+        let confirmation_wait = if waits { CONFIRMATION_WAIT } else { Duration::ZERO };
         // The world is the name server, so seeds are addresses from the start.
         let launch = Launch {
             config,
@@ -170,6 +175,7 @@ impl Process {
             seed_names: BTreeSet::new(),
             has_unresolved_seeds: false,
             checks_hosts: true,
+            confirmation_wait,
             boot: Some(boot_id),
         };
         let mut engine = Engine::start(launch, disk, Calendar { now, unix: boot.unix(now) });

@@ -16,6 +16,7 @@ use crate::error::Error;
 use crate::ident::{Incarnation, NodeId};
 use crate::log::Author;
 use crate::mailbox::{CloseOnDrop, End, Mailbox};
+use crate::proto::NodeControl as _;
 use crate::proto::{self, SeedState};
 use crate::services::Calendar;
 
@@ -61,6 +62,7 @@ impl Process {
             seed_names: seed_names(&options),
             has_unresolved_seeds: false, // the first turn looks them up, before any time passes
             checks_hosts: options.host_check,
+            confirmation_wait: options.confirmation_wait,
             boot: None,
         };
         let mut engine = Engine::start(launch, state.disk, Calendar { now, unix: unix(now) });

@@ -1,17 +1,18 @@
-//! Messages that are newer than the format, and so travel disguised as older ones.
+//! Messages that have no kind of their own, and so travel disguised as other ones.
 //!
-//! Only this module knows the disguises. An older agent takes each one at face value, which does no
-//! harm:
+//! An agent drops a datagram of a kind that it does not know, so the disguises are part of the
+//! format. Only this module knows them.
 //!
-//! | message | travels as | an older agent |
-//! |---|---|---|
-//! | [`Extension::Joiner`] | Hello with the padding `newcomer` | sends a Challenge |
-//! | [`Extension::Introduction`] | Query about id 2⁶⁴, with the tag `greet` | sends a Report |
-//! | [`Extension::Address`] | Query about id 0, with the tag `address` | sends a Report |
-//! | [`Extension::Offer`] | Query about the receiver, with the tag `records` | sends a Report |
-//! | [`Lookup`] | order to forget start 0, which no member has | drops it as stale |
-//! | [`SharedProof`] | notice about id 0, which no member has | never gets one |
-//! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie | returns it |
+//! | message | travels as |
+//! |---|---|
+//! | [`Extension::Joiner`] | Hello with the padding `newcomer` |
+//! | [`Extension::Introduction`] | Query about id 2⁶⁴, with the tag `greet` |
+//! | [`Extension::Address`] | Query about id 0, with the tag `address` |
+//! | [`Extension::Offer`] | Query about the receiver, with the tag `records` |
+//! | [`Extension::OfferDeclined`] | the ordinary Report that answers this Query |
+//! | [`Lookup`] | order to forget start 0, which no member has |
+//! | [`SharedProof`] | notice about id 0, which no member has |
+//! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie |
 //!
 //! A tag starts the padding. If the extension has a value, one byte with its length and the value
 //! follow.
@@ -34,7 +35,7 @@ const ADDRESS_TAG: &[u8] = b"address";
 const OFFER_TAG: &[u8] = b"records";
 const PROOFS_TAG: [u8; 4] = *b"prf1";
 
-/// No member has these ids. They differ, so that an older agent's Report shows what it answers.
+/// No member has these ids.
 const INTRODUCTION_SUBJECT: NodeId = NodeId::from_bits(1 << 64);
 const ADDRESS_SUBJECT: NodeId = NodeId::from_bits(0);
 
@@ -51,7 +52,7 @@ pub(crate) enum Extension<'a> {
     AddressDeclined,
     /// The sender offers to exchange records.
     Offer,
-    /// The sender is too old to understand such an offer.
+    /// The sender is a bare node, which exchanges no records.
     OfferDeclined,
 }
 
@@ -59,7 +60,7 @@ impl<'a> Extension<'a> {
     /// Returns the extension that travels as `message`, if there is one.
     ///
     /// `records_peer` is the sender, if it is a member and this node exchanges records. A node
-    /// without records must answer an offer as an older agent does.
+    /// without records takes an offer for a plain Query.
     pub(crate) fn decode(message: &'a Message, records_peer: Option<NodeId>) -> Option<Self> {
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other kind serves as a disguise")]
         match message {
@@ -251,11 +252,11 @@ mod tests {
         assert_eq!(Extension::in_query(&damaged), None);
     }
 
-    /// Method: the heartbeat was captured in a cluster that had 13 running members.
+    /// Method: the heartbeat was captured in a cluster that had 14 members.
     #[test]
-    fn a_proof_of_46e4bab_is_understood() {
-        let line = include_str!("../../../tests/released/46e4bab/proof.txt").trim();
+    fn a_proof_of_9c39669_is_understood() {
         let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
+        let line = include_str!("../../../tests/released/9c39669/proof.txt").trim();
         let bytes: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
         let message = crate::wire::Datagram::decode(&bytes).unwrap().message;
         let Message::Heartbeat(heartbeat) = message else { panic!("{message:?}") };

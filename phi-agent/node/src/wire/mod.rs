@@ -57,7 +57,7 @@
 //!  2 Challenge   cookie (16 bytes)
 //!  3 Join        cookie, own cookie, token (8 bytes), cluster, identity, running for
 //!  4 Welcome     cookie, token, identity, running for, accused, seen at (address),
-//!                table (digest; zeros since 0.3.0)
+//!                table (digest; always zeros)
 //!  5 Refused     cookie, reason, known incarnation or none
 //!  6 Heartbeat   incarnation, number, sent, interval, echo, accused, stall, hello (0 or 1),
 //!                table (32 bits), rumors
@@ -114,10 +114,10 @@
 //!
 //! A `Query` asks an observer what it sees, for `phi status`, or asks about a member that may have
 //! no observer. Its padding makes it as long as the `Report`, so it cannot amplify a flood. The
-//! padding also carries extensions, which an older agent answers with an ordinary `Report`:
+//! padding also carries extensions:
 //!
-//! - `records`, in a query about the receiver, offers records. An agent that does not accept never
-//!   gets kind 17.
+//! - `records`, in a query about the receiver, offers records. A bare node answers with an ordinary
+//!   `Report`, and then never gets kind 17.
 //! - `address`, in a query about id 0, starts a note about a member's address.
 //! - `greet`, in a query about id 2⁶⁴, introduces a joining node by its address. The node asks for
 //!   that with the word `newcomer` in the padding of its `Hello`.
@@ -142,13 +142,14 @@
 //! 15    Empty. It marks the last record before a graceful leave.
 //! 16    normal-loss in millionths, if it is above the default.
 //! 17    For each service: whether it is declared, whether it rejects its check, and where it
-//!       listens. If that is not the member's address, field 5 has port 0, so that older agents
-//!       do not use it. Also whether it was up before its agent restarted, whether it is due again
+//!       listens. If that is not the member's address, field 5 has port 0, and this field has
+//!       the port. Also whether it was up before its agent restarted, whether it is due again
 //!       after its end, and whether a user has begun its maintenance.
 //! 18    The local address of a member behind NAT.
 //! 19    The seconds of "phi leave --back-within".
 //! 20    Empty. It says that the member's disk refuses the changes of its services.
-//! 21    Empty. The member understands warnings, and passes them on.
+//! 21    Empty. Each record has it, and field 11. Without them, version 0.12.0 ignores the
+//!       member for warnings and findings.
 //! 22    Whether the member still reaches absent hosts and their ports. Only routing uses it.
 //! 23    One bit for each service that is up, but has closed its port. The first has the lowest.
 //!
@@ -191,13 +192,13 @@
 //!
 //! ## Adding something
 //!
-//! Do not add a message: `Message` and `Kind` are released enums, and released agents drop what
-//! they do not know. Add a field to a record or to its packet, under a new number.
+//! Agents of version 0.12.0 and later form one cluster, and each drops a datagram that it cannot
+//! decode. So do not add a message. Add a field to a record or to its packet, under a new number.
 //!
-//! Records flow only after a handshake, and never to agents of 0.1.0. Something that is needed
-//! earlier, or that must get an answer from every version, can go into the padding of a `Hello` or
-//! a `Query`. It must fit that padding, and begin with a tag of its own. The ordinary answer of an
-//! older agent must do no harm.
+//! Records flow only after a handshake, and never to a bare node. Something that is needed earlier,
+//! or that must get an answer from every member, can go into the padding of a `Hello` or a `Query`.
+//! It must fit that padding, and begin with a tag of its own. The ordinary answer of a member that
+//! does not know the tag must do no harm.
 
 pub(crate) mod address;
 mod body;
@@ -235,7 +236,6 @@ pub use rumor::{
     ACCUSERS_TOLD, Accusation, Cause, Farewell, Finding, Grounds, PRESENCES_MAX, Presence,
     RUMORS_MAX, Reason, Rumor, Rumors, fit_page, fit_rumors,
 };
-#[doc(hidden)]
 pub use values::Values;
 
 /// The longest datagram with its header (bytes). No network fragments it: the smallest MTU of IPv6

@@ -37,7 +37,7 @@ const RESERVED_BYTES: usize = 3_300;
 const SERVICE_BYTES: usize = 17;
 
 type Fields = Vec<(u8, Vec<u8>)>;
-/// What version 0.2.0 lacks of a service: finer reason, evidence, port, maintenance and message.
+/// The details of a service: finer reason, evidence, port, maintenance and message.
 type Details = (u8, Option<bool>, u16, u32, Vec<u8>);
 
 /// Orders the records of one member.
@@ -614,7 +614,7 @@ mod tests {
     }
 
     #[test]
-    fn older_agents_get_no_port_of_a_service_that_listens_elsewhere() {
+    fn the_details_have_no_port_of_a_service_that_listens_elsewhere() {
         let second = Place::Elsewhere(Some([192, 0, 2, 2].into()));
         for place in [Place::Member, Place::Loopback, Place::Elsewhere(None), second] {
             let port = NonZeroU16::new(80);
@@ -670,109 +670,5 @@ mod tests {
         let mut trials = contents.iter().flat_map(|content| &content.trials);
         assert!(trials.any(|trial| trial.host == Outcome::Answers));
         assert!(contents.iter().any(|content| !content.reaches.is_empty()));
-    }
-
-    /// Method: the agent has just restarted. The other datagrams have doubts, warnings and
-    /// all-clears, which must encode to the same bytes.
-    #[test]
-    fn records_and_warnings_of_7c8afa5_are_understood() {
-        let contents = captured(include_str!("../../../tests/released/7c8afa5/records.txt"));
-        let [own] = &contents[..] else { panic!("{contents:?}") };
-        assert_eq!((own.agent.as_ref().unwrap().as_str(), own.warns), ("0.7.0", true));
-        let [closed, _, pulse, web] = &own.services[..] else { panic!() };
-        assert_eq!((closed.reason, closed.is_fallback), (ServiceReason::CheckFailed, false));
-        assert!(pulse.was_up && !web.was_up);
-    }
-
-    /// Method: the agent of a third member was killed, and one of its two ports has closed. The
-    /// first witness has only checked the host so far.
-    #[test]
-    fn the_evidence_for_routing_of_3d4c99b_is_understood() {
-        use crate::wire::reach::Reach::{Answers, Gone};
-
-        let contents = captured(include_str!("../../../tests/released/3d4c99b/records.txt"));
-        let [first, second] = &contents[..] else { panic!("{contents:?}") };
-        assert_eq!(second.agent.as_ref().unwrap().as_str(), "0.8.0");
-        let subject = "3331ad57a6d1be37c7e07407bbd752e5".parse().unwrap();
-        let report = |results| [ReachReport { subject, start: 1, results }];
-        let [closed, open] = [5432, 8080].map(NonZeroU16::new);
-        assert_eq!(first.reaches, report(vec![(None, Answers)]));
-        assert_eq!(second.reaches, report(vec![(closed, Gone), (open, Answers), (None, Answers)]));
-        let fallbacks = second.services.iter().filter(|service| service.is_fallback);
-        assert!(fallbacks.map(|service| service.name.as_str()).eq(["sick"]));
-    }
-
-    /// Method: the program of `drains` runs under `phi beat`, and has just closed its port.
-    #[test]
-    fn the_closed_ports_of_46e4bab_are_understood() {
-        let contents = captured(include_str!("../../../tests/released/46e4bab/records.txt"));
-        let [own] = &contents[..] else { panic!("{contents:?}") };
-        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.9.0");
-        let closed = own.services.iter().filter(|service| service.is_port_closed);
-        assert!(closed.map(|service| service.name.as_str()).eq(["drains"]));
-    }
-
-    #[test]
-    fn records_of_349287f_are_understood() {
-        let contents = captured(include_str!("../../../tests/released/349287f/records.txt"));
-        let [own] = &contents[..] else { panic!("{contents:?}") };
-        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.5.0");
-        let [backup, local, locked, _, second, shop, tls] = &own.services[..] else { panic!() };
-        let elsewhere = Place::Elsewhere(Some([192, 0, 2, 100].into()));
-        assert_eq!((second.place, second.port), (elsewhere, NonZeroU16::new(8081)));
-        assert_eq!((local.place, local.port), (Place::Loopback, NonZeroU16::new(8082)));
-        assert_eq!((shop.place, shop.port), (Place::Member, NonZeroU16::new(8080)));
-        assert_eq!((locked.refuses_check, locked.failed), (true, Some(false)));
-        assert_eq!((tls.refuses_check, tls.failed), (false, Some(true)));
-        assert!(shop.is_declared && !backup.is_declared);
-    }
-
-    #[test]
-    fn records_of_10f3fe9_are_understood() {
-        let contents = captured(include_str!("../../../tests/released/10f3fe9/records.txt"));
-        let [router, own] = &contents[..] else { panic!("{contents:?}") };
-        assert_eq!(router.agent.as_ref().unwrap().as_str(), "0.4.0");
-        assert!(router.values.iter().flat_map(Values::iter).eq([("http", "127.0.0.1:37639")]));
-        assert_eq!(own.normal_loss_ppm, Some(20_000));
-        let [_, broken, _, repaired, slow, web] = &own.services[..] else { panic!("{own:?}") };
-        assert_eq!(
-            (broken.failed, broken.message.as_str()),
-            (Some(true), "GET /broken: status 503")
-        );
-        assert_eq!((repaired.reason, repaired.maintenance_s), (ServiceReason::Maintenance, 3_600));
-        assert_eq!((slow.reason, slow.failed), (ServiceReason::CheckFailed, Some(false)));
-        assert_eq!((web.reason, web.port), (ServiceReason::Alive, NonZeroU16::new(8080)));
-    }
-
-    #[test]
-    fn records_of_d2b94f3_are_understood() {
-        let contents = captured(include_str!("../../../tests/released/d2b94f3/records.txt"));
-        let own = contents.iter().find(|content| content.services.len() == 6).unwrap();
-        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.3.0");
-        assert!(own.is_witness && own.is_reached && own.measures);
-        let [_, _, check, _, repaired, web] = &own.services[..] else { panic!() };
-        assert_eq!((check.failed, check.message.as_str()), (Some(true), "no route"));
-        assert_eq!((repaired.reason, repaired.maintenance_s), (ServiceReason::Maintenance, 3_598));
-        assert_eq!(web.port, NonZeroU16::new(8080));
-        let trial = contents.iter().flat_map(|it| &it.trials).next().unwrap();
-        assert_eq!(trial.host, Outcome::Answers);
-        assert_eq!(trial.outcome(NonZeroU16::new(8081)), Outcome::Lost);
-        let link_report = contents.iter().flat_map(|it| &it.link_reports).next().unwrap();
-        assert_eq!((link_report.symptom, link_report.amount), (link_report::Symptom::Gaps, 352));
-    }
-
-    #[test]
-    fn records_of_4bf7314_are_understood() {
-        let contents = captured(include_str!("../../../tests/released/4bf7314/records.txt"));
-        let full = contents.iter().find(|content| content.labels.is_some()).unwrap();
-        assert_eq!(full.agent.as_ref().unwrap().as_str(), "0.2.0");
-        let labels = full.labels.iter().flat_map(Labels::iter);
-        assert!(labels.map(|(key, value)| (key.as_str(), value)).eq([("role", "db")]));
-        let services = full.services.iter().map(|it| (it.name.as_str(), it.reason, it.code));
-        assert!(services.eq([
-            ("backup", ServiceReason::Alive, 0),
-            ("broken", ServiceReason::Exited, 3),
-            ("done", ServiceReason::Ended, 0),
-        ]));
     }
 }

@@ -91,9 +91,9 @@ pub(crate) struct Service {
     /// The exit status or the signal, or 0.
     pub(crate) code: u8,
     /// Counts the changes to and from up or ended, so that others notice a recovery that the rate
-    /// limit hid. Agents up to version 0.5.0 also count those between down and unknown.
+    /// limit hid.
     pub(crate) changes: u8,
-    /// Whether there is evidence that it has failed. An older agent or reporter cannot say.
+    /// Whether there is evidence that it has failed. It is `None` if its agent cannot tell.
     pub(crate) failed: Option<bool>,
     /// Its TCP port.
     pub(crate) port: Option<NonZeroU16>,
@@ -104,10 +104,9 @@ pub(crate) struct Service {
     pub(crate) refuses_check: bool,
     /// Whether it was up under the last process of its agent, and the new one cannot tell yet.
     pub(crate) was_up: bool,
-    /// Whether it has been up, and now fails its check while its port still accepts. Agents up to
-    /// version 0.7.0 do not say.
+    /// Whether it has been up, and now fails its check while its port still accepts.
     pub(crate) is_fallback: bool,
-    /// Whether it is up, but has closed its port. Agents up to version 0.8.0 do not say.
+    /// Whether it is up, but has closed its port.
     pub(crate) is_port_closed: bool,
     /// How long its maintenance lasts from the writing of the record on (s), or 0.
     pub(crate) maintenance_s: u32,
@@ -149,7 +148,7 @@ impl Place {
 }
 
 impl Service {
-    /// Returns a service as an agent of version 0.2.0 describes it.
+    /// Returns a service of which only the reason is known.
     pub(crate) const fn new(name: Name, reason: ServiceReason) -> Self {
         Self {
             name,
@@ -195,11 +194,9 @@ pub(crate) fn plain_text(text: &str) -> String {
             || matches!(it, '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}')
             || matches!(it, '\u{2060}'..='\u{2069}' | '\u{feff}')
     };
-    // A sequence for colours ends with its first letter.
-    let mut parts = text.split("\x1b[");
-    let first = parts.next();
-    let rest = parts.filter_map(|it| Some(it.split_once(|it: char| it.is_ascii_alphabetic())?.1));
-    let text = first.into_iter().chain(rest).collect::<String>().replace(is_invisible, " ");
+    // The library would also drop control characters, which may separate two words.
+    let spaced = text.replace(|sign| sign != '\x1b' && is_invisible(sign), " ");
+    let text = anstream::adapter::strip_str(&spaced).to_string();
     let mut line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     if line.len() > MESSAGE_BYTES_MAX {
         while line.len() > MESSAGE_BYTES_MAX - '…'.len_utf8() {
@@ -229,7 +226,6 @@ impl ServiceState {
 
 impl ServiceReason {
     /// Returns the reason in words. `code` is its exit status or signal.
-    #[doc(hidden)]
     #[must_use]
     pub fn why(self, code: Option<u8>) -> String {
         let text = match self {
@@ -275,7 +271,7 @@ impl ServiceReason {
         Self::AgentRestarted,
     ];
 
-    /// The later reasons in records, each with the nearest numbered one for older agents. The
+    /// The reasons of field 5, each with the nearest numbered one, which goes into field 3. The
     /// index plus one is the number on the wire, so only append.
     pub(super) const FINER: [(Self, Self); 5] = [
         (Self::Maintenance, Self::Starting),
@@ -319,7 +315,6 @@ impl ServiceReason {
     }
 
     /// Returns whether a service can say this about itself.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_reportable(self) -> bool {
         self == Self::Detached

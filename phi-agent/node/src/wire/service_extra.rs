@@ -1,4 +1,4 @@
-//! What version 0.4.0 lacks of a service in a record: where it listens, and how it is checked.
+//! Field 17 of a record: where a service listens, and how it is checked.
 
 use std::net::IpAddr;
 use std::num::NonZeroU16;
@@ -19,8 +19,7 @@ const FALLBACK: u8 = 128;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Extra {
     flags: u8,
-    /// The port of a service that is not at its member's address, or 0. Older agents must not get
-    /// it: they would try it at that address, and send clients there.
+    /// The port of a service that is not at its member's address, or 0. The details then have none.
     port: u16,
     pub(super) ip: Option<IpAddr>,
 }

@@ -13,7 +13,6 @@ pub(crate) const VALUE_BYTES_MAX: usize = 2_048;
 
 /// The keys and values of one member. Both can be any text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Values(Arc<[(String, String)]>); // sorted; shared with each list of members
 
 /// Why keys and values do not fit.

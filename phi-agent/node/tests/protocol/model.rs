@@ -13,8 +13,8 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use phi_node::ident::Incarnation;
-use phi_node::proto::{Liveness, State};
-use phi_node::wire::Farewell;
+use phi_node::internal::proto::{Liveness, State};
+use phi_node::internal::wire::Farewell;
 
 const MEMBERS: usize = 3;
 

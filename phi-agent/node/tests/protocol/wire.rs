@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use phi_core::Phi;
 use phi_node::ident::{Incarnation, NodeId, SessionId};
-use phi_node::wire::{
+use phi_node::internal::wire::{
     Accusation, Ack, Cause, Challenge, DATAGRAM_BYTES_MAX, Datagram, DecodeError, Digest, Echo,
     Farewell, Finding, Gossip, Grounds, HEADER_LEN, Heartbeat, Hello, Identity, Interval, Join,
     LABEL_BYTES_MAX, LABELS_MAX, Labels, LabelsError, Leave, LeaveAck, Level, List, Message,
@@ -311,22 +311,6 @@ fn encoded_messages_match_the_sample_bytes() {
         let pass = if message.kind().is_handshake() { "" } else { CC };
         assert_eq!(hex(&bytes[HEADER_LEN..]), format!("{body}{pass}"), "{message:?}");
         assert_eq!(Datagram::decode(&bytes), Ok(datagram(message)));
-    }
-}
-
-/// Goal: hosts can be upgraded one after the other, because agents understand the datagrams of the
-/// version before.
-///
-/// Method: the released datagrams must decode to the sample messages, and encode to the same bytes.
-#[test]
-fn datagrams_of_earlier_versions_are_understood() {
-    let samples: Vec<_> = golden().into_iter().map(|(_, message, _)| datagram(message)).collect();
-    let released = include_str!("../../../tests/released/b5d95de/datagrams.txt");
-    assert_eq!(released.lines().count(), 18);
-    for line in released.lines() {
-        let decoded = Datagram::decode(&unhex(line)).expect(line);
-        assert!(samples.contains(&decoded), "{decoded:?}");
-        assert_eq!(hex(&decoded.encode().expect("fits")), line);
     }
 }
 

@@ -43,8 +43,8 @@ class View:
         self.majority: Json = status["majority"]
         self.standing: str = status["standing"]
         self.is_connected = self.standing == "connected"
-        self.not_met: list[Json] = own.get("not_met", [])
-        self.is_current = bool(self.majority["held"] and services.get("current", True))
+        self.not_met: list[Json] = own["not_met"]
+        self.is_current = bool(self.majority["held"] and services["current"])
         self.problems: list[Json] = status["problems"]
         beneath = [part for problem in self.problems for part in problem.get("beneath", [])]
         self.all_problems = self.problems + beneath
@@ -217,8 +217,7 @@ def host_of(entry: Json) -> tuple[str, str]:
 def service_of(problem: Json) -> str:
     if not problem["problem"].startswith("service-"):
         return ""
-    # Agents up to 0.5.0 name the service only in a sentence: "HOST/SERVICE: REASON".
-    return str(problem.get("service") or problem["what"].partition(": ")[0].partition("/")[2])
+    return str(problem.get("service", ""))
 
 
 def is_preliminary(problem: Json) -> bool:

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use super::query::{Answer, AvailableQuery};
 use crate::api::json::{KEEP_ALIVE_INTERVAL, line};
 use crate::api::places::STREAMS_MAX;
-use crate::driver::{Handle, Stopped};
+use crate::driver::{Control, Stopped};
 use crate::views::available::StaleView;
 
 /// The least time between two looks of one feed. Changes that come together make one list.
@@ -49,14 +49,14 @@ pub(super) struct Follower {
 
 impl Feeds {
     /// Returns a new follower of `query`, unless the agent has ended.
-    pub(super) async fn follow(&self, query: AvailableQuery, agent: Handle) -> Option<Follower> {
+    pub(super) async fn follow(&self, query: AvailableQuery, agent: Control) -> Option<Follower> {
         let joins = self.find_or_start(query, agent);
         let (join, lines) = oneshot::channel();
         joins.send(join).await.ok()?;
         Some(Follower { lines: lines.await.ok()?, _joins: joins })
     }
 
-    fn find_or_start(&self, query: AvailableQuery, agent: Handle) -> mpsc::Sender<Join> {
+    fn find_or_start(&self, query: AvailableQuery, agent: Control) -> mpsc::Sender<Join> {
         let mut feeds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         feeds.retain(|feed| feed.joins.strong_count() > 0);
         let equal = feeds.iter().find(|feed| feed.query == query);
@@ -98,7 +98,7 @@ impl Line {
 /// Publishes each new answer to `query`, until the last follower has left.
 async fn run(
     query: AvailableQuery,
-    agent: Handle,
+    agent: Control,
     mut joins: mpsc::Receiver<Join>,
 ) -> Result<(), Stopped> {
     let lines = watch::Sender::new(Line::default());
@@ -137,11 +137,11 @@ mod tests {
         let (agent, feeds) = (agent.unwrap(), Feeds::default());
         let follow = async |service: &str| {
             let query = serde_json::from_value(json!({ "service": service })).unwrap();
-            feeds.follow(query, agent.handle()).await.unwrap()
+            feeds.follow(query, Control::of(&agent)).await.unwrap()
         };
         let mut first = follow("web").await;
         let empty = first.newest_line();
-        agent.handle().beat(&"web".parse().unwrap(), Duration::from_secs(600)).await.unwrap();
+        Control::of(&agent).beat(&"web".parse().unwrap(), Duration::from_secs(600)).await.unwrap();
         while !first.next_line().await.unwrap().starts_with(b"{\"available\":[{") {}
         let mut second = follow("web").await;
         assert_ne!(second.newest_line(), empty);

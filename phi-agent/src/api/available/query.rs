@@ -4,7 +4,7 @@ use std::mem;
 
 use serde::Deserialize;
 
-use crate::driver::{Availability, Handle, LeftOut, Route, Stale, Stopped, Target};
+use crate::driver::{Availability, Control, LeftOut, Route, Stale, Stopped, Target};
 use crate::proto::Majority;
 use crate::services::{Query, Selector};
 use crate::views::available::{AvailableView, TargetView, entry_key};
@@ -42,7 +42,7 @@ impl AvailableQuery {
     }
 
     /// Asks the agent. Returns the answer, and the means to wait until that is outdated.
-    pub(super) async fn look(&self, agent: &Handle) -> Result<(Answer, Availability), Stopped> {
+    pub(super) async fn look(&self, agent: &Control) -> Result<(Answer, Availability), Stopped> {
         let query = Query {
             service: self.service.clone(),
             label: self.label.clone().map(Label::into_pair),

@@ -13,7 +13,7 @@ use crate::api::json::{self, Subscribed, line};
 use crate::api::line::SnapshotView;
 use crate::api::value::label_table;
 use crate::api::view::MembersView;
-use crate::driver::{Handle, News, Relabelled, Stopped};
+use crate::driver::{Control, News, Relabelled, Stopped};
 use crate::ident::Name;
 use crate::proto::{Change, Liveness};
 use crate::views::filter::Filter;
@@ -37,7 +37,7 @@ struct Client {
 
 /// Returns the snapshot as a line, and all lines after it.
 pub(super) async fn follow(
-    agent: Handle,
+    agent: Control,
     filter: Filter,
 ) -> Result<(Vec<u8>, impl Stream<Item = Vec<u8>> + Send), Stopped> {
     let client = Arc::new(Client { filter, listed: Mutex::default() });
@@ -48,7 +48,7 @@ pub(super) async fn follow(
 }
 
 impl Client {
-    async fn subscribe(self: Arc<Self>, agent: Handle) -> Subscribed<News> {
+    async fn subscribe(self: Arc<Self>, agent: Control) -> Subscribed<News> {
         let (snapshot, news) = agent.follow_member_news(true).await?;
         let view = MembersView::new(&snapshot, &self.filter);
         *self.listed() = view.members.iter().map(|member| member.id.clone()).collect();

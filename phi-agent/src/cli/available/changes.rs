@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use phi_core::Timestamp;
-use phi_node::bucket::{Bucket, Rate};
+use phi_node::internal::bucket::{Bucket, Rate};
 
 use crate::views::available::{AvailableView, TargetView};
 
@@ -82,13 +82,12 @@ impl ChangeLog {
 
 /// Returns why the entry with this `key` is no longer in `list`.
 fn reason<'a>(key: &str, list: &'a AvailableView) -> &'a str {
-    match list.left_out.as_ref().map(|reasons| reasons.get(key)) {
-        Some(Some(reason)) => reason,
-        _ if list.available.iter().any(|target| target.key() == key) => {
-            "its address or name changed"
-        }
-        Some(None) => "it was removed, or is no longer selected",
-        None => "this agent is too old to say why",
+    if let Some(reason) = list.left_out.as_ref().and_then(|reasons| reasons.get(key)) {
+        reason
+    } else if list.available.iter().any(|target| target.key() == key) {
+        "its address or name changed"
+    } else {
+        "it was removed, or is no longer selected"
     }
 }
 
@@ -139,7 +138,6 @@ mod tests {
         let new = AvailableView { left_out: Some(BTreeMap::new()), ..list(0..1) };
         assert!(reason("\nphi: 0", &new).contains("address"));
         assert!(reason("other", &new).contains("removed"));
-        assert!(reason("other", &list(0..1)).contains("too old"));
     }
 
     #[test]

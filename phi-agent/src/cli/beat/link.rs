@@ -1,15 +1,14 @@
-//! Sends one report to the local agent, in the form that its version accepts.
+//! Sends one report to the local agent.
 
 use std::time::Duration;
 
 use super::BeatArgs;
 use crate::api::ask_error::AskError;
 use crate::cli::exit::Exit;
-use crate::cli::stderr::warn;
 use crate::cli::{SocketArg, connect};
 use crate::driver::clock;
 use crate::ident::Name;
-use crate::services::{ServiceReason, TakenAs};
+use crate::services::TakenAs;
 use crate::views::services::BeatRequest;
 
 /// Between two attempts to reach the agent.
@@ -21,7 +20,6 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 pub(super) struct Link {
     pub(super) name: Name,
     socket: SocketArg,
-    has_warned: bool,
 }
 
 #[derive(Debug)]
@@ -41,7 +39,7 @@ pub(super) enum Cause {
 
 impl Link {
     pub(super) fn new(args: &BeatArgs) -> Self {
-        Self { name: args.name.clone(), socket: args.socket.clone(), has_warned: false }
+        Self { name: args.name.clone(), socket: args.socket.clone() }
     }
 
     /// Sends a report that no other one follows. If it were lost, a job would raise a false alarm.
@@ -57,42 +55,10 @@ impl Link {
         }
     }
 
-    /// Remembers neither the socket nor the version, because the agent can be replaced at any time.
+    /// Does not remember the socket, because the agent can be replaced at any time.
     pub(super) async fn send(&mut self, request: &BeatRequest) -> Result<TakenAs, Failure> {
         let client = connect::client(&self.socket).map_err(Failure::refusal)?;
-        let mut result = client.beat(&self.name, request).await;
-        let is_rejected = matches!(result, Err(AskError::Refused { status: 400, .. }));
-        // Agents up to 0.5.0 do not know the age of a check, and up to 0.11.0 a program's status.
-        // No report has both.
-        let older =
-            BeatRequest { check_age_s: None, exit_status: None, signal: None, ..request.clone() };
-        if is_rejected && older != *request {
-            result = client.beat(&self.name, &older).await;
-        }
-        let error = match result {
-            Ok(taken_as) => return Ok(taken_as),
-            Err(error @ AskError::Refused { status: 400, .. }) => error,
-            Err(error) => return Err(error.into()),
-        };
-        // An agent of version 0.2.0 rejects all fields and reasons that it does not know.
-        if request.back_within_s.is_some() {
-            let advice = "an agent of version 0.2.0 needs an upgrade for --back-within";
-            return Err(Failure::refusal(Exit::Failed(format!("{error}; {advice}"))));
-        }
-        if request.reason == ServiceReason::Silent {
-            return Ok(TakenAs::Service); // the agent notices that by itself
-        }
-        let is_detached = request.reason == ServiceReason::Detached;
-        let reason = if is_detached { ServiceReason::Starting } else { request.reason };
-        let (every_s, code) = (request.every_s, request.code);
-        client
-            .beat(&self.name, &BeatRequest { every_s, reason, code, ..Default::default() })
-            .await?;
-        if (request.port.is_some() || request.grace_s.is_some()) && !self.has_warned {
-            warn("the agent is too old for --port and --grace, which have no effect; upgrade it");
-            self.has_warned = true;
-        }
-        Ok(TakenAs::Service)
+        Ok(client.beat(&self.name, request).await?)
     }
 }
 
@@ -130,7 +96,7 @@ mod tests {
         drop(UnixListener::bind(dir.path().join("dead.sock")).expect("a free path"));
         for file in ["dead.sock", "missing.sock"] {
             let socket = SocketArg { socket: Some(dir.path().join(file)) };
-            let mut link = Link { name: "job".parse().expect("legal"), socket, has_warned: false };
+            let mut link = Link { name: "job".parse().expect("legal"), socket };
             let failure = link.send(&BeatRequest::default()).await.expect_err("no agent");
             assert_eq!(failure.cause, Cause::Absence, "{file}");
         }

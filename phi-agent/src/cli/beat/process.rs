@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{self, SignalKind};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::ending::{Ending, Requests};
 use super::forward::Forwarder;
@@ -243,7 +243,7 @@ impl<'a> Program<'a> {
             return ending;
         }
         let limit = if ending == Ending::Finished { LEFT_FINISHED_MAX } else { LEFT_MAX };
-        let deadline = Instant::now() + limit;
+        let deadline = clock::now() + limit;
         if ending != Ending::Finished {
             // What a job has started may be meant to stay, such as a server that it has restarted.
             if !self.is_server().await {
@@ -254,7 +254,8 @@ impl<'a> Program<'a> {
             }
             self.tree.terminate(|pid| is_stop && self.forwarder.has_got_term(pid));
         }
-        let _some_remain = tokio::time::timeout_at(deadline, self.until_gone(ending)).await;
+        let time_left = deadline - clock::now();
+        let _some_remain = tokio::time::timeout(time_left, self.until_gone(ending)).await;
         ending
     }
 

@@ -92,7 +92,7 @@ async fn read_frozen(stage: &Stage) -> Result<Option<Reading>, StageError> {
         };
         views.extend(all.members.into_iter().find(|it| it.name.as_str() == name(FROZEN)));
     }
-    let suspicion = views.iter().filter_map(|it| it.suspicion).min_by(f64::total_cmp);
+    let suspicion = views.iter().map(|it| it.suspicion).min_by(f64::total_cmp);
     let links = views.iter().filter_map(|it| it.last_heartbeat_age_s.zip(it.phi));
     let longest = links.max_by(|a, b| a.0.total_cmp(&b.0));
     let both = longest.zip(suspicion);

@@ -26,8 +26,8 @@ pub(super) struct Feed {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Wish {
     No,
-    /// People get them without asking, unless the agent is too old. A program may not expect them.
-    IfKnown,
+    /// People get them without asking, but a program may not expect them.
+    ByDefault,
     Asked,
 }
 
@@ -94,8 +94,7 @@ impl Wish {
     ) -> Result<Option<Lines<Value>>, AskError> {
         match self {
             Self::No => Ok(None),
-            Self::IfKnown => Ok(stream.await.ok()),
-            Self::Asked => stream.await.map(Some),
+            Self::ByDefault | Self::Asked => stream.await.map(Some),
         }
     }
 }

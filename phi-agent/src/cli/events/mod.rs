@@ -133,7 +133,7 @@ async fn try_run(args: &EventsArgs) -> Result<(), Exit> {
 fn feed(args: &EventsArgs) -> Result<Feed, Exit> {
     let who = args.name.as_deref().map(who).transpose().map_err(Exit::Failed)?;
     let names_service = who.as_ref().is_some_and(|who| who.service.is_some());
-    let unasked = if args.json || args.exec.is_some() { Wish::No } else { Wish::IfKnown };
+    let unasked = if args.json || args.exec.is_some() { Wish::No } else { Wish::ByDefault };
     Ok(Feed {
         client: connect::client(&args.socket)?,
         who,

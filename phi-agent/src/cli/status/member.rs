@@ -91,7 +91,7 @@ async fn with_last_event(error: AskError, name: &str, client: &ApiClient) -> Exi
         let time = time(&last.time, 0.0);
         return Exit::Failed(format!("{error}\nIts last event: {time}  {}", words::event(last)));
     }
-    if client.services(false).await.is_ok_and(|view| view.current == Some(false)) {
+    if client.services(false).await.is_ok_and(|view| !view.current) {
         let doubt = "This host sees no majority, or is still catching up, so it cannot know all \
                      members";
         return Exit::CannotTell(format!("{error}\n{doubt}"));

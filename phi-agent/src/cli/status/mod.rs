@@ -198,7 +198,7 @@ mod tests {
     use super::*;
     use crate::diagnosis::cluster;
     use crate::proto::Liveness;
-    use crate::views::services::ServicesView;
+    use crate::views::services::{ServiceView, ServicesView};
 
     /// Method: db1 is down with three services, and db2 is up with one that is down.
     #[tokio::test]
@@ -210,12 +210,10 @@ mod tests {
         view.members[2].name = "db2".parse().unwrap();
         let services = [(1, "a"), (1, "b"), (1, "c"), (2, "a")].map(|(place, name)| {
             let host = &view.members[place];
-            let service = json!({
+            ServiceView::example(&json!({
                 "member": host.name, "id": host.id, "addr": host.addr, "service": name,
-                "state": "down", "reason": "port-closed", "why": "", "since": "",
-                "state_age_s": 0, "host_check": true,
-            });
-            from_value(service).unwrap()
+                "reason": "port-closed",
+            }))
         });
         let services = ServicesView { services: services.into(), ..ServicesView::default() };
         for (reason, answers, blocks) in

@@ -131,7 +131,7 @@ impl Snapshot {
         }
         let status = status.with_findings(&self.findings, &self.members);
         let status = status.with_neighbour_tables(&self.members).folded(&self.members, &self.own);
-        let raised = self.members.members.iter().filter(|it| it.suspicion > Some(0.0));
+        let raised = self.members.members.iter().filter(|it| it.suspicion > 0.0);
         json(&Answer {
             host: &self.own.name,
             cluster: &self.own.cluster,
@@ -143,7 +143,7 @@ impl Snapshot {
             problems: status.problems.iter().take(PROBLEMS_MAX).map(finding).collect(),
             problem_count: status.problems.len(),
             threshold: self.own.threshold,
-            suspicion: raised.filter_map(|it| Some((it.id.as_str(), it.suspicion?))).collect(),
+            suspicion: raised.map(|it| (it.id.as_str(), it.suspicion)).collect(),
         })
     }
 
@@ -328,7 +328,7 @@ fn tile<'a>(
     services: &[&'a ServiceView],
     bearing: Bearing<'_>,
 ) -> Tile<'a> {
-    let is_warned = member.state == Liveness::Up && member.suspicion > Some(0.0);
+    let is_warned = member.state == Liveness::Up && member.suspicion > 0.0;
     let has_fault = is_warned
         || member.why.is_some()
         || member.link_fault.is_some()

@@ -56,7 +56,6 @@ struct Service {
 
 impl Services {
     /// Returns the servers, with the defaults of `phi beat`.
-    #[doc(hidden)]
     #[must_use]
     pub fn declared(&self) -> Vec<Declared> {
         self.0.iter().filter_map(|(name, service)| service.as_server(name)).collect()

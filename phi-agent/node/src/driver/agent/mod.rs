@@ -1,23 +1,18 @@
 //! The library interface of an agent: start it, ask it, subscribe to events, make it leave.
 
-pub(super) mod available;
-mod departure;
-mod news;
 mod services;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use thiserror::Error;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinHandle};
 
-use super::clients::history::Recent;
-use super::clients::inquiries::Testimony;
-use super::clients::listeners::ListenError;
-use super::clients::observation::{MemberObservation, Observation};
-use super::network::socket::{BindError, Inbox, Socket};
+use super::clients::departure::Departure;
+use super::clients::news::{MemberEvents, News};
+use super::clients::observation::Observation;
+use super::network::socket::{Inbox, Socket};
 use super::options::{Options, StartError};
 use super::outputs::Outputs;
 use super::runner::{Command, Runner, Sources};
@@ -29,17 +24,14 @@ use super::state::writer::StateWriter;
 use super::system::DropCounter;
 use super::{clock, entropy};
 use crate::engine::{Engine, Input, Launch};
-use crate::ident::{Name, NodeId};
+use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, Event, ForgetError, Heard, SEEDS_MAX};
+use crate::proto::{self, ForgetError, Leave, SEEDS_MAX};
 use crate::seal::Ring;
 use crate::services::Calendar;
 
 /// The most requests that wait for the loop. Further callers wait until there is room.
 const COMMANDS_MAX: usize = 64;
-
-/// The longest wait for the observers of a member. Most answer within a round trip.
-const ANSWERS_WITHIN: Duration = Duration::from_millis(500);
 
 /// A running agent. It ends when it is told to leave, or when all its handles have been dropped.
 ///
@@ -49,7 +41,7 @@ pub struct Agent {
     _on_panic: AbortOnPanic,
     handle: Handle,
     task: JoinHandle<()>,
-    first_events: Option<broadcast::Receiver<Arc<Event>>>,
+    pub(super) first_news: Option<broadcast::Receiver<Arc<News>>>,
 }
 
 impl Agent {
@@ -64,24 +56,17 @@ impl Agent {
     /// directory cannot be used. No task is left running, but the state directory may already
     /// count this start.
     pub fn start(options: Options) -> Result<Self, StartError> {
-        Self::start_on(options, false)
-    }
-
-    /// The same. With `dual_stack`, an agent on `0.0.0.0` listens on all IPv6 addresses, too.
-    #[doc(hidden)]
-    pub fn start_on(options: Options, dual_stack: bool) -> Result<Self, StartError> {
-        Self::start_with(options, dual_stack, None)
+        Self::start_with(options, None)
     }
 
     /// The same. With a `mailbox`, the agent is the node of a `Cluster`.
     pub(super) fn start_with(
         options: Options,
-        dual_stack: bool,
         mailbox: Option<&Arc<Mailbox>>,
     ) -> Result<Self, StartError> {
         let keys = options.ring()?;
         let entropy = entropy::seed().map_err(StartError::Entropy)?;
-        let bind = if dual_stack { Socket::bind_dual_stack } else { Socket::bind };
+        let bind = if options.dual_stack { Socket::bind_dual_stack } else { Socket::bind };
         let socket = Arc::new(bind(options.bind)?);
         let mut state = match &options.state_dir {
             Some(dir) => State::open(dir)?,
@@ -110,6 +95,7 @@ impl Agent {
             seed_names,
             has_unresolved_seeds: has_seeds,
             checks_hosts: options.host_check,
+            confirmation_wait: options.confirmation_wait,
             boot: super::system::boot_id(),
         };
         let disk = state.take_disk(services.services);
@@ -120,19 +106,19 @@ impl Agent {
         if let Some(mailbox) = mailbox {
             runner.attach(Arc::clone(mailbox), has_seeds);
         }
-        let first_events = mailbox.is_none().then(|| runner.outputs.of_members.add());
+        let first_news = mailbox.is_none().then(|| runner.outputs.news.subscribe());
         let task = tokio::spawn(runner.run(keys));
         let guard = || AbortOnPanic(task.abort_handle());
         let handle =
             Handle { _on_panic: Arc::new(guard()), commands: command_sender, local_addr, drops };
-        Ok(Self { _on_panic: guard(), handle, task, first_events })
+        Ok(Self { _on_panic: guard(), handle, task, first_news })
     }
 
     /// Returns all events since the start, including the first one. Returns `None` on later calls.
     ///
     /// Use [`Handle::subscribe`] to subscribe at any other time.
-    pub const fn take_first_events(&mut self) -> Option<broadcast::Receiver<Arc<Event>>> {
-        self.first_events.take()
+    pub fn take_first_events(&mut self) -> Option<MemberEvents> {
+        self.first_news.take().map(MemberEvents::new)
     }
 
     /// Returns a handle, through which any task can use the agent.
@@ -161,7 +147,7 @@ impl Agent {
     /// [`Broken`] when the agent ended without a graceful leave, because of a defect or because its
     /// runtime ended.
     pub async fn leave(mut self) -> Result<(), Broken> {
-        let _stopped_already = self.handle.leave(None).await;
+        let _stopped_already = self.handle.leave(Leave::Permanent).await;
         self.ended().await
     }
 }
@@ -187,7 +173,7 @@ pub struct Handle {
     commands: mpsc::Sender<Command>,
     local_addr: SocketAddr,
     /// The counter of the current socket.
-    drops: watch::Sender<DropCounter>,
+    pub(super) drops: watch::Sender<DropCounter>,
 }
 
 /// The state of the cluster as an agent sees it, and all later events.
@@ -196,10 +182,7 @@ pub struct Subscription {
     /// The state when the subscription began.
     pub snapshot: Observation,
     /// All events after [`Observation::last_event`] of the snapshot, without gaps.
-    ///
-    /// A subscriber that falls too far behind receives [`broadcast::error::RecvError::Lagged`].
-    /// It should then subscribe again.
-    pub events: broadcast::Receiver<Arc<Event>>,
+    pub events: MemberEvents,
 }
 
 impl Handle {
@@ -207,17 +190,6 @@ impl Handle {
     #[must_use]
     pub const fn local_addr(&self) -> SocketAddr {
         self.local_addr
-    }
-
-    /// Returns how many datagrams the kernel has dropped because the receive buffer was full.
-    /// Returns `None` if the kernel does not provide this number.
-    ///
-    /// This reads a table of all UDP sockets, which blocks the thread for a moment.
-    #[must_use]
-    pub fn receive_drops(&self) -> Option<u64> {
-        let counter = *self.drops.borrow();
-        let count = counter.count();
-        count.inspect_err(|error| log!(debug, %error, "Cannot read dropped datagrams")).ok()
     }
 
     /// Returns what the agent sees now.
@@ -229,50 +201,14 @@ impl Handle {
         self.ask(|it| it.observe()).await.map(Observation::sorted)
     }
 
-    /// Returns what the agent knows of itself, without members, services and findings.
-    #[doc(hidden)]
-    pub async fn observe_self(&self) -> Result<Observation, Stopped> {
-        self.ask(|runner| runner.observe_self()).await
-    }
-
-    /// Returns the same, with the members that are wanted and their namesakes.
-    #[doc(hidden)]
-    pub async fn observe_members(
-        &self,
-        is_wanted: impl Fn(NodeId, &Name) -> bool + Send + 'static,
-    ) -> Result<Observation, Stopped> {
-        let seen = self.ask(move |runner| {
-            let own = runner.observe_self();
-            let members = MemberObservation::matching(is_wanted, runner.engine.node(), own.as_of);
-            Observation { members, ..own }
-        });
-        seen.await.map(Observation::sorted)
-    }
-
     /// Returns what the agent sees now, and all events from now on.
     ///
     /// # Errors
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn subscribe(&self) -> Result<Subscription, Stopped> {
-        let (snapshot, events) = self.ask(|it| (it.observe(), it.outputs.of_members.add())).await?;
-        Ok(Subscription { snapshot: snapshot.sorted(), events })
-    }
-
-    /// Returns the heartbeats of member `id` as they arrive from now on, without duplicates.
-    ///
-    /// The channel closes when the receiver is too slow, or when the agent stops watching the
-    /// member.
-    ///
-    /// # Errors
-    ///
-    /// [`Stopped`] when the agent has ended. [`ListenError`] when the agent does not watch the
-    /// member, or when too many recordings are running.
-    pub async fn listen(
-        &self,
-        id: NodeId,
-    ) -> Result<Result<mpsc::Receiver<Heard>, ListenError>, Stopped> {
-        self.ask(move |it| it.listen(id)).await
+        let (snapshot, news) = self.ask(|it| (it.observe(), it.outputs.news.subscribe())).await?;
+        Ok(Subscription { snapshot: snapshot.sorted(), events: MemberEvents::new(news) })
     }
 
     /// Looks for members at `seeds` from now on, and at no other seeds.
@@ -284,36 +220,6 @@ impl Handle {
         self.order(|it| it.set_seeds(seeds)).await
     }
 
-    /// Returns the newest events, as far back as they are kept.
-    ///
-    /// # Errors
-    ///
-    /// [`Stopped`] when the agent has ended.
-    pub async fn recent(&self) -> Result<Recent, Stopped> {
-        self.ask(|it| Recent::of(&it.outputs.member_log, it.engine.node().started(), clock::now()))
-            .await
-    }
-
-    /// Asks the observers of member `id` what they know about it. Returns the answers that come
-    /// within half a second.
-    ///
-    /// # Errors
-    ///
-    /// [`Stopped`] when the agent has ended.
-    pub async fn ask_observers(&self, id: NodeId) -> Result<Vec<Testimony>, Stopped> {
-        let (expected, mut answers) = self.ask(move |it| it.ask_observers(id)).await?;
-        let mut testimonies = Vec::new();
-        let all = async {
-            while testimonies.len() < expected
-                && let Some(testimony) = answers.recv().await
-            {
-                testimonies.push(testimony);
-            }
-        };
-        let _some_are_late = tokio::time::timeout(ANSWERS_WITHIN, all).await;
-        Ok(testimonies)
-    }
-
     /// Accepts these keys from now on, and seals with the last one.
     ///
     /// # Errors
@@ -321,34 +227,6 @@ impl Handle {
     /// [`Stopped`] when the agent has ended.
     pub async fn set_keys(&self, keys: Ring) -> Result<(), Stopped> {
         self.order(move |it| it.tell_node(proto::Input::Keys(&keys))).await
-    }
-
-    /// Moves the agent to `addr`. [`Self::local_addr`] stays the first address.
-    #[doc(hidden)]
-    pub async fn rebind(&self, addr: SocketAddr) -> Result<(), BindError> {
-        let socket = Arc::new(Socket::bind(addr)?);
-        log!(info, %addr, "Listening on a new address");
-        self.drops.send_replace(socket.drops());
-        let _agent_has_ended = self.order(|it| it.rebind(socket)).await;
-        Ok(())
-    }
-
-    /// Returns whether the agent was told to leave. Any answer shows that its loop runs.
-    #[doc(hidden)]
-    pub async fn is_leaving(&self) -> Result<bool, Stopped> {
-        self.ask(|it| it.engine.is_leaving()).await
-    }
-
-    /// Records why the last reload has failed, or that it has not.
-    #[doc(hidden)]
-    pub async fn set_reload_error(&self, error: Option<String>) {
-        let _agent_has_ended = self.order(|it| it.reload_error = error).await;
-    }
-
-    /// Records the settings that were changed, and take effect only at the next start.
-    #[doc(hidden)]
-    pub async fn set_needs_restart(&self, settings: Vec<String>) {
-        let _agent_has_ended = self.order(|it| it.needs_restart = settings).await;
     }
 
     /// Makes all members forget `id`, which is away, down or left.
@@ -369,35 +247,22 @@ impl Handle {
         .await
     }
 
-    /// Forgets the members called `name` that were known before the last start and never met since.
-    /// Returns whether there were any.
+    /// Announces the leave to the other members and ends the agent. Returns when it has ended. That
+    /// takes about half a second, unless it has [to wait](Options::confirmation_wait).
     ///
     /// # Errors
     ///
-    /// [`Stopped`] when the agent has ended.
-    pub async fn forget_missing(&self, name: String) -> Result<bool, Stopped> {
-        self.ask(move |it| {
-            let before = it.engine.node().majority().known;
-            it.tell_node(proto::Input::ForgetMissing(&name));
-            it.engine.node().majority().known < before
-        })
-        .await
-    }
-
-    /// Announces the leave to the other members and ends the agent. Returns when it has ended,
-    /// within about half a second.
-    ///
-    /// With `back_within`, the agent says that it will be back. The others report it as away until
-    /// that time is over, and then as down. It is at most [`AWAY_MAX`](crate::proto::AWAY_MAX).
-    ///
-    /// # Errors
-    ///
-    /// [`Stopped`] when the agent had already ended.
-    pub async fn leave(&self, back_within: Option<Duration>) -> Result<(), Stopped> {
-        let leave = Input::Leave { back_within, is_maintenance: false };
-        self.order(move |it| it.tell(leave)).await?;
+    /// [`Stopped`] when the agent had already ended, or when an earlier order to leave has made it
+    /// too late for a maintenance.
+    pub async fn leave(&self, leave: Leave) -> Result<Departure, Stopped> {
+        let order = self.ask(move |runner| {
+            let is_too_late = matches!(leave, Leave::Maintenance(_)) && runner.engine.is_leaving();
+            runner.tell(Input::Leave(leave));
+            (!is_too_late).then(|| runner.departure.subscribe())
+        });
+        let departure = order.await?.ok_or(Stopped)?;
         self.commands.closed().await;
-        Ok(())
+        Ok(*departure.borrow())
     }
 
     /// Lets the loop run `command`, and does not wait for that.
@@ -433,10 +298,13 @@ pub struct Broken(tokio::task::JoinError);
 mod tests {
     use std::time::Duration;
 
+    use futures_util::FutureExt as _;
     use tokio::time::timeout;
 
     use super::*;
     use crate::driver::clock;
+    use crate::driver::control::Control;
+    use crate::proto::Heard;
 
     /// The time limit of every wait. No test comes near it.
     const LIMIT: Duration = Duration::from_secs(60);
@@ -469,9 +337,9 @@ mod tests {
         let (hour, right) = (Duration::from_secs(3_600), Duration::ZERO);
         for step in [(right, hour), (hour, right), (right, right)] {
             clock::WRONG_BY.set(step);
-            let heard = one.handle().listen(up.id).await.expect("it runs").expect("observed");
+            let heard = Control::of(&one).listen(up.id).await.expect("it runs").expect("observed");
             timeout(LIMIT, ten_of(heard)).await.expect("in time");
         }
-        assert_eq!(news.try_recv().ok(), None, "there is no further event");
+        assert!(news.recv().now_or_never().is_none(), "there is no further event");
     }
 }

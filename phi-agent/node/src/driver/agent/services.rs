@@ -1,22 +1,17 @@
-//! What a [`Handle`] offers for services, findings, labels and the live members.
+//! What a [`Handle`] offers for services, labels and the live members.
 
 use std::time::Duration;
 
-use phi_core::Timestamp;
 use tokio::sync::watch;
 
 use super::{Handle, Stopped};
-use crate::driver::clients::findings::{FindingEvents, FindingSnapshot};
-use crate::driver::clients::services::{LiveMember, ServiceSnapshot};
+use crate::driver::clients::services::LiveMember;
 use crate::driver::runner::Runner;
-use crate::driver::{clock, system};
+use crate::driver::system;
 use crate::engine::Input;
-use crate::findings::Matrix;
 use crate::ident::Name;
-use crate::services::verdict::{Question, Verdict, Who};
-use crate::services::{
-    Beat, Declared, DeclaredJob, Reporter, ServiceError, ServiceObservation, ServiceReason, TakenAs,
-};
+use crate::services::verdict::{Question, Who};
+use crate::services::{Beat, ServiceError, ServiceObservation, ServiceReason};
 use crate::wire::Labels;
 
 impl Handle {
@@ -28,8 +23,7 @@ impl Handle {
     ///
     /// [`ServiceError`] when the host is full, the name is another user's, or the agent has ended.
     pub async fn beat(&self, name: &Name, every: Duration) -> Result<(), ServiceError> {
-        self.report_service(own(name, Some(every), ServiceReason::Alive)).await?;
-        Ok(())
+        self.report(name, Some(every), ServiceReason::Alive).await
     }
 
     /// Reports that the service `name` has ended as planned. That raises no alarm.
@@ -38,8 +32,7 @@ impl Handle {
     ///
     /// The same as for [`beat`](Self::beat).
     pub async fn end_service(&self, name: &Name) -> Result<(), ServiceError> {
-        self.report_service(own(name, None, ServiceReason::Ended)).await?;
-        Ok(())
+        self.report(name, None, ServiceReason::Ended).await
     }
 
     /// Returns the services of all members, sorted by member and name.
@@ -48,7 +41,7 @@ impl Handle {
     ///
     /// [`Stopped`] when the agent has ended.
     pub async fn services(&self) -> Result<Vec<ServiceObservation>, Stopped> {
-        Ok(self.service_snapshot().await?.sorted())
+        Ok(self.ask(Runner::services).await?.sorted())
     }
 
     /// Returns whether there is evidence of a failure, as `phi wait … failed` does, or `None` if
@@ -66,10 +59,12 @@ impl Handle {
         service: Option<&Name>,
     ) -> Result<Option<bool>, Stopped> {
         let who = Who { host: member.cloned(), service: service.cloned() };
-        Ok(self.verdict(Some(who), Question::Failure).await?.0.failed())
+        let (verdict, _as_of) =
+            self.ask(move |runner| runner.verdict(Some(&who), Question::Failure)).await?;
+        Ok(verdict.failed())
     }
 
-    /// Replaces the labels of this member. Agents without records keep those that they saw first.
+    /// Replaces the labels of this member. A bare `Node` keeps those that it saw first.
     ///
     /// # Errors
     ///
@@ -83,7 +78,7 @@ impl Handle {
     /// ```no_run
     /// # use std::time::Duration;
     /// # use phi_node::driver::{Agent, Options};
-    /// # use phi_node::wire::Labels;
+    /// # use phi_node::proto::Labels;
     /// #[tokio::main(flavor = "current_thread")]
     /// async fn main() -> Result<(), Box<dyn std::error::Error>> {
     ///     let agent = Agent::start(Options::new("web1".parse()?, "shop".parse()?))?;
@@ -109,90 +104,14 @@ impl Handle {
         self.ask(Runner::watch).await
     }
 
-    #[doc(hidden)]
-    pub async fn report_service(&self, beat: Beat) -> Result<TakenAs, ServiceError> {
-        let taken = self.ask(move |runner| {
-            runner.request(Input::Beat { beat: &beat, runs })?;
-            Ok(runner.engine.services().registry.taken_as(&beat.name))
-        });
-        taken.await.unwrap_or(Err(ServiceError::Stopped))
-    }
-
-    #[doc(hidden)]
-    pub async fn remove_service(&self, name: Name, uid: u32) -> Result<(), ServiceError> {
-        let removed = self.ask(move |it| it.request(Input::Remove { name: &name, uid })).await;
-        removed.unwrap_or(Err(ServiceError::Stopped))
-    }
-
-    #[doc(hidden)]
-    pub async fn maintain_service(
+    async fn report(
         &self,
-        (name, uid): (Name, u32),
-        time: Duration,
+        name: &Name,
+        every: Option<Duration>,
+        reason: ServiceReason,
     ) -> Result<(), ServiceError> {
-        let done = self.ask(move |it| it.request(Input::Maintain { name: &name, uid, time })).await;
-        done.unwrap_or(Err(ServiceError::Stopped))
+        let beat = Beat { every, ..Beat::own(name.clone(), system::user(), reason) };
+        let taken = self.ask(move |runner| runner.report(&beat)).await;
+        taken.unwrap_or(Err(ServiceError::Stopped)).map(drop)
     }
-
-    /// Replaces the servers that the agent checks itself, and the jobs that it waits for.
-    #[doc(hidden)]
-    pub async fn declare_services(
-        &self,
-        servers: Vec<Declared>,
-        jobs: Vec<DeclaredJob>,
-    ) -> Result<(), ServiceError> {
-        let uid = system::user();
-        let done =
-            self.ask(move |it| it.request(Input::Declare { servers: &servers, jobs: &jobs, uid }));
-        done.await.unwrap_or(Err(ServiceError::Stopped))
-    }
-
-    #[doc(hidden)]
-    pub async fn service_snapshot(&self) -> Result<ServiceSnapshot, Stopped> {
-        self.ask(Runner::services).await
-    }
-
-    /// Returns the answer about `who` or the majority, and its time.
-    #[doc(hidden)]
-    pub async fn verdict(
-        &self,
-        who: Option<Who>,
-        question: Question,
-    ) -> Result<(Verdict, Timestamp), Stopped> {
-        self.ask(move |it| {
-            it.tell(Input::Look {
-                has_failed: who.as_ref().filter(|_| question == Question::Failure),
-            });
-            let now = clock::now();
-            (it.engine.verdict(who.as_ref(), question, now), now)
-        })
-        .await
-    }
-
-    #[doc(hidden)]
-    pub async fn findings(&self) -> Result<FindingSnapshot, Stopped> {
-        self.ask(|it| FindingSnapshot::of(it.engine.findings(), clock::now())).await
-    }
-
-    #[doc(hidden)]
-    pub async fn follow_findings(&self) -> Result<(FindingSnapshot, FindingEvents), Stopped> {
-        self.ask(|it| {
-            (FindingSnapshot::of(it.engine.findings(), clock::now()), it.outputs.of_findings.add())
-        })
-        .await
-    }
-
-    #[doc(hidden)]
-    pub async fn link_matrices(&self) -> Result<Vec<Matrix>, Stopped> {
-        self.ask(|it| it.engine.findings().matrices(it.engine.node(), clock::now())).await
-    }
-}
-
-fn own(name: &Name, every: Option<Duration>, reason: ServiceReason) -> Beat {
-    Beat { every, ..Beat::own(name.clone(), system::user(), reason) }
-}
-
-/// Returns whether the process of a reporter may still exist.
-fn runs(reporter: Reporter) -> bool {
-    reporter.pid.filter(|pid| *pid > 0).is_none_or(system::may_run)
 }

@@ -7,9 +7,6 @@ use tokio::sync::broadcast;
 
 use crate::findings::{Board, Direction, Finding, FindingEvent, Kind};
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::findings";
-
 /// The findings that begin or end from now on.
 pub type FindingEvents = broadcast::Receiver<Arc<FindingEvent>>;
 
@@ -47,10 +44,8 @@ pub(crate) fn log(finding: &Finding) {
     let direction = finding.direction.map(Direction::as_str);
     if finding.is_over {
         let lasted_s = finding.lasted.as_secs();
-        log!(target: LOG_TARGET, info, kind, subject, amount, direction, lasted_s,
-            "Finding is over");
+        log!(info, kind, subject, amount, direction, lasted_s, "Finding is over");
     } else {
-        log!(target: LOG_TARGET, warn, kind, subject, amount, direction,
-            "Finding; run `phi` for details");
+        log!(warn, kind, subject, amount, direction, "Finding; run `phi` for details");
     }
 }

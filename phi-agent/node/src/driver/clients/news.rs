@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use tokio::sync::broadcast;
+use tokio::sync::broadcast::error::RecvError;
 
 use super::subscribers::Subscribers;
 use crate::driver::clock;
@@ -13,24 +14,46 @@ use crate::services::ServiceEvent;
 
 /// One change.
 #[derive(Debug)]
-#[doc(hidden)]
 #[non_exhaustive]
 pub enum News {
-    #[doc(hidden)]
+    /// An event about a member.
     Member(Arc<Event>),
-    #[doc(hidden)]
+    /// The new labels of a member.
     Labels(Relabelled),
-    #[doc(hidden)]
+    /// An event about a service.
     Service(Arc<ServiceEvent>),
     /// Whether the list of services is current from now on.
-    #[doc(hidden)]
     Current(bool),
+}
+
+/// The events about members, in order.
+#[derive(Debug)]
+pub struct MemberEvents(broadcast::Receiver<Arc<News>>);
+
+impl MemberEvents {
+    pub(crate) const fn new(news: broadcast::Receiver<Arc<News>>) -> Self {
+        Self(news)
+    }
+
+    /// Waits for the next event. No event is lost if the wait is cancelled.
+    ///
+    /// # Errors
+    ///
+    /// [`RecvError::Closed`] when the agent has ended. [`RecvError::Lagged`] when this subscriber
+    /// has fallen so far behind that it may have missed events. It should then subscribe again.
+    pub async fn recv(&mut self) -> Result<Arc<Event>, RecvError> {
+        loop {
+            if let News::Member(event) = &*self.0.recv().await? {
+                return Ok(Arc::clone(event));
+            }
+        }
+    }
 }
 
 #[derive(Debug)]
 pub(crate) struct NewsChannel {
     subscribers: Subscribers<News, 4_096>,
-    /// What the subscribers were last told. `None` before the first one.
+    /// What the subscribers were last told. `None` until one has followed the services.
     is_current: Option<bool>,
 }
 
@@ -38,14 +61,11 @@ impl NewsChannel {
     pub(crate) const NONE: Self = Self { subscribers: Subscribers::NONE, is_current: None };
 
     pub(crate) fn subscribe(&mut self) -> broadcast::Receiver<Arc<News>> {
-        self.is_current.get_or_insert(false);
         self.subscribers.add()
     }
 
     pub(crate) fn send(&self, news: News) {
-        if self.is_current.is_some() {
-            self.subscribers.send(Arc::new(news));
-        }
+        self.subscribers.send(Arc::new(news));
     }
 
     /// Tells the subscribers if the list of services has become current, or is no longer.

@@ -1,6 +1,6 @@
 //! A copy of everything that a node sees at one instant, for other tasks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -10,13 +10,11 @@ use super::keys::KeyObservation;
 use super::lateness::Lateness;
 use crate::driver::seeds::watch::SeedObservation;
 use crate::engine::Stale;
-use crate::findings::Finding;
 use crate::ident::{Incarnation, Name, NodeId};
 use crate::proto::{
-    Config, Extension, Fault, Liveness, Majority, Member, Node, Patience, RecentWarnings, Standing,
-    State, Stats, Suspicion, UnknownKey, Watch,
+    Config, Fault, Liveness, Majority, Member, Node, Patience, RecentWarnings, Standing, State,
+    Stats, Suspicion, UnknownKey, Watch,
 };
-use crate::services::{JobTimes, Listing};
 use crate::wire::{Cause, Labels, Refusal, Values};
 
 /// Everything that a node sees at one instant.
@@ -31,13 +29,6 @@ pub struct Observation {
     pub node: SelfObservation,
     /// All other members, sorted by name.
     pub members: Vec<MemberObservation>,
-    #[doc(hidden)]
-    pub services: Listing,
-    /// The declared jobs of this host.
-    #[doc(hidden)]
-    pub jobs: BTreeMap<Name, JobTimes>,
-    #[doc(hidden)]
-    pub findings: Vec<Finding>,
 }
 
 /// The node itself.
@@ -61,10 +52,8 @@ pub struct SelfObservation {
     /// Why the last reload of its settings has failed.
     pub reload_error: Option<String>,
     /// The settings that a reload has found changed, and that take effect only at the next start.
-    #[doc(hidden)]
     pub needs_restart: Vec<String>,
     /// Whether no member reaches it at its advertised address, although all reach it at another.
-    #[doc(hidden)]
     pub advertises_wrong_address: bool,
     /// How late its timers ran.
     pub timers_late: Lateness,
@@ -104,12 +93,10 @@ pub struct MemberObservation {
     /// The labels that its operator gave it.
     pub labels: Labels,
     /// What its program publishes, once the record of its current start has arrived.
-    #[doc(hidden)]
     pub values: Values,
     /// Whether it is a `Cluster` in some program, as far as its last record shows.
-    #[doc(hidden)]
     pub is_embedded: bool,
-    /// The version of its agent, once its record has arrived. Older agents have none.
+    /// The version of its agent, once its record has arrived.
     pub version: Option<Name>,
     /// Its state.
     pub liveness: Liveness,
@@ -137,9 +124,6 @@ pub struct MemberObservation {
     pub phi: Option<Phi>,
     /// How long it may be silent now before that counts.
     pub patience: Option<Patience>,
-    /// Whether its lapses are the reason why that is longer than usual.
-    #[doc(hidden)]
-    pub expects_lapses: bool,
     /// How long that is without stalls and lapses, also if this node does not observe it.
     pub usual_patience: Duration,
     /// The fault of the link to this member while the member is alive.
@@ -161,7 +145,6 @@ pub struct MemberObservation {
     /// Heartbeats that arrived twice.
     pub duplicates: u64,
     /// Heartbeats that arrived in order, and those that were missing then. Neither ever falls.
-    #[doc(hidden)]
     pub heartbeats: (u64, u64),
     /// The round-trip time of the last heartbeat or probe that the member answered. It is `None`
     /// once the member has not answered for four intervals.
@@ -193,7 +176,6 @@ impl SelfObservation {
             observed: false,
             phi: None,
             patience: None,
-            expects_lapses: false,
             usual_patience: self.config.detection.patience(identity.interval),
             fault: None,
             deadline: None,
@@ -238,7 +220,6 @@ impl MemberObservation {
         let last_record = node.records().get(member.id);
         let link = member.watch.as_deref();
         let detector = link.map(|link| &link.detector);
-        let timeout = node.timeout(member);
         Self {
             id: member.id,
             name: member.name.clone(),
@@ -258,8 +239,7 @@ impl MemberObservation {
             warnings: node.recent_warnings(member.id),
             observed: member.is_observed(),
             phi: member.phi(now),
-            patience: timeout.map(Patience::from),
-            expects_lapses: timeout.is_some_and(|it| it.extension == Some(Extension::Lapses)),
+            patience: node.patience(member),
             usual_patience: node.config().detection.patience(member.interval),
             fault: link.and_then(|link| link.fault),
             deadline: link.map(|link| {

@@ -32,8 +32,8 @@ pub struct LiveMember {
 
 /// All services at one instant.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct ServiceSnapshot {
+    /// The instant.
     pub as_of: Timestamp,
     /// The newest events, the oldest first.
     pub history: Vec<Arc<ServiceEvent>>,
@@ -74,7 +74,6 @@ impl ServiceSnapshot {
     }
 
     /// Returns the services by member and name. The loop leaves this to the task that asked.
-    #[doc(hidden)]
     #[must_use]
     pub fn sorted(&self) -> Vec<ServiceObservation> {
         let mut all: Vec<_> = self.listing.iter().cloned().collect();

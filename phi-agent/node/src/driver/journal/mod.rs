@@ -18,10 +18,6 @@ use crate::services::{ServiceEvent, ServiceObservation, ServiceReason};
 use crate::wire::Reason;
 use throttle::{Due, Role, Throttle};
 
-/// The targets that users have in their log filters.
-const MEMBERS: &str = "phi_agent::driver::outputs";
-const SERVICES: &str = "phi_agent::driver::services";
-
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     /// Its subjects are members, and their services.
@@ -45,31 +41,27 @@ impl Journal {
     pub(super) fn on_member(&mut self, event: &Arc<Event>, is_embedded: bool) {
         match event.change {
             Change::Standing(Standing::Connected) => {
-                log!(target: MEMBERS, info, "Connected to the other members again");
+                log!(info, "Connected to the other members again");
             }
             Change::Standing(Standing::CutOff) => {
-                log!(target: MEMBERS, warn, "Cut off: this agent hears no other member");
+                log!(warn, "Cut off: this agent hears no other member");
             }
             Change::Standing(Standing::NotHeard) => {
-                log!(target: MEMBERS, warn,
-                    "Cut off: the other members do not hear this agent");
+                log!(warn, "Cut off: the other members do not hear this agent");
             }
             Change::Majority(seen @ Majority { present, known }) if seen.is_held() => {
-                log!(target: MEMBERS, info, present, known,
-                    "This agent sees a majority of the members");
+                log!(info, present, known, "This agent sees a majority of the members");
             }
             // A `Cluster` warns only if the loss lasts, and then names the way out.
             Change::Majority(Majority { present, known }) if is_embedded => {
-                log!(target: MEMBERS, info, present, known,
-                    "This agent sees no majority of the members");
+                log!(info, present, known, "This agent sees no majority of the members");
             }
             Change::Majority(Majority { present, known }) => {
-                log!(target: MEMBERS, warn, present, known,
-                    "This agent sees no majority of the members");
+                log!(warn, present, known, "This agent sees no majority of the members");
             }
             Change::Stalled(length) => {
                 let length = length.as_secs_f64();
-                log!(target: MEMBERS, warn, length, "This agent was stalled");
+                log!(warn, length, "This agent was stalled");
             }
             Change::State if event.liveness == Liveness::Down => self.offer(event, Role::Alarm),
             Change::State | Change::Forgotten | Change::Replaced => self.offer(event, Role::End),
@@ -147,12 +139,12 @@ fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
         let observers = cause.map(|cause| cause.observers);
         let silent_s = cause.and_then(|cause| cause.silent).map(|span| seconds(span.get()));
         let confirmed = !event.unconfirmed;
-        log!(target: MEMBERS, warn, %name, %id, %addr, %incarnation, reason, phi, host_answers,
+        log!(warn, %name, %id, %addr, %incarnation, reason, phi, host_answers,
             accused_by, observers, confirmed, silent_s, skipped, delayed_s, "Member is down");
     } else {
         let (change, state) = (event.change.as_str(), event.liveness.as_str());
         let back_within_s = event.back_within.map(seconds);
-        log!(target: MEMBERS, info, %name, %id, %addr, %incarnation, change, state, phi, reason,
+        log!(info, %name, %id, %addr, %incarnation, change, state, phi, reason,
             host_answers, accused_by, back_within_s, skipped, delayed_s, "Member changed");
     }
 }
@@ -170,12 +162,12 @@ fn write_service(
     // `tracing` would take a field `message` for the text of the line, and not quote it.
     let detail = service.message.as_deref();
     if service.is_alarm() {
-        log!(target: SERVICES, warn, %member, %name, %reason, code, failed, port, detail, skipped,
+        log!(warn, %member, %name, %reason, code, failed, port, detail, skipped,
             delayed_s, "Service is down");
     } else {
         let maintenance = service.maintenance.then_some(true);
         let outage_s = outage.map(seconds);
-        log!(target: SERVICES, info, %member, %name, %reason, %state, maintenance, outage_s, detail,
+        log!(info, %member, %name, %reason, %state, maintenance, outage_s, detail,
             skipped, delayed_s, "Service changed");
     }
 }
@@ -187,7 +179,6 @@ fn seconds(length: Duration) -> f64 {
 
 /// Returns the value of φ, or `None` once the silence is longer than the model allows for. φ is
 /// `f64::MAX` then, which would only confuse a reader.
-#[doc(hidden)]
 #[must_use]
 pub fn finite(phi: Phi) -> Option<f64> {
     Some(phi.value()).filter(|phi| *phi < f64::MAX)

@@ -6,9 +6,6 @@ use crate::driver::system;
 use crate::proto::Node;
 use crate::services::{AgentAddress, HostAddresses};
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::interfaces";
-
 /// An address of this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::exhaustive_structs, reason = "an address and its interface")]
@@ -38,7 +35,7 @@ pub(crate) fn unmapped(mut addr: SocketAddr) -> SocketAddr {
 #[must_use]
 pub fn local_addrs() -> Vec<LocalAddr> {
     let interfaces = system::addresses().inspect_err(|error| {
-        log!(target: LOG_TARGET, warn, %error, "Cannot list the network interfaces of this host");
+        log!(warn, %error, "Cannot list the network interfaces of this host");
     });
     interfaces.into_iter().flatten().map(|(interface, ip)| LocalAddr { interface, ip }).collect()
 }

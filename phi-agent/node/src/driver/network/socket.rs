@@ -17,9 +17,6 @@ use super::interfaces::{Reach, unmapped};
 use crate::driver::clock::StampConverter;
 use crate::driver::system::{self, DropCounter, SLOTS};
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::socket";
-
 /// The receive buffer to request (bytes). It holds 10,000 small datagrams, so that none is lost
 /// while this process is paused. The kernel's default holds 250.
 const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
@@ -112,8 +109,7 @@ impl Socket {
     /// Binds `addr`, which is `0.0.0.0`, and all IPv6 addresses if the kernel allows it.
     pub(crate) fn bind_dual_stack(addr: SocketAddr) -> Result<Self, BindError> {
         Self::try_bind(Reach { local: addr, is_dual_stack: true }).or_else(|error| {
-            Self::bind(addr)
-                .inspect(|_| log!(target: LOG_TARGET, info, %error, "IPv6 is not available"))
+            Self::bind(addr).inspect(|_| log!(info, %error, "IPv6 is not available"))
         })
     }
 
@@ -219,7 +215,7 @@ impl Inbox {
     /// Waits until there is a datagram or an error to read.
     pub(crate) async fn readable(&self) {
         if let Err(error) = self.socket.io.ready(system::INTEREST).await {
-            log!(target: LOG_TARGET, debug, %error, "Cannot wait for the socket");
+            log!(debug, %error, "Cannot wait for the socket");
             tokio::task::yield_now().await;
         }
     }
@@ -253,7 +249,7 @@ impl Inbox {
                     return None;
                 }
                 Err(error) => {
-                    log!(target: LOG_TARGET, debug, %error, "Cannot receive a datagram");
+                    log!(debug, %error, "Cannot receive a datagram");
                     left -= 1; // errors count too, so that this loop always ends
                     continue;
                 }

@@ -4,9 +4,6 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::unsent";
-
 /// The most log lines, so that failures cannot fill the log.
 const LOGGED_MAX: usize = 64;
 
@@ -22,7 +19,7 @@ impl Unsent {
     pub(crate) fn record(&mut self, to: SocketAddr, error: &io::Error) {
         self.count += 1;
         if self.logged.len() < LOGGED_MAX && self.logged.insert((to, error.kind())) {
-            log!(target: LOG_TARGET, warn, %to, %error, "Cannot send to this address");
+            log!(warn, %to, %error, "Cannot send to this address");
         }
     }
 

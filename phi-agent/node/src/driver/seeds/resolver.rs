@@ -16,9 +16,6 @@ use crate::driver::entropy;
 use crate::driver::network::interfaces::{Reach, is_self, local_addrs, source_for};
 use crate::proto::SEEDS_MAX;
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::resolver";
-
 /// The time between two look-ups of a name.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -169,7 +166,7 @@ impl Resolved {
         let addrs = match addrs {
             Ok(addrs) => addrs,
             Err(error) => {
-                log!(target: LOG_TARGET, debug, seed = %self.seed, %error,
+                log!(debug, seed = %self.seed, %error,
                     "Cannot resolve the name of a seed");
                 self.problem = Some(LookupProblem::NotFound);
                 return;

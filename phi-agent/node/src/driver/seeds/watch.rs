@@ -11,9 +11,6 @@ use super::sample::{SAMPLE_MAX, Sample};
 use super::seed::Seed;
 use crate::proto::SeedState;
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::seed_watch";
-
 /// A seed, as the settings name it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -160,11 +157,11 @@ impl SeedWatch {
             let seed = &shown.seed;
             let answers = |addr| self.states.get(addr) == Some(&SeedState::Answers);
             if let Some(problem) = problem {
-                log!(target: LOG_TARGET, warn, %seed, "A seed does not answer: {problem}");
+                log!(warn, %seed, "A seed does not answer: {problem}");
             } else if resolved.addrs.iter().any(answers) {
-                log!(target: LOG_TARGET, info, %seed, "The seed answers now");
+                log!(info, %seed, "The seed answers now");
             } else {
-                log!(target: LOG_TARGET, info, %seed, "The seed has a new address");
+                log!(info, %seed, "The seed has a new address");
             }
         }
     }

@@ -24,13 +24,9 @@ use crate::engine::Disk;
 use crate::ident::{Incarnation, NodeId};
 use crate::services::Saved;
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::state_dir";
-
-#[doc(hidden)]
+/// The file with the identity.
 pub const STATE_FILE: &str = "state.json";
 /// An empty file that shows when this member left for good, until its next start.
-#[doc(hidden)]
 pub const LEFT_FILE: &str = "left";
 const LOCK_FILE: &str = "lock";
 const MEMBERS_FILE: &str = "members";
@@ -102,7 +98,7 @@ impl State {
         let failed = |what| move |source| StateError::Io { what, dir: path.to_owned(), source };
         let mut dir = StateDir::lock(path)?;
         if let Err(error) = unless_exhausted(dir.adopt_predecessor(), path)? {
-            log!(target: LOG_TARGET, warn, dir = %path.display(), %error,
+            log!(warn, dir = %path.display(), %error,
                 "Cannot take over the old state");
         }
         let file = path.join(STATE_FILE);
@@ -117,7 +113,6 @@ impl State {
                 let aside = set_aside(&file).inspect_err(|error| dir.keep(STATE_FILE, error));
                 let aside = aside.unwrap_or_else(|error| error.to_string());
                 log!(
-                    target: LOG_TARGET,
                     warn,
                     %damage, renamed_to = %aside,
                     "The state file is damaged, so this agent starts as a new member"
@@ -126,7 +121,6 @@ impl State {
             }
             Err(error) => {
                 log!(
-                    target: LOG_TARGET,
                     warn,
                     dir = %path.display(), %error,
                     "Cannot read the state directory, so this agent starts as a new member"
@@ -145,7 +139,6 @@ impl State {
         let saved = unless_exhausted(dir.save_start(id, start), path)?;
         if let Err(error) = &saved {
             log!(
-                target: LOG_TARGET,
                 warn,
                 dir = %path.display(), %error,
                 "Cannot write to the state directory. The agent runs, and asks the other members \
@@ -236,7 +229,6 @@ impl StateDir {
         // A list of addresses is the oldest format, and no damage.
         if remembered.is_none() && self.load_addrs().is_empty() {
             log!(
-                target: LOG_TARGET,
                 warn,
                 dir = %self.path.display(),
                 "The saved member list is damaged, so this agent must learn the members again. \

@@ -9,8 +9,7 @@
 //! = phi 1f2e3d4c db1:16180      the cluster, the ids of the keys, and the seeds
 //! ```
 //!
-//! Agents up to 0.4.0 skip the last line, and drop it when they write the file. Agents up to 0.7.0
-//! do the same with the addresses.
+//! Versions up to 0.4.0 wrote no last line, and versions up to 0.7.0 no addresses.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;

@@ -12,9 +12,6 @@ use super::dir::StateDir;
 use super::error::{StateError, unless_exhausted};
 use crate::services::{SERVICES_MAX, Saved};
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::services_file";
-
 const FILE: &str = "services.json";
 const DAMAGED: &str = "services.json.damaged";
 
@@ -50,7 +47,6 @@ pub(crate) fn load(dir: &mut StateDir) -> Result<Loaded, StateError> {
     };
     if let Some(error) = error {
         log!(
-            target: LOG_TARGET,
             warn,
             file = %path.display(), %error,
             "Cannot read all saved services; each returns with its next heartbeat"

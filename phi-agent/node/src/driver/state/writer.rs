@@ -17,9 +17,6 @@ use crate::ident::NodeId;
 use crate::proto::{Memory, Setup};
 use crate::services::Saved;
 
-/// The target of the log lines. It is released, so it does not follow the name of the module.
-const LOG_TARGET: &str = "phi_agent::driver::keeper";
-
 /// The longest wait for the disk when the agent ends.
 const FINISH_MAX: Duration = Duration::from_millis(500);
 
@@ -133,13 +130,9 @@ impl StateWriter {
         drop(newest);
         match tokio::time::timeout(limit, task).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => log!(target: LOG_TARGET, warn, %error, "Cannot save the state"),
+            Ok(Err(error)) => log!(warn, %error, "Cannot save the state"),
             Err(_elapsed) => {
-                log!(
-                    target: LOG_TARGET,
-                    warn,
-                    "The disk is too slow: the latest state is not saved"
-                );
+                log!(warn, "The disk is too slow: the latest state is not saved");
             }
         }
         *services.borrow() == wanted
@@ -164,7 +157,7 @@ async fn write_newest(
         match spawn_blocking(move || write(&shared, wanted, last, &services)).await {
             Ok((done, Ok(()))) => {
                 if is_failing {
-                    log!(target: LOG_TARGET, info, dir = %dir.path.display(), "The state is saved");
+                    log!(info, dir = %dir.path.display(), "The state is saved");
                 }
                 (written, is_failing) = (done, false);
                 problem.send_replace(None);
@@ -172,7 +165,6 @@ async fn write_newest(
             Ok((done, Err(error))) => {
                 if !is_failing {
                     log!(
-                        target: LOG_TARGET,
                         warn,
                         dir = %dir.path.display(),
                         %error,
@@ -182,7 +174,7 @@ async fn write_newest(
                 (written, is_failing) = (done, true);
                 problem.send_replace(Some(format!("{}: {error}", dir.path.display())));
             }
-            Err(error) => log!(target: LOG_TARGET, error, %error, "The writer of the state failed"),
+            Err(error) => log!(error, %error, "The writer of the state failed"),
         }
         // A disk that has failed gets one more attempt at the end, because it may have room by now.
         let has_work = wait_for_work(&mut newest, &now, is_failing).await;

@@ -270,7 +270,6 @@ impl Detection {
     }
 
     /// Returns the silence that counts however low φ is, for a member that promises `interval`.
-    #[doc(hidden)]
     #[must_use]
     pub fn silence_max(&self, interval: Interval) -> Duration {
         self.patience(interval).max(timing::PHI_WAIT.of(interval.get()))
@@ -294,7 +293,6 @@ impl Detection {
     }
 
     /// Returns how long an observer remembers the lapses of a member that promises `interval`.
-    #[doc(hidden)]
     #[must_use]
     pub fn lapse_memory(interval: Duration) -> Duration {
         timing::LAPSE_MEMORY.of(interval)

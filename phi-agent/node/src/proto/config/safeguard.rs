@@ -92,7 +92,7 @@ pub enum Safeguard {
 
 impl Safeguard {
     /// All safeguards of the membership, with their names.
-    pub const ALL: [(&'static str, Self); 19] = [
+    pub const ALL: [(&'static str, Self); 39] = [
         ("majority", Self::Majority),
         ("refutation", Self::Refutation),
         ("isolation", Self::Isolation),
@@ -112,11 +112,6 @@ impl Safeguard {
         ("sequence", Self::Sequence),
         ("returned-abstain", Self::ReturnedAbstain),
         ("turns", Self::Turns),
-    ];
-
-    /// The other safeguards. The length of [`ALL`](Self::ALL) is released, so it cannot grow.
-    #[cfg(feature = "sim")]
-    const LATER: [(&'static str, Self); 20] = [
         ("outsiders", Self::Outsiders),
         ("still-heard", Self::StillHeard),
         ("host-fact", Self::HostFact),
@@ -138,12 +133,6 @@ impl Safeguard {
         ("confirmed-leave", Self::ConfirmedLeave),
         ("last-recovery", Self::LastRecovery),
     ];
-
-    /// Returns every safeguard with its name.
-    #[cfg(feature = "sim")]
-    pub(crate) fn named() -> impl Iterator<Item = (&'static str, Self)> {
-        Self::ALL.into_iter().chain(Self::LATER)
-    }
 
     #[cfg(feature = "sim")]
     const fn bit(self) -> u64 {
@@ -206,10 +195,10 @@ mod tests {
     /// Goal: each switch turns off its own rule and no other one.
     #[test]
     fn switches_are_independent() {
-        for (name, safeguard) in Safeguard::named() {
+        for (name, safeguard) in Safeguard::ALL {
             let without = Safeguards::default().without(safeguard);
             let off: Vec<_> =
-                Safeguard::named().filter(|(_, other)| !without.has(*other)).collect();
+                Safeguard::ALL.into_iter().filter(|(_, other)| !without.has(*other)).collect();
             assert_eq!(off, [(name, safeguard)]);
         }
     }

@@ -1,8 +1,8 @@
 //! What all layers above the table share: the time, this node's identity and health, the timers,
 //! the random numbers and the queue of outputs.
 
+mod announcement;
 mod health;
-mod leaving;
 mod myself;
 mod outbox;
 mod patience;
@@ -26,12 +26,12 @@ use crate::proto::wait::Step;
 use crate::proto::watch::{Silences, Watch};
 use crate::wire::{Farewell, Interval, Presence, SentAt, Span};
 
+pub(crate) use announcement::Announcement;
 pub(crate) use health::{Health, Neighbours};
-pub(crate) use leaving::Leaving;
 pub(crate) use myself::{Answer, Myself};
 pub(crate) use outbox::Outbox;
-pub use patience::Patience;
-pub(crate) use patience::{Extension, Timeout, outlasting};
+pub(crate) use patience::outlasting;
+pub use patience::{Extension, Patience};
 pub(crate) use timers::{Timer, Timers};
 #[cfg(feature = "sim")]
 pub(crate) use waits::WaitChange;
@@ -146,13 +146,13 @@ impl Context {
     }
 
     /// Returns the patience with the member that `watch` is for.
-    pub(crate) fn patience(&self, watch: &Watch) -> Timeout {
-        Timeout::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
+    pub(crate) fn patience(&self, watch: &Watch) -> Patience {
+        Patience::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
     }
 
     /// Returns how long this node waits before it accuses `id`: the patience, or longer after
     /// lapses. They delay only its own accusation, and not what it believes of others.
-    pub(crate) fn learnt_patience(&self, id: NodeId, watch: &Watch) -> Timeout {
+    pub(crate) fn learnt_patience(&self, id: NodeId, watch: &Watch) -> Patience {
         let patience = self.patience(watch);
         if self.expects_lapse(id, watch) {
             patience.after_lapses(self.me.config(), watch.interval)

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::leaving::{Leaving, Phase};
+use super::announcement::{Announcement, Phase};
 use crate::ident::{Incarnation, NodeId, SessionId};
 use crate::proto::config::{Config, Safeguard};
 use crate::proto::state::is_far_ahead;
@@ -211,7 +211,7 @@ impl Myself {
     }
 
     /// Returns the graceful leave that is under way.
-    pub(crate) const fn leaving(&mut self) -> Option<&mut Leaving> {
+    pub(crate) const fn leaving(&mut self) -> Option<&mut Announcement> {
         match &mut self.phase {
             Phase::Leaving(leaving) => Some(leaving),
             Phase::Running | Phase::Stopped => None,
@@ -224,7 +224,7 @@ impl Myself {
         self.config.identity.incarnation = own.next_refutation().unwrap_or(own);
     }
 
-    pub(crate) fn start_leaving(&mut self, leaving: Leaving) {
+    pub(crate) fn start_leaving(&mut self, leaving: Announcement) {
         self.phase = Phase::Leaving(leaving);
     }
 

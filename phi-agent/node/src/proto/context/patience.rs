@@ -18,26 +18,21 @@ use crate::wire::{Interval, Stall, Staller};
 pub struct Patience {
     /// The shortest silence that counts.
     pub length: Duration,
-    /// The stall that makes it longer than usual, if one does. If it is longer without a stall,
-    /// the member has repeatedly fallen silent and come back.
-    pub stall: Option<Stall>,
-}
-
-/// The silence timeout with any reason. [`Patience`] is its public form, which cannot get a field.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Timeout {
-    pub(crate) length: Duration,
-    pub(crate) extension: Option<Extension>,
+    /// Why it is longer than usual, if it is.
+    pub extension: Option<Extension>,
 }
 
 /// Why a timeout is longer than usual.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Extension {
+#[non_exhaustive]
+pub enum Extension {
+    /// One of the two has stalled.
     Stall(Stall),
+    /// The member has repeatedly fallen silent and come back.
     Lapses,
 }
 
-impl Timeout {
+impl Patience {
     /// Returns how long a member may be silent before its silence counts. Stalls make it longer:
     /// this node's own ones, and those that the member declared.
     pub(super) fn of(
@@ -79,17 +74,13 @@ impl Timeout {
         }
     }
 
-    pub(crate) const fn stall(self) -> Option<Stall> {
+    /// Returns the stall that makes it longer than usual, if one does.
+    #[must_use]
+    pub const fn stall(self) -> Option<Stall> {
         match self.extension {
             Some(Extension::Stall(stall)) => Some(stall),
             Some(Extension::Lapses) | None => None,
         }
-    }
-}
-
-impl From<Timeout> for Patience {
-    fn from(timeout: Timeout) -> Self {
-        Self { length: timeout.length, stall: timeout.stall() }
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) struct HostChecks {
     is_reached: bool,
     /// The absent members that a program has asked about, and until when that counts.
     asks: BTreeMap<NodeId, Timestamp>,
-    /// The ports of services to connect to. The released [`Output`] has no variant for them.
+    /// The ports of services to connect to. They are no [`Output`], because only an engine checks ports.
     connects: Vec<SocketAddr>,
     idle: Option<Idle>,
 }

@@ -66,7 +66,7 @@ impl Streak {
 pub(crate) fn of(member: &Member, port: Option<NonZeroU16>, records: Reading<'_>) -> Option<Reach> {
     let result = |witness: &Content| match report(witness, member) {
         Some(report) => report.result(port),
-        // A witness up to version 0.7.0 can only object in its trial.
+        // A record that is too long omits the report, and then only its trial can object.
         None => has_answer_in_trial(witness, member, port).then_some(Reach::Answers),
     };
     let results = || records.about(member.id).filter_map(result);

@@ -17,9 +17,10 @@ const WITNESSES_MIN: usize = 2;
 pub(crate) struct CheckResults<'a> {
     /// The start in which the member is absent.
     start: u64,
-    /// The short results, which witnesses of all versions write.
+    /// The results for the host alone. They decide whether it is unreachable, and which checks a
+    /// firewall blocks.
     checks: Vec<Check>,
-    /// The detailed results, which version 0.2.0 lacks.
+    /// The results for the host and its ports. They decide whether something has failed.
     trials: Vec<&'a Trial>,
     /// So many non-neighbours must have tried. A host may be cut from just its neighbours.
     outsiders: usize,

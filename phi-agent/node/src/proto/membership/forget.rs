@@ -34,8 +34,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
     if !absence::may_expire(member, members, footing, &net.cx) {
         return net.cx.timers.set(Timer::Gone(id), net.cx.now + LOOK_AGAIN);
     }
-    // The order makes all members drop it together, including older agents and those that have
-    // just started.
+    // The order makes all members drop it together, including those that have just started.
     order(id, members, net);
 }
 

@@ -16,7 +16,7 @@ use super::commit::Membership;
 use super::{memory, search, verify};
 use crate::ident::NodeId;
 use crate::proto::absent::Absent;
-use crate::proto::context::{Context, Leaving, Timer};
+use crate::proto::context::{Announcement, Context, Timer};
 use crate::proto::leave_token::is_own_word;
 use crate::proto::send::{Transport, messages};
 use crate::proto::state::{Liveness, State};
@@ -30,40 +30,22 @@ const TOLD_AT_RANDOM: usize = 3;
 /// Members that are told in each round of a [`search()`].
 const SEARCHED_AT_ONCE: usize = 16;
 
-/// A request to leave, for good or for a restart.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct GracefulLeave {
+/// Begins to announce the leave, for good or for a restart.
+pub(crate) fn announce(
     back_within: Option<Duration>,
-    latest: Timestamp,
-}
-
-impl GracefulLeave {
-    pub(crate) fn is_due(&self, table: &Table, cx: &Context) -> bool {
-        cx.now >= self.latest || table.met().next().is_some()
-    }
-}
-
-/// Plans a graceful leave. The receiver of a Join lists this node at once, but can only be told
-/// after its Welcome. So a node that has met no member yet waits for that.
-pub(crate) fn plan(
-    back_within: Option<Duration>,
-    is_joining: bool,
-    cx: &mut Context,
-) -> GracefulLeave {
-    let latest = if is_joining { cx.after(timing::LEAVE_RELAY) } else { cx.now };
-    cx.timers.set(Timer::Leave, latest);
-    GracefulLeave { back_within, latest }
-}
-
-/// Begins to leave.
-pub(crate) fn start(graceful_leave: GracefulLeave, members: &mut Membership, net: &mut Transport) {
-    let back_within = graceful_leave.back_within;
+    members: &mut Membership,
+    net: &mut Transport,
+) {
     let mut told: BTreeSet<NodeId> = members.watched().into_iter().collect();
     let others = members.present().map(|member| member.id);
     // The neighbours may be leaving, too.
     let mut others: Vec<NodeId> = others.filter(|id| !told.contains(id)).collect();
     told.extend(net.cx.rng.draw(&mut others, TOLD_AT_RANDOM));
-    net.cx.me.start_leaving(Leaving::new(told, back_within, net.cx.after(timing::LEAVE_RELAY)));
+    net.cx.me.start_leaving(Announcement::new(
+        told,
+        back_within,
+        net.cx.after(timing::LEAVE_RELAY),
+    ));
     // From now on this node judges no member and sends no heartbeats.
     net.cx.timers.clear();
     if back_within.is_none() {

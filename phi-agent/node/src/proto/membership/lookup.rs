@@ -20,7 +20,7 @@ use crate::proto::timing;
 use crate::wire::extension::Lookup;
 use crate::wire::{List, Presence, RUMORS_MAX, Rumor, fit_rumors};
 
-/// The newest tombstones follow each handshake. Agents up to 0.5.0 ask for no others.
+/// The newest tombstones follow each handshake. A member asks for the others.
 const TOMBSTONES_IN_HANDSHAKE: usize = 32;
 
 /// Asks a random member: in each beat while this node is catching up, and rarely after.

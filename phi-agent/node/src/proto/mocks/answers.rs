@@ -114,8 +114,8 @@ impl Mocks {
         Some(Message::Gossip(Gossip { incarnation: INCARNATION, rumors: List::first_of([vouch]) }))
     }
 
-    /// Answers like a node with a full budget. Like an agent of 0.4.0, it sends the
-    /// whole part for the complement of a hash.
+    /// Answers like a node with a full budget. A mock knows no members that are gone, so it sends
+    /// the whole part for the complement of a hash.
     fn on_pull(&mut self, index: usize, theirs: &Digest, now: Timestamp) -> Option<()> {
         let differs = |part| {
             [Some(&0), None].contains(&theirs.0.get(part))

@@ -1,6 +1,6 @@
 //! One member of the cluster: takes inputs, gives outputs, and passes each to its layer.
 
-mod departure;
+mod graceful_leave;
 mod inbound;
 #[cfg(feature = "sim")]
 mod inspect;
@@ -23,11 +23,11 @@ use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Config;
-use crate::proto::context::{Context, Patience, Timeout, Timer};
+use crate::proto::context::{Context, Patience, Timer};
 use crate::proto::detect::{Relays, duties, probe, stalls};
 use crate::proto::diagnose::{Questions, query};
 use crate::proto::io::{ForgetError, Input, Majority, NotDrained, Output, Standing};
-use crate::proto::membership::{Membership, Setup, forget, learn, leave, majority, memory};
+use crate::proto::membership::{Membership, Setup, forget, learn, majority, memory};
 use crate::proto::send::helpers::{self, Help};
 use crate::proto::send::{Transport, UnknownKey, broadcast, hello, messages, repair};
 use crate::proto::session::{Sessions, sealing};
@@ -35,9 +35,10 @@ use crate::proto::stats::Stats;
 use crate::proto::table::Member;
 use crate::seal::Ring;
 use crate::wire::{Presence, Refusal};
-pub use departure::Confirmation;
-pub(crate) use departure::Deadlines;
-use departure::Departure;
+use graceful_leave::GracefulLeave;
+pub(crate) use graceful_leave::LeaveStep;
+pub use graceful_leave::{CONFIRMATION_WAIT, Confirmation, Leave};
+pub use records::NodeControl;
 use records::RecordLayers;
 
 /// The shortest wait for a host check. The kernel repeats its question after this time.
@@ -50,9 +51,7 @@ pub struct Node {
     layers: RecordLayers,
     relays: Relays,
     questions: Questions,
-    /// A graceful leave that waits for the first Welcome.
-    graceful_leave: Option<leave::GracefulLeave>,
-    departure: Option<Departure>,
+    graceful_leave: Option<GracefulLeave>,
     /// The setup of the last process, until its memory arrives.
     earlier_setup: Option<Setup>,
     members: Membership,
@@ -75,7 +74,6 @@ impl Node {
             relays: Relays::default(),
             questions: Questions::default(),
             graceful_leave: None,
-            departure: None,
             earlier_setup: None,
             members,
             net: Transport::new(cx),
@@ -95,12 +93,8 @@ impl Node {
         if !self.net.cx.me.has_stopped() {
             self.route(input);
         }
-        let Self { graceful_leave, members, net, .. } = self;
-        duties::review(members, net);
-        if let Some(graceful_leave) = graceful_leave.take_if(|it| it.is_due(members, &net.cx)) {
-            leave::start(graceful_leave, members, net);
-        }
-        self.review_departure();
+        duties::review(&mut self.members, &mut self.net);
+        self.review_leave();
         let Self { members, net, .. } = self;
         repair::proceed(members, net);
         majority::keep_up(members, &mut net.cx);
@@ -176,13 +170,6 @@ impl Node {
         self.earlier_setup = setup;
     }
 
-    /// Returns the setup to save with the last [`Output::Remember`].
-    #[doc(hidden)]
-    #[must_use]
-    pub fn saved_setup(&self) -> Setup {
-        memory::saved_setup(&self.members, &self.net.cx)
-    }
-
     fn route(&mut self, input: Input<'_>) {
         let Self { sessions, questions, members, net, .. } = self;
         match input {
@@ -217,12 +204,7 @@ impl Node {
             Input::ForgetMissing(name) => memory::forget(name, members, net),
             Input::Ask(id) => query::ask(id, questions, members, net),
             Input::Forget(id) => forget::order(id, members, net),
-            Input::Leave { back_within } => {
-                let lately = net.cx.now - net.cx.me.interval();
-                let is_joining = sessions.paths.has_joined_since(lately);
-                self.graceful_leave
-                    .get_or_insert_with(|| leave::plan(back_within, is_joining, &mut net.cx));
-            }
+            Input::Leave { back_within } => self.plan_announcement(back_within),
         }
     }
 
@@ -233,7 +215,6 @@ impl Node {
     }
 
     /// Returns when the next [`Input::Timer`] is due.
-    #[doc(hidden)]
     #[must_use]
     pub fn deadline(&self) -> Timestamp {
         self.net.cx.timers.next().unwrap_or(Timestamp::MAX)
@@ -286,11 +267,6 @@ impl Node {
     /// Returns how long `member` may be silent now before that counts, if this node watches it.
     #[must_use]
     pub fn patience(&self, member: &Member) -> Option<Patience> {
-        self.timeout(member).map(Patience::from)
-    }
-
-    /// Returns the same as [`Self::patience`], with any reason.
-    pub(crate) fn timeout(&self, member: &Member) -> Option<Timeout> {
         member.active_watch().map(|watch| self.net.cx.learnt_patience(member.id, watch))
     }
 

@@ -1,5 +1,5 @@
 //! Connects the layers of records, host checks, link probes and warnings. A bare node keeps them
-//! idle, and so acts like an agent that knows no records, until its driver first uses one.
+//! idle, and declines records, until its driver first uses one.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -14,6 +14,7 @@ use crate::proto::diagnose::host_check;
 use crate::proto::hosts::HostChecks;
 use crate::proto::io::Standing;
 use crate::proto::links::{LinkProbes, current_round_trip};
+use crate::proto::membership::{Setup, memory};
 use crate::proto::records::{Reading, Records, Reminder, wake};
 use crate::proto::session::sealing::{Body, Opened};
 use crate::proto::stats::DropReason;
@@ -51,16 +52,10 @@ impl Node {
     /// Replaces the labels of this node. Call [`poll_output`](Self::poll_output) next.
     ///
     /// From the first call on, the node exchanges records, and so learns the new labels of others.
-    /// Those datagrams have no [`Kind`](crate::wire::Kind). Older agents never get them.
+    /// Those datagrams have no [`Kind`](crate::wire::Kind).
     pub fn set_labels(&mut self, labels: Labels, now: Timestamp) {
         self.net.cx.me.set_labels(labels.clone());
         self.edit_record(now).labels = Some(labels);
-    }
-
-    /// Starts to exchange records, as an agent does. It is a witness if its driver `checks_hosts`.
-    #[doc(hidden)]
-    pub fn start_records(&mut self, checks_hosts: bool, now: Timestamp) {
-        self.edit_record(now).is_witness = checks_hosts;
     }
 
     /// Returns how strongly the member `id` is suspected. One that is not known counts as absent.
@@ -134,28 +129,6 @@ impl Node {
         let (layers, cx) = self.started_layers(now);
         wake(cx);
         layers.records.doubt();
-    }
-
-    /// Returns the addresses of services on other hosts to make a TCP connection to.
-    #[doc(hidden)]
-    pub fn take_connects(&mut self) -> Vec<SocketAddr> {
-        self.layers.hosts.take_connects()
-    }
-
-    /// Records that such a connection was made.
-    #[doc(hidden)]
-    pub fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
-        let (layers, cx) = self.started_layers(now);
-        wake(cx);
-        layers.hosts.witness.on_connected(addr);
-    }
-
-    /// Records that such a connection was refused.
-    #[doc(hidden)]
-    pub fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp) {
-        let (layers, cx) = self.started_layers(now);
-        wake(cx);
-        layers.hosts.witness.on_port_closed(addr);
     }
 
     /// Returns whether the host of a neighbour answers, while its agent is silent.
@@ -306,5 +279,50 @@ impl Node {
         if !is_repeated || members.on_host(addr).is_some_and(|id| members.is_present(id)) {
             host_check::on_answer(addr, members, net);
         }
+    }
+}
+
+/// What the engine of an agent needs of its node, beyond [`Input`](crate::proto::Input) and
+/// [`Output`](crate::proto::Output). The fuzz targets drive nodes in the same way.
+pub trait NodeControl {
+    /// Starts to exchange records, as an agent does. It is a witness if its driver `checks_hosts`.
+    fn start_records(&mut self, checks_hosts: bool, now: Timestamp);
+
+    /// Returns the addresses of services on other hosts to make a TCP connection to.
+    fn take_connects(&mut self) -> Vec<SocketAddr>;
+
+    /// Records that such a connection was made.
+    fn on_connected(&mut self, addr: SocketAddr, now: Timestamp);
+
+    /// Records that such a connection was refused.
+    fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp);
+
+    /// Returns the setup to save with the last `Output::Remember`.
+    fn saved_setup(&self) -> Setup;
+}
+
+impl NodeControl for Node {
+    fn start_records(&mut self, checks_hosts: bool, now: Timestamp) {
+        self.edit_record(now).is_witness = checks_hosts;
+    }
+
+    fn take_connects(&mut self) -> Vec<SocketAddr> {
+        self.layers.hosts.take_connects()
+    }
+
+    fn on_connected(&mut self, addr: SocketAddr, now: Timestamp) {
+        let (layers, cx) = self.started_layers(now);
+        wake(cx);
+        layers.hosts.witness.on_connected(addr);
+    }
+
+    fn on_port_closed(&mut self, addr: SocketAddr, now: Timestamp) {
+        let (layers, cx) = self.started_layers(now);
+        wake(cx);
+        layers.hosts.witness.on_port_closed(addr);
+    }
+
+    fn saved_setup(&self) -> Setup {
+        memory::saved_setup(&self.members, &self.net.cx)
     }
 }

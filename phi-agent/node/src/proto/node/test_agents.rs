@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::test_network::{Net, Process, addr, config, id};
 use crate::ident::Incarnation;
+use crate::proto::NodeControl as _;
 use crate::proto::membership::{Membership, refute};
 use crate::proto::records::Records;
 use crate::proto::send::Transport;

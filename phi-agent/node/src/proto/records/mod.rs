@@ -1,7 +1,7 @@
 //! Replicates records. Each member writes one: its services, labels, values and evidence.
 //!
 //! ```text
-//! offer    a ── Query("records") ──▶ b   b sends its digest; an older agent sends a Report
+//! offer    a ── Query("records") ──▶ b   b sends its digest; a bare node sends a Report
 //! news     a ── record ────────────▶ b   soon, until b acknowledges it; b passes it on
 //! repair   a ── Bloom filter ──────▶ b   while the digests differ; b sends what a lacks
 //! ```
@@ -209,10 +209,10 @@ impl Records {
         wake(&mut net.cx);
     }
 
-    /// Handles the `Report` with which an older agent answers an offer.
+    /// Handles the `Report` with which a bare node declines an offer.
     pub(crate) fn on_declined(&mut self, from: NodeId, members: &mut Membership, now: Timestamp) {
         let held = self.store.get(from).map(|record| &record.body.content);
-        // After a rollback, the member cannot withdraw the version of its last agent.
+        // A member that has become a bare node cannot withdraw the version of its last agent.
         if self.overlay.on_declined(from)
             && held.is_some_and(|content| content.is_bare() && content.agent.is_some())
             && let Some(member) = members.get(from)
@@ -236,7 +236,7 @@ impl Records {
         self.reminders.send(from, &self.store, members, net);
         self.is_remembered |= packet.will_remind;
         let mut acks = Vec::new();
-        // Older agents pass on no ages. Their news is fresh, and the rest may be old.
+        // A packet without link reports has no ages. Its news is fresh, and the rest may be old.
         let unknown = std::iter::repeat(if packet.is_news { 0 } else { u8::MAX });
         for (chunk, age) in packet.chunks.iter().zip(packet.ages.iter().copied().chain(unknown)) {
             let age = Duration::from_secs(age.into());

@@ -23,7 +23,7 @@ const SENDS: u8 = 4;
 #[derive(Debug)]
 pub(crate) struct Reminder {
     pub(crate) content: Content,
-    /// How long the neighbour has held it. Agents up to version 0.6.0 do not say.
+    /// How long the neighbour has held it, unless that is too long for the packet.
     pub(crate) age: Option<Duration>,
 }
 

@@ -27,11 +27,9 @@ pub struct UnknownKey {
     /// When the last one arrived.
     pub last: Timestamp,
     /// Since when this key has been in use, by any sender.
-    #[doc(hidden)]
     pub since: Timestamp,
     /// Since when this sender has tried in vain to meet this node. A member that it has met still
     /// shares another key with it.
-    #[doc(hidden)]
     pub refused_since: Option<Timestamp>,
 }
 

@@ -129,10 +129,9 @@ mod tests {
         let hello = extension::hello(cluster.clone(), true);
         assert!(!passes_on(1, &hello, &mut net), "it has time");
         net.on_datagram(NOW - Duration::from_millis(500));
-        let released = extension::hello(cluster, false);
+        let plain = extension::hello(cluster, false);
         let foreign = extension::hello("other".parse().unwrap(), true);
-        let passed =
-            [&released, &foreign, &hello, &hello].map(|hello| passes_on(1, hello, &mut net));
+        let passed = [&plain, &foreign, &hello, &hello].map(|hello| passes_on(1, hello, &mut net));
         assert_eq!((passed, kinds(&mut net)), ([false, false, true, false], vec![Kind::Query]));
         let forged = (2..9_999).filter(|port| passes_on(*port, &hello, &mut net));
         assert_eq!(forged.count(), 255);

@@ -216,6 +216,6 @@ mod tests {
         assert_eq!(answer(|hash| hash), [0, 0]);
         assert_eq!(answer(|hash| !hash), [0, 1]);
         assert_eq!(answer(|hash| !(hash ^ 1)), [2, 1], "the tables differ");
-        assert_eq!(answer(|_| 0), [2, 1], "an older agent asks");
+        assert_eq!(answer(|_| 0), [2, 1], "a zero always differs");
     }
 }

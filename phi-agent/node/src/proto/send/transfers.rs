@@ -37,8 +37,8 @@ pub(super) enum Section {
 pub(super) struct Wanted {
     pub(super) gone: Parts,
     pub(super) present: Parts,
-    /// Agents up to 0.4.0 ask for a part with a zero. But so does any pull in a small cluster,
-    /// where most parts are empty, and that must not draw a long history each time.
+    /// The parts that the asker has as zero. In a small cluster, most parts are empty, and a pull
+    /// must not draw a long history each time.
     pub(super) zero: Parts,
 }
 

@@ -112,7 +112,7 @@ impl Poll {
     /// Returns whether each member has tried in vain, and the last answer is overdue.
     fn has_failed(&mut self, table: &Table, beat: u64) -> bool {
         self.tried_by.retain(|id, _| table.is_present(*id));
-        // A member that has not tried, such as an older agent, may be the one beyond the NAT.
+        // A member that has not tried, such as a bare node, may be the one beyond the NAT.
         let has_tried = |member: &Member| self.tried_by.get(&member.id) >= Some(&TRIES_OF_EACH);
         let have_all_tried = table.met().all(has_tried);
         if self.tries < TRIES_MIN || self.tried_by.is_empty() || !have_all_tried {
@@ -123,7 +123,7 @@ impl Poll {
     }
 
     fn ask(&mut self, records: &Records, table: &Table, net: &mut Transport) {
-        // Older agents never answer, so the hurry must end by itself.
+        // Some members may never answer, so the hurry must end by itself.
         let is_hurried = !self.is_wrong && self.questions < 3 * (table.len() + TRIES_MIN);
         let count = if is_hurried {
             ASKED_PER_BEAT

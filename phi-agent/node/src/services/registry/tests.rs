@@ -223,16 +223,6 @@ fn evidence_lasts_only_while_its_reporter_does_or_if_it_was_the_last_word() {
 }
 
 #[test]
-fn an_older_reporter_gives_no_evidence() {
-    let mut host = Host::default();
-    host.beat(Beat { source: Source::Unknown, ..own("a", 1, Alive) }).wait(9);
-    assert_eq!(
-        host.services().iter().map(|it| (it.reason, it.failed)).next(),
-        Some((Silent, None))
-    );
-}
-
-#[test]
 fn grace_and_an_open_port_never_delay_a_watchdog() {
     let grace = Some(Duration::from_secs(DAY));
     let fed = Beat { grace, port: Some(PORT), ..reported(1, Alive) };
@@ -622,7 +612,7 @@ fn a_rare_check_is_repeated_when_the_agent_learns_its_address() {
 }
 
 #[test]
-fn the_longest_file_is_one_that_released_agents_read() {
+fn the_longest_file_is_short_enough_to_be_read() {
     let all: Vec<IpAddr> = (0..40).map(|it| Ipv6Addr::from(!0 >> 3 ^ it).into()).collect();
     let agent = Some(AgentAddress { ip: all[0], is_translated: false });
     let addresses = HostAddresses { agent, all: all.clone(), error: None };

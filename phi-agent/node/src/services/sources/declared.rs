@@ -76,10 +76,10 @@ impl ByCheck {
     }
 
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
-        saved.set_every(match &self.state {
+        saved.every = match &self.state {
             State::Restored { every, .. } => *every,
             State::Checking(checker) => checker.declared.every,
-        });
+        };
         saved.port = self.port();
         saved.warms_up_ms = self.warms_up.map(|at| calendar.unix_ms(at));
         saved.declared = true;

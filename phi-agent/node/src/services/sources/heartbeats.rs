@@ -5,21 +5,20 @@ use phi_core::Timestamp;
 use super::reports::{Reports, Terms};
 use crate::services::check::{CheckId, OwnCheck};
 use crate::services::failure::Evidence;
-use crate::services::report::{Beat, ServiceError, Source};
+use crate::services::report::{Beat, ServiceError};
 use crate::services::saved::{Calendar, Saved};
 use crate::wire::service::ServiceReason::{self, Ended};
 
 #[derive(Debug)]
 pub(in crate::services) struct ByHeartbeats {
     pub(super) reports: Reports,
-    /// Whether the service itself is known to send them. It may also be `phi beat` of version
-    /// 0.2.0, which gives no evidence.
-    is_own: bool,
+    /// Whether the service has sent one to this process. Otherwise it is only known from the disk.
+    has_reported: bool,
 }
 
 impl ByHeartbeats {
     pub(super) const fn new(reports: Reports) -> Self {
-        Self { reports, is_own: false }
+        Self { reports, has_reported: false }
     }
 
     /// Continues the `reports` of a reporter with a first heartbeat.
@@ -35,7 +34,7 @@ impl ByHeartbeats {
 
     /// Records a report. Returns whether the disk must learn of it, even in the same state.
     pub(super) fn on_report(&mut self, beat: &Beat, now: Timestamp) -> Result<bool, ServiceError> {
-        let is_new_sender = self.is_own != (beat.source == Source::Own);
+        let is_new_sender = !self.has_reported;
         let has_changed = self.record(beat, is_new_sender, now)?;
         Ok(is_new_sender || has_changed || self.reports.is_rare())
     }
@@ -56,7 +55,7 @@ impl ByHeartbeats {
             may_warm_up: false,
         };
         let has_changed = self.reports.record(beat, terms, now)?;
-        self.is_own = beat.source == Source::Own;
+        self.has_reported = true;
         Ok(has_changed)
     }
 
@@ -76,7 +75,7 @@ impl ByHeartbeats {
         if self.reports.is_from_disk() {
             return Evidence::Outdated;
         }
-        if !self.is_own {
+        if !self.has_reported {
             return Evidence::Nothing;
         }
         self.reports.evidence_of_word().unwrap_or_else(|| Evidence::Heartbeats {

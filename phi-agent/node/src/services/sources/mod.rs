@@ -137,7 +137,7 @@ impl Watch {
         let must_save = match (&mut *self, beat.source) {
             (Self::Job(it), _) => it.on_report(beat, calendar),
             (Self::Reporter(it), Source::Reporter(who)) => it.on_report(beat, who, now),
-            (Self::Heartbeats(it), Source::Own | Source::Unknown) => it.on_report(beat, now),
+            (Self::Heartbeats(it), Source::Own) => it.on_report(beat, now),
             _ => self.hand_over(beat, now).map(|()| true),
         }?;
         if let Some(reports) = self.reports_mut() {
@@ -153,9 +153,7 @@ impl Watch {
             Source::Reporter(who) => {
                 Self::Reporter(Box::new(ByReporter::take_over(reports, beat, who, now)?))
             }
-            Source::Own | Source::Unknown => {
-                Self::Heartbeats(Box::new(ByHeartbeats::take_over(reports, beat, now)?))
-            }
+            Source::Own => Self::Heartbeats(Box::new(ByHeartbeats::take_over(reports, beat, now)?)),
         };
         Ok(())
     }

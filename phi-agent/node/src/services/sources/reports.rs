@@ -211,7 +211,7 @@ impl Reports {
             Some(it) => (!it.is_in_doubt).then_some(it.waits_until),
             None => job_deadline,
         };
-        saved.set_every(self.schedule.every);
+        saved.every = self.schedule.every;
         saved.grace = self.schedule.grace;
         saved.port = self.port_number();
         saved.port_state = self.port_state();

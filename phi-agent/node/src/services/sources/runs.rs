@@ -123,7 +123,7 @@ impl ByRuns {
         saved.job = true;
         saved.failed = self.is_down().then(|| self.has_failed());
         saved.last_success = Some(self.last_success);
-        saved.set_every(self.every);
+        saved.every = self.every;
         saved.grace = Some(self.grace);
         // A deadline from the disk goes back unchanged, because the clock may be wrong.
         let deadline_ms =

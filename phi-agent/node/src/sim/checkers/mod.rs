@@ -1,5 +1,5 @@
 //! Checkers compare what members report with the truth. A broken promise is a *violation*.
-//! Its released type is called [`Finding`], and is no finding about a bad host or link.
+//! Its type is called [`Finding`], and is no finding about a bad host or link.
 //!
 //! Each checker has a test that shows it a broken history. Determinism needs two runs, so
 //! [`check_determinism`](super::check_determinism) checks it.

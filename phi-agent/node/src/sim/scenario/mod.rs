@@ -158,7 +158,6 @@ impl Scenario {
 
     /// Adds the changes of each majority to the story, and the log of these `members`. Both come
     /// as the text of a [`Moment::Fault`](super::Moment::Fault), because that type is closed.
-    #[doc(hidden)]
     #[must_use]
     pub fn narrated(self, members: &[usize]) -> Self {
         Self { narrated: Some(members.iter().copied().collect()), ..self }
@@ -330,7 +329,6 @@ impl Scenario {
     }
 
     /// Returns the time of the first fault that is planned after the end.
-    #[doc(hidden)]
     #[must_use]
     pub fn first_late_fault(&self) -> Option<Duration> {
         let Faults::Planned(faults) = &self.faults else { return None };

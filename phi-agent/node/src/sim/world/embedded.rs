@@ -30,6 +30,11 @@ pub(super) struct Embedded {
 }
 
 impl Embedded {
+    /// Returns whether the member on `id` is embedded.
+    pub(super) fn is_on(&self, id: HostId) -> bool {
+        self.hosts.contains(id)
+    }
+
     pub(super) fn program(&self, id: HostId) -> Option<&Embedder> {
         self.programs.get(&id)
     }

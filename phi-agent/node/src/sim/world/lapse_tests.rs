@@ -38,7 +38,7 @@ fn two_blackouts_teach_a_longer_wait_for_that_host_alone() {
     assert_eq!((run.verdicts(), run.learnt()), (2, [BAD].into()));
     let waits = run.node(CLEAN).members().map(|member| run.node(CLEAN).patience(member).unwrap());
     let longer: Vec<_> = waits.filter(|patience| patience.length > USUAL).collect();
-    assert!(matches!(longer[..], [only] if only.stall.is_none()), "{longer:?}");
+    assert!(matches!(longer[..], [only] if only.stall().is_none()), "{longer:?}");
     assert!((8.2..9.5).contains(&run.time_until_down(BAD)));
 }
 

@@ -6,7 +6,8 @@ use super::event_queue::Event;
 use super::{PAIRS_OFTEN_MAX, World};
 use crate::engine::Input;
 use crate::ident::Incarnation;
-use crate::proto::{self, Confirmation, Safeguard};
+use crate::proto::Leave;
+use crate::proto::{self, Confirmation};
 use crate::sim::boot::Boot;
 use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
@@ -47,8 +48,9 @@ impl World {
         let has_troubles = self.has_bad_boots && !host.programs.is_empty();
         let boot = if has_troubles { Boot::draw(&seed, now) } else { Boot::default() };
         host.process = config.map(|config| {
-            let mut process =
-                Process::start(config, &seed, host.disk.clone(), (host.boot_id, boot), now);
+            let is_agent = !self.embedded.is_on(id);
+            let (disk, boots) = (host.disk.clone(), (host.boot_id, boot));
+            let mut process = Process::start((config, &seed), is_agent, disk, boots, now);
             if !self.checkers.is_empty() && self.scenario.nodes <= PAIRS_OFTEN_MAX {
                 process.keep_replica();
             }
@@ -65,20 +67,10 @@ impl World {
             self.note_fault(|| format!("n{index} starts with {boot}"));
         }
         self.embed(id);
-        if self.waits_for_confirmation(id) {
-            self.tell(id, Input::RequireConfirmation);
-        }
         self.tell(id, Input::Declare { servers: &all, jobs: &jobs, uid: USER });
         self.read_keys(id);
         self.tell(id, Input::Restore);
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
-    }
-
-    /// Returns whether the member on `id` stops as the `phi` program does.
-    fn waits_for_confirmation(&self, id: HostId) -> bool {
-        let is_agent = self.embedded.program(id).is_none();
-        let safeguards = self.process(id).map(|process| process.node().config().safeguards);
-        is_agent && safeguards.is_some_and(|safeguards| safeguards.has(Safeguard::ConfirmedLeave))
     }
 
     /// Starts a process. Like a service manager, this waits for the end of one that is leaving.
@@ -149,7 +141,8 @@ impl World {
         // `phi leave --back-within` is maintenance, and a stop by SIGTERM is not.
         let maintenance = back_within.filter(|_| !host.programs.is_empty() && self.rng.chance(0.5));
         host.maintenance = maintenance.map(|time| self.now + time);
-        self.stop_agent(id, Input::Leave { back_within, is_maintenance: maintenance.is_some() });
+        let plain = back_within.map_or(Leave::Permanent, Leave::Restart);
+        self.stop_agent(id, Input::Leave(maintenance.map_or(plain, Leave::Maintenance)));
     }
 
     /// Gives a process this `order` to leave.

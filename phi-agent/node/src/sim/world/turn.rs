@@ -8,6 +8,7 @@ use super::World;
 use super::event_queue::{Event, Flight};
 use crate::engine::{Answer, Connect, Input};
 use crate::proto;
+use crate::proto::NodeControl as _;
 use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};

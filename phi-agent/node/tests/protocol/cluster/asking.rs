@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use phi_node::proto::DropReason;
+use phi_node::internal::proto::DropReason;
 use phi_node::testing::Network;
 use phi_node::{Cluster, Error, Event, Profile, new_key};
 use tokio::time::timeout;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use phi_node::driver::{Agent, Options};
+use phi_node::internal::driver::{Agent, Options};
 use phi_node::{Builder, Cluster, Event, Events, new_key};
 use tokio::time::timeout;
 

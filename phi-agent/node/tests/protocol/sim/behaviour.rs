@@ -14,8 +14,10 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use phi_node::proto::Profile;
-use phi_node::sim::{Moment, NAMED, Outcome, Scenario, State, run_with_story, safeguard_names};
+use phi_node::internal::proto::Profile;
+use phi_node::internal::sim::{
+    Moment, NAMED, Outcome, Scenario, State, run_with_story, safeguard_names,
+};
 
 use super::{is_full, sweep};
 

@@ -1,7 +1,7 @@
 //! Goal: a member that is behind with its work is not declared down, and a real fault of such a
 //! member is still found within the bounds of the manual.
 
-use phi_node::sim::{Change, Moment, Scenario, State, run, run_with_story};
+use phi_node::internal::sim::{Change, Moment, Scenario, State, run, run_with_story};
 
 fn scenario(nodes: usize, seconds: u64, faults: &str) -> Scenario {
     let text =

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use phi_node::sim::{Change, FaultKind, Moment, Outcome, Scenario, State, faults, run_with_story};
+use phi_node::internal::sim::{
+    Change, FaultKind, Moment, Outcome, Scenario, State, faults, run_with_story,
+};
 
 /// Runs five members for 60 s. The fault with these keys begins after 20 s.
 fn with(fault: &str) -> (Outcome, Vec<Moment>) {

@@ -1,6 +1,6 @@
 //! Goal: each host names the fault that was injected, in time, and nothing else.
 
-use phi_node::sim::{GRAY_CASES, Trouble, false_findings};
+use phi_node::internal::sim::{GRAY_CASES, Trouble, false_findings};
 
 /// Method: with this seed, all neighbours of one host are in the other zone.
 #[test]

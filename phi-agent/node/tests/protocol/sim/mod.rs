@@ -15,7 +15,7 @@ fn is_full() -> bool {
 }
 
 /// The cost of a run grows faster than its cluster. Larger ones belong in `long_` tests.
-fn is_small(scenario: &phi_node::sim::Scenario) -> bool {
+fn is_small(scenario: &phi_node::internal::sim::Scenario) -> bool {
     scenario.nodes < 10
 }
 

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use phi_node::proto::Profile;
-use phi_node::sim::{Death, NAMED, Scenario, check_determinism, faults, run, run_with_story};
+use phi_node::internal::proto::Profile;
+use phi_node::internal::sim::{
+    Death, NAMED, Scenario, check_determinism, faults, run, run_with_story,
+};
 
 use super::safeguards::{is_met, row};
 use super::{is_small, sweep};

@@ -4,8 +4,8 @@
 //! Method: run a few seeds with all safeguards, and the same seeds without one. Each safeguard has
 //! a test of its name, so one failure hides no other.
 
-use phi_node::sim::{Change, Finding, Moment, Row, Scenario, State, Summary};
-use phi_node::sim::{rows, run, run_with_story, safeguard_names};
+use phi_node::internal::sim::{Change, Finding, Moment, Row, Scenario, State, Summary};
+use phi_node::internal::sim::{rows, run, run_with_story, safeguard_names};
 
 /// Makes a test for each safeguard. Its function gets the name of the safeguard, and the arguments.
 macro_rules! cases {

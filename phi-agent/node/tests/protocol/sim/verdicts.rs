@@ -1,6 +1,6 @@
 //! Goal: hard cases lead to the right verdicts, and to at most one majority.
 
-use phi_node::sim::{Change, Moment, Outcome, Scenario, State, run, run_with_story};
+use phi_node::internal::sim::{Change, Moment, Outcome, Scenario, State, run, run_with_story};
 
 use super::sweep;
 

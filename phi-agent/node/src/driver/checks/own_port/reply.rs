@@ -149,7 +149,6 @@ async fn read_line(body: &mut (impl AsyncBufRead + Unpin)) -> io::Result<Vec<u8>
 /// # Errors
 ///
 /// When the stream fails, or is no response.
-#[doc(hidden)]
 pub async fn read_status(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<u16> {
     let mut reply = Reply::default();
     let status = reply.read_status(stream).await?;

@@ -9,7 +9,6 @@ use crate::proto::context::Context;
 
 /// Which cluster a node joins, and where it finds that.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Setup {
     pub(crate) cluster: Name,
     pub(crate) keys: BTreeSet<KeyId>,

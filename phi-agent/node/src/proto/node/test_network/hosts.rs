@@ -8,6 +8,7 @@ use phi_core::Timestamp;
 use super::process::{self, Process};
 use super::{Net, Nodes};
 use crate::ident::{Incarnation, NodeId};
+use crate::proto::NodeControl as _;
 use crate::proto::{Config, Input, Memory, Node};
 
 /// The interval of all nodes.

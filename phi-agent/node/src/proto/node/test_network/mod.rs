@@ -22,6 +22,7 @@ pub(crate) use self::links::{NOWHERE, addr, host_at, second, vpn};
 use self::process::Entry;
 pub(super) use self::process::Process;
 use crate::ident::SessionId;
+use crate::proto::NodeControl as _;
 use crate::proto::{Detection, Event, Input, Liveness, Memory, Node, Output, Setup};
 use crate::seal::Ring;
 use crate::wire::Pass;

@@ -115,11 +115,11 @@ fn a_longer_patience_has_a_reason() {
         node.patience(node.member(id(2)).expect("known")).expect("watched")
     };
     let usual = patience(&net);
-    assert_eq!((usual.length, usual.stall), (Duration::from_millis(3_250), None));
+    assert_eq!((usual.length, usual.stall()), (Duration::from_millis(3_250), None));
     net.pause(2, 2_400 * SECOND / 1_000);
     net.run(5 * SECOND);
     let longer = patience(&net);
-    let stall = longer.stall.expect("the member has told it");
+    let stall = longer.stall().expect("the member has told it");
     assert!(longer.length > usual.length && stall.of == Staller::Member, "{longer:?}");
     assert!(stall.length() > SECOND && stall.length() <= 3 * SECOND, "{stall:?}");
     net.run(70 * SECOND);

@@ -105,11 +105,10 @@ fn a_run_that_hangs_becomes_overdue_and_blocks_no_other() {
 }
 
 #[test]
-fn an_older_wrapper_can_report_a_crash_but_no_success() {
+fn a_reporter_without_a_status_can_report_a_crash_but_no_success() {
     let mut host = Host::default();
     host.job(60, 5).wait(5);
-    let of_0_2_0 = |reason| Beat { source: Source::Unknown, ..own("a", 1, reason) };
-    for report in [reported(1, Ended), reported(1, Detached), of_0_2_0(Alive), of_0_2_0(Ended)] {
+    for report in [reported(1, Ended), reported(1, Detached)] {
         assert_eq!(host.try_beat(report), Err(ServiceError::NoResult));
     }
     host.is_due_in(60, Starting).beat(reported(1, Exited)).is(Exited, false);
@@ -295,6 +294,15 @@ fn a_failed_run_counts_while_a_new_agent_joins() {
     let disk = host.job(60, 5).leave(DAY).beat(run(1, Ended, SIGTERM)).disk();
     host.registry = Registry::rejoin(disk, host.calendar());
     host.job(60, 5).is(Killed, true);
+}
+
+#[test]
+fn a_new_agent_holds_back_no_alarm_that_its_disk_has_missed() {
+    let mut host = Host::in_2020();
+    let disk = host.job(60, 5).beat(own("a", 1, Alive)).disk();
+    host.wait(66).is(Overdue, true);
+    host.registry = Registry::rejoin(disk, host.calendar());
+    host.job(60, 5).is(Overdue, false);
 }
 
 impl Host {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::services::ServiceReason::{
-    self, AgentRestarted, Alive, Exited, HostUnreachable, Killed, Maintenance, Overdue, Starting,
+    self, Alive, Exited, HostUnreachable, Killed, Maintenance, Overdue, Starting,
 };
 use crate::services::{DeclaredJob, ProgramEnd};
 
@@ -21,8 +21,6 @@ pub(super) const TURN: Duration = Duration::from_millis(1);
 const LIST_LAG: Duration = Duration::from_secs(15);
 /// By how much a record can overstate the rest of a maintenance.
 const ROUNDING: Duration = Duration::from_secs(1);
-/// How long a new process may hold an alarm back, because its neighbours may know of a maintenance.
-const HELD_BACK_MAX: Duration = Duration::from_millis(5_300);
 
 #[derive(Debug)]
 pub(super) struct Ledger {
@@ -42,6 +40,7 @@ pub(super) struct Ledger {
 
 /// What one member says about the job.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct View {
     pub(super) reason: Option<ServiceReason>,
     /// Whether it says that the job has failed.
@@ -143,11 +142,8 @@ impl Ledger {
             Some(Exited | Killed) if view.is_decision && !view.is_failed => false,
             // Even a member that has lost sight of the agent must not claim a wrong state.
             Some(reason @ (Starting | Alive | Exited | Killed | Overdue)) => reason == truth,
-            Some(AgentRestarted) if view.is_decision => {
-                !matches!(truth, Starting | Alive) && view.agent_age < Some(HELD_BACK_MAX)
-            }
             // No absence of the agent may take an alarm away.
-            Some(reason) if reason != AgentRestarted && self.is_alarm_known => false,
+            Some(_) if self.is_alarm_known => false,
             Some(_) | None => !view.is_decision && !is_agent_known,
         };
         let (limit, age) = (self.limit(), now - self.counts_from);

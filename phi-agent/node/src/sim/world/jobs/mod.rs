@@ -14,7 +14,7 @@ use super::World;
 use super::script::{self, AWAY_ON_STOP, SECOND, Script};
 use crate::engine::Input;
 use crate::ident::Name;
-use crate::proto::Liveness;
+use crate::proto::{Leave, Liveness};
 use crate::services::{DeclaredJob, JOB_EVERY_MIN};
 use crate::sim::facts::Phase;
 use crate::sim::history::{Finding, Moment};
@@ -104,7 +104,7 @@ impl Site {
 
     fn restart(&mut self) {
         self.note("restart");
-        self.stop(AWAY_ON_STOP, false);
+        self.stop(Leave::Restart(AWAY_ON_STOP));
         self.pass_up_to(TIME_MAX / 4);
         self.start();
     }
@@ -116,14 +116,15 @@ impl Site {
         if is_announced {
             let ends = self.world.now + back_within;
             self.jobs.iter_mut().for_each(|job| job.ledger.on_announced_reboot(ends));
+            self.stop(Leave::Maintenance(back_within));
+        } else {
+            self.stop(Leave::Restart(back_within));
         }
-        self.stop(back_within, is_announced);
         self.switch_off();
     }
 
-    fn stop(&mut self, back_within: Duration, is_maintenance: bool) {
-        let leave = Input::Leave { back_within: Some(back_within), is_maintenance };
-        self.world.stop_agent(HOST, leave);
+    fn stop(&mut self, leave: Leave) {
+        self.world.stop_agent(HOST, Input::Leave(leave));
         while self.world.process(HOST).is_some() {
             self.pass(LOOK);
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::Name;
+use crate::proto::Leave;
 use crate::sim::place::HostId;
 
 /// A piece of work in progress.
@@ -58,10 +59,7 @@ impl Work {
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Wait(Duration),
-    StopAgent {
-        back_within: Option<Duration>,
-        is_maintenance: bool,
-    },
+    StopAgent(Leave),
     AwaitExit,
     StartAgent,
     AwaitAgent,

@@ -9,7 +9,7 @@ use super::job::{Job, Step, Successor, Work};
 use super::work::{MARGIN, START_MAX};
 use crate::engine::Input;
 use crate::ident::Name;
-use crate::proto::Liveness;
+use crate::proto::{Leave, Liveness};
 use crate::services::verdict::Who;
 use crate::sim::facts::Phase;
 use crate::sim::host::Host;
@@ -78,10 +78,10 @@ impl Days {
         match step {
             Step::Wait(time) => job.due = now + time,
             Step::AwaitExit | Step::AwaitAgent | Step::AwaitJoined | Step::AwaitOldKeyUnused => {}
-            Step::StopAgent { back_within, is_maintenance } => {
-                job.has_left = back_within.is_none();
+            Step::StopAgent(leave) => {
+                job.has_left = leave == Leave::Permanent;
                 self.excuse_lost_deadlines(job);
-                self.world.stop_agent(id, Input::Leave { back_within, is_maintenance });
+                self.world.stop_agent(id, Input::Leave(leave));
             }
             Step::StartAgent => {
                 self.alarms.on_start(id);

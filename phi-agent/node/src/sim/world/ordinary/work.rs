@@ -8,6 +8,7 @@ use super::Days;
 use super::fleet::MEMBERS_MIN;
 use super::job::{Job, Step, Successor, Work};
 use crate::ident::Name;
+use crate::proto::Leave;
 use crate::sim::place::HostId;
 use crate::sim::workload::{Program, Watch};
 
@@ -151,7 +152,7 @@ impl Days {
     fn restart(&mut self, host: HostId, renames: bool) -> Vec<Step> {
         let back_within = (!self.fleet.is_ephemeral(host)).then_some(AWAY_ON_STOP);
         let longest_s = self.pick(&[1, 1, 1, 10, 10, 30, 30, 280]).unwrap_or(1);
-        let stop = Step::StopAgent { back_within, is_maintenance: false };
+        let stop = Step::StopAgent(back_within.map_or(Leave::Permanent, Leave::Restart));
         let mut steps = vec![stop, Step::AwaitExit, self.pause(longest_s)];
         steps.extend(renames.then_some(Step::Rename));
         steps.extend([Step::StartAgent, Step::AwaitJoined]);
@@ -165,7 +166,7 @@ impl Days {
         let needed = Duration::from_secs(stop_s + shutdown_s + off_s + boot_s) + START_MAX + MARGIN;
         let back_within = self.pick(&[needed, Duration::from_secs(7_200)]);
         vec![
-            Step::StopAgent { back_within, is_maintenance: true },
+            Step::StopAgent(back_within.map_or(Leave::Permanent, Leave::Maintenance)),
             Step::AwaitExit,
             self.pause(stop_s),
             Step::KillPrograms,
@@ -273,7 +274,7 @@ impl Days {
     }
 
     fn leave_for_good(&mut self) -> [Step; 5] {
-        let leave = Step::StopAgent { back_within: None, is_maintenance: false };
+        let leave = Step::StopAgent(Leave::Permanent);
         [self.pause(2), leave, Step::AwaitExit, self.pause(5), Step::PowerOff]
     }
 

@@ -9,6 +9,7 @@ use super::case::{Case, Fault, Kind, Step};
 use super::view::View;
 use crate::engine::Input;
 use crate::proto::Confirmation;
+use crate::proto::Leave;
 use crate::services::ServiceObservation;
 use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
@@ -27,10 +28,8 @@ const CALM: Duration = Duration::from_secs(30);
 const WINDOW: Duration = Duration::from_secs(1_800);
 const MOMENT: Duration = Duration::from_millis(10);
 
-pub(super) const SIGTERM: Input<'static> =
-    Input::Leave { back_within: Some(AWAY_ON_STOP), is_maintenance: false };
-pub(super) const MAINTENANCE: Input<'static> =
-    Input::Leave { back_within: Some(WINDOW), is_maintenance: true };
+pub(super) const SIGTERM: Input<'static> = Input::Leave(Leave::Restart(AWAY_ON_STOP));
+pub(super) const MAINTENANCE: Input<'static> = Input::Leave(Leave::Maintenance(WINDOW));
 
 /// The end of a run.
 pub(super) struct Ending {
@@ -155,7 +154,7 @@ impl Site {
         let name = "s0".parse().unwrap();
         match step {
             Step::Leave => {
-                self.stop(host, Input::Leave { back_within: None, is_maintenance: false });
+                self.stop(host, Input::Leave(Leave::Permanent));
             }
             Step::LeaveForMaintenance => self.stop(host, MAINTENANCE),
             Step::Sigterm => self.stop(host, SIGTERM),

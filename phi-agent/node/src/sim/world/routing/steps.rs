@@ -8,6 +8,7 @@ use phi_core::Timestamp;
 use super::facts::{Agent, HostFacts, Machine, ServerFacts};
 use super::{LOOK, SECOND, Site, Slot};
 use crate::engine::Input;
+use crate::proto::Leave;
 use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
@@ -111,7 +112,8 @@ impl Site {
         match step {
             Step::StopAgent => {
                 let back_within = Some(AWAY_ON_STOP);
-                self.world.stop_agent(id, Input::Leave { back_within, is_maintenance: false });
+                let leave = back_within.map_or(Leave::Permanent, Leave::Restart);
+                self.world.stop_agent(id, Input::Leave(leave));
             }
             Step::KillAgent => self.world.kill(id, Phase::Crashed, "crash"),
             Step::StartAgent => self.world.start(id),

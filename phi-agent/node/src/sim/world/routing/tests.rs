@@ -135,7 +135,7 @@ fn long_hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_fail
         site.take_all(&[StopAgent, StopServer, PowerOff], &half, SECOND);
         site.pass(19 * SECOND);
         site.assert_stays_without(&half, 20);
-        // Released agents read only the trials and the checks.
+        // The verdicts come only from the trials and the checks.
         let node = site.world.process(HostId::new(site.client())).unwrap().node();
         for member in node.members() {
             let results = crate::proto::CheckResults::of(member, node.records());

@@ -1,17 +1,22 @@
-//! How a [`Handle`] subscribes to the news.
+//! How the program subscribes to the news.
 
 use std::sync::Arc;
 
 use tokio::sync::broadcast;
 
-use super::{Handle, Stopped};
+use super::Control;
+use crate::driver::agent::{Agent, Stopped};
 use crate::driver::clients::news::News;
 use crate::driver::clients::observation::Observation;
 use crate::driver::clients::services::ServiceSnapshot;
 
-impl Handle {
+impl Control {
+    /// Returns all news since the start of `agent`. Returns `None` on later calls.
+    pub const fn take_first_news(agent: &mut Agent) -> Option<broadcast::Receiver<Arc<News>>> {
+        agent.first_news.take()
+    }
+
     /// Returns all members, and all news from then on. New labels are only news on request.
-    #[doc(hidden)]
     pub async fn follow_member_news(
         &self,
         with_labels: bool,
@@ -28,7 +33,6 @@ impl Handle {
     }
 
     /// Returns all services, and all news from then on.
-    #[doc(hidden)]
     pub async fn follow_service_news(
         &self,
     ) -> Result<(ServiceSnapshot, broadcast::Receiver<Arc<News>>), Stopped> {

@@ -1,10 +1,11 @@
-//! What a [`Handle`] gets of the list that programs route by, and how it learns of changes.
+//! The list that programs route by, and how to learn of its changes.
 
 use std::time::Duration;
 
 use tokio::sync::watch;
 
-use super::{Handle, Stopped};
+use super::Control;
+use crate::driver::agent::Stopped;
 use crate::driver::clients::followers::Basis;
 use crate::driver::clock;
 use crate::driver::network::interfaces;
@@ -15,9 +16,10 @@ use crate::services::Query;
 
 /// The list at one instant.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Availability {
+    /// The list, or why the agent gives none.
     pub route: Result<Route, Stale>,
+    /// How many members the agent sees.
     pub majority: Majority,
     changes: watch::Receiver<Basis>,
     /// When to look again without any news, because time alone may change the list.
@@ -42,16 +44,14 @@ impl Availability {
     }
 
     /// Waits until the list may have changed, or the agent has ended.
-    #[doc(hidden)]
     pub async fn outdated(&mut self) {
         let look_after = self.look_after.unwrap_or(Duration::MAX);
         let _any_outcome = tokio::time::timeout(look_after, self.changes.changed()).await;
     }
 }
 
-impl Handle {
+impl Control {
     /// Returns the list to route by.
-    #[doc(hidden)]
     pub async fn availability(&self, query: Query) -> Result<Availability, Stopped> {
         self.ask(move |runner| Availability::of(&query, runner)).await
     }

@@ -1,4 +1,4 @@
-//! A graceful leave that is under way: which members were told, and which of them confirmed it.
+//! The announcement of a graceful leave: which members were told, and which of them confirmed it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,13 +14,13 @@ const CONFIRMED_MIN: usize = 2;
 #[derive(Debug)]
 pub(super) enum Phase {
     Running,
-    Leaving(Leaving),
+    Leaving(Announcement),
     Stopped,
 }
 
-/// A graceful leave.
+/// The announcement of a graceful leave.
 #[derive(Debug)]
-pub(crate) struct Leaving {
+pub(crate) struct Announcement {
     /// When the announcement is over, even if no member has confirmed.
     until: Timestamp,
     told: BTreeSet<NodeId>,
@@ -33,7 +33,7 @@ pub(crate) struct Leaving {
     back_within: Option<Duration>,
 }
 
-impl Leaving {
+impl Announcement {
     pub(crate) const fn new(
         told: BTreeSet<NodeId>,
         back_within: Option<Duration>,
@@ -101,9 +101,9 @@ mod tests {
     fn two_members_must_know() {
         let id = |number| NodeId::from_bits(number);
         let leaving = |told: &[u128]| {
-            Leaving::new(told.iter().copied().map(id).collect(), None, Timestamp::MAX)
+            Announcement::new(told.iter().copied().map(id).collect(), None, Timestamp::MAX)
         };
-        let is_over_after = |leaving: &mut Leaving, number| {
+        let is_over_after = |leaving: &mut Announcement, number| {
             leaving.confirm(id(number));
             leaving.is_over(Timestamp::ORIGIN)
         };
