@@ -170,7 +170,7 @@ mod tests {
             "name": name, "id": name, "labels": { "zone": zone }, "is_self": false,
             "addr": "127.0.0.1:1", "state": "up", "same_name": [], "same_name_count": 0,
             "incarnation": { "start": 1, "refutation": 0 }, "observed": false, "mean_s": 1,
-            "std_dev_s": 0, "samples": 0, "lost": 0, "late": 0, "duplicates": 0,
+            "std_dev_s": 0, "samples": 0, "lost": 0, "late": 0, "duplicates": 0, "suspicion": 0,
         });
         from_value(it).unwrap()
     }

@@ -222,7 +222,9 @@ mod tests {
         let (mut view, mut own) = cluster(3).await;
         let from = SocketAddr::from(([10, 0, 0, 1], 1));
         let use_key = |own: &mut SelfView, id| {
-            let key = json!({ "id": id, "from": from, "count": 1, "age_s": 1, "refused_s": 9 });
+            let key = json!({
+                "id": id, "from": from, "count": 1, "age_s": 1, "in_use_s": 0, "refused_s": 9,
+            });
             own.unknown_keys = vec![from_value(key).unwrap()];
         };
         view.members[1].addr = from;

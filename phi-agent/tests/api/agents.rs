@@ -51,7 +51,7 @@ pub(crate) fn serve(agent: &Agent, dir: &Path) -> (PathBuf, oneshot::Sender<()>)
     let path = dir.join("phi.sock");
     let listener = ApiListener::bind(&path).expect("a free path");
     let (stop, stopped) = oneshot::channel::<()>();
-    tokio::spawn(server::serve(listener, Control::of(&agent), async {
+    tokio::spawn(server::serve(listener, Control::of(agent), async {
         let _dropped = stopped.await;
     }));
     (path, stop)

@@ -114,7 +114,7 @@ async fn report_check(agent: &Agent, port: u16, reason: ServiceReason) {
         port: NonZeroU16::new(port),
         ..Beat::own("web".parse().expect("a name"), 0, reason)
     };
-    Control::of(&agent).report_service(beat).await.expect("it is legal");
+    Control::of(agent).report_service(beat).await.expect("it is legal");
 }
 
 #[tokio::test]
@@ -221,7 +221,7 @@ async fn a_stream_tells_on_request_who_enters_or_leaves_its_filter() {
             ("live", "2", "labels-changed"),
             ("spare", "2", "filter-left"),
         ] {
-            set_label(&Control::of(&agent), pool, rack).await;
+            set_label(&Control::of(agent), pool, rack).await;
             let line = events.until(|it| it["seq"].is_null() && it["name"].is_string()).await;
             check("LabelEvent", &line);
             assert_eq!((&line["event"], &line["labels"]["rack"]), (&json!(expected), &json!(rack)));

@@ -46,7 +46,7 @@ async fn a_lost_zone_is_one_problem() {
     }
     let zone = ["b1", "b2"].map(|name| process(name, agents[0].handle().local_addr()));
     for agent in &agents {
-        until_up(&Control::of(&agent), 4).await;
+        until_up(&Control::of(agent), 4).await;
     }
     let (socket, _stop) = serve(&agents[0], dir.path());
     let get = async |target| ask(&socket, "GET", target, 1).await.remove(0);

@@ -46,7 +46,9 @@ mod system;
 mod thread;
 
 pub use crate::engine::Stale;
-pub use crate::services::{ServiceError, ServiceObservation, ServiceReason, ServiceState};
+pub use crate::services::{
+    JobTimes, LastSuccess, ServiceError, ServiceObservation, ServiceReason, ServiceState,
+};
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
 pub use clients::departure::Departure;
 pub use clients::keys::KeyObservation;

@@ -90,7 +90,7 @@ impl Evidence {
             .collect();
         // In a crowd, others may keep quiet although they see faults.
         let owners: BTreeSet<usize> = it.link_reports.iter().map(|it| it.0).collect();
-        let measures = |id| is_present(id) && node.records().measures(id);
+        let measures = |id| is_present(id) && node.records().has_record(id);
         it.speakers = if 4 * owners.len() >= 3 * CROWD {
             owners.into_iter().collect()
         } else {

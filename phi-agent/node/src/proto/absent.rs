@@ -1,7 +1,7 @@
 //! The states of a member that is not present, and how the wire and the disk encode them.
 //!
-//! The wire and the disk have only *away*, *down* and *left*. The other states are special values of
-//! those. Rules ask for an [`Absent`], and `membership::absence` decides what comes next.
+//! The wire and the disk have only *away*, *down* and *left*. The other states are special values
+//! of those. Rules ask for an [`Absent`], and `membership::absence` decides what comes next.
 
 use std::time::Duration;
 

@@ -36,18 +36,25 @@ pub(super) fn presence(number: u16) -> Presence {
 
 /// Returns the layers of member 0, which has met the members 1 to `count`.
 pub(super) fn layers(count: u16) -> (Membership, Transport) {
+    layers_with_met(count, count.into())
+}
+
+/// The same, but the node has met only so many members, in the order of their ids.
+pub(super) fn layers_with_met(count: u16, met: usize) -> (Membership, Transport) {
     let mut members = Membership::new(&config(0));
     let mut net = Transport::new(Context::new(config(0), &[0; 32], NOW));
-    for member in (1..=count).map(presence) {
+    for (place, member) in (1..=count).map(presence).enumerate() {
         members.admit(&member, member.addr, None, &mut net).expect("room");
-        members.meet(
-            member.id,
-            SessionTokens { shown: Pass::default(), expected: Pass::default() },
-            NOW,
-        );
+        if place < met {
+            meet(member.id, &mut members);
+        }
     }
     drain(&mut net);
     (members, net)
+}
+
+pub(super) fn meet(id: NodeId, members: &mut Membership) {
+    members.meet(id, SessionTokens { shown: Pass::default(), expected: Pass::default() }, NOW);
 }
 
 /// Takes all outputs. Returns the messages and the events.

@@ -54,7 +54,7 @@ pub enum Input<'a> {
     Seeds(&'a [SocketAddr]),
     /// Leave gracefully. [`Output::Stopped`] follows within about half an interval.
     Leave {
-        /// The node will be back within this time, at most [`AWAY_MAX`](super::AWAY_MAX). `None`
+        /// The node will be back within this time, at most a day. `None`
         /// means that it leaves for good.
         back_within: Option<Duration>,
     },

@@ -123,8 +123,8 @@ pub use crate::wire::{
     Reason, Refusal, Report, Sight, Span, Stall, Staller, Values,
 };
 pub use config::{
-    Arrivals, Config, Detection, MembersMax, ModelKind, NodeConfigError, Observers, Profile,
-    Safeguards,
+    Arrivals, Config, Detection, MembersMax, ModelKind, NodeConfigError, Observers, Places,
+    Profile, Safeguards,
 };
 pub use context::{Extension, Patience};
 pub use io::{
@@ -166,15 +166,11 @@ pub(crate) use watch::Watch;
 
 /// The part of [`crate::internal`] that is defined here.
 pub(crate) mod internal {
-    pub use super::config::{
-        CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Places, Safeguard,
-    };
+    pub use super::config::{CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
     pub use super::io::{LISTENED_MAX, REMEMBERED_MAX, SEEDS_MAX};
     pub use super::membership::Setup;
     #[cfg(feature = "sim")]
     pub use super::mocks::{Mocks, Transmit};
     pub use super::node::{CONFIRMATION_WAIT, NodeControl};
     pub use super::state::AWAY_MAX;
-    pub use super::table::Seals;
-    pub use super::watch::{Counts, Watch};
 }

@@ -78,7 +78,7 @@ impl Sealer {
     /// # Errors
     ///
     /// [`EncodeError`] if the message is too long.
-    #[expect(clippy::needless_pass_by_value, reason = "the signature is released")]
+    #[expect(clippy::needless_pass_by_value, reason = "a message is sent only once")]
     pub fn seal(&mut self, message: Message, to: &Receiver) -> Result<Vec<u8>, EncodeError> {
         let (kind, body) = (message.kind(), message.encode_body().map_err(|_| EncodeError)?);
         self.seal_body((kind, kind as u8), &body, to)

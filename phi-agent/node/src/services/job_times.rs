@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 
 /// What the agent of a declared job shows about its runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct JobTimes {
+    /// When a run last succeeded.
     pub last_success: LastSuccess,
     /// The deadline as Unix time (ms), even if it has passed. It can be lost with the last success.
     pub due_ms: Option<u64>,
@@ -17,13 +19,16 @@ pub struct JobTimes {
 /// The last success of a job. Times are Unix time (ms).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
+#[non_exhaustive]
 pub enum LastSuccess {
     /// There has been none since the job was first declared.
     Never {
+        /// When that was.
         declared_ms: u64,
     },
+    /// A run has succeeded.
     At {
+        /// When it ended.
         unix_ms: u64,
     },
     /// The job may have succeeded, but the agent has no record of that.

@@ -18,6 +18,7 @@ mod freshness;
 mod ground;
 mod http;
 mod job;
+#[warn(missing_docs, reason = "its types are public")]
 mod job_times;
 mod last_record;
 mod layer;

@@ -171,10 +171,7 @@ impl<'a> Seen<'a> {
 
     /// Returns whether it was up before its agent restarted, which cannot tell yet.
     fn awaits_news(self) -> bool {
-        // An older agent does not say what a service was before the restart. Most were up.
-        let record = self.records.get(self.id);
-        let is_old = record.is_some_and(|record| !record.body.content.warns);
-        self.written.was_up || is_old && self.written.reason == ServiceReason::AgentRestarted
+        self.written.was_up
     }
 
     /// To an agent that is cut off, all others are silent. Only an earlier verdict still counts.

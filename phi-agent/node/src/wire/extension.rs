@@ -48,8 +48,6 @@ pub(crate) enum Extension<'a> {
     Introduction { incarnation: Incarnation, joiner: SocketAddr },
     /// A note about the address of the sender or the receiver.
     Address { incarnation: Incarnation, note: AddressNote },
-    /// The sender is too old to understand such a note.
-    AddressDeclined,
     /// The sender offers to exchange records.
     Offer,
     /// The sender is a bare node, which exchanges no records.
@@ -72,9 +70,6 @@ impl<'a> Extension<'a> {
             // Only an offer asks a member about itself.
             Message::Report(report) if Some(report.subject) == records_peer => {
                 Some(Self::OfferDeclined)
-            }
-            Message::Report(report) if report.subject == ADDRESS_SUBJECT => {
-                Some(Self::AddressDeclined)
             }
             _ => None,
         }
@@ -163,18 +158,12 @@ impl SharedProof {
 
 /// Returns a `cookie` that also offers to pass proofs on.
 ///
-/// A Challenge makes the offer, and the cookie of the Join accepts it. The Welcome returns that
-/// cookie, so both sides know the result without any state. Records would be too slow for this:
-/// while members come and go, those that only name a version wait.
+/// Each cookie has that tag. Version 0.12.0 passes proofs only to the members that send it.
 pub(crate) fn offering_proofs(mut cookie: Proof) -> Proof {
     if let Some(last) = cookie.0.last_chunk_mut() {
         *last = PROOFS_TAG;
     }
     cookie
-}
-
-pub(crate) fn offers_proofs(cookie: Proof) -> bool {
-    cookie.0.ends_with(&PROOFS_TAG)
 }
 
 /// Returns a Hello, which is an [`Extension::Joiner`] if the sender `is_joiner`.
@@ -274,10 +263,10 @@ mod tests {
     }
 
     #[test]
-    fn the_report_of_an_older_agent_shows_what_it_declines() {
+    fn only_a_report_about_its_sender_declines_an_offer() {
         for (question, expected) in [
             (offer(PEER, FIRST), Some(Extension::OfferDeclined)),
-            (address(AddressNote::Question, FIRST), Some(Extension::AddressDeclined)),
+            (address(AddressNote::Question, FIRST), None),
             (introduction(([10, 0, 0, 1], 7).into(), FIRST), None),
         ] {
             let subject = as_query(&question).subject;

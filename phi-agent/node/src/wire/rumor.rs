@@ -235,7 +235,7 @@ impl Presence {
     /// # Errors
     ///
     /// [`EncodeBodyError`] if it is longer than any body may be.
-    pub fn to_bytes(&self) -> Result<Vec<u8>, EncodeBodyError> {
+    pub(crate) fn to_bytes(&self) -> Result<Vec<u8>, EncodeBodyError> {
         body::encode(self)
     }
 
@@ -244,7 +244,7 @@ impl Presence {
     /// # Errors
     ///
     /// [`DecodeBodyError`] if the bytes are anything else.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
         body::decode(bytes)
     }
 }

@@ -145,15 +145,15 @@ impl Safeguard {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Safeguards {
     off: u64,
-    /// This travels with the switches, because a `Config` can get no new field.
+    /// Whether the limits that depend on size are those for a few dozen members.
     has_shrunk_limits: bool,
 }
 
 #[cfg(feature = "sim")]
 impl Safeguards {
     /// Switches one safeguard off.
-    #[must_use]
-    pub const fn without(self, safeguard: Safeguard) -> Self {
+    #[cfg(any(test, feature = "sim"))]
+    pub(crate) const fn without(self, safeguard: Safeguard) -> Self {
         Self { off: self.off | safeguard.bit(), ..self }
     }
 

@@ -51,7 +51,7 @@ pub(crate) struct HostChecks {
     is_reached: bool,
     /// The absent members that a program has asked about, and until when that counts.
     asks: BTreeMap<NodeId, Timestamp>,
-    /// The ports of services to connect to. They are no [`Output`], because only an engine checks ports.
+    /// The ports of services to connect to. Only an engine checks those, so they are no [`Output`].
     connects: Vec<SocketAddr>,
     idle: Option<Idle>,
 }

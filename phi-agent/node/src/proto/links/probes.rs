@@ -26,9 +26,6 @@ const LOOKS: u32 = 10;
 const LOOKS_DOUBTED: u32 = 6;
 /// The looks between two probes of a link that is cut.
 const AGAIN: u32 = 5;
-/// After a rollback, the record of a member names a newer agent for up to so many intervals. Until
-/// then, it gets only probes that all versions can decode, unless this node needs its records.
-const ROLLBACK_KNOWN: u32 = 64;
 /// The most members that have not answered. The oldest makes room.
 const OPEN_MAX: usize = 8;
 /// The most answers that are kept.
@@ -120,7 +117,7 @@ impl Probes {
         self.idle += 1;
         if self.idle >= pause && table.present_count() > 1 {
             self.idle = 0;
-            self.begin(has_lost_neighbours, records, table, net);
+            self.begin(records, table, net);
         } else if let Some(member) = self.reporter(records.read(table, &net.cx), table, &net.cx) {
             probe(member.id, table, net);
             self.wait_for(member, net.cx.now);
@@ -151,13 +148,7 @@ impl Probes {
         all.filter_map(|(by, _)| table.get(by)).find(|it| it.is_present() && !it.is_observed())
     }
 
-    fn begin(
-        &mut self,
-        has_lost_neighbours: bool,
-        records: &Records,
-        table: &Table,
-        net: &mut Transport,
-    ) {
+    fn begin(&mut self, records: &Records, table: &Table, net: &mut Transport) {
         // In a small cluster all are neighbours. Their answers still bring their round trips.
         let has_others = table.present_count() > table.neighbours().count();
         let is_free = |it: &Member| {
@@ -169,9 +160,7 @@ impl Probes {
         let drawn = table.draw(1, &mut net.cx.rng, is_free);
         let Some(member) = drawn.first().and_then(|id| table.get(*id)) else { return };
         let peer = member.id;
-        let is_known = has_lost_neighbours
-            || net.cx.since(member.path.introduced) > net.cx.me.interval() * ROLLBACK_KNOWN;
-        if member.is_met() && is_known && records.read(table, &net.cx).measures(peer) {
+        if member.is_met() && records.read(table, &net.cx).has_record(peer) {
             send::send(peer, &Packet { is_survey: true, ..records.summary() }, table, net);
         } else {
             probe(peer, table, net);

@@ -1,24 +1,7 @@
 //! Probes and link reports between whole nodes.
 
-use crate::proto::DropReason;
 use crate::proto::test_network::{Net, id};
 use crate::wire::link_report::Symptom;
-
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_roving_probes_send_no_records_after_a_rollback() {
-    let mut net = Net::agents(12, |_| true);
-    net.detection = net.detection.with_roving_probes(true);
-    (1..=12).for_each(|number| net.start_agent(number, 2, true));
-    net.run_ms(100_000);
-    assert!(net.run_ms(20_000) > 200, "surveys are under way");
-    for number in 3..=10 {
-        net.start_agent(number, 3, false);
-        net.run_ms(15_000);
-    }
-    net.run_ms(100_000);
-    assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
-}
 
 #[test]
 fn a_cut_link_is_reported_by_its_receiver_and_a_healthy_cluster_reports_nothing() {

@@ -140,7 +140,7 @@ pub(crate) fn share(
     members: &Membership,
     cx: &Context,
 ) -> Option<SharedProof> {
-    members.get(id).filter(|member| member.passes_proofs())?;
+    members.get(id).filter(|member| member.is_met() && cx.has(Safeguard::SharedProofs))?;
     let proof = members.tally.proofs.current(terms(members, cx));
     Some(SharedProof {
         // Even without a proof, the receiver needs the clock to judge the next one.

@@ -51,13 +51,11 @@ impl Mocks {
                 Message::Challenge(Challenge { proof: extension::offering_proofs(COOKIE) })
             }
             Message::Challenge(Challenge { proof }) => {
-                let is_offer = extension::offers_proofs(proof);
-                let challenge = if is_offer { extension::offering_proofs(COOKIE) } else { COOKIE };
+                let challenge = extension::offering_proofs(COOKIE);
                 let cluster = self.cluster.clone();
                 Message::Join(Join { proof, challenge, pass, cluster, identity, runs_for })
             }
             Message::Join(join) => {
-                self.passes_proofs = extension::offers_proofs(join.challenge);
                 self.on_met(index, &join.identity, now);
                 let (proof, seen_at, table) = (join.challenge, self.agent?.0, self.digest);
                 let accused = None;
@@ -72,7 +70,6 @@ impl Mocks {
                 })
             }
             Message::Welcome(welcome) => {
-                self.passes_proofs = extension::offers_proofs(welcome.proof);
                 self.on_met(index, &welcome.identity, now);
                 return Some(());
             }

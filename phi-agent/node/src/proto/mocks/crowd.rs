@@ -38,8 +38,6 @@ pub struct Mocks {
     /// The agent's address and session, from its first datagram.
     pub(super) agent: Option<(SocketAddr, SessionId)>,
     agent_id: Option<NodeId>,
-    /// Whether the agent understands proofs of the majority.
-    pub(super) passes_proofs: bool,
     rings: Rings,
     neighbours: BTreeSet<usize>,
     timers: BTreeSet<(Timestamp, usize)>,
@@ -63,7 +61,6 @@ impl Mocks {
             rng: Rng::new(count.into()),
             agent: None,
             agent_id: None,
-            passes_proofs: false,
             rings: Rings::new(Observers::default()),
             neighbours: BTreeSet::new(),
             timers: BTreeSet::new(),
@@ -196,11 +193,9 @@ impl Mocks {
             self.send(index, Message::Hello(hello));
         } else if self.neighbours.contains(&index) {
             let mut heartbeat = mock.heartbeat(digest::whole(&self.digest), now);
-            if self.passes_proofs {
-                // As in a real cluster, another member collects the proof of the majority.
-                let proof = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
-                heartbeat.rumors = List::first_of(proof.to_rumor());
-            }
+            // As in a real cluster, another member collects the proof of the majority.
+            let proof = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
+            heartbeat.rumors = List::first_of(proof.to_rumor());
             self.wake(index, due + INTERVAL);
             self.send(index, Message::Heartbeat(heartbeat));
         }

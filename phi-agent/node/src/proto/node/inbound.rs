@@ -62,7 +62,6 @@ impl Node {
                 hearing::hear(from, incarnation, true, members, net)?;
                 sessions.translations.on_note(from.id, note, members, net);
             }
-            (Some(from), Extension::AddressDeclined) => sessions.translations.on_declined(from.id),
             (Some(from), Extension::Offer) => layers.records.on_offer(from.id, members, net),
             (Some(from), Extension::OfferDeclined) => {
                 layers.records.on_declined(from.id, members, net.cx.now);

@@ -89,6 +89,7 @@ impl Records {
     pub(crate) fn new(cx: &Context) -> Self {
         let (mut author, mut overlay) = (Author::default(), Overlay::default());
         author.edit().agent = env!("CARGO_PKG_VERSION").parse().ok();
+        // Without these two marks, version 0.12.0 ignores a member for findings and warnings.
         author.edit().measures = true;
         author.edit().warns = true;
         author.edit().normal_loss_ppm = cx.me.config().detection.raised_normal_loss_ppm();
@@ -359,9 +360,9 @@ impl Records {
         }
     }
 
-    /// Returns whether `id` is new enough for records. Those are older than shared proofs.
+    /// Returns whether `id` can get records. Only a bare node would decline them.
     fn may_have_records(&self, id: NodeId, table: &Table) -> bool {
-        self.store.get(id).is_some() || table.get(id).is_some_and(Member::passes_proofs)
+        self.store.get(id).is_some() || table.get(id).is_some_and(Member::is_met)
     }
 
     /// Records that `id` understands records.

@@ -131,7 +131,7 @@ impl Poll {
             usize::from(net.cx.me.beat().is_multiple_of(BEATS_SLOW))
         };
         let reading = records.read(table, &net.cx);
-        let able = || table.met().map(|member| member.id).filter(|id| reading.measures(*id));
+        let able = || table.met().map(|member| member.id).filter(|id| reading.has_record(*id));
         let is_later = |id: &NodeId| Some(*id) > self.last;
         let in_turn = able().filter(is_later).chain(able().filter(|id| !is_later(id)));
         for id in in_turn.take(count).collect::<Vec<_>>() {

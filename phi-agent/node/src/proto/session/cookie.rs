@@ -49,10 +49,9 @@ impl CookieSecret {
         now: Timestamp,
     ) -> bool {
         let slot = slot(now);
-        [slot, slot.wrapping_sub(1)].into_iter().any(|slot| {
-            let given = self.of_slot(addr, session, slot);
-            cookie == given || cookie == extension::offering_proofs(given)
-        })
+        [slot, slot.wrapping_sub(1)]
+            .into_iter()
+            .any(|slot| cookie == extension::offering_proofs(self.of_slot(addr, session, slot)))
     }
 
     /// Returns the leave token of a session that follows the one of this process at `now`.

@@ -28,7 +28,6 @@ use super::peer::UnauthenticatedPeer;
 use super::sessions::Sessions;
 use super::{identity, paths};
 use crate::ident::NodeId;
-use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::detect::{duties, heartbeat};
 use crate::proto::membership::{Membership, claims, lookup, majority, refute};
@@ -65,21 +64,14 @@ pub(crate) fn challenge(
     if !sessions.take_challenge(net.cx.now) || !net.may_challenge(from.addr) {
         return Err(DropReason::Busy);
     }
-    let proof = cookie(from, true, sessions, &net.cx);
+    let proof = cookie(from, sessions, &net.cx);
     from.answer(Message::Challenge(Challenge { proof }), &mut net.cx);
     Ok(())
 }
 
-/// Returns the cookie for `to`. It offers proofs of the majority, if `to` `may_want_proofs`.
-fn cookie(
-    to: UnauthenticatedPeer,
-    may_want_proofs: bool,
-    sessions: &Sessions,
-    cx: &Context,
-) -> Proof {
-    let cookie = sessions.secret.challenge(to.addr, to.header.session, cx.now);
-    let is_offer = may_want_proofs && cx.has(Safeguard::SharedProofs);
-    if is_offer { extension::offering_proofs(cookie) } else { cookie }
+/// Returns the cookie for `to`.
+fn cookie(to: UnauthenticatedPeer, sessions: &Sessions, cx: &Context) -> Proof {
+    extension::offering_proofs(sessions.secret.challenge(to.addr, to.header.session, cx.now))
 }
 
 pub(crate) fn on_challenge(
@@ -113,7 +105,7 @@ pub(crate) fn on_challenge(
     let config = net.cx.me.config();
     let join = Join {
         proof: challenge.proof,
-        challenge: cookie(from, extension::offers_proofs(challenge.proof), sessions, &net.cx),
+        challenge: cookie(from, sessions, &net.cx),
         pass: sessions.secret.session_token(from.addr, from.header.session),
         cluster: config.cluster.clone(),
         identity: config.identity.clone(),
@@ -217,7 +209,7 @@ fn accept(
         return Err(DropReason::SameIdentity);
     }
     establish(from, &join.identity, join.runs_for, members, net)?;
-    let is_new = meet(from, (join.identity.id, join.pass, join.challenge), sessions, members, net);
+    let is_new = meet(from, (join.identity.id, join.pass), sessions, members, net);
     let challenged_after = earliest_start(join.runs_for, &net.cx);
     majority::on_answer(join.identity.id, challenged_after, members, &net.cx);
     Ok(is_new)
@@ -265,7 +257,7 @@ pub(crate) fn on_welcome(
         && members.get(id).is_none_or(|member| !member.claims.is_confirmed);
     establish(from, &welcome.identity, welcome.runs_for, members, net)?;
     net.refusals.remove(from.addr);
-    let is_new = meet(from, (id, welcome.pass, welcome.proof), sessions, members, net);
+    let is_new = meet(from, (id, welcome.pass), sessions, members, net);
     if is_new {
         lookup::tell_newest(id, members, net);
     }
@@ -384,7 +376,7 @@ fn establish(
 /// they talk. Returns whether they had not met before.
 fn meet(
     from: UnauthenticatedPeer,
-    (id, shown, cookie_of_join): (NodeId, Pass, Proof),
+    (id, shown): (NodeId, Pass),
     sessions: &mut Sessions,
     members: &mut Membership,
     net: &mut Transport,
@@ -396,7 +388,6 @@ fn meet(
     let was_announced = members.get(id).is_some_and(|member| member.claims.is_confirmed);
     let is_new = members.meet(id, SessionTokens { shown, expected }, net.cx.now);
     if let Some(mut member) = members.get_mut(id) {
-        *member.offers_proofs_mut() = extension::offers_proofs(cookie_of_join);
         member.seals_mut().meet(from.header, net.cx.outbox.sealer(), net.cx.now);
     }
     if is_new {

@@ -247,7 +247,7 @@ fn helpers(lost: NodeId, records: &Records, table: &Table, net: &mut Transport) 
     }
     let help = Help { observers: 0, random: HELPERS, is_retry: false };
     let mut chosen = helpers::choose(lost, help, is_reached, table, net);
-    chosen.retain(|id| records.read(table, &net.cx).measures(*id));
+    chosen.retain(|id| records.read(table, &net.cx).has_record(*id));
     chosen
 }
 

@@ -113,11 +113,6 @@ impl Translations {
         }
     }
 
-    /// Records that the agent of `id` is too old to name its address.
-    pub(crate) fn on_declined(&mut self, id: NodeId) {
-        self.asked.remove(&id);
-    }
-
     fn on_answer(&mut self, id: NodeId, addr: SocketAddr, table: &Table, net: &mut Transport) {
         let Some(asked) = self.asked.get_mut(&id).filter(|asked| asked.is_open) else { return };
         // Other hosts could not use a loopback address.

@@ -45,11 +45,11 @@ pub struct Member {
     /// Why it is down or suspect, as far as this node knows.
     pub cause: Option<Cause>,
     /// The watch over it, if this node is one of its observers, or was one before.
-    pub watch: Option<Box<Watch>>,
+    pub(crate) watch: Option<Box<Watch>>,
     /// The session of its process.
     pub session: SessionId,
     /// The keys that it and this node use.
-    pub seals: Seals,
+    pub(crate) seals: Seals,
     pub(crate) path: Path,
     pub(crate) claims: Claims,
     pub(crate) history: History,
@@ -162,11 +162,6 @@ impl Member {
     /// believes a single source about members that are gone.
     pub(crate) const fn is_known_to_exist(&self) -> bool {
         self.claims.exists || self.claims.is_confirmed
-    }
-
-    /// Returns whether its process understands proofs of the majority, and passes them on.
-    pub(crate) const fn passes_proofs(&self) -> bool {
-        self.is_met() && self.path.offers_proofs
     }
 
     /// Returns whether this node may connect to its host. Behind a mapped port, another host would

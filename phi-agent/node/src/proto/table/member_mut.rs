@@ -48,7 +48,6 @@ impl MemberMut<'_> {
         votes_mut => claims.votes: Votes,
         labels_mut => labels: Labels,
         may_have_moved_mut => path.may_have_moved: bool,
-        offers_proofs_mut => path.offers_proofs: bool,
         placed_mut => path.placed: Incarnation,
         refusable_from_mut => since_verdict.refusable_from: Timestamp,
         seals_mut => seals: Seals,

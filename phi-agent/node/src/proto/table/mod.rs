@@ -42,7 +42,6 @@ pub(crate) use claim::{Sender, UnconfirmedClaim, Urgency};
 pub(crate) use contest::Holder;
 pub use member::Member;
 pub(crate) use member_mut::MemberMut;
-pub use seals::Seals;
 pub(crate) use seals::SessionTokens;
 pub(crate) use transition::{Origin, Transition};
 pub(crate) use votes::{Procedure, Verdict};

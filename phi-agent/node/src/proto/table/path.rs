@@ -19,8 +19,6 @@ pub(crate) struct Path {
     pub(crate) introduced: Timestamp,
     /// What this process and this node show each other. `None` until both have proved themselves.
     pub(crate) tokens: Option<SessionTokens>,
-    /// Whether the two have agreed in their last handshake to pass proofs of the majority on.
-    pub(crate) offers_proofs: bool,
     /// Whether others have reported a later address since the last handshake.
     pub(crate) may_have_moved: bool,
     /// Whether its operator names its address, as with mapped ports.
@@ -40,7 +38,6 @@ impl Path {
             placed,
             introduced: now,
             tokens: None,
-            offers_proofs: false,
             may_have_moved: false,
             advertises: false,
             is_translated: false,

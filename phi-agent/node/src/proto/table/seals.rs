@@ -8,7 +8,7 @@ use crate::wire::{Header, Pass};
 
 /// The keys that a member and this node use, and what has arrived from its process.
 #[derive(Clone, Debug, Default)]
-pub struct Seals {
+pub(crate) struct Seals {
     used: Option<(KeyId, Timestamp)>,
     wanted: Option<KeyId>,
     /// The key that was this node's newest one when the member last showed that it has it too.
@@ -30,13 +30,13 @@ pub(crate) struct SessionTokens {
 impl Seals {
     /// Returns the key that the member used last, and when.
     #[must_use]
-    pub const fn used(&self) -> Option<(KeyId, Timestamp)> {
+    pub(crate) const fn used(&self) -> Option<(KeyId, Timestamp)> {
         self.used
     }
 
     /// Returns the key that this node uses for the member, if the member lacks the newest one.
     #[must_use]
-    pub const fn wanted(&self) -> Option<KeyId> {
+    pub(crate) const fn wanted(&self) -> Option<KeyId> {
         self.wanted
     }
 

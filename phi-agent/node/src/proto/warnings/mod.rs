@@ -231,7 +231,7 @@ impl Warnings {
         let doubt = Notice::issue(member, NoteKind::Doubt, 0, watch.signs.last(), net.cx.now);
         let note = doubt.to_note(member.id, &net.cx);
         for id in table.observers(member.id) {
-            let understands = id != net.cx.me.id() && records.read(table, &net.cx).warns(id);
+            let understands = id != net.cx.me.id() && records.read(table, &net.cx).has_record(id);
             if understands && self.doubt_budget.take(1, net.cx.now) {
                 send_notes(id, &[note], records, table, net);
             }
@@ -307,7 +307,7 @@ impl Warnings {
         let reading = records.read(table, &net.cx);
         let is_warned = |id| self.notices.get(&id).is_some_and(|notice| notice.warns(now));
         let mut unsent = Vec::new();
-        for to in table.neighbours_without(&|id| !reading.warns(id) || is_warned(id)) {
+        for to in table.neighbours_without(&|id| !reading.has_record(id) || is_warned(id)) {
             let unknown = batch.iter().filter(|(id, holders)| **id != to && !holders.contains(&to));
             let note_about = |id: &NodeId| Some(self.notices.get(id)?.to_note(*id, &net.cx));
             let notes: Vec<Note> = unknown.filter_map(|(id, _)| note_about(id)).collect();

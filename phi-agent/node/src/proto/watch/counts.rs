@@ -7,13 +7,13 @@ const LOST_IN_A_ROW_MAX: u64 = 3;
 
 /// Numbers of heartbeats. They grow for as long as this node knows the member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub(crate) struct Counts {
     /// Those that did not arrive while the member was there.
-    pub lost: u64,
+    pub(crate) lost: u64,
     /// Those that arrived twice.
-    pub duplicates: u64,
+    pub(crate) duplicates: u64,
     /// Those that arrived after newer ones.
-    pub late: u64,
+    pub(crate) late: u64,
     /// Those that arrived in order.
     pub(crate) received: u64,
     /// Those that were missing when a later one arrived, in gaps of any length. Unlike `lost`, it

@@ -24,7 +24,7 @@ use crate::proto::timing;
 use crate::wire::{Echo, Heartbeat, Interval, SentAt, Span};
 
 pub(crate) use accusing::Accusing;
-pub use counts::Counts;
+pub(crate) use counts::Counts;
 pub(crate) use duty::Duty;
 pub(crate) use gauge::{Gauge, Sighting};
 pub(crate) use lapses::{Lapses, Silence, is_lapse};
@@ -42,17 +42,17 @@ const OLD_COPY: u64 = 32;
 
 /// The watch over one member.
 #[derive(Clone, Debug)]
-pub struct Watch {
+pub(crate) struct Watch {
     /// The interval that the member promises.
-    pub interval: Interval,
+    pub(crate) interval: Interval,
     /// The detector. Only heartbeats of the member feed it.
-    pub detector: Detector<Arrivals>,
+    pub(crate) detector: Detector<Arrivals>,
     /// How its heartbeats arrive.
-    pub counts: Counts,
+    pub(crate) counts: Counts,
     /// Round-trip time of the last heartbeat or probe that the member returned.
-    pub rtt: Option<Duration>,
+    pub(crate) rtt: Option<Duration>,
     /// The fault of the link, while the member is known to be alive.
-    pub fault: Option<Fault>,
+    pub(crate) fault: Option<Fault>,
     pub(crate) signs: Signs,
     pub(crate) gauge: Gauge,
     pub(crate) lapses: Lapses,
@@ -272,7 +272,7 @@ impl Watch {
 
     /// Returns when the newest heartbeat arrived since this node has been watching the member.
     #[must_use]
-    pub fn last_heartbeat(&self) -> Option<Timestamp> {
+    pub(crate) fn last_heartbeat(&self) -> Option<Timestamp> {
         let arrived = self.newest.map(|newest| newest.arrived);
         arrived.filter(|arrived| *arrived >= self.signs.began())
     }

@@ -304,13 +304,13 @@ fn a_changed_message_arrives_at_a_limited_rate() {
 }
 
 #[test]
-fn the_longest_interval_is_saved_so_that_version_0_2_0_keeps_the_service() {
+fn the_longest_interval_outlasts_a_reboot() {
     let mut host = Host::default();
     host.beat(Beat { every: Some(crate::services::TIME_MAX), ..own("a", 1, Alive) })
         .reboot(100 * DAY);
     host.is(Alive, false);
     let saved = host.registry.save(host.calendar());
-    assert_eq!((saved[0].every.as_secs(), saved[0].every().as_secs()), (DAY, 32 * DAY));
+    assert_eq!(saved[0].every().as_secs(), 32 * DAY);
 }
 
 #[test]

@@ -157,7 +157,7 @@ impl Scenario {
     }
 
     /// Adds the changes of each majority to the story, and the log of these `members`. Both come
-    /// as the text of a [`Moment::Fault`](super::Moment::Fault), because that type is closed.
+    /// as the text of a [`Moment::Fault`](super::Moment::Fault).
     #[must_use]
     pub fn narrated(self, members: &[usize]) -> Self {
         Self { narrated: Some(members.iter().copied().collect()), ..self }

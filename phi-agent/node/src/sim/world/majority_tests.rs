@@ -6,9 +6,7 @@
 
 mod watching;
 
-use std::time::Duration;
-
-use crate::proto::{Config, Majority, Profile, Safeguard};
+use crate::proto::{Config, Majority, Profile};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::wire::Interval;
@@ -113,52 +111,6 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     assert_no_findings(world);
 }
 
-/// Upgrades three more members, when so many `others` are upgraded already. They are the first
-/// three in line, in reverse, so that each one takes the turn over.
-///
-/// Method: first processes pass no proofs on and trust their tables, like agents up to 0.8.0.
-fn assert_upgrade_keeps_majority(others: usize) {
-    let (size, line) = (size(), line(size()));
-    let restarted = &line[..3];
-    let restart = |(host, at)| format!("{{ at = '{at}s', fault = 'restart', nodes = [{host}] }}");
-    let faults: Vec<String> = restarted.iter().zip([31, 29, 15]).map(restart).collect();
-    let mut world = new_world(size, &faults);
-    // Hundreds of restarts would take too long, so these hosts begin with their second process.
-    for host in (0..size).filter(|host| !restarted.contains(host)).take(others) {
-        world.hosts[host].starts = 1;
-    }
-    world.configure = |_, config| {
-        if config.identity.incarnation.start == 1 {
-            let without_proofs = config.safeguards.without(Safeguard::SharedProofs);
-            config.safeguards = without_proofs.without(Safeguard::RollCall);
-        }
-    };
-    watch(&mut world, 15, "forming", all);
-    // More than a lease follows the first restart, and the last one.
-    let is_running = |_, runs_for| runs_for > Duration::from_secs(3);
-    let seen = watch(&mut world, 45, &format!("{} upgraded", others + 3), is_running);
-    assert!(seen.lacking.is_empty(), "{seen:?}");
-    assert!(seen.turns_max <= 3 * TURNS_MAX, "{seen:?}");
-    assert_no_findings(world);
-}
-
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_no_running_member_loses_its_majority_early_in_an_upgrade() {
-    // With 17, one member is not in line.
-    for upgraded in [3, 17, size() / 20, size() / 10].into_iter().filter(|count| *count >= 3) {
-        assert_upgrade_keeps_majority(upgraded - 3);
-    }
-}
-
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_no_running_member_loses_its_majority_later_in_an_upgrade() {
-    for percent in [30, 60, 90] {
-        assert_upgrade_keeps_majority(size() * percent / 100);
-    }
-}
-
 fn set_profile(profile: Profile, config: &mut Config) {
     config.identity.interval = Interval::new(profile.interval()).unwrap();
     config.detection = profile.detection();
@@ -219,23 +171,6 @@ fn long_a_single_hub_outside_the_line_keeps_the_majority_of_its_spokes() {
     watch(&mut world, 20, "forming", all);
     watch(&mut world, 60, "finding the hub", all);
     assert!(watch(&mut world, 100, "one hub", all).lacking.is_empty());
-}
-
-/// Method: the hub passes no proofs on, like agents up to 0.8.0. So each spoke needs its vouches.
-#[test]
-#[ignore = "long: .ci/run"]
-fn long_spokes_keep_their_majority_behind_a_hub_that_passes_no_proofs_on() {
-    let size = size().min(101);
-    let cut = format!("{{ at = '10s', fault = 'cut', from = '1..{size}', to = '1..{size}' }}");
-    // The traffic of such a hub is a documented limit.
-    let mut world = new_world(size, &[cut]).without_checkers();
-    world.configure = |host, config| {
-        if host == 0 {
-            config.safeguards = config.safeguards.without(Safeguard::SharedProofs);
-        }
-    };
-    watch(&mut world, 50, "finding the hub", all);
-    assert!(watch(&mut world, 90, "an old hub", all).lacking.is_empty());
 }
 
 #[test]

@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use crate::proto::config::Safeguard;
 use crate::proto::config::SizeLimit;
 use crate::proto::context::Context;
 use crate::proto::state::Liveness;
@@ -50,11 +51,11 @@ impl Ages {
 pub(super) fn ahead<'a>(table: &'a Table, cx: &Context) -> Option<Vec<&'a Member>> {
     let length = cx.limit(LENGTH);
     let lower = table.iter().take_while(|member| member.id < cx.me.id());
-    let ahead: Vec<&Member> = lower.filter(|member| is_source(member)).take(length).collect();
+    let ahead: Vec<&Member> = lower.filter(|member| is_source(member, cx)).take(length).collect();
     (ahead.len() < length).then_some(ahead)
 }
 
 /// Returns whether `member` can pass a proof on to this node.
-pub(super) fn is_source(member: &Member) -> bool {
-    member.state.liveness == Liveness::Up && member.passes_proofs()
+pub(super) fn is_source(member: &Member, cx: &Context) -> bool {
+    member.state.liveness == Liveness::Up && member.is_met() && cx.has(Safeguard::SharedProofs)
 }

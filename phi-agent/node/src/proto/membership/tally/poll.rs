@@ -201,10 +201,7 @@ impl Poll {
         let place = line::ahead(table, &net.cx).map(|ahead| ahead.len());
         let reached = up(table).filter(|member| !self.is_silent(member)).take(terms.needed());
         self.turn = place.filter(|_| goal == Goal::Proof && reached.count() == terms.needed());
-        // No proof crosses a hub of 0.8.0 or earlier, so each of its spokes must collect its own.
-        let hub = net.bridge(table).and_then(|id| table.get(id));
-        let has_old_hub = hub.is_some_and(|hub| hub.is_met() && !hub.passes_proofs());
-        let may_ask_more = place.is_some() || goal == Goal::Headcount || has_old_hub;
+        let may_ask_more = place.is_some() || goal == Goal::Headcount;
         self.budget = net.cx.limit(if may_ask_more { MORE_QUESTIONS_MAX } else { QUESTIONS_MAX });
     }
 
@@ -235,7 +232,7 @@ impl Poll {
         if count == 0 {
             return Vec::new();
         }
-        let all = facts.table.iter().filter(|member| line::is_source(member)).filter(answers);
+        let all = facts.table.iter().filter(|member| line::is_source(member, cx)).filter(answers);
         let mut sources: Vec<NodeId> = all.map(|member| member.id).collect();
         sources.sort_by_cached_key(|id| self.rank(*id, facts.proofs, cx));
         sources.truncate(count);
@@ -377,7 +374,6 @@ mod tests {
     use super::*;
     use crate::proto::fixture::{NOW, config, drain, id, layers};
     use crate::proto::membership::{Membership, majority};
-    use crate::proto::test_network::{self, Net};
     use crate::wire::Message;
     use crate::wire::extension::SharedProof;
 
@@ -389,7 +385,6 @@ mod tests {
         members.release(id(own), crate::proto::io::Change::Forgotten, &mut net.cx);
         net.cx = Context::new(config(own), &[0; 32], NOW);
         for other in (1..=size).filter(|other| *other != own) {
-            *members.get_mut(id(other)).unwrap().offers_proofs_mut() = true;
             majority::on_answer(id(other), NOW, &mut members, &net.cx);
         }
         (members, net)
@@ -478,21 +473,6 @@ mod tests {
             members.tally.poll.up_count = up_before;
             majority::keep_up(&mut members, &mut net.cx);
             assert_eq!(members.tally.poll.next_at, net.cx.now + Duration::from_millis(wait_ms));
-        }
-    }
-
-    #[test]
-    fn a_spoke_asks_more_only_if_its_hub_passes_no_proofs_on() {
-        for (offers_proofs, budget) in [(true, 8), (false, 64)] {
-            let mut cluster = Net::cluster(20);
-            let hub = test_network::id(1);
-            let (_, members, net) = cluster.parts(15); // it has the highest id
-            *members.get_mut(hub).unwrap().offers_proofs_mut() = offers_proofs;
-            net.cx.now = net.cx.now + Duration::from_secs(3); // all its neighbours are silent
-            net.detours.on_vouch(hub, net.cx.now);
-            assert_eq!(net.bridge(members), Some(hub));
-            majority::on_beat(net.cx.me.config().identity.interval, members, net);
-            assert_eq!(members.tally.poll.questions_left(), budget);
         }
     }
 

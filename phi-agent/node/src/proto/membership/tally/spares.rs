@@ -49,7 +49,7 @@ impl Spares {
             return;
         }
         if !self.is_current {
-            let sources = table.iter().filter(|member| line::is_source(member));
+            let sources = table.iter().filter(|member| line::is_source(member, &net.cx));
             let mut ids: Vec<NodeId> = sources.map(|member| member.id).collect();
             ids.sort_by_cached_key(|id| preference(net.cx.me.id(), *id));
             let settled_at = terms.now + SETTLED_AFTER.of(terms.interval);
@@ -80,21 +80,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::proto::fixture::{drain, layers};
+    use crate::proto::fixture::{drain, layers_with_met, meet};
     use crate::proto::io::Change;
     use crate::proto::membership::{Membership, majority};
     use crate::wire::Message;
-
-    /// Returns a member of `size`. So many others are `upgraded`, and pass proofs on.
-    fn member(size: u16, upgraded: usize) -> (Membership, Transport) {
-        let (mut members, mut net) = layers(size);
-        let ids: Vec<NodeId> = members.iter().map(|member| member.id).take(upgraded).collect();
-        for id in ids {
-            *members.get_mut(id).unwrap().offers_proofs_mut() = true;
-        }
-        drain(&mut net);
-        (members, net)
-    }
 
     /// Returns the members that are probed in the next beat.
     fn beat((members, net): &mut (Membership, Transport)) -> BTreeSet<NodeId> {
@@ -116,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_spare_that_keeps_restarting_is_probed_only_once_it_has_settled() {
-        let mut node = member(400, 400);
+        let mut node = layers_with_met(400, 400);
         let restless = settle(&mut node).pop_first().unwrap();
         for _ in 0..20 {
             majority::on_met(restless, &mut node.0);
@@ -128,7 +117,7 @@ mod tests {
 
     #[test]
     fn the_same_spares_are_probed_every_ten_minutes() {
-        let mut node = member(400, 400);
+        let mut node = layers_with_met(400, 400);
         let spares = settle(&mut node);
         assert_eq!(spares.len(), SPARES);
         assert!((1..600).all(|_| beat(&mut node).is_empty()));
@@ -138,7 +127,7 @@ mod tests {
     #[test]
     fn spares_that_are_gone_are_replaced() {
         for gone in [1, SPARES] {
-            let mut node = member(400, 400);
+            let mut node = layers_with_met(400, 400);
             let spares = settle(&mut node);
             for id in spares.iter().take(gone) {
                 node.0.release(*id, Change::Forgotten, &mut node.1.cx);
@@ -151,20 +140,20 @@ mod tests {
 
     #[test]
     fn spares_do_not_depend_on_which_members_were_met_first() {
-        let mut node = member(400, 20);
+        let mut node = layers_with_met(400, 20);
         let mut probed = settle(&mut node);
         for id in node.0.iter().map(|member| member.id).skip(20).collect::<Vec<_>>() {
-            *node.0.get_mut(id).unwrap().offers_proofs_mut() = true;
+            meet(id, &mut node.0);
             majority::on_met(id, &mut node.0);
         }
         probed.extend(settle(&mut node));
-        assert!(probed.is_superset(&settle(&mut member(400, 400))));
+        assert!(probed.is_superset(&settle(&mut layers_with_met(400, 400))));
     }
 
     #[test]
-    fn none_are_probed_in_a_small_cluster_or_among_older_agents() {
-        for (size, upgraded, probes) in [(15, 15, 0), (16, 16, 16), (400, 0, 0), (400, 3, 3)] {
-            let mut node = member(size, upgraded);
+    fn none_are_probed_in_a_small_cluster_or_before_a_handshake() {
+        for (size, met, probes) in [(15, 15, 0), (16, 16, 16), (400, 0, 0), (400, 3, 3)] {
+            let mut node = layers_with_met(size, met);
             assert_eq!((0..500).map(|_| beat(&mut node).len()).sum::<usize>(), probes);
         }
     }

@@ -233,36 +233,6 @@ fn long_the_majority_ends_with_the_lease_even_without_a_verdict() {
     }
 }
 
-/// Method: members 1 and 2 stand for older agents, which make no offer in their handshakes.
-#[cfg(feature = "sim")]
-#[test]
-fn only_members_that_have_offered_it_get_proofs() {
-    use std::collections::BTreeSet;
-
-    use crate::proto::Safeguard;
-    use crate::proto::test_network::host_at;
-    use crate::wire::extension::SharedProof;
-    use crate::wire::{Datagram, Message};
-
-    let mut net = Net::new();
-    for number in 1..=4 {
-        let mut config = config(number, 1);
-        if number <= 2 {
-            config.safeguards = config.safeguards.without(Safeguard::SharedProofs);
-        }
-        net.start(number, config, &[addr(number % 4 + 1)]);
-    }
-    net.run_ms(10_000);
-    let has_proof = |bytes: &[u8]| match Datagram::decode(bytes).map(|it| it.message) {
-        Ok(Message::Heartbeat(heartbeat)) => SharedProof::among(&heartbeat.rumors).is_some(),
-        Ok(Message::Ack(ack)) => SharedProof::among(&ack.rumors).is_some(),
-        _ => false,
-    };
-    let with_proof = net.transmissions.iter().filter(|(_, _, bytes)| has_proof(bytes));
-    let ways = with_proof.filter_map(|(from, to, _)| host_at(*from).zip(host_at(*to)));
-    assert_eq!(ways.collect::<BTreeSet<_>>(), [(3, 4), (4, 3)].into());
-}
-
 /// A fixed quorum relies on this.
 #[test]
 #[ignore = "long: .ci/run"]
