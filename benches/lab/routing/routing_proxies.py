@@ -16,7 +16,6 @@ events {{ worker_connections 4096; }}
 http {{ access_log off; proxy_read_timeout {timeout}; include web.conf;
   server {{ listen unix:{socket}; {location} }} }}
 """
-PLAIN_LOCATION = "location / { proxy_pass http://web; }"
 # The guide's handler finds this in place of nginx.
 COUNTING_NGINX = """#!/bin/sh
 echo >>{folder}/reloads
@@ -75,8 +74,7 @@ class Nginx:
         self.folder.mkdir()
         (self.folder / "reloads").touch()
         (self.folder / "web.conf").write_text("upstream web { server 127.0.0.1:1; }")
-        # The guide of 0.8.0 prints no block, and only names `proxy_pass`.
-        (location,) = re.findall(r"```nginx\n([^`]*)", guide) or [PLAIN_LOCATION]
+        (location,) = re.findall(r"```nginx\n([^`]*)", guide)
         settings = NGINX.format(timeout=READ_TIMEOUT, socket=self.socket, location=location)
         (self.folder / "nginx.conf").write_text(settings)
         host.start(f"{name}.log", f"nginx -e stderr -p {self.folder} -c nginx.conf")

@@ -1,6 +1,5 @@
 """Which address a declared check asks, and which one the lists show."""
 
-import os
 import signal
 import time
 from pathlib import Path
@@ -184,14 +183,6 @@ def witnesses(program: Path) -> Figures:
         return lose_agent(bed)
 
 
-def old_witnesses(program: Path) -> Figures:
-    """All agents but the last one are of the release that PHI_OLD names."""
-    with testbed(Path(os.environ["PHI_OLD"]), 4) as bed:
-        (bed.folder / "phi").unlink()
-        (bed.folder / "phi").symlink_to(program.resolve())
-        return lose_agent(bed)
-
-
 ADDRESSES = (
     gateway,
     second_address,
@@ -199,5 +190,4 @@ ADDRESSES = (
     only_loopback,
     full_queue,
     witnesses,
-    old_witnesses,
 )
