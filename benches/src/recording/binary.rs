@@ -15,6 +15,12 @@ pub(super) fn known_format(start: &[u8], source: &str) -> Option<String> {
     };
     let has = |part: &str| memmem::find(start, part.as_bytes()).is_some();
     let workbook = || "this is a workbook. Save the table as CSV".to_owned();
+    let unmarked_utf_16 = |encoding: &str| {
+        format!(
+            "this is UTF-16 without a BOM. Convert it with: iconv -f {encoding} -t UTF-8 {file} \
+             > utf-8.txt"
+        )
+    };
     Some(match start {
         [0xd4, 0xc3, 0xb2, 0xa1, ..]
         | [0x4d, 0x3c, 0xb2, 0xa1, ..]
@@ -39,6 +45,8 @@ pub(super) fn known_format(start: &[u8], source: &str) -> Option<String> {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
             format!("this is UTF-32. Convert it with: iconv -f UTF-32 -t UTF-8 {file} > utf-8.txt")
         }
+        [1..=127, 0, 1..=127, 0, ..] => unmarked_utf_16("UTF-16LE"),
+        [0, 1..=127, 0, 1..=127, ..] => unmarked_utf_16("UTF-16BE"),
         _ if start.get(257..262) == Some(b"ustar") && start.contains(&0) => {
             packed("a tar archive", "tar -xOf")
         }

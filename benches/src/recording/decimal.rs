@@ -29,7 +29,10 @@ impl Unit {
         match word.to_lowercase().as_str() {
             "s" | "sec" | "secs" | "seconds" => Some(Self::S),
             "ms" | "msec" | "millis" | "milliseconds" => Some(Self::Ms),
-            "us" | "µs" | "μs" | "usec" | "micros" | "microseconds" => Some(Self::Us),
+            // In a file that is not UTF-8, the sign `µ` has been replaced.
+            "us" | "µs" | "μs" | "\u{fffd}s" | "usec" | "micros" | "microseconds" => {
+                Some(Self::Us)
+            }
             "ns" | "nsec" | "nanos" | "nanoseconds" => Some(Self::Ns),
             _ => None,
         }

@@ -1,13 +1,17 @@
-//! Reads the lines of a text file: plain or gzip, UTF-8 or UTF-16, with any line ends.
+//! Reads the lines of a text file: plain or gzip, with any line ends.
+//!
+//! A BOM decides the encoding. Any other file is UTF-8, in which invalid bytes are replaced.
 //!
 //! Only a few lines are in memory, even if a file has gigabytes or unpacks to gigabytes.
 
 use std::collections::VecDeque;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Cursor, Read as _};
 use std::path::Path;
 
+use anstream::adapter::strip_str;
 use anyhow::{Context as _, Result, bail, ensure};
+use encoding_rs::UTF_8;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
@@ -54,12 +58,7 @@ impl<'a> Lines<'a> {
 
     /// Reads from `reader`. Errors call it `source`.
     pub(crate) fn of(reader: impl BufRead + 'a, source: &str) -> Result<Self> {
-        let mut reader = decode(Box::new(reader), source).with_context(|| source.to_owned())?;
-        let start = reader.fill_buf().with_context(|| source.to_owned())?;
-        let start = start.get(..LINE_BYTES_MAX).unwrap_or(start);
-        if let Some(refusal) = refusal(&String::from_utf8_lossy(start), source) {
-            bail!("{source}: {refusal}");
-        }
+        let reader = decode(Box::new(reader), source).with_context(|| source.to_owned())?;
         let mut lines = Self {
             reader,
             source: source.to_owned(),
@@ -119,7 +118,7 @@ impl<'a> Lines<'a> {
             let mut bytes = std::mem::take(&mut self.current.text).into_bytes();
             bytes.clear();
             self.current.may_be_cut = !self.read_bytes(&mut bytes).with_context(|| self.place())?;
-            self.current.text = printable(bytes);
+            self.current.text = printable(String::from_utf8(bytes)?);
             if !self.current.text.trim().is_empty() {
                 return Ok(true);
             }
@@ -155,12 +154,17 @@ impl<'a> Lines<'a> {
 }
 
 impl Line {
+    /// Returns whether the file had bytes here that are not UTF-8.
+    pub(super) fn has_replaced_bytes(&self) -> bool {
+        self.text.contains(char::REPLACEMENT_CHARACTER)
+    }
+
     pub(super) fn is_comment(&self) -> bool {
         self.text.trim_start().starts_with('#')
     }
 }
 
-/// Undoes gzip and UTF-16. Refuses binary formats that people may take for recordings.
+/// Unpacks and decodes the text. Refuses other formats that people may take for recordings.
 fn decode<'a>(mut reader: Box<dyn BufRead + 'a>, source: &str) -> Result<Box<dyn BufRead + 'a>> {
     if reader.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
         reader = Box::new(BufReader::new(MultiGzDecoder::new(reader)));
@@ -168,32 +172,25 @@ fn decode<'a>(mut reader: Box<dyn BufRead + 'a>, source: &str) -> Result<Box<dyn
     if let Some(refusal) = binary::known_format(reader.fill_buf()?, source) {
         bail!(refusal);
     }
-    let encoding = match reader.fill_buf()? {
-        [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => encoding_rs::UTF_16LE,
-        [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => encoding_rs::UTF_16BE,
-        start if binary::is_binary(start) => bail!(binary::unknown_format(source)),
-        _ => return Ok(reader),
-    };
-    let decoder = DecodeReaderBytesBuilder::new().encoding(Some(encoding)).build(reader);
-    Ok(Box::new(BufReader::new(decoder)))
+    let mut text =
+        DecodeReaderBytesBuilder::new().encoding(Some(UTF_8)).bom_override(true).build(reader);
+    let mut start = Vec::new();
+    text.by_ref().take(LINE_BYTES_MAX as u64).read_to_end(&mut start)?;
+    ensure!(!binary::is_binary(&start), binary::unknown_format(source));
+    if let Some(refusal) = refusal(&String::from_utf8_lossy(&start), source) {
+        bail!(refusal);
+    }
+    Ok(Box::new(Cursor::new(start).chain(BufReader::new(text))))
 }
 
-/// Returns `bytes` as text that is safe to quote in a message. Colour codes are removed. BOMs,
+/// Returns `text` so that it is safe to quote in a message. Colour codes are removed. BOMs,
 /// controls and unusual spaces become blanks.
-pub(super) fn printable(bytes: Vec<u8>) -> String {
-    let is_plain = bytes.iter().fold(true, |all, byte| all & matches!(byte, b' '..=b'~' | b'\t'));
-    // All legacy code pages agree on ASCII, and only that carries figures.
-    let text = String::from_utf8(bytes).unwrap_or_else(|error| {
-        encoding_rs::WINDOWS_1252.decode_without_bom_handling(error.as_bytes()).0.into_owned()
-    });
+fn printable(text: String) -> String {
+    let is_plain = text.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~' | b'\t'));
     if is_plain {
         return text;
     }
-    let parts = text.split('\u{1b}').enumerate().map(|(index, part)| {
-        let code = part.strip_prefix('[').filter(|_| index > 0);
-        let end = code.map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';'));
-        end.and_then(|it| it.strip_prefix(['m', 'K'])).unwrap_or(part)
-    });
     let is_odd = |sign: char| sign == '\u{feff}' || sign.is_control() || sign.is_whitespace();
-    parts.flat_map(str::chars).map(|c| if c != '\t' && is_odd(c) { ' ' } else { c }).collect()
+    let spaced = text.replace(|sign| is_odd(sign) && !matches!(sign, '\t' | '\x1b'), " ");
+    strip_str(&spaced).to_string()
 }

@@ -221,7 +221,7 @@ mod tests {
             ("99999999999999999999 5", "sequence"),
             ("1 9999999999999999", "13 days"),
             (long.as_str(), "longer than"),
-            ("1 5\u{1b}[2J", "arrival `5[2J`"),
+            ("1 5\u{1b}[2Jx", "arrival `5x`"),
         ] {
             let error = error(&format!("{HEADER}0 4\n{line}\n"));
             assert!(error.starts_with("t.txt:5: ") && error.contains(wrong), "{line}: {error}");

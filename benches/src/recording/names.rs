@@ -26,12 +26,14 @@ pub(super) fn is_named(list: &str, names: &[String], index: usize) -> bool {
 
 /// Returns the letters and digits of a name in lower case, and the unit at its end.
 pub(super) fn key(name: &str) -> (String, Option<Unit>) {
-    let name = name.trim_end_matches(|sign: char| !sign.is_alphanumeric());
-    let words = [name.rfind(|sign: char| !sign.is_alphanumeric()), name.rfind(char::is_uppercase)];
+    // A replaced byte was a letter in some code page, such as the first of `µs`.
+    let is_gap = |sign: char| !sign.is_alphanumeric() && sign != char::REPLACEMENT_CHARACTER;
+    let name = name.trim_end_matches(is_gap);
+    let words = [name.rfind(is_gap), name.rfind(char::is_uppercase)];
     let with_unit = words.into_iter().flatten().find_map(|start| {
         let (stem, word) = name.split_at(start);
         let is_word = !word.starts_with(char::is_uppercase) || stem.ends_with(char::is_lowercase);
-        let unit = Unit::named(word.trim_start_matches(|sign: char| !sign.is_alphanumeric()));
+        let unit = Unit::named(word.trim_start_matches(is_gap));
         Some((stem, unit.filter(|_| is_word)?))
     });
     let stem = with_unit.map_or(name, |(stem, _)| stem).to_lowercase();

@@ -218,12 +218,22 @@ impl Ping {
             meaning = Meaning::Error;
         }
         let is_title = beat == 0 && log.runs.len() < 2;
-        let is_heading = text.ends_with(':') || !text.contains(char::is_alphanumeric);
+        let has_replaced_bytes = line.has_replaced_bytes();
+        let has_words = has_replaced_bytes || text.contains(char::is_alphanumeric);
+        let is_heading = text.ends_with(':') || !has_words;
         let is_key = text == "^c" || text.starts_with("control-");
         let is_cut = line.may_be_cut && !meaning.is_known();
         if !(is_title || is_heading || is_key || is_cut || self.hosts.is_other_run) {
             let (run, follows_summary) = (log.runs.len() - 1, self.follows_summary);
-            self.strays.push(Stray { meaning, line: line.number, run, beat, follows_summary });
+            let line = line.number;
+            self.strays.push(Stray {
+                meaning,
+                line,
+                run,
+                beat,
+                follows_summary,
+                has_replaced_bytes,
+            });
         }
     }
 }

@@ -5,40 +5,19 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::sync::LazyLock;
-
-use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, IBM866, SHIFT_JIS, UTF_8, WINDOWS_1251};
 
 use super::cells::is_failure;
-use super::lines::printable;
 use super::log::{Beat, Log, Summary};
 use super::ping_line::addresses;
 
 /// How long Windows waits for a reply by default. It sends nothing meanwhile.
 const WAIT_NS: u64 = 4_000_000_000;
 
-/// Parts of `Request timed out.` in Latin scripts, without letters that code pages differ in.
+/// Parts of `Request timed out.` Those in Latin scripts have only ASCII, and so match in any code
+/// page.
 const TIMEOUTS: &str = "timed out|berschreitung der|attente de la demande|tiempo de espera|\
-    richiesta scaduta|tempo limite|limit czasu|time-out bij";
-
-/// The same in other scripts, each with a code page that it is saved in.
-const OTHER_TIMEOUTS: [(&str, &Encoding); 6] = [
-    ("タイムアウト", SHIFT_JIS),
-    ("请求超时", GBK),
-    ("等候逾時", BIG5),
-    ("시간이 만료", EUC_KR),
-    ("Превышен интервал", IBM866),
-    ("Превышен интервал", WINDOWS_1251),
-];
-
-/// All of them, as they look in a line that was read.
-static PHRASES: LazyLock<Vec<String>> = LazyLock::new(|| {
-    let saved = OTHER_TIMEOUTS.iter().flat_map(|(phrase, page)| {
-        [UTF_8, page]
-            .map(|page| printable(page.encode(phrase).0.into_owned()).trim().to_lowercase())
-    });
-    TIMEOUTS.split('|').map(str::to_owned).chain(saved).collect()
-});
+    richiesta scaduta|tempo limite|limit czasu|time-out bij|\
+    タイムアウト|请求超时|等候逾時|시간이 만료|превышен интервал";
 
 /// What the words of a line say.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -58,6 +37,7 @@ pub(super) struct Stray {
     pub(super) run: usize,
     pub(super) beat: usize,
     pub(super) follows_summary: bool,
+    pub(super) has_replaced_bytes: bool,
 }
 
 impl Meaning {
@@ -65,7 +45,7 @@ impl Meaning {
     pub(super) fn of(text: &str) -> Self {
         let text = text.trim_start_matches([' ', '-', ':', ']', ')', '|']).to_lowercase();
         let is_from_router = text.split_once(": ").is_some_and(|it| addresses(it.0).count() > 0);
-        if PHRASES.iter().any(|phrase| text.contains(phrase)) {
+        if TIMEOUTS.split('|').any(|phrase| text.contains(phrase)) {
             Self::Timeout
         } else if is_from_router || is_failure(&text) || text.contains("general failure") {
             Self::Error
@@ -113,25 +93,37 @@ pub(super) fn count_losses(mut strays: Vec<Stray>, log: &mut Log, adds_waits: bo
             }
         }
     }
-    log.doubts.extend(open.first().map(|line| {
-        format!(
-            "line {line} is not known, and nothing shows whether it is a lost probe \
-             ({} such lines).\n\
-             If it is, replace it with `Request timed out.`\n\
-             If it is not, start it with #",
-            open.len()
-        )
-    }));
+    log.doubts.extend(doubt(&open));
+}
+
+/// Says what to do about the `open` lines, of which nothing shows whether they are losses.
+fn doubt(open: &[&Stray]) -> Option<String> {
+    let count = open.len();
+    if let Some(garbled) = open.iter().find(|stray| stray.has_replaced_bytes) {
+        return Some(format!(
+            "line {} is not UTF-8 and not known, so a lost probe in it cannot be counted \
+             ({count} unknown lines).\n\
+             Convert the file from the code page that `chcp` names on its host, as in: \
+             iconv -f CP932 -t UTF-8 FILE > utf-8.txt",
+            garbled.line
+        ));
+    }
+    Some(format!(
+        "line {} is not known, and nothing shows whether it is a lost probe ({count} such lines).\n\
+         If it is, replace it with `Request timed out.`\n\
+         If it is not, start it with #",
+        open.first()?.line
+    ))
 }
 
 /// Returns how many of the lines between two replies are losses, and how many of those are
 /// timeouts. Lines without evidence are added to `open`.
-fn losses(
-    group: &[Stray],
+fn losses<'a>(
+    group: &'a [Stray],
     by_summary: Option<bool>,
     room: Option<usize>,
     repeated: &BTreeSet<u64>,
-    open: &mut Vec<u64>,
+    open: &mut Vec<&'a Stray>,
 ) -> (u64, u64) {
     let mut lost = group.iter().filter(|it| it.meaning.is_known()).count();
     let errors = group.iter().filter(|it| it.meaning == Meaning::Error).count();
@@ -140,7 +132,7 @@ fn losses(
         let by_time = room.map(|room| lost < room);
         match by_summary.or(by_time).or_else(|| repeated.contains(&words).then_some(true)) {
             Some(is_lost) => lost += usize::from(is_lost),
-            None => open.push(stray.line),
+            None => open.push(stray),
         }
     }
     (lost as u64, (lost - errors) as u64)

@@ -70,14 +70,15 @@ const LANGUAGES: [(&Encoding, &str, &str); 9] = [
 #[test]
 fn a_line_is_a_loss_by_evidence() {
     let mut random = Rng::with_seed(1);
-    let languages = LANGUAGES.into_iter().enumerate();
+    let converted = LANGUAGES.map(|(_, reply, loss)| (UTF_8, reply, loss));
+    let languages = [LANGUAGES, converted].into_iter().flat_map(|all| all.into_iter().enumerate());
     let cases =
         languages.flat_map(|it| ["stamps", "summary", "none"].map(|evidence| (it, evidence)));
     for ((place, (page, reply, loss)), evidence) in cases {
         for lost in [1, random.u64(2..9)] {
             let (count, start, note) = (random.u64(40..60), random.u64(5..20), random.u64(30..38));
             // Ping's count cannot tell two kinds of unknown lines apart.
-            let is_known = place < 7;
+            let is_known = place < 2 || place < 7 && page == UTF_8;
             let has_note = evidence == "stamps" || (evidence == "summary" && is_known);
             let (mut lines, mut second) = (Vec::new(), 0);
             for probe in 0..count {
@@ -104,6 +105,31 @@ fn a_line_is_a_loss_by_evidence() {
             assert_eq!(read(page.encode(&log).0, ""), json!(wanted), "{log}");
         }
     }
+}
+
+#[test]
+fn a_loss_that_is_not_utf_8_and_cannot_be_counted_asks_for_a_conversion() {
+    for (page, reply, loss) in &LANGUAGES[2..7] {
+        let replies = format!("{reply}\r\n").repeat(30);
+        let log = format!("{replies}{loss}\r\n{replies}");
+        let (_, said, _) = run_on(page.encode(&log).0, "whatif in");
+        assert!(said.contains("iconv -f"), "{loss}");
+    }
+}
+
+#[test]
+fn utf_16_without_a_bom_is_named() {
+    let text = "time\n1\n2\n3\n".encode_utf16();
+    let bytes: Vec<u8> = text.flat_map(u16::to_le_bytes).collect();
+    assert!(run_on(bytes, "whatif in").1.contains("iconv -f UTF-16LE"));
+}
+
+#[test]
+fn microseconds_in_a_latin_code_page_stay_microseconds() {
+    let row =
+        |number: u32| format!("{number},{number},{}\n", 900 + 2_400_000 * u32::from(number == 9));
+    let table = format!("seq,sent,rtt (µs)\n{}", (0..30).map(row).collect::<String>());
+    assert_eq!(read(WINDOWS_1252.encode(&table).0, ""), read(&table, ""));
 }
 
 #[test]
