@@ -135,7 +135,8 @@ pub(super) fn advice(it: &Finding) -> String {
             "check what they share: power, switch, uplink, or the status page of the provider"
         }
         (Kind::Flapping, Subject::Host(_), _) => {
-            "check whether it stalls or crashes (journalctl -u phi), then its cable and switch port"
+            "check whether it stalls or crashes (journalctl -u phi), then its cable and switch \
+             port, and whether the other hosts reach it directly"
         }
         (Kind::Cut, Subject::Host(_) | Subject::Link(_), _) => {
             "check routes and firewall rules; if ping works, allow the agents' UDP port"

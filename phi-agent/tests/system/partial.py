@@ -10,7 +10,7 @@ from pathlib import Path
 from failover import LEARN_S
 from majority import holds, link, partition
 from nat import hosts_with_key, masquerade, start, state
-from testbed import Figures, Host, happens, testbed, until
+from testbed import Figures, Host, Testbed, happens, testbed, until
 
 
 def seconds_until(condition: Callable[[], object], limit_s: float) -> float:
@@ -140,6 +140,33 @@ def two_sites_one_hub(program: Path) -> Figures:
     return returns_behind_hub(program, site=2)
 
 
+def reports_of_down(hosts: list[Host]) -> int:
+    histories = [host.ask("GET /v1/history")["events"] for host in hosts]
+    return sum(event["event"] == "down" for events in histories for event in events)
+
+
+def keep_one_link(bed: Testbed) -> None:
+    """Leaves only the link from the fourth host to the fifth between the two sites."""
+    near, far = bed.hosts[:4], bed.hosts[4:]
+    cuts = [(near[:-1], far), (near[-1:], far[1:])]
+    bed.drop(*(link(*way) for one, other in cuts for way in ((one, other), (other, one))))
+
+
+def one_link_between_sites(program: Path) -> Figures:
+    """Sites of four and three hosts keep only the link between their gateways. Then one hangs."""
+    with testbed(program, 7) as bed:
+        time.sleep(5)
+        keep_one_link(bed)
+        time.sleep(15)
+        at_first = reports_of_down(bed.hosts)
+        time.sleep(60)
+        later = reports_of_down(bed.hosts) - at_first
+        *others, victim = bed.hosts
+        victim.signal_all(signal.SIGSTOP)
+        known_s = seconds_until(lambda: all(state(it, victim) == "down" for it in others), 30)
+    return {"downs_at_first": (at_first, math.inf), "downs": (later, 0), "known_s": (known_s, 15)}
+
+
 PARTIAL = (
     half_healed,
     spoke_restarts,
@@ -147,4 +174,5 @@ PARTIAL = (
     spokes_join,
     one_broken_link,
     two_sites_one_hub,
+    one_link_between_sites,
 )

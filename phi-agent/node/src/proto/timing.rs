@@ -183,6 +183,14 @@ pub(crate) const BRIDGE: Permille = Permille(3_000);
 /// How long it is asked again if that first choice has failed.
 pub(crate) const HELPER_MEMORY: Permille = Permille(10_000);
 
+/// How long a route lasts without news. The member's next observer should still find it.
+///
+/// If 10 η: in a tree of 17 members, a new observer reports a healthy member down.
+pub(crate) const ROUTE: Permille = Permille(60_000);
+
+/// Between two requests about one subject that a helper passes on along its route.
+pub(crate) const PASS_ON_SPACING: Permille = Permille(100);
+
 /// A member that needs a vouch so often, and for so long, gets news from its helper.
 pub(crate) const DETOUR: Permille = Permille(2_000);
 

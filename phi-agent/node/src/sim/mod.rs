@@ -32,6 +32,8 @@
 //! - `partitions`: partitions last for up to 90 s, in one direction or both, among 3 to 16 members.
 //!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses, and whole sides stall.
 //!   One run in eight has 24 to 40 members with shrunk limits, which meet the rules for hundreds.
+//! - `graphs`: among 4 to 9 members, all links break for good, except those of a connected graph:
+//!   two sites with up to three links between them, a chain, a ring, a tree or a random mesh.
 //! - `services`: programs, their `phi beat`, hosts and whole zones die, only seem to, or go into
 //!   maintenance. `phi beat` is modelled.
 //! - `embedded`: the default faults, with most members embedded in programs that read events and
@@ -82,6 +84,8 @@
 //!   recent pause; 17 s for an accuser without voters). A violation names the waits of the late
 //!   member and of the slowest observers, in seconds after the death.
 //! - `accuracy`: the majority never declares an undisturbed member down (`calm-for`).
+//! - `connected`: once no fault has begun or ended for `agree-within`, no member reports one down
+//!   that it reaches over two-way links and undisturbed members, however many lie between them.
 //! - `tolerated-pause`: on a healthy network, a pause that is shorter than `tolerate-pause` never
 //!   leads to down, even while other hosts die.
 //! - `suspicion`: on a healthy network, the level of a silent member never falls, and that of an

@@ -390,7 +390,12 @@ impl Truth {
 
     /// Returns true if there was no fault for this long.
     pub(super) fn is_quiet(&self, length: Duration) -> bool {
-        self.faults == 0 && self.has_lasted(self.quiet_since, length)
+        self.faults == 0 && self.is_unchanged(length)
+    }
+
+    /// Returns true if no fault has begun or ended for this long.
+    pub(super) fn is_unchanged(&self, length: Duration) -> bool {
+        self.has_lasted(self.quiet_since, length)
     }
 
     /// Returns true if a host has a process, and nothing but a firewall disturbs that.

@@ -11,6 +11,7 @@
 //! | [`Extension::Offer`] | Query about the receiver, with the tag `records` |
 //! | [`Extension::OfferDeclined`] | the ordinary Report that answers this Query |
 //! | [`Lookup`] | order to forget start 0, which no member has |
+//! | [`Hearsay`] | vouch for start 0, which no member has |
 //! | [`SharedProof`] | notice about id 0, which no member has |
 //! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie |
 //!
@@ -24,6 +25,7 @@ use bincode::{Decode, Encode};
 
 use super::address::AddressNote;
 use super::body;
+use super::bounded::Span;
 use super::message::{Hello, Message, Proof};
 use super::report::Query;
 use super::rumor::{Rumor, Rumors};
@@ -111,6 +113,59 @@ impl Lookup {
             return None;
         };
         Some(if refutation == 0 { Self::Member(id) } else { Self::Tombstones(refutation) })
+    }
+}
+
+/// A vouch that a helper has passed back. It is a sign of life, but no answer for the majority.
+///
+/// The refutation of the vouch has `hops` in its lowest 4 bits, and `start` above them. 0.12.0
+/// drops such a vouch as stale, so it cannot enter the proof there either.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Hearsay {
+    pub(crate) subject: NodeId,
+    /// How long ago a member heard the subject.
+    pub(crate) age: Span,
+    /// How long ago that member sent what the subject has answered.
+    pub(crate) heard: Span,
+    /// How many helpers have passed it back.
+    hops: u32,
+    /// The lower bits of the subject's start.
+    start: u32,
+}
+
+impl Hearsay {
+    /// Each hop makes the ages too short by its delay, so hearsay must not circle forever.
+    const HOPS_MAX: u32 = 15;
+
+    /// Returns what a vouch says, before any helper has passed it back.
+    pub(crate) const fn new(subject: NodeId, of: Incarnation, age: Span, heard: Span) -> Self {
+        Self { subject, age, heard, hops: 0, start: Self::short_start(of) }
+    }
+
+    const fn short_start(process: Incarnation) -> u32 {
+        (process.start % (1 << 28)) as u32
+    }
+
+    pub(crate) const fn is_about(self, process: Incarnation) -> bool {
+        self.start == Self::short_start(process)
+    }
+
+    /// Returns the rumor for the next hop, after it has `waited` here, or `None` after the last.
+    pub(crate) fn passed_back(self, waited: Duration) -> Option<Rumor> {
+        let refutation = self.start << 4 | (self.hops + 1);
+        let older = |age: Span| Span::of(age.get() + waited);
+        (self.hops < Self::HOPS_MAX).then(|| Rumor::Vouch {
+            subject: self.subject,
+            incarnation: Incarnation { start: 0, refutation },
+            age: older(self.age),
+            heard: Some(older(self.heard)),
+        })
+    }
+
+    pub(crate) fn in_rumor(rumor: &Rumor) -> Option<Self> {
+        let Rumor::Vouch { subject, incarnation, age, heard } = *rumor else { return None };
+        let (hops, start) = (incarnation.refutation & 15, incarnation.refutation >> 4);
+        (incarnation.start == 0).then_some(Self { subject, age, heard: heard?, hops, start })
     }
 }
 

@@ -88,11 +88,15 @@ pub enum Safeguard {
     ConfirmedLeave,
     /// A recovery in the last record of an absent agent ends the outage of its service.
     LastRecovery,
+    /// A helper passes a vouch back to the members that have asked it.
+    Hearsay,
+    /// A request for help goes the way by which the last news of its subject has come.
+    Routes,
 }
 
 impl Safeguard {
     /// All safeguards of the membership, with their names.
-    pub const ALL: [(&'static str, Self); 39] = [
+    pub const ALL: [(&'static str, Self); 41] = [
         ("majority", Self::Majority),
         ("refutation", Self::Refutation),
         ("isolation", Self::Isolation),
@@ -132,6 +136,8 @@ impl Safeguard {
         ("repeated-news", Self::RepeatedNews),
         ("confirmed-leave", Self::ConfirmedLeave),
         ("last-recovery", Self::LastRecovery),
+        ("hearsay", Self::Hearsay),
+        ("routes", Self::Routes),
     ];
 
     #[cfg(feature = "sim")]

@@ -120,6 +120,7 @@ pub(crate) fn on_heartbeat(
             let sent = net.cx.time_of(echo.sent);
             if watch.record_answer(sent, echo.held.get(), answered_at(sent, arrived, &net.cx)) {
                 is_heard(members, net);
+                net.routes.remove(id);
                 majority::on_answer(id, sent, members, &net.cx);
             }
             if let Some(proof) = SharedProof::among(&heartbeat.rumors) {
@@ -192,6 +193,7 @@ pub(crate) fn on_ack(
         watch.record_answer(sent, Duration::ZERO, answered_at(sent, arrived, &net.cx));
     }
     is_heard(members, net);
+    net.routes.remove(id);
     majority::on_answer(id, sent, members, &net.cx);
     if let Some(proof) = SharedProof::among(&ack.rumors) {
         majority::on_shared((id, sent), proof, members, &net.cx);
@@ -273,13 +275,24 @@ pub(crate) fn on_relay(
     if is_first || is_due {
         messages::send_probe(subject, members, net);
     }
-    // This node may be on the same side of a cut. So the way around it becomes known to all.
-    if let Some(bridge) =
-        net.bridge(members).filter(|it| is_first && ![asker, subject].contains(it))
-    {
-        messages::send_relay(bridge, subject, members, net);
-    }
+    pass_on(subject, asker, is_first, members, net);
     Ok(())
+}
+
+/// Asks one further helper, because this node may be on the same side of a cut as the `asker`. So
+/// the way around the cut becomes known to all.
+fn pass_on(subject: NodeId, asker: NodeId, is_first: bool, table: &Table, net: &mut Transport) {
+    let is_other = |helper: &NodeId| ![asker, subject].contains(helper);
+    let helper = match net.route(subject, table) {
+        // Hearsay leaves a request open, so a route must also serve those that follow the first.
+        Some(via) => Some(via)
+            .filter(is_other)
+            .filter(|_| net.may(Limit::PassOn, subject, timing::PASS_ON_SPACING)),
+        None => net.bridge(table).filter(is_other).filter(|_| is_first),
+    };
+    if let Some(helper) = helper {
+        messages::send_relay(helper, subject, table, net);
+    }
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 pub(crate) mod accuse;
 pub(crate) mod duties;
 pub(crate) mod hearing;
+pub(crate) mod hearsay;
 pub(crate) mod heartbeat;
 pub(crate) mod isolation;
 pub(crate) mod judge;

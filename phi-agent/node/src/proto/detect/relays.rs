@@ -16,7 +16,14 @@ const ASKERS_MAX: usize = 16;
 /// Members that wait for an answer, by subject.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Relays {
-    by_subject: BTreeMap<NodeId, Vec<(NodeId, Timestamp)>>,
+    by_subject: BTreeMap<NodeId, Vec<Request>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Request {
+    asker: NodeId,
+    until: Timestamp,
+    has_got_hearsay: bool,
 }
 
 impl Relays {
@@ -34,7 +41,7 @@ impl Relays {
         now: Timestamp,
     ) -> Result<bool, DropReason> {
         self.by_subject.retain(|_, askers| {
-            askers.retain(|(_, until)| *until > now);
+            askers.retain(|request| request.until > now);
             !askers.is_empty()
         });
         if self.by_subject.len() >= SUBJECTS_MAX && !self.by_subject.contains_key(&subject) {
@@ -42,18 +49,31 @@ impl Relays {
         }
         let askers = self.by_subject.entry(subject).or_default();
         let is_first = askers.is_empty();
-        askers.retain(|(known, _)| *known != asker);
+        askers.retain(|request| request.asker != asker);
         if askers.len() >= ASKERS_MAX {
             return Err(DropReason::Busy);
         }
-        askers.push((asker, until));
+        askers.push(Request { asker, until, has_got_hearsay: false });
         Ok(is_first)
+    }
+
+    /// Returns the members that wait for `subject`, and have got no hearsay yet. Their requests
+    /// stay open, because a vouch of this node would also count for their majority.
+    pub(crate) fn take_untold(&mut self, subject: NodeId, now: Timestamp) -> Vec<NodeId> {
+        let mut untold = Vec::new();
+        for request in self.by_subject.get_mut(&subject).into_iter().flatten() {
+            if request.until > now && !request.has_got_hearsay {
+                request.has_got_hearsay = true;
+                untold.push(request.asker);
+            }
+        }
+        untold
     }
 
     /// Removes and returns the members that wait for `subject`, which has answered or is forgotten.
     pub(crate) fn take(&mut self, subject: NodeId) -> Vec<NodeId> {
         let askers = self.by_subject.remove(&subject).unwrap_or_default();
-        askers.into_iter().map(|(asker, _)| asker).collect()
+        askers.into_iter().map(|request| request.asker).collect()
     }
 }
 

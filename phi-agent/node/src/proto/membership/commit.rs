@@ -106,6 +106,10 @@ impl Membership {
         net: &mut Transport,
     ) -> bool {
         let Some(change) = self.commit(id, claim, source.is_some(), net) else { return false };
+        let is_refutation = claim.liveness == Liveness::Up && change.is_renewed();
+        if let Some(source) = source.filter(|_| is_refutation) {
+            net.learn_route(id, source);
+        }
         if let Some(member) = self.table.get(id) {
             self.has_news |= broadcast(member, change, source, net);
         }

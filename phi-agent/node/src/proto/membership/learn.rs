@@ -98,7 +98,7 @@ pub(crate) fn learn(
         Finding::Alive | Finding::Down | Finding::Left { .. } | Finding::Away { .. } => {
             on_move(from, presence, members, net);
             let result = claims::on_found(from, id, claim, members, net);
-            challenge_if_missing(from.id, presence, members, net);
+            challenge_if_absent(from.id, presence, members, net);
             // If one source was not enough for its return, a handshake is.
             let is_still_gone =
                 |member: &Member| !member.is_present() && member.state.yields_to(claim);
@@ -110,22 +110,28 @@ pub(crate) fn learn(
     }
 }
 
-/// Has a member refute that it is missing, if `source` lists it as up in the same incarnation. This
-/// node cannot reach it, and no other member takes that state over, so none would tell it.
-fn challenge_if_missing(
+/// Has a member refute that it is missing or down, if `source` lists it as up in the same
+/// incarnation. This node cannot reach it, and no other member would tell it.
+fn challenge_if_absent(
     source: NodeId,
     told: &Presence,
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    let is_missing = |member: &Member| {
-        member.absent() == Some(Absent::Missing) && member.state.incarnation == told.incarnation
+    let is_contradicted = |known: &&Member| {
+        told.finding == Finding::Alive && known.state.incarnation == told.incarnation
     };
-    if told.finding != Finding::Alive || !members.get(told.id).is_some_and(is_missing) {
-        return;
+    let Some(known) = members.get(told.id).filter(is_contradicted) else { return };
+    let is_missing = known.absent() == Some(Absent::Missing);
+    // Others learn a verdict from this node's table, but a bridge may never read that.
+    let is_news_to_bridge = known.state.liveness == Liveness::Down
+        && net.cx.has(Safeguard::Hearsay)
+        && net.bridge(members) == Some(source);
+    if is_missing {
+        members.sources.confirm(told, source, net.cx.now); // so that the source is asked again
     }
-    members.sources.confirm(told, source, net.cx.now); // so that the source is asked again
-    if net.may(Limit::Later, told.id, timing::NOTICE_SPACING) {
+    let is_needed = is_missing || is_news_to_bridge;
+    if is_needed && net.may(Limit::Later, told.id, timing::NOTICE_SPACING) {
         let notice = Rumor::Notice { id: told.id, incarnation: told.incarnation };
         messages::send_rumor(source, notice, members, net);
     }

@@ -89,22 +89,22 @@ impl Node {
             (None, _) => Err(DropReason::Unproven),
             (Some(from), Message::Heartbeat(it)) => {
                 hearing::on_heartbeat(from, &it, members, net)?;
-                rumors::on_rumors(from, &it.rumors, members, net)
+                rumors::on_rumors(from, &it.rumors, relays, members, net)
             }
             (Some(from), Message::Gossip(it)) => {
                 hearing::hear(from, it.incarnation, true, members, net)?;
-                rumors::on_rumors(from, &it.rumors, members, net)
+                rumors::on_rumors(from, &it.rumors, relays, members, net)
             }
             (Some(from), Message::Probe(it)) if !net.cx.me.is_running() => {
                 hearing::on_probe(from, &it, members, net)
             }
             (Some(from), Message::Probe(it)) => {
                 hearing::on_probe(from, &it, members, net)?;
-                rumors::on_rumors(from, &it.rumors, members, net)
+                rumors::on_rumors(from, &it.rumors, relays, members, net)
             }
             (Some(from), Message::Ack(it)) => {
                 hearing::on_ack(from, &it, relays, members, net)?;
-                rumors::on_rumors(from, &it.rumors, members, net)
+                rumors::on_rumors(from, &it.rumors, relays, members, net)
             }
             (Some(from), Message::Relay(it)) => hearing::on_relay(from, it, relays, members, net),
             (Some(from), Message::Pull(it)) => {

@@ -1,13 +1,13 @@
 //! Passes each rumor to the layer that it concerns.
 
-use crate::proto::detect::accuse;
+use crate::proto::detect::{Relays, accuse, hearsay};
 use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, claims, forget, learn, lookup};
 use crate::proto::send::Transport;
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
-use crate::wire::extension::{Lookup, SharedProof};
+use crate::wire::extension::{Hearsay, Lookup, SharedProof};
 use crate::wire::{Rumor, Rumors};
 
 /// Handles all rumors of a message. One that is dropped does not stop the others.
@@ -18,6 +18,7 @@ use crate::wire::{Rumor, Rumors};
 pub(crate) fn on_rumors(
     from: Sender,
     rumors: &Rumors,
+    relays: &mut Relays,
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
@@ -27,7 +28,7 @@ pub(crate) fn on_rumors(
         match Lookup::in_rumor(rumor) {
             Some(lookup) => lookups.push(lookup),
             None if SharedProof::in_rumor(rumor).is_some() => {} // it was read with its answer
-            None => result = on_rumor(from, rumor, members, net).and(result),
+            None => result = on_rumor(from, rumor, relays, members, net).and(result),
         }
     }
     lookup::on_lookups(from.id, &lookups, members, net);
@@ -37,6 +38,7 @@ pub(crate) fn on_rumors(
 fn on_rumor(
     from: Sender,
     rumor: &Rumor,
+    relays: &mut Relays,
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
@@ -54,7 +56,15 @@ fn on_rumor(
             accuse::on_retraction(from, (*subject, *round), members, net)
         }
         Rumor::Vouch { subject, incarnation, age, heard } => {
-            accuse::on_vouch(from, (*subject, *incarnation), (*age, *heard), members, net)
+            if let Some(news) = Hearsay::in_rumor(rumor) {
+                return hearsay::on_hearsay(from, news, relays, members, net);
+            }
+            accuse::on_vouch(from, (*subject, *incarnation), (*age, *heard), members, net)?;
+            if let Some(heard) = heard {
+                let news = Hearsay::new(*subject, *incarnation, *age, *heard);
+                hearsay::pass_back(from, news, relays, members, net);
+            }
+            Ok(())
         }
         Rumor::Notice { id, incarnation } => {
             claims::on_verdict(from, (*id, *incarnation), Urgency::Old, members, net)

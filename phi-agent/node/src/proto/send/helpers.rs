@@ -5,7 +5,7 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::table::{Member, Table};
 
-/// The helpers that a caller wants in addition to the bridge.
+/// The helpers that a caller wants in addition to the bridge, and the route to the subject.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Help {
     /// So many observers of the subject, …
@@ -49,7 +49,8 @@ pub(crate) fn choose(
     // and then, because a new member needs the word of two hubs.
     let remembered = net.detours.helpers(net.cx.me.interval(), net.cx.now);
     let hub = bridge.or_else(|| net.detours.likely_hub(table, net.cx.now));
-    for id in hub.into_iter().chain(remembered.filter(|_| help.is_retry)) {
+    let route = net.route(subject, table);
+    for id in hub.into_iter().chain(route).chain(remembered.filter(|_| help.is_retry)) {
         if is_other(id) && !chosen.contains(&id) && table.is_present(id) {
             chosen.push(id);
         }

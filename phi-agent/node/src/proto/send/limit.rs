@@ -35,4 +35,6 @@ pub(crate) enum Limit {
     AddressTest,
     /// Probe it for other members.
     Relay,
+    /// Pass a request about it on along its route.
+    PassOn,
 }

@@ -18,6 +18,7 @@ mod pulls;
 pub(crate) mod records;
 mod refusals;
 pub(crate) mod repair;
+mod routes;
 pub(crate) mod storm;
 pub(crate) mod sync;
 mod transfers;

@@ -15,6 +15,7 @@ use super::keys::UnknownKeys;
 use super::limit::Limit;
 use super::pulls::Pulls;
 use super::refusals::Refusals;
+use super::routes::Routes;
 use super::transfers::Transfers;
 use crate::ident::{KeyId, NodeId, SessionId};
 use crate::proto::config::Safeguard;
@@ -37,6 +38,7 @@ pub(crate) struct Transport {
     /// … and which keys it lacks.
     pub(crate) unknown_keys: UnknownKeys,
     pub(crate) detours: Detours,
+    pub(crate) routes: Routes,
     /// The members at whose address another process has just shown up.
     pub(crate) successors: Deadlines<NodeId>,
     /// The down member that was last asked whether it is back. Each node begins after its own id.
@@ -66,6 +68,7 @@ impl Transport {
             refusals: Refusals::default(),
             unknown_keys: UnknownKeys::default(),
             detours: Detours::default(),
+            routes: Routes::default(),
             successors: Deadlines::default(),
             gossip: Broadcasts::default(),
             contacts: Contacts::default(),
@@ -156,6 +159,21 @@ impl Transport {
     pub(crate) fn bridge(&self, table: &Table) -> Option<NodeId> {
         let bridge = self.detours.bridge(table, self.cx.me.interval(), self.cx.now);
         bridge.filter(|_| self.cx.has(Safeguard::RandomHelpers))
+    }
+
+    /// Records that `via` has brought news of `subject`.
+    pub(crate) fn learn_route(&mut self, subject: NodeId, via: NodeId) {
+        if via == subject {
+            self.routes.remove(subject);
+        } else if self.cx.has(Safeguard::Routes) {
+            self.routes.on_news(subject, via, self.cx.me.interval(), self.cx.now);
+        }
+    }
+
+    /// Returns the next member on the way to `subject`, if others have lately brought news of it.
+    pub(crate) fn route(&self, subject: NodeId, table: &Table) -> Option<NodeId> {
+        let via = self.routes.next_hop(subject, self.cx.me.interval(), self.cx.now);
+        via.filter(|via| table.is_present(*via))
     }
 
     /// Returns when a request that is sent now counts as lost.

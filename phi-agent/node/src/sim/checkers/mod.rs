@@ -10,6 +10,7 @@ mod agreement;
 mod completeness;
 mod confirmation;
 mod confirmed_plans;
+mod connected;
 mod deploys;
 mod false_failure;
 mod incarnation;
@@ -77,6 +78,7 @@ impl Checkers {
         let all: Vec<(&'static str, Box<dyn Checker>)> = vec![
             ("completeness", Box::new(completeness)),
             ("accuracy", Box::new(accuracy::Accuracy::new(bounds.calm_for))),
+            ("connected", Box::new(connected::Connected::new(bounds.agree_within))),
             ("tolerated-pause", Box::new(pauses)),
             ("suspicion", Box::new(levels)),
             ("resurrection", Box::new(resurrection::Resurrection)),

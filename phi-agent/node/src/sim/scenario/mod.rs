@@ -1,6 +1,7 @@
 //! A scenario: the members, the network, the length of the run, and the faults.
 
 mod deploys;
+mod graphs;
 mod handover;
 mod mixed;
 mod named;
@@ -111,6 +112,8 @@ pub(super) enum Draw {
     /// What those with shrunk limits become. They have no programs, which would make them slow.
     #[serde(skip)]
     LargePartitions,
+    /// Only the links of a fixed graph work.
+    Graphs,
     /// All hosts run programs, which fail by themselves, with their host, or only seem to.
     Services,
     /// Operators follow the guides. The only fault comes when they are done.
@@ -276,10 +279,14 @@ impl Scenario {
     }
 
     fn with_drawn_size(&self, seed: u64) -> Cow<'_, Self> {
+        let mut rng = SimRng::new(seed, 6);
+        if matches!(self.faults, Faults::Random(Draw::Graphs)) {
+            let nodes = graphs::draw_size(self.nodes, &mut rng);
+            return Cow::Owned(Self { nodes, ..self.clone() });
+        }
         if !matches!(self.faults, Faults::Random(Draw::Partitions)) {
             return Cow::Borrowed(self);
         }
-        let mut rng = SimRng::new(seed, 6);
         let nodes = partitions::draw_size(self.nodes, &mut rng);
         let draw = if rng.chance(0.5) { Draw::PartialPartitions } else { Draw::Partitions };
         Cow::Owned(match partitions::draw_shrunk_size(self.nodes, &mut rng) {
@@ -434,6 +441,7 @@ impl Scenario {
             Faults::Random(Draw::Partitions) => partitions(0.0),
             Faults::Random(Draw::LargePartitions) => partitions(0.25),
             Faults::Random(Draw::PartialPartitions) => partitions(0.8),
+            Faults::Random(Draw::Graphs) => graphs::draw(nodes, &mut rng),
             Faults::Random(Draw::Services) => outages::draw(nodes, duration, &mut rng),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing | Draw::Jobs) => {
                 Vec::new()

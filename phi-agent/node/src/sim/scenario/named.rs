@@ -31,6 +31,7 @@ shipped!(
     "copied-identity",
     "deploys",
     "embedded",
+    "graphs",
     "handover",
     "jobs",
     "key-rotation",

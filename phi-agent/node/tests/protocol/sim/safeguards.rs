@@ -58,6 +58,8 @@ cases! {
     relayed_answers: keeps_quiet("majority", RING),
     verified_addresses: keeps_quiet("majority", LATE_SWITCH),
     helper_pulls: keeps_quiet("majority", SPOKES_JOIN),
+    hearsay: prevents_finding_in("graphs", "connected", 20),
+    routes: prevents_finding_in("graphs", "connected", 20),
 }
 
 /// Scenario files have no services. So the first of these is tested in
@@ -281,12 +283,12 @@ fn keeps_quiet(safeguard: &str, checker: &str, text: &str) {
 }
 
 fn prevents_finding(safeguard: &str, checker: &str, seeds: u64) {
-    prevents_finding_in("services", safeguard, checker, seeds);
+    prevents_finding_in(safeguard, "services", checker, seeds);
 }
 
 /// Finds the first seed in which `checker` fires without the safeguard. With all safeguards, no
 /// checker may fire in that seed.
-fn prevents_finding_in(scenario: &str, safeguard: &str, checker: &str, seeds: u64) {
+fn prevents_finding_in(safeguard: &str, scenario: &str, checker: &str, seeds: u64) {
     let with = Scenario::named(scenario).expect("shipped");
     let without = with.clone().without(safeguard).expect("a safeguard");
     let fires = |seed: &u64| run(&without, *seed).findings.iter().any(|it| it.checker == checker);
@@ -295,7 +297,7 @@ fn prevents_finding_in(scenario: &str, safeguard: &str, checker: &str, seeds: u6
 }
 
 fn prevents_two_majorities(safeguard: &str) {
-    prevents_finding_in("partitions", safeguard, "split-brain", 200);
+    prevents_finding_in(safeguard, "partitions", "split-brain", 200);
 }
 
 /// The two would lose their majority anyway when its lease ends, but go on listing all as up.
@@ -308,7 +310,7 @@ fn reports_deaf_members(safeguard: &str) {
 }
 
 fn keeps_long_lives_right(safeguard: &str, checker: &str) {
-    prevents_finding_in("long-life", safeguard, checker, 40);
+    prevents_finding_in(safeguard, "long-life", checker, 40);
 }
 
 /// After most announced reboots, some service needs longer than its agent.

@@ -1,5 +1,7 @@
 //! Goal: hard cases lead to the right verdicts, and to at most one majority.
 
+use std::collections::BTreeSet;
+
 use phi_node::internal::sim::{Change, Moment, Outcome, Scenario, State, run, run_with_story};
 
 use super::sweep;
@@ -24,6 +26,52 @@ fn a_one_way_partition_leaves_one_majority() {
         fault = [{ at = '15s', fault = 'cut', from = '3..5', to = '0..3' }]";
     for (outcome, _) in runs(text, 30, 0) {
         assert!(outcome.in_force_s["split-brain"] >= 30.0, "{:?}", outcome.in_force_s);
+    }
+}
+
+/// Two sites of four and three, whose only link is that between n3 and n4. `fault` hits them later.
+fn one_link(fault: &str) -> String {
+    format!(
+        "nodes = 7\nduration = '80s'\nfault = [
+            {{ at = '15s', fault = 'cut', from = '0..3', to = '4..7' }},
+            {{ at = '15s', fault = 'cut', from = '4..7', to = '0..3' }},
+            {{ at = '15s', fault = 'cut', from = [3], to = [5, 6] }},
+            {{ at = '15s', fault = 'cut', from = [5, 6], to = [3] }},
+            {fault}
+        ]"
+    )
+}
+
+#[test]
+fn two_sites_with_one_link_come_to_rest() {
+    for (outcome, changes) in runs(&one_link(""), 30, 45) {
+        assert!(outcome.in_force_s["connected"] >= 30.0, "{:?}", outcome.in_force_s);
+        assert_eq!(changes, []);
+    }
+}
+
+#[test]
+fn both_sites_report_a_dead_or_deaf_host_behind_their_one_link_and_no_other() {
+    for (fault, host) in [("host-death", 0), ("host-death", 6), ("deaf", 0), ("deaf", 6)] {
+        let fault = format!("{{ at = '45s', fault = '{fault}', nodes = [{host}] }}");
+        for (_, mut downs) in runs(&one_link(&fault), 10, 45) {
+            downs.retain(|it| it.state == State::Down && it.observer != host);
+            assert!(downs.iter().all(|it| it.subject == host), "{fault}: {downs:?}");
+            let in_time = downs.iter().filter(|it| it.at.as_nanos() <= 60_000_000_000);
+            let observers: BTreeSet<_> = in_time.map(|it| it.observer).collect();
+            assert_eq!(observers.len(), 6, "{fault}: {downs:?}");
+        }
+    }
+}
+
+/// Method: the checkers of completeness and of the majority judge the sites.
+#[test]
+fn hearsay_keeps_no_site_up_once_the_last_link_is_gone() {
+    let fault = "{ at = '45s', fault = 'partition', nodes = '0..4' }";
+    for (_, changes) in runs(&one_link(fault), 30, 45) {
+        let downs = changes.iter().filter(|it| it.state == State::Down);
+        let pairs: BTreeSet<_> = downs.map(|it| (it.observer, it.subject)).collect();
+        assert_eq!(pairs.len(), 2 * 4 * 3, "{pairs:?}");
     }
 }
 

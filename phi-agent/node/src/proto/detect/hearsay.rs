@@ -1,0 +1,115 @@
+//! Vouches that travel back over several helpers.
+//!
+//! ```text
+//!  observer ── relay ──▶ helper ── relay ──▶ helper ── probe ──▶ subject
+//!           ◀─ hearsay ─        ◀─ vouch ──         ◀─ ack ───
+//! ```
+//!
+//! The last helper may have no link to the observer. Hearsay ends a suspicion as a vouch does, but
+//! the majority never learns of it: its proof needs a bound on the age, which each hop loosens.
+
+use super::accuse;
+use super::relays::Relays;
+use crate::proto::config::Safeguard;
+use crate::proto::context::Timer;
+use crate::proto::membership::{Membership, verify};
+use crate::proto::send::{Transport, messages};
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Sender, Table};
+use crate::wire::extension::Hearsay;
+
+pub(crate) fn on_hearsay(
+    from: Sender,
+    news: Hearsay,
+    relays: &mut Relays,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let Hearsay { subject, age, heard, .. } = news;
+    if !members.is_present(from.id) {
+        return Err(DropReason::Gone);
+    }
+    let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
+    if !news.is_about(member.state.incarnation) || subject == from.id {
+        return Err(DropReason::Stale);
+    }
+    let (life, heard) = (from.arrived - age.get(), from.arrived - heard.get());
+    verify::on_answer(&mut member, heard, &mut net.cx);
+    // News needs a way across the broken links too. But a helper that vouches itself is worth more.
+    if net.bridge(members).is_none() {
+        net.detours.on_vouch(from.id, net.cx.now);
+    }
+    if let Some(watch) = members.watch_mut(subject) {
+        watch.record_vouch(life, Some(heard));
+        accuse::retract_if_answered(subject, members, net);
+        net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
+    }
+    pass_back(from, news, relays, members, net);
+    Ok(())
+}
+
+/// Tells the members that have asked this node about the subject of a vouch.
+pub(crate) fn pass_back(
+    from: Sender,
+    news: Hearsay,
+    relays: &mut Relays,
+    table: &Table,
+    net: &mut Transport,
+) {
+    net.learn_route(news.subject, from.id);
+    if !net.cx.has(Safeguard::Hearsay) {
+        return;
+    }
+    let Some(rumor) = news.passed_back(net.cx.since(from.arrived)) else { return };
+    let askers = relays.take_untold(news.subject, net.cx.now);
+    for asker in askers.into_iter().filter(|asker| *asker != from.id) {
+        net.detours.on_helped(asker, net.cx.me.interval(), net.cx.now);
+        messages::send_rumor(asker, rumor.clone(), table, net);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::ident::Incarnation;
+    use crate::proto::fixture::{FIRST, NOW, drain, from, id, layers};
+    use crate::wire::Span;
+
+    fn about(process: Incarnation) -> Hearsay {
+        let age = Span::of(Duration::from_millis(1));
+        Hearsay::new(id(3), process, age, age)
+    }
+
+    #[test]
+    fn each_request_gets_hearsay_once_and_stays_open() {
+        let (mut members, mut net) = layers(4);
+        let mut relays = Relays::default();
+        for asker in [1, 2] {
+            relays.add(id(3), id(asker), NOW + Duration::from_secs(1), NOW).unwrap();
+        }
+        drain(&mut net);
+        for (helper, told) in [(2, 1), (4, 0)] {
+            on_hearsay(from(helper), about(FIRST), &mut relays, &mut members, &mut net).unwrap();
+            assert_eq!(drain(&mut net).0.len(), told);
+        }
+        assert_eq!(relays.take(id(3)), [id(1), id(2)]);
+    }
+
+    #[test]
+    fn hearsay_about_another_process_is_dropped() {
+        let (mut members, mut net) = layers(4);
+        let news = about(Incarnation::of_start(FIRST.start + 1));
+        let result = on_hearsay(from(1), news, &mut Relays::default(), &mut members, &mut net);
+        assert_eq!(result, Err(DropReason::Stale));
+    }
+
+    #[test]
+    fn hearsay_ages_on_its_way_and_does_not_circle_forever() {
+        let next = |news: &Hearsay| Hearsay::in_rumor(&news.passed_back(Duration::from_secs(1))?);
+        let last = std::iter::successors(Some(about(FIRST)), next).take(99).last().unwrap();
+        assert_eq!(last.age.get(), Duration::from_millis(15_001));
+        assert!(last.is_about(FIRST));
+    }
+}
