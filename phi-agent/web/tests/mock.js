@@ -10,6 +10,7 @@ export async function mock(t) {
   const read = async (path) =>
     json((await once(get({ socketPath: real.socket, path }), "response"))[0]);
   const [own, list, past] = await Promise.all(["/v1/self", "/v1/members", "/v1/history"].map(read));
+  const services = await read("/v1/services");
   const members = Array.from({ length: 1000 }, (_, n) => ({
     ...list.members[0],
     name: `host-${n}`,
@@ -48,6 +49,7 @@ export async function mock(t) {
     }
     if (path === "/v1/service-events") return response.write('{"event":"keep-alive"}\n');
     if (path === "/v1/findings") return response.end(JSON.stringify({ seq, findings, events: [] }));
+    if (path === "/v1/services") return response.end(JSON.stringify(services));
     if (path === "/v1/links") return response.end(JSON.stringify({ matrices: [matrix()] }));
     const document =
       { "/v1/self": own, "/v1/members": { ...list, members }, "/v1/history": { ...past, events } }[

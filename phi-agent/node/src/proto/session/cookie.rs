@@ -104,7 +104,7 @@ mod tests {
         let secret = CookieSecret::new([3; 32]);
         let (addr, session) = (SocketAddr::from(([10, 0, 0, 1], 7)), SessionId::from_bits(9));
         let now = Timestamp::from_nanos(90_000_000_000);
-        let cookie = secret.challenge(addr, session, now);
+        let cookie = extension::offering_proofs(secret.challenge(addr, session, now));
         let later = |s| now + Duration::from_secs(s);
         assert!(secret.accepts(cookie, addr, session, now));
         assert!(secret.accepts(cookie, addr, session, later(60)));

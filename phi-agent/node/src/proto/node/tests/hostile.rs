@@ -646,8 +646,10 @@ fn accusations_and_retractions_are_not_passed_on() {
         idle.transmissions.clear();
         idle.run(SECOND);
         // Nodes with records also probe links at random, whether or not anybody lies.
-        let headers = idle.transmissions.iter().filter_map(|it| Header::parse(&it.2).ok());
-        let link_probes = headers.filter(|it| matches!(it.kind, Kind::Probe | Kind::Ack)).count();
+        // Such a probe and its answer may be records, which count as pages.
+        let headers = idle.transmissions.iter().filter_map(|it| Header::parse_any(&it.2).ok());
+        let is_link_probe = |it: &Header| matches!(it.kind, Kind::Probe | Kind::Ack | Kind::Page);
+        let link_probes = headers.filter(is_link_probe).count();
         let sent = net.transmissions.len() - link_probes;
         // In this second, ten idle members send 50 heartbeats, one to each of five neighbours.
         // Node 1 also vouches every 0.2 s, to the accuser and the voters.
