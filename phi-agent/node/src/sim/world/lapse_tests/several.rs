@@ -6,12 +6,21 @@ use super::PHASE_S;
 use super::trial::{History, seeds};
 use crate::sim::history::State;
 
-/// Asserts that the hosts below `minority` give up as soon as agents without the rule do.
+/// Returns how much later the hosts below `minority` give up than agents without the rule do.
 #[track_caller]
-fn assert_gives_up_as_soon(history: &History, minority: usize) {
+fn delay_of(history: &History, minority: usize) -> f64 {
     let runs = [history.run(), history.run_without_rule()];
     let [with, without] = runs.map(|mut run| run.time_until_outvoted(0..minority));
-    assert!(with <= without + 0.25, "seed {}: {with} s instead of {without} s", history.seed);
+    assert!(with <= without + PHASE_S, "seed {}: {with} s instead of {without} s", history.seed);
+    with - without
+}
+
+/// In a split, two runs that differ in one probe draw different helpers, and either can be the
+/// faster one. So single delays are chance, but they must not add up.
+#[track_caller]
+fn assert_give_up_as_soon(delays: &[f64]) {
+    let mean = delays.iter().sum::<f64>() / delays.len() as f64;
+    assert!(mean <= 0.1, "{delays:?}");
 }
 
 /// Returns the keys of a split. With odd seeds, only the larger side does not hear the other.
@@ -85,6 +94,7 @@ fn long_hosts_with_lapses_that_die_together_get_the_longer_wait_only_if_they_are
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_minority_loses_its_majority_as_soon_as_without_lapses() {
+    let mut delays = Vec::new();
     for seed in seeds(16) {
         let mut history = History::new(seed, if seed % 4 < 2 { 4..9 } else { 9..31 });
         let minority = 2 + history.rng.below(history.nodes / 2 - 1);
@@ -92,21 +102,24 @@ fn long_a_minority_loses_its_majority_as_soon_as_without_lapses() {
         history.teach(taught.clone());
         assert_eq!(history.run().learnt(), taught.collect(), "seed {seed}");
         history.lasting(&split(&history, minority));
-        assert_gives_up_as_soon(&history, minority);
+        delays.push(delay_of(&history, minority));
     }
+    assert_give_up_as_soon(&delays);
 }
 
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_minority_gives_up_as_soon_if_all_other_hosts_have_had_lapses() {
+    let mut delays = Vec::new();
     for seed in seeds(16) {
         let mut history = History::new(seed, if seed % 4 < 2 { 4..10 } else { 10..21 });
         let minority = 2 + history.rng.below(history.nodes / 2 - 1);
         history.teach(minority..history.nodes);
         assert_eq!(history.run().learnt(), (minority..history.nodes).collect(), "seed {seed}");
         history.lasting(&split(&history, minority));
-        assert_gives_up_as_soon(&history, minority);
+        delays.push(delay_of(&history, minority));
     }
+    assert_give_up_as_soon(&delays);
 }
 
 /// Method: so many hosts are dead that the majority can spare one more. Then two others die.
@@ -120,7 +133,8 @@ fn long_a_majority_with_little_to_spare_ends_as_soon_as_without_lapses() {
         history.lasting(&format!("fault = 'host-death', nodes = '{}..{nodes}'", minority + 2));
         history.now += history.draw(20.0..25.0);
         history.lasting(&format!("fault = 'host-death', nodes = '{minority}..{}'", minority + 2));
-        assert_gives_up_as_soon(&history, minority);
+        let delay = delay_of(&history, minority);
+        assert!(delay <= 0.25, "seed {seed}: {delay} s later");
     }
 }
 
