@@ -31,7 +31,11 @@ export async function mock(t) {
     findings.push({ ...place, ...times, what: "see the links", advice: "look", ...fields });
   }
   function matrix() {
-    const groups = Array.from({ length: 25 }, (_, n) => ({ value: `r${n + 1}`, members: 40 }));
+    const groups = Array.from({ length: 25 }, (_, n) => ({
+      value: `r${n + 1}`,
+      members: 40,
+      unheard: 0,
+    }));
     const isSplit = findings.some((it) => it.kind === "cut");
     const cell = (from, to) => {
       const cut = isSplit && from + to === 1 ? 6 : 0;
