@@ -19,7 +19,7 @@ fn delay_of(history: &History, minority: usize) -> f64 {
 /// faster one. So single delays are chance, but they must not add up.
 #[track_caller]
 fn assert_give_up_as_soon(delays: &[f64]) {
-    let mean = delays.iter().sum::<f64>() / delays.len() as f64;
+    let mean = delays.iter().sum::<f64>() / f64::from(u32::try_from(delays.len()).unwrap());
     assert!(mean <= 0.1, "{delays:?}");
 }
 
