@@ -132,7 +132,7 @@ impl State {
     /// incarnation, a claim must be worse. The only exception is a sign of life of a suspect. So a
     /// member that is away, is down or has left needs a higher incarnation to come back.
     ///
-    /// Source: \[SWIM02\] section 4.2. Announcement is added as the last word.
+    /// Source: \[SWIM02\] section 4.2. Leaving is added as the last word.
     #[must_use]
     pub const fn yields_to(self, claim: Self) -> bool {
         let (held, new) = (self.incarnation, claim.incarnation);

@@ -51,7 +51,7 @@ pub enum DropReason {
     /// No room in the table of members.
     TableFull,
     /// This node is leaving.
-    Announcement,
+    Leaving,
     /// About an unknown member.
     Unknown,
     /// From a member that is down, about others.
@@ -84,7 +84,7 @@ impl DropReason {
         Self::Late,
         Self::SameIdentity,
         Self::TableFull,
-        Self::Announcement,
+        Self::Leaving,
         Self::Unknown,
         Self::Gone,
         Self::Overtaken,

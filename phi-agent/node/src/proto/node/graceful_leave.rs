@@ -285,7 +285,7 @@ impl Node {
         }
     }
 
-    /// Handles a message "port unreachable" from `to`, if this node is announcement.
+    /// Handles a message "port unreachable" from `to`, if this node is leaving.
     pub(super) fn note_refusal_of_leave(&mut self, to: SocketAddr, quoted: &[u8]) {
         let Self { graceful_leave: Some(leave), members, net, .. } = self else { return };
         if net.cx.me.config().detection.trusts_refusals() {

@@ -81,7 +81,7 @@ pub(crate) fn open(
     let may_meet = net.cx.me.is_running() || is_searching;
     // A member that cannot open the leave message says so, and must get it again under another key.
     if is_handshake && header.kind != Kind::Refused && !may_meet {
-        return Err(DropReason::Announcement);
+        return Err(DropReason::Leaving);
     }
     sessions.keys_may_differ |= header.key != net.cx.outbox.sealer().ring().sealing();
     let member = sender(addr, &envelope, members);
@@ -109,7 +109,7 @@ pub(crate) fn open(
         // process has taken a later start.
         let is_outdated = refused.reason == Refusal::OldIncarnation && is_searching;
         if refused.reason != Refusal::UnknownKey && !is_outdated {
-            return Err(DropReason::Announcement);
+            return Err(DropReason::Leaving);
         }
     }
     Ok(Opened { from, member: member.map(|id| Sender { id, arrived }), message })
