@@ -160,3 +160,18 @@ impl Stats {
         *self.dropped.entry(reason).or_default() += 1;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Goal: dashboards and alerts select these labels, so the rename of a variant must not move one.
+    #[test]
+    fn the_reasons_keep_their_published_names() {
+        let names: Vec<String> = DropReason::ALL.iter().map(ToString::to_string).collect();
+        let published = "short oversize version kind unknown-key unopened replayed body \
+            own-session unproven foreign-session unsolicited proof foreign-cluster stale duplicate \
+            late same-identity table-full leaving unknown gone overtaken busy";
+        assert_eq!(names.join(" "), published);
+    }
+}
