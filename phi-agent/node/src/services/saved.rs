@@ -258,13 +258,12 @@ impl Calendar {
     }
 
     pub(super) fn unix_ms(self, at: Timestamp) -> u64 {
-        self.advanced_to(at).unix.as_millis().try_into().unwrap_or(u64::MAX)
+        millis(self.advanced_to(at).unix)
     }
 
     /// The same for a time that may be past, where [`unix_ms`](Self::unix_ms) gives the present.
     pub(super) fn past_unix_ms(self, at: Timestamp) -> u64 {
-        let unix = self.unix.saturating_sub(self.now - at);
-        unix.as_millis().try_into().unwrap_or(u64::MAX)
+        millis(self.unix.saturating_sub(self.now - at))
     }
 
     /// Returns a saved time, but none before now or after `longest`: the clock may have been set.
@@ -272,4 +271,9 @@ impl Calendar {
         let left = Duration::from_millis(unix_ms).saturating_sub(self.unix);
         self.now + left.min(longest)
     }
+}
+
+/// Returns a time in the unit of the stored files.
+pub(super) fn millis(time: Duration) -> u64 {
+    time.as_millis().try_into().unwrap_or(u64::MAX)
 }

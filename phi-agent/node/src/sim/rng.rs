@@ -28,6 +28,12 @@ impl SimRng {
         usize::try_from(self.bits() % end.max(1)).unwrap_or(0)
     }
 
+    /// Returns a number from `least` to `most`, or `most` if that is smaller.
+    pub(super) fn up_to(&mut self, least: usize, most: usize) -> usize {
+        let least = least.min(most);
+        least + self.below(most - least + 1)
+    }
+
     /// Returns a number from 0 to below 1, in steps of 2⁻⁵³.
     #[expect(clippy::cast_precision_loss, reason = "53 bits fit")]
     pub(super) fn unit(&mut self) -> f64 {

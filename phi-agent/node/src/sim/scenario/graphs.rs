@@ -20,8 +20,7 @@ type Link = (usize, usize);
 
 /// Draws the number of members, up to `most`.
 pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
-    let least = MEMBERS_MIN.min(most);
-    least + rng.below(most - least + 1)
+    rng.up_to(MEMBERS_MIN, most)
 }
 
 /// Draws a graph, and returns the cuts of all other links. They last until the end.

@@ -48,8 +48,7 @@ const STALLING_SIDE: f64 = 0.2;
 /// Draws the number of members, up to `most`.
 pub(super) fn draw_size(most: usize, rng: &mut SimRng) -> usize {
     let most = if rng.chance(0.5) { most.min(SMALL) } else { most };
-    let least = MEMBERS_MIN.min(most);
-    least + rng.below(most - least + 1)
+    rng.up_to(MEMBERS_MIN, most)
 }
 
 /// Draws whether a run has shrunk limits, and then its number of members in place of the above.

@@ -74,7 +74,9 @@ pub(in crate::sim) fn run(
 impl Site {
     fn new(scenario: &Scenario, seed: u64, with_story: bool) -> Self {
         let mut world = World::for_script(scenario, seed, with_story);
-        (0..scenario.nodes).for_each(|host| world.start(HostId::new(host)));
+        for host in 0..scenario.nodes {
+            world.start(HostId::new(host));
+        }
         let now = world.now;
         let rng = SimRng::new(seed, 1);
         let mut site =
@@ -115,7 +117,9 @@ impl Site {
         let back_within = self.rng.between(SECOND, 3 * TIME_MAX);
         if is_announced {
             let ends = self.world.now + back_within;
-            self.jobs.iter_mut().for_each(|job| job.ledger.on_announced_reboot(ends));
+            for job in &mut self.jobs {
+                job.ledger.on_announced_reboot(ends);
+            }
             self.stop(Leave::Maintenance(back_within));
         } else {
             self.stop(Leave::Restart(back_within));
@@ -151,7 +155,9 @@ impl Site {
 
     fn switch_off(&mut self) {
         self.kill(Phase::Dead, "host-death");
-        self.jobs.iter_mut().for_each(|job| job.cron.kill_runs());
+        for job in &mut self.jobs {
+            job.cron.kill_runs();
+        }
         self.pass_up_to(TIME_MAX);
         self.start();
     }
@@ -178,7 +184,9 @@ impl Site {
         self.edit_settings();
         self.world.start(HOST);
         self.started = self.world.now;
-        self.jobs.iter_mut().for_each(|job| job.ledger.on_start(self.started));
+        for job in &mut self.jobs {
+            job.ledger.on_start(self.started);
+        }
         self.pass(MOMENT[0]);
     }
 
@@ -304,7 +312,9 @@ impl Script for Site {
             self.run_jobs();
         }
         if let Some(age) = self.agent_age() {
-            self.jobs.iter_mut().for_each(|job| job.ledger.on_agent_running(age, self.world.now));
+            for job in &mut self.jobs {
+                job.ledger.on_agent_running(age, self.world.now);
+            }
         }
         if self.violation.is_none() {
             let at = self.world.elapsed();

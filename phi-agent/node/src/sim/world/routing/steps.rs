@@ -111,9 +111,7 @@ impl Site {
         });
         match step {
             Step::StopAgent => {
-                let back_within = Some(AWAY_ON_STOP);
-                let leave = back_within.map_or(Leave::Permanent, Leave::Restart);
-                self.world.stop_agent(id, Input::Leave(leave));
+                self.world.stop_agent(id, Input::Leave(Leave::Restart(AWAY_ON_STOP)));
             }
             Step::KillAgent => self.world.kill(id, Phase::Crashed, "crash"),
             Step::StartAgent => self.world.start(id),
