@@ -13,6 +13,11 @@ const NEIGHBOURS: usize = 50;
 const WINDOW: usize = 1_000;
 const DRIFT_MAX: f64 = 10.0;
 
+/// A sender wanders if its schedule usually moves by more than [`WANDER_NS_MAX`] within this many
+/// arrivals. Below that, it can feign only a fraction of a second of delay.
+const WANDER_BLOCK: usize = 10;
+const WANDER_NS_MAX: f64 = 50e6;
+
 /// Returns whether heartbeat i of `trace` was sent at about i·η, where η is the nominal period.
 ///
 /// # Formula
@@ -24,14 +29,29 @@ const DRIFT_MAX: f64 = 10.0;
 ///
 /// The earliest arrival of a block stands for its schedule, so late heartbeats are no drift.
 pub(crate) fn is_kept(trace: &Trace) -> bool {
-    let period_ns = trace.period.get() as f64;
-    let offset = |it: &Arrival| it.at.as_nanos() as f64 / period_ns - it.sequence as f64;
-    let lowest = |block: &[Arrival]| block.iter().map(offset).fold(f64::INFINITY, f64::min);
-    let offsets: Vec<f64> = trace.arrivals.chunks_exact(NEIGHBOURS).map(lowest).collect();
+    let offsets = block_offsets(trace, NEIGHBOURS);
     offsets.iter().enumerate().all(|(block, first)| {
         let mut later = offsets.iter().skip(block + 1).take(WINDOW / NEIGHBOURS);
         later.all(|offset| (offset - first).abs() <= DRIFT_MAX)
     })
+}
+
+/// Returns whether the sender sleeps for varying times. It can stay near its schedule by chance, but
+/// each slow phase would look like a queue.
+pub(crate) fn wanders(trace: &Trace) -> bool {
+    let offsets = block_offsets(trace, WANDER_BLOCK);
+    let moves = || offsets.iter().zip(offsets.iter().skip(1)).map(|(before, after)| after - before);
+    let drift = median(moves().collect());
+    let usual_move = median(moves().map(|it| (it - drift).abs()).collect());
+    usual_move * trace.period.get() as f64 > WANDER_NS_MAX
+}
+
+/// Returns the offset of the earliest arrival in each block of `size` from the schedule (periods).
+fn block_offsets(trace: &Trace, size: usize) -> Vec<f64> {
+    let period_ns = trace.period.get() as f64;
+    let offset = |it: &Arrival| it.at.as_nanos() as f64 / period_ns - it.sequence as f64;
+    let lowest = |block: &[Arrival]| block.iter().map(offset).fold(f64::INFINITY, f64::min);
+    trace.arrivals.chunks_exact(size).map(lowest).collect()
 }
 
 /// Returns how late each arrival is, compared with the sender's schedule (ns, ≥ 0).
@@ -65,15 +85,20 @@ pub(crate) fn delays_ns(trace: &Trace) -> Vec<f64> {
 /// Returns the median time between two heartbeats sent (ns). It is 0 for a single arrival.
 fn median_rate_ns(trace: &Trace) -> f64 {
     let later = trace.arrivals.iter().skip(1);
-    let mut rates: Vec<f64> = trace
+    let rates: Vec<f64> = trace
         .arrivals
         .iter()
         .zip(later)
         .map(|(a, b)| b.at.saturating_since(a.at).get() as f64 / (b.sequence - a.sequence) as f64)
         .collect();
-    rates.sort_by(f64::total_cmp);
-    let at = |place: usize| rates.get(place).copied().unwrap_or_default();
-    f64::midpoint(at(rates.len().saturating_sub(1) / 2), at(rates.len() / 2))
+    median(rates)
+}
+
+/// Returns 0 for no values.
+fn median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    let at = |place: usize| values.get(place).copied().unwrap_or_default();
+    f64::midpoint(at(values.len().saturating_sub(1) / 2), at(values.len() / 2))
 }
 
 #[cfg(test)]

@@ -40,6 +40,8 @@ pub(crate) struct Log {
     pub(super) has_sent: bool,
     /// Whether each arrival has its delay, so that the time of sending follows.
     pub(super) has_delays: bool,
+    /// Whether those delays are whole: from one clock, and in a known unit.
+    pub(super) has_round_trips: bool,
     /// Whether its times are numbers, which `--unit` applies to.
     pub(super) has_unit: bool,
     /// Whether the sender sends nothing while it waits for a reply, like the ping of Windows.

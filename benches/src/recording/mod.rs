@@ -42,6 +42,7 @@ pub(crate) mod series;
 mod sleep;
 mod split_stamp;
 pub(crate) mod table;
+mod transit;
 mod trend;
 mod unused;
 mod windows;
@@ -59,6 +60,7 @@ pub(crate) use self::arrival::Arrival;
 pub(crate) use self::native::Header;
 pub(crate) use self::options::Options;
 use self::reader::{Reader, doubt_in};
+pub(crate) use self::transit::Transit;
 
 /// The highest number of arrivals in memory, and the limit for sequence numbers. This is enough for
 /// 11 hours at 10 ms.
@@ -93,8 +95,8 @@ pub(crate) struct Trace {
 /// A recording of the user, with what its file says beyond the arrivals.
 pub(crate) struct Input {
     pub(crate) trace: Trace,
-    /// Half of the shortest round-trip time, or zero if that is unknown.
-    pub(crate) shortest_delay: Duration,
+    /// `None` if the file has no delays.
+    pub(crate) transit: Option<Transit>,
     /// For how long heartbeats were sent after the last arrival.
     pub(crate) silence_at_end: Duration,
     /// Why the file may be misread, each with the flags that settle it.
@@ -118,7 +120,7 @@ impl Input {
             Ok(Self {
                 doubts: doubts.map(|doubt| doubt_in(&source, doubt)).collect(),
                 warnings: reader.warnings().chain(duplicates).collect(),
-                shortest_delay: Duration::from(reader.round_trip().unwrap_or_default()) / 2,
+                transit: reader.transit(),
                 silence_at_end: reader.silence_at_end().into(),
                 trace: Trace::read(reader)?,
             })

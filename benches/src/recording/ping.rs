@@ -63,7 +63,7 @@ pub(super) fn is_log(lines: &Lines<'_>) -> bool {
 /// Adds the replies in `lines` to `log`.
 pub(crate) fn read(lines: &mut Lines<'_>, options: &Options, log: &mut Log) -> Result<()> {
     let mut ping = Ping { hosts: Hosts::new(options)?, ..Ping::default() };
-    log.has_delays = true;
+    (log.has_delays, log.has_round_trips) = (true, true);
     (log.kind, log.is_numbered) = (Kind::Ping, true);
     log.start_run(None);
     log.read(lines, |log, line| ping.line(line, log))?;

@@ -12,6 +12,7 @@ use super::log::{Kind, Log};
 use super::native::{self, Header, Native};
 use super::options::Options;
 use super::series::{Counts, series};
+use super::transit::Transit;
 use super::{BEATS_MAX, ping, table};
 
 /// The arrivals in one file.
@@ -116,10 +117,23 @@ impl<'a> Reader<'a> {
         self.counts
     }
 
-    /// Returns the shortest round-trip time, if this is a log of ping.
-    pub(crate) fn round_trip(&self) -> Option<Nanos> {
-        let beats = Some(&self.log.beats).filter(|_| self.log.kind == Kind::Ping)?;
-        beats.iter().map(|beat| Nanos::new(beat.delay_ns.unsigned_abs())).min()
+    /// Returns the delays of the arrivals that nothing has overtaken, if the file has delays.
+    pub(crate) fn transit(&self) -> Option<Transit> {
+        let mut highest = None;
+        let newest = self.log.beats.iter().filter(|beat| {
+            let is_newest = Some(beat.number) > highest;
+            highest = highest.max(Some(beat.number));
+            is_newest
+        });
+        let delays_ns: Vec<i64> = newest.map(|beat| beat.delay_ns).collect();
+        // A table drops its delays if they do not fit its times.
+        if !self.log.has_delays || delays_ns.iter().all(|ns| *ns == 0) {
+            None
+        } else if self.log.has_round_trips {
+            Some(Transit::of_round_trips(&delays_ns))
+        } else {
+            Some(Transit::of_offsets(&delays_ns))
+        }
     }
 
     /// Returns for how long heartbeats were sent after the last arrival.

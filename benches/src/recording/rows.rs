@@ -108,6 +108,7 @@ impl<'a> Rows<'a> {
         log.has_sent = self.columns.has_sent();
         // Of several files that are joined, each must have them.
         log.has_delays = self.columns.has_delays && (start == 0 || log.has_delays);
+        log.has_round_trips = self.columns.has_round_trips();
         log.has_unit = self.columns.has_unit();
         log.read_as = format!("a table ({})", self.describe());
         Ok(())

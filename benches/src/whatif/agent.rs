@@ -9,7 +9,7 @@ use phi_node::internal::wire::Interval;
 use rayon::prelude::*;
 use serde::Serialize;
 
-use super::link::Link;
+use super::link::{Calm, Link};
 use super::simulation::{Crash, Replay, SUSPECT, WARNED, runs};
 use crate::output::six_digits;
 
@@ -198,9 +198,10 @@ fn verdicts_with_learning(recordings: &[Link]) -> usize {
     show_progress(default_pause(), "the whole recording");
     let total: Duration = recordings.iter().map(|link| link.length).sum();
     let count = if total > LONG { 1 } else { runs(REPLAYS) };
+    let links: Vec<Link> = recordings.iter().map(|it| it.shortened(Calm::NO_VERDICTS)).collect();
     let verdicts = |seed: u32| {
         let replay = |link| Replay::run(link, default_pause(), seed.into()).verdicts;
-        recordings.par_iter().map(replay).sum::<usize>()
+        links.par_iter().map(replay).sum::<usize>()
     };
     (0..count).into_par_iter().map(verdicts).max().unwrap_or(0)
 }

@@ -8,7 +8,7 @@ use phi_bench::table::table;
 use rayon::prelude::*;
 
 use super::agent::default_pause;
-use super::link::Link;
+use super::link::{Calm, Link};
 use super::simulation::{Crash, Replay, runs};
 use super::too_coarse;
 use crate::course::Course;
@@ -36,7 +36,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let courses = inputs.iter().map(|input| Course::of(input, None));
     let set = Set::new(courses.collect::<Result<_>>()?)?;
     let link = |place: &usize| {
-        Some(Link::whole(set.courses.get(*place)?, inputs.get(*place)?.shortest_delay))
+        Some(Link::whole(set.courses.get(*place)?, inputs.get(*place)?.transit.as_ref()))
     };
     let mut rows = table(["kind of network", "hours", "level 2", "level 3", "verdict"], 1..);
     for (kind, places) in &set.kinds {
@@ -52,7 +52,9 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 }
 
 fn row(kind: &str, links: &[Link]) -> Result<[String; 5]> {
-    let replay = |(seed, link): (usize, &Link)| Replay::run(link, default_pause(), seed as u64);
+    let replay = |(seed, link): (usize, &Link)| {
+        Replay::run(&link.shortened(Calm::NO_WARNINGS), default_pause(), seed as u64)
+    };
     let replays: Vec<Replay> = links.par_iter().enumerate().map(replay).collect();
     let crashes = Crash::spread(links, default_pause(), runs(CRASHES))?;
     let hours = links.iter().map(|link| link.length.as_secs_f64()).sum::<f64>() / 3_600.0;

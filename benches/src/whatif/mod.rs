@@ -2,6 +2,7 @@
 //! set instead.
 
 mod agent;
+mod delays;
 pub(crate) mod levels;
 mod library;
 mod link;
@@ -117,9 +118,10 @@ pub(crate) fn advice(
         None => error,
     })?;
     let outages = courses.iter().flat_map(outages).collect();
-    let with_delays = || courses.iter().zip(inputs.iter().map(|input| input.shortest_delay));
+    let with_delays = || courses.iter().zip(inputs.iter().map(|input| input.transit.as_ref()));
     let link = Link::worst(with_delays());
-    let whole: Vec<Link> = with_delays().map(|(course, base)| Link::whole(course, base)).collect();
+    let whole: Vec<Link> =
+        with_delays().map(|(course, transit)| Link::whole(course, transit)).collect();
     let ordinary_silence = courses.iter().map(Course::longest_silence).max().unwrap_or_default();
     // The figures must be those of the advised code, which has a plain number.
     for course in &mut courses {

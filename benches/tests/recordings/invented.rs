@@ -139,9 +139,15 @@ fn the_limit_for_outages_scales_with_the_period() {
 
 #[test]
 fn advice_names_the_delay_or_the_loss_behind_it() {
-    let (_, advice, _) = run_on(sample("queue.log"), "whatif in");
+    // A queue holds the replies for 8 s, and then releases them at once.
+    let reply = |number: u32| {
+        let rtt_ms = 20 + if (100..108).contains(&number) { (108 - number) * 1_000 } else { 0 };
+        let at = f64::from(number) + f64::from(rtt_ms) / 1e3;
+        format!("[{at:.3}] 64 bytes from 192.0.2.1: icmp_seq={number} ttl=57 time={rtt_ms} ms\n")
+    };
+    let (_, advice, _) = run_on((1..200).map(reply).collect::<String>(), "whatif in");
     let (answer, _) = advice.split_once("\n\n").expect("paragraphs");
-    assert!(answer.contains("A change is needed") && answer.contains("delayed by up to 30.0 s"));
+    assert!(answer.contains("A change is needed") && answer.contains("delayed by up to 8.01 s"));
     assert!(!answer.contains("lost"), "{answer}");
 
     let mut random = Rng::with_seed(1);

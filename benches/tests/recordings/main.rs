@@ -4,6 +4,7 @@
 mod advice;
 mod clocks;
 mod columns;
+mod delays;
 mod failures;
 mod files;
 mod forms;

@@ -105,7 +105,7 @@ impl Network {
             }
         }
         let sample = self.recorded.sample(from, to, now);
-        passage.extra += sample.map_or(Duration::ZERO, |sample| sample.delay);
+        passage.extra += sample.map_or(Duration::ZERO, |sample| sample.delay_from(from));
         if self.rng.chance(sample.map_or(self.loss, |sample| sample.loss)) {
             self.counts.lost += 1;
             return Fate::Lost;

@@ -16,15 +16,21 @@ pub struct LinkSample {
     pub at: Duration,
     /// The probability that a datagram is lost.
     pub loss: f64,
-    /// The extra delay of a datagram, in one direction.
+    /// The extra delay of a datagram from member 0.
     pub delay: Duration,
+    /// The extra delay of a datagram to member 0.
+    pub return_delay: Duration,
 }
 
 impl LinkSample {
-    /// Returns the state from `at` on.
+    /// Returns the state from `at` on, with the same delay in both directions.
     #[must_use]
     pub const fn new(at: Duration, loss: f64, delay: Duration) -> Self {
-        Self { at, loss, delay }
+        Self { at, loss, delay, return_delay: delay }
+    }
+
+    pub(super) const fn delay_from(&self, sender: HostId) -> Duration {
+        if sender.index() == 0 { self.delay } else { self.return_delay }
     }
 }
 
