@@ -32,6 +32,8 @@ pub(super) struct Chart {
     pub(super) lines: Vec<Line>,
     pub(super) marks: Vec<Mark>,
     pub(super) words: Vec<Word>,
+    /// Thin lines from names to their lines.
+    pub(super) leaders: Vec<Line>,
 }
 
 #[derive(Clone, Debug, Serialize)]

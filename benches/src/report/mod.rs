@@ -121,6 +121,8 @@ struct Words {
     notes: Vec<String>,
     /// For the person whose network was recorded.
     advice: Option<whatif::Summary>,
+    /// Whether the advice is missing because the user's recordings are of several networks.
+    has_several_networks: bool,
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
@@ -239,13 +241,14 @@ fn measured(args: &Args) -> Result<(Findings, Words)> {
         findings.without_outage_rule = Headline::of(&without).ratios();
     }
     // One threshold for several networks would be too high for each of them.
-    let advice =
-        (is_own && known.networks.len() == 1).then(|| whatif::advice(&inputs, None, outage));
+    let has_several_networks = is_own && known.networks.len() > 1;
+    let advice = (is_own && !has_several_networks).then(|| whatif::advice(&inputs, None, outage));
     let advice = advice.and_then(Result::ok).map(|advice| whatif::Summary::of(&advice));
     let all = || inputs.iter().chain(&others);
     let doubts = all().flat_map(|input| input.doubts.clone()).collect();
     let warnings = all().flat_map(|input| input.warnings.clone()).collect();
-    Ok((Findings { is_own, ..findings }, Words { doubts, warnings, advice, ..Words::default() }))
+    let words = Words { doubts, warnings, advice, has_several_networks, ..Words::default() };
+    Ok((Findings { is_own, ..findings }, words))
 }
 
 /// Returns the held-out recordings if there are any, or else the known ones.
