@@ -11,22 +11,26 @@ use crate::views::view::{MemberView, MembersView};
 impl Status {
     /// Adds the findings as problems, and those that are over as notes.
     pub(crate) fn with_findings(mut self, view: &FindingsView, members: &MembersView) -> Self {
-        let mut found = Vec::new();
+        let (mut found, mut quiet) = (Vec::new(), Vec::new());
         for finding in view.current() {
             if has_returned(finding, members) {
                 let since = time(&finding.since, finding.age_s);
                 self.notes.push(format!("{} was lost at {since}", finding.subject));
                 continue;
             }
-            let beneath =
+            let beneath: Vec<Problem> =
                 self.problems.extract_if(.., |it| explains(finding, it, members)).collect();
-            found.push(problem(finding, beneath, members));
+            // A finding outlasts its fault by minutes, and must not hide what is wrong now.
+            let list =
+                if finding.is_quiet() && beneath.is_empty() { &mut quiet } else { &mut found };
+            list.push(problem(finding, beneath, members));
         }
         // What is wrong with this host itself stays first.
         let is_own =
             |it: &&Problem| matches!(it.kind, Kind::CutOff | Kind::NotHeard | Kind::NoMajority);
         let place = self.problems.iter().take_while(is_own).count();
         self.problems.splice(place..place, found);
+        self.problems.extend(quiet);
         self.notes.extend(view.findings.iter().filter(|it| it.over).take(FEW).map(note));
         self.review();
         self

@@ -87,8 +87,12 @@ impl MemberReport {
     }
 
     /// Adds what to do about the services of the member that `phi` counts as problems.
-    pub(crate) fn with_services(mut self, member: &MemberView, all: &[ServiceView]) -> Self {
-        for problem in all.iter().filter_map(services::problem) {
+    pub(crate) fn with_services<'a>(
+        mut self,
+        member: &MemberView,
+        own: impl IntoIterator<Item = &'a ServiceView>,
+    ) -> Self {
+        for problem in own.into_iter().filter_map(services::problem) {
             self.is_troubled = true;
             // The services of an absent agent can only be helped by what helps the agent.
             if let Some(path) = problem.service.filter(|_| member.state.is_present()) {

@@ -84,6 +84,8 @@ pub(crate) struct MatrixView {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct GroupView {
     value: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<String>,
     members: usize,
     /// The members that the agent does not hear.
     unheard: usize,
@@ -175,6 +177,15 @@ impl FindingView {
         }
     }
 
+    /// Returns whether its fault has not been seen for so long that it has probably ended.
+    pub(crate) fn is_quiet(&self) -> bool {
+        let [since, last_seen] =
+            [&self.since, &self.last_seen].map(|time| humantime::parse_rfc3339(time).ok());
+        let lasted = since.zip(last_seen).and_then(|(since, seen)| seen.duration_since(since).ok());
+        let quiet_from = lasted.map(|lasted| lasted + Duration::from_secs(QUIET_SHOWN_S));
+        quiet_from.is_some_and(|from| self.age_s >= from.as_secs_f64())
+    }
+
     /// Returns whether `member` is its subject or a part of it. The whole network has no members.
     pub(crate) fn has(&self, member: &MemberView) -> bool {
         self.side(member).is_some()
@@ -227,13 +238,16 @@ impl LinksView {
     pub(crate) fn new(matrices: Vec<Matrix>) -> Self {
         let view = |Matrix { key, groups, cells }| MatrixView {
             label: key,
-            groups: groups
-                .into_iter()
-                .map(|Group { value, members, unheard }| GroupView { value, members, unheard })
-                .collect(),
+            groups: groups.into_iter().map(GroupView::new).collect(),
             cells: cells.into_iter().map(|(places, cell)| CellView::new(places, cell)).collect(),
         };
         Self { matrices: matrices.into_iter().map(view).collect() }
+    }
+}
+
+impl GroupView {
+    fn new(Group { value, id, members, unheard }: Group) -> Self {
+        Self { value, id: id.map(|id| id.to_string()), members, unheard }
     }
 }
 

@@ -60,8 +60,33 @@ fn the_agent_is_asked_only_for_a_browser_whose_first_message_is_current() {
         browser.set_read_timeout(Some(LIMIT)).expect("not zero");
         write!(browser, "GET /{token}stream HTTP/1.0\r\nHost: {addr}\r\n\r\n").expect("it reads");
         let mut lines = BufReader::new(&browser).lines().map_while(Result::ok);
-        let first = lines.find(|line| line.starts_with("data:")).expect("a message");
+        // A slow agent causes messages that say only that.
+        let first = lines.find(|line| line.contains("\"tiles\"")).expect("a message");
         assert!(first.contains(service), "{first}");
         assert!((0..10).any(|_| !is_quiet()), "it does not ask for a browser");
     }
+}
+
+#[test]
+fn a_new_browser_gets_no_old_data_while_the_agent_is_slow() {
+    let agent = Running::start("one", &[]);
+    agent.addr();
+    let dir = tempfile::tempdir().expect("a directory");
+    let web = Running::of(&mut program(&["web", "--socket", &agent.socket()]), dir);
+    let url = web.events.recv_timeout(LIMIT).expect("a URL");
+    let (addr, token) = url.trim_start_matches("http://").split_once('/').expect("a path");
+    assert_eq!(outcome(&["beat", "new-job", "--every", "1h", "--socket", &agent.socket()]).0, 0);
+
+    send(&agent.child, Signal::SIGSTOP);
+    let mut browser = TcpStream::connect(addr).expect("it listens");
+    browser.set_read_timeout(Some(LIMIT)).expect("not zero");
+    write!(browser, "GET /{token}stream HTTP/1.0\r\nHost: {addr}\r\n\r\n").expect("it reads");
+    let lines = BufReader::new(&browser).lines().map_while(Result::ok);
+    let mut messages = lines.filter(|line| line.starts_with("data:"));
+    let first = messages.next().expect("a message");
+    send(&agent.child, Signal::SIGCONT);
+
+    assert!(first.contains("does not respond") && !first.contains("\"tiles\""), "{first}");
+    let data = messages.find(|line| line.contains("\"tiles\"")).expect("a message");
+    assert!(data.contains("new-job"), "{data}");
 }

@@ -14,8 +14,8 @@ const GAP_S = 3;
  * @property {number} [threshold]
  */
 
-/** @type {(detail: Detail, chart: Chart) => View | null} */
-export function chart({ samples, window_s }, { title, value, format, top, threshold }) {
+/** @type {(charts: Charts, chart: Chart) => View | null} */
+export function chart({ samples, window_s, end: until }, { title, value, format, top, threshold }) {
   const points = samples.flatMap((sample) => {
     const y = value(sample);
     return y === null ? [] : { age: sample.age_s, y };
@@ -37,6 +37,7 @@ export function chart({ samples, window_s }, { title, value, format, top, thresh
     return `${move}${(100 - (100 * age) / span).toFixed(2)} ${height(y)}h0`;
   });
   const figures = `last ${format(last.y)}, highest ${format(peak)}`;
+  const past = until ? "earlier" : "ago";
   /** @type {(name: string, labels: string[]) => View} */
   const axis = (name, labels) =>
     h(
@@ -67,6 +68,6 @@ export function chart({ samples, window_s }, { title, value, format, top, thresh
       !!threshold && h("path", { class: "threshold", d: `M0 ${height(threshold)}h100` }),
       h("path", { class: "line", d: steps.join("") }),
     ),
-    axis("x", [`${span} s ago`, `${span / 2} s ago`, "now"]),
+    axis("x", [`${span} s ${past}`, `${span / 2} s ${past}`, until ?? "now"]),
   );
 }

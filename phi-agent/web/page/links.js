@@ -64,7 +64,7 @@ function table({ groups, cells }) {
 }
 
 /** @type {(state: State, route: Route) => View} */
-export function linksView({ links }, route) {
+export function linksView({ links, tiles }, route) {
   const matrix =
     links.find((it) => nameOf(it) === route.group) ??
     links.find((it) => DOMAINS.includes(nameOf(it))) ??
@@ -76,11 +76,18 @@ export function linksView({ links }, route) {
   }
   const options = links.map((it) => h("option", { value: nameOf(it) }, nameOf(it)));
   const select = h("select", { value: nameOf(matrix), oninput: bind("group") }, options);
+  // A tile's name tells a host from its replacement.
+  const names = new Map(tiles.map((it) => [it.id, it.name]));
+  const groups = matrix.groups.map((it) => ({ ...it, value: names.get(it.id ?? "") ?? it.value }));
   return h(
     "section",
     { id: "links" },
     h("div", { class: "tools" }, h("label", {}, "Links between", select)),
-    h("div", { class: "card", tabindex: 0, role: "group", "aria-label": "Matrix" }, table(matrix)),
+    h(
+      "div",
+      { class: "card", tabindex: 0, role: "group", "aria-label": "Matrix" },
+      table({ ...matrix, groups }),
+    ),
     h(
       "small",
       {},

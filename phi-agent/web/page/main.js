@@ -27,6 +27,8 @@ let route = current();
 const chosen = () =>
   state?.tiles.find(({ id, name }) => route.member === id || route.member === name);
 
+const isGone = () => isLost || !!state?.outage;
+
 /** @type {() => { title: string, text?: string } | undefined} */
 function whyOld() {
   if (isLost) return { title: "NO CONNECTION", text: LOST };
@@ -40,7 +42,7 @@ function content(state) {
   if (route.view === "services") return servicesView(state, route);
   if (route.view === "links") return linksView(state, route);
   const tile = chosen();
-  if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail);
+  if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail, isGone());
   // The name may belong to several members, or to none.
   const search = route.member ? { q: route.member, ...route } : route;
   return h("div", { id: "overview" }, tilesView(state, search), latestView(state));
@@ -94,7 +96,7 @@ function render() {
           old.text && h("p", {}, old.text),
         ),
       state && [
-        answerView(state, isLost || !!state.outage, isBrief()),
+        answerView(state, isGone(), isBrief()),
         h("div", { id: "data", class: old && "old" }, content(state)),
       ],
     ),
@@ -125,14 +127,31 @@ function refresh() {
   render();
 }
 
+/**
+ * Goes to the top of a new view, or back to the link by which the reader has left this one.
+ * @type {(place: { scrolled: number, id: string, top: number } | null) => void}
+ */
+function goToPlace(place) {
+  const followed = place?.id ? document.getElementById(place.id) : null;
+  (followed ?? document.querySelector("main"))?.focus({ preventScroll: true });
+  scrollTo(0, place?.scrolled ?? 0);
+  // What is above the link may have another height now.
+  if (place && followed) scrollBy(0, followed.getBoundingClientRect().top - place.top);
+}
+
+// The browser would scroll before the view is there. So each history entry keeps its own place.
+history.scrollRestoration = "manual";
+addEventListener("click", ({ target }) => {
+  const followed = target instanceof Element && target.closest("a");
+  if (!followed) return;
+  const { top } = followed.getBoundingClientRect();
+  history.replaceState({ scrolled: scrollY, id: followed.id, top }, "");
+});
 addEventListener("hashchange", () => {
   const before = route;
   route = current();
   refresh();
-  if (before.member !== route.member || before.view !== route.view) {
-    document.querySelector("main")?.focus();
-    scrollTo(0, 0);
-  }
+  if (before.member !== route.member || before.view !== route.view) goToPlace(history.state);
 });
 document.addEventListener("visibilitychange", refresh);
 subscribe((next, lost) => {

@@ -6,6 +6,8 @@ import { h, symbol } from "./dom.js";
 import { labelsOf, toneOf } from "./tiles.js";
 import { entryList } from "./timeline.js";
 
+/** @typedef {{ id: string, name: string }} End */
+
 /** @type {(phi: number) => string} */
 const level = (phi) => phi.toFixed(phi < 100 ? 2 : 0);
 
@@ -53,14 +55,15 @@ function observers({ member }, host) {
 }
 
 /** @type {(detail: Detail, state: State) => Child} */
-function directions({ member, link }, { answer: { host, cut_off }, links }) {
+function directions({ member, link }, { answer: { host, host_id, cut_off }, links }) {
   if (member.is_self) return null;
+  const own = { id: host_id, name: host };
   // The matrix shows a bad link before there is enough evidence for a finding.
   const matrix = links.find((it) => it.label === null);
-  /** @type {(from: string, to: string, fault: string, finding: string | null) => View} */
+  /** @type {(from: End, to: End, fault: string, finding: string | null) => View} */
   const direction = (from, to, fault, finding) => {
     const cell = matrix?.cells.find(
-      (it) => matrix.groups[it.from].value === from && matrix.groups[it.to].value === to,
+      (it) => matrix.groups[it.from].id === from.id && matrix.groups[it.to].id === to.id,
     );
     const seen = member.link_fault === fault ? "BROKEN" : cell && faultOf(cell);
     const words = [seen, finding && (seen ? `(${finding})` : finding)].filter(Boolean).join(" ");
@@ -69,13 +72,13 @@ function directions({ member, link }, { answer: { host, cut_off }, links }) {
       "p",
       {},
       symbol(seen ? "bad" : finding ? "doubt" : isFine ? "good" : "idle"),
-      `${from} → ${to}: ${words || (isFine ? "no fault seen" : "not known")}`,
+      `${from.name} → ${to.name}: ${words || (isFine ? "no fault seen" : "not known")}`,
     );
   };
   return card(
     "Link to this host",
-    direction(member.name, host, "not-heard", link[0]),
-    direction(host, member.name, "not-hearing", link[1]),
+    direction(member, own, "not-heard", link[0]),
+    direction(own, member, "not-hearing", link[1]),
     !member.observed &&
       h(
         "p",
@@ -85,9 +88,25 @@ function directions({ member, link }, { answer: { host, cut_off }, links }) {
   );
 }
 
+/**
+ * Says why there are no charts, or why they are old.
+ * @type {(detail: Detail) => Child}
+ */
+function aboutCharts({ member, charts: { samples, end } }) {
+  /** @type {(text: string) => View} */
+  const note = (text) => h("p", { id: "about-charts", class: "wide" }, text);
+  if (end) return note(`The charts end at ${end}, with the last sample.`);
+  if (samples.length > 0 || member.is_self || ["up", "suspect"].includes(member.state)) return null;
+  return note(
+    "There are no charts, because this host has no samples from when the member was up. " +
+      "They are taken only while this page is open, of the host's neighbours and the member in view.",
+  );
+}
+
 /** @type {(detail: Detail, threshold: number) => Child[]} */
 const charts = (detail, threshold) => [
-  chart(detail, {
+  aboutCharts(detail),
+  chart(detail.charts, {
     title: "φ of the link",
     value: (it) => it.phi,
     format: level,
@@ -95,15 +114,20 @@ const charts = (detail, threshold) => [
     threshold,
   }),
   detail.member.state === "up" &&
-    detail.samples.some((it) => it.phi >= threshold) &&
+    detail.charts.samples.some((it) => it.phi >= threshold) &&
     h(
       "p",
       { class: "wide" },
       "φ was above its threshold, but that alone is no verdict. A member is down only if it is ",
       "also silent for the time in “Accused after”, answers no probe, and most observers agree.",
     ),
-  chart(detail, { title: "Round trip", value: (it) => it.rtt_s, format: length, top: 0.001 }),
-  chart(detail, {
+  chart(detail.charts, {
+    title: "Round trip",
+    value: (it) => it.rtt_s,
+    format: length,
+    top: 0.001,
+  }),
+  chart(detail.charts, {
     title: "Lost heartbeats",
     value: (it) => it.loss,
     format: (share) => `${Number((100 * share).toFixed(1))} %`,
@@ -111,8 +135,11 @@ const charts = (detail, threshold) => [
   }),
 ];
 
-/** @type {(state: State, tile: Tile, detail: Detail) => View} */
-export function memberView(state, tile, detail) {
+/**
+ * `isGone` says that no data comes any more. Figures about the present moment are then left out.
+ * @type {(state: State, tile: Tile, detail: Detail, isGone: boolean) => View}
+ */
+export function memberView(state, tile, detail, isGone) {
   const [{ answer }, { report }] = [state, detail];
   const troubled = tile.services
     .filter((it) => it.tone === "bad")
@@ -123,7 +150,7 @@ export function memberView(state, tile, detail) {
     h(
       "div",
       { class: "card wide" },
-      h("h2", {}, symbol(toneOf(tile)), report.headline),
+      h("h2", {}, symbol(toneOf(tile)), isGone && "Last known: ", report.headline),
       troubled.length > 0 && h("p", { class: "pattern" }, `${troubled.join(", ")}.`),
       h(
         "p",
@@ -134,7 +161,7 @@ export function memberView(state, tile, detail) {
         ["Why", report.why],
         ["Who", [report.who]],
         ["Runs", [report.runs]],
-        ["Seen", [report.seen]],
+        ["Seen", [isGone ? null : report.seen]],
         ["Wait", [report.wait]],
         ["Had", [report.warnings]],
         ["Do", report.advice],
@@ -144,8 +171,7 @@ export function memberView(state, tile, detail) {
     detail.services.length > 0 &&
       h("div", { id: "services", class: "wide" }, card("Services", entryList(detail.services))),
     charts(detail, answer.threshold),
-    observers(detail, answer.host),
-    directions(detail, state),
+    !isGone && [observers(detail, answer.host), directions(detail, state)],
     h("div", { class: "wide" }, card("Events", entryList(detail.entries))),
   );
 }

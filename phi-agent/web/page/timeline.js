@@ -38,8 +38,14 @@ function latest({ timeline, tiles }) {
       ? { ...newest, text: `${newest.text} (the latest of ${older.length + 1} such events)` }
       : newest,
   );
-  const troubled = new Set(tiles.filter((it) => toneOf(it) !== "good").map((it) => it.id));
-  const urgent = all.filter((it) => it.tone === "bad" && troubled.has(it.id)).slice(0, LATEST / 2);
+  const alarming = tiles.filter((it) => ["bad", "doubt"].includes(toneOf(it)));
+  const troubled = new Set(alarming.map((it) => it.id));
+  /** @type {(alarm: Entry, place: number) => boolean} */
+  const stands = (alarm, place) =>
+    !all.slice(0, place).some((newer) => newer.name === alarm.name && newer.tone === "good");
+  const urgent = all
+    .filter((it, place) => it.tone === "bad" && troubled.has(it.id) && stands(it, place))
+    .slice(0, LATEST / 2);
   const shown = new Set([...new Set([...urgent, ...all])].slice(0, LATEST));
   return all.filter((it) => shown.has(it));
 }

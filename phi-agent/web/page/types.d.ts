@@ -13,6 +13,7 @@ interface State {
 
 interface Answer {
   host: string;
+  host_id: string;
   cluster: string;
   summary: string;
   setup: string | null;
@@ -47,6 +48,7 @@ interface Matrix {
 
 interface Group {
   value: string;
+  id?: string;
   members: number;
   unheard: number;
 }
@@ -101,9 +103,14 @@ interface Detail {
     Record<"headline" | "who" | "runs" | "seen" | "wait" | "warnings", string | null>;
   link: [string | null, string | null];
   services: Entry[];
+  charts: Charts;
+  entries: Entry[];
+}
+
+interface Charts {
   window_s: number;
   samples: Sample[];
-  entries: Entry[];
+  end: string | null;
 }
 
 interface Sample {

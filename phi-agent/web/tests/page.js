@@ -2,9 +2,21 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { get, request } from "node:http";
 import { test } from "node:test";
-import { agent, ask, audit, dir, eventually, firstLine, open, shows, start } from "./harness.js";
+import {
+  agent,
+  ask,
+  audit,
+  dir,
+  eventually,
+  firstLine,
+  open,
+  painted,
+  shows,
+  start,
+} from "./harness.js";
 import { mock } from "./mock.js";
 
 const HTML = "<img src=x onerror=alert(1)>";
@@ -90,6 +102,9 @@ test("five real agents", async (t) => {
   await step("a kill shows with its reason in each view", async () => {
     others[1].kill("SIGKILL");
     await shows(page, "#member dd", "ssh web1 systemctl status phi");
+    await shows(page, "#about-charts", /The charts end at \d\d:/);
+    await shows(page, "figure.wide .x", /20 s earlier.*\d\d:\d\d:\d\d$/);
+    await audit(page, "down-member");
     await page.click("nav >> text=Timeline");
     await shows(page, "#timeline li", /web1DOWN.*port refused/);
     await audit(page, "timeline");
@@ -119,6 +134,14 @@ test("five real agents", async (t) => {
     await page.click(".tile.doubt");
     await shows(page, "#services", "its heartbeats stopped");
     await shows(page, "#member h2:has(.doubt) + .pattern", "db2/pg down");
+    await shows(page, "#member dt:text-is('Do') ~ dd", "pg: see on db2 whether it hangs");
+    await page.click("nav >> text=Members");
+    await page.click(".tile:has-text('web2')");
+    await shows(page, "#member h2", "web2");
+    assert.doesNotMatch(await page.textContent("#member"), /pg: /);
+    await page.goBack();
+    await page.goBack();
+    await shows(page, "#member h2", "db2");
     await audit(page, "host-with-service");
     beat.kill("SIGCONT");
     await shows(page, "#services li", /db2\/pgup$/);
@@ -172,7 +195,24 @@ test("five real agents", async (t) => {
     await shows(page, "#old", "its process hangs");
     db1.kill("SIGKILL");
     await shows(page, "#old", "no agent answers");
+    await shows(page, "#old", /last answer came at \d\d:/);
     await shows(page, ".old .tile", "db2");
+    const symbols = () =>
+      page
+        .locator("#data .symbol:not(.events *), #services .symbol")
+        .evaluateAll((all) => all.map((it) => getComputedStyle(it, "::before").content));
+    for (const [to, view] of [
+      [".tile:has-text('db2')", "#member"],
+      ["nav >> text=Links", "#links"],
+      ["nav >> text=Services", "#by-service"],
+      ["nav >> text=Members", "#members"],
+    ]) {
+      await page.click(to);
+      await page.waitForSelector(view);
+      assert.deepEqual([...new Set(await symbols())], ['"?"'], view);
+      assert.doesNotMatch(await page.textContent("#data"), /last heartbeat .* ago|no fault seen/);
+      if (process.env.SHOTS) await audit(page, `gone-${view.slice(1)}`);
+    }
     await restart();
     await shows(page, "header", "live");
     await shows(page, "h1", "4 up");
@@ -227,6 +267,76 @@ test("one dead host is no lost zone, but half of the hosts may be a split", asyn
 
   [b1, b2].forEach((it) => it.kill("SIGCONT"));
   await eventually(async () => assert.equal(await cells("good").count(), 4));
+  assert.deepEqual(errors, []);
+});
+
+test("a host and its replacement are told apart", async (t) => {
+  const a1 = await agent(t, "old-a1", ANY_PORT);
+  const join = (name) => agent(t, name, ANY_PORT, "--seed", a1.addr);
+  const [, old] = await Promise.all(["old-a2", "twin"].map(join));
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", a1.socket)));
+  await shows(page, "h1", "All is well: 3 up");
+  old.kill("SIGKILL");
+  await shows(page, ".tile.bad", "twin");
+  rmSync(`${dir}/twin`, { recursive: true });
+  await join("twin");
+  await shows(page, ".tile:not(.bad)", "twin (");
+  const names = (await page.locator(".tile:has-text('twin') b").allTextContents()).sort();
+  assert.equal(new Set(names).size, 2);
+  const twins = async (selector) => {
+    const all = await page.locator(selector, { hasText: "twin" }).allTextContents();
+    assert.deepEqual([...new Set(all)].sort(), names);
+  };
+  await page.click("nav >> text=Timeline");
+  await eventually(() => twins("#timeline a"));
+  await audit(page, "twins");
+  await page.click("nav >> text=Links");
+  await eventually(() => twins("#links thead th"));
+  await audit(page, "twins-links");
+  assert.deepEqual(errors, []);
+});
+
+test("what is wrong now comes first, and Back finds its place", async (t) => {
+  const { socket, find, set } = await mock(t);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  const before = new Date(Date.now() - 90_000).toISOString();
+  const host = { scope: "host", name: "host-7", subject: "host-7", ids: ["7".padStart(32, "0")] };
+  const quiet = { since: before, last_seen: before, age_s: 90 };
+  find({ ...host, ...quiet, label: null, kind: "flapping", title: "FLAPS" });
+  for (const n of [8, 9]) set(n, "down");
+  for (const n of [8, 9]) set(n, "up");
+  for (let n = 100; n < 110; n++) set(n, "up");
+  set(8, "away");
+  set(9, "up", { link_fault: "not-heard" });
+  set(10, "down");
+  await shows(page, "#answer > article:first-of-type", "host-10 DOWN");
+  await shows(page, "#answer > article:last-of-type", "host-7 FLAPS");
+  assert.deepEqual(await page.locator("#latest li:has(.bad) a").allTextContents(), ["host-10"]);
+
+  await page.click("#answer >> text=host-10");
+  await shows(page, "#about-charts", "this host has no samples");
+  await audit(page, "no-charts");
+  await page.click("nav >> text=Members");
+  const place = () =>
+    page.evaluate(() => {
+      const focused = document.activeElement;
+      return { id: focused.id, top: focused.getBoundingClientRect().top, scrolled: scrollY };
+    });
+  for (const n of [990, 500, 700]) {
+    const tile = page.locator(`[id="${String(n).padStart(32, "0")}"]`);
+    await tile.focus();
+    await page.evaluate(painted, [".tile", 1]);
+    const left = await place();
+    assert.ok(left.scrolled > 0);
+    await page.keyboard.press("Enter");
+    await shows(page, "#member h2", `host-${n}`);
+    assert.equal((await place()).scrolled, 0);
+    await page.goBack();
+    await eventually(async () => {
+      const { id, top } = await place();
+      assert.ok(id === left.id && Math.abs(top - left.top) < 2, `${top} instead of ${left.top}`);
+    });
+  }
   assert.deepEqual(errors, []);
 });
 

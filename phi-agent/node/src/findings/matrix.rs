@@ -9,7 +9,7 @@ use super::evidence::{Evidence, Link};
 use super::finding::Kind;
 use super::map::Map;
 use super::signs::quiet_time;
-use crate::ident::Name;
+use crate::ident::{Name, NodeId};
 use crate::proto::Node;
 use crate::wire::link_report::short_id;
 
@@ -32,6 +32,8 @@ pub struct Matrix {
 pub struct Group {
     /// The value of the label, or the name of the member.
     pub value: String,
+    /// The member, if it is a group of its own.
+    pub id: Option<NodeId>,
     pub members: usize,
     /// The members that this node does not hear. No cell counts their links.
     pub unheard: usize,
@@ -63,6 +65,7 @@ pub(super) fn all(evidence: &Evidence, node: &Node) -> Vec<Matrix> {
         let place = |host| Some(map.group_in(host, first.family)? - first.family);
         let groups = groups.iter().enumerate().map(|(number, group)| Group {
             value: group.value.clone(),
+            id: None,
             members: group.size,
             unheard: unheard.iter().filter(|host| place(**host) == Some(number)).count(),
         });
@@ -86,6 +89,7 @@ fn by_host(
 ) -> Option<Matrix> {
     let groups = map.hosts.iter().enumerate().map(|(number, host)| Group {
         value: host.who.name.to_string(),
+        id: Some(host.who.id),
         members: 1,
         unheard: usize::from(unheard.contains(&number)),
     });

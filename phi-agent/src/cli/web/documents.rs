@@ -1,11 +1,11 @@
 //! What the page gets, in the words of the commands. `web/page/types.d.ts` has the same types.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::series::{Sample, WINDOW};
+use super::series::Sample;
 use crate::api::change::{EventName, EventView};
 use crate::api::own::SelfView;
 use crate::api::past::PastView;
@@ -19,6 +19,7 @@ use crate::services::{ServiceReason, ServiceState};
 use crate::views::findings::{FindingEventView, FindingsView, LinksView};
 use crate::views::services::{ServiceEventView, ServiceView, ServicesView};
 use crate::views::terms::EventKind;
+use crate::views::value::with_id;
 
 /// The most problems in words. The tiles show all troubled members.
 const PROBLEMS_MAX: usize = 50;
@@ -39,6 +40,7 @@ pub(super) struct Snapshot {
 #[derive(Serialize)]
 struct Answer<'a> {
     host: &'a Name,
+    host_id: &'a str,
     cluster: &'a Name,
     summary: &'a str,
     setup: Option<&'a str>,
@@ -116,9 +118,16 @@ struct Detail<'a> {
     /// The findings on the way from the member to this host, and on the way back.
     link: [Option<String>; 2],
     services: Vec<Entry<'a>>,
-    window_s: u64,
-    samples: Vec<Sample>,
+    charts: Charts,
     entries: Vec<Entry<'a>>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Charts {
+    pub(super) window_s: u64,
+    pub(super) samples: Vec<Sample>,
+    /// The time at which they end, unless that is now.
+    pub(super) end: Option<String>,
 }
 
 impl Snapshot {
@@ -134,6 +143,7 @@ impl Snapshot {
         let raised = self.members.members.iter().filter(|it| it.suspicion > 0.0);
         json(&Answer {
             host: &self.own.name,
+            host_id: &self.own.id,
             cluster: &self.own.cluster,
             summary: &status.summary(),
             setup: status.setup.as_deref(),
@@ -164,28 +174,21 @@ impl Snapshot {
         json(&Timeline { since, entries: self.entries(None) })
     }
 
-    pub(super) fn detail(&self, member: &MemberView, samples: Vec<Sample>) -> String {
+    pub(super) fn detail(&self, member: &MemberView, charts: Charts) -> String {
         let bearing = Bearing::new(&self.findings, &self.members);
         let report = MemberReport::new(member, &self.members, &self.own, bearing);
+        let services = self.services.services.iter().filter(|it| it.id == member.id);
+        let report = report.with_services(member, services.clone());
         let link =
             bearing.on_link(member).map(|it| it.map(|it| format!("{} {}", it.subject, it.title)));
         let entries = self.entries(Some(member));
-        let services = self.services.services.iter().filter(|it| it.id == member.id);
         let since = |it: &ServiceView| format!("since {}", words::time(&it.since, it.state_age_s));
         let services = services.map(|it| service_entry(it, since(it))).collect();
-        json(&Detail {
-            member,
-            report,
-            link,
-            services,
-            window_s: WINDOW.as_secs(),
-            samples,
-            entries,
-        })
+        json(&Detail { member, report, link, services, charts, entries })
     }
 
     /// Returns the events of one member or of all, the newest first.
-    fn entries(&self, member: Option<&MemberView>) -> Vec<Entry<'_>> {
+    fn entries<'a>(&'a self, member: Option<&MemberView>) -> Vec<Entry<'a>> {
         let events =
             self.past.events.iter().filter(|it| member.is_none_or(|member| is_about(it, member)));
         let mut entries: Vec<_> = events.map(|it| (it.mono_ns, self.entry(it))).collect();
@@ -196,7 +199,22 @@ impl Snapshot {
         let findings = findings.filter(|it| member.is_none_or(|member| it.finding.has(member)));
         entries.extend(findings.map(|it| (it.mono_ns, self.finding_event(it))));
         entries.sort_by_key(|(at, _)| *at);
-        entries.into_iter().rev().map(|(_, entry)| entry).collect()
+        let namesakes = self.namesakes();
+        let distinct = |(_, entry): (MonoNs, Entry<'a>)| {
+            let is_shared = namesakes.get(entry.name.as_str()).is_some_and(|ids| ids.len() > 1);
+            Entry { name: with_id(&entry.name, is_shared.then_some(entry.id)), ..entry }
+        };
+        entries.into_iter().rev().map(distinct).collect()
+    }
+
+    /// Returns the ids that bear each name. A replaced host may be known only from its events.
+    fn namesakes(&self) -> BTreeMap<&str, BTreeSet<&str>> {
+        let members = self.members.members.iter().map(|it| (&it.name, &it.id));
+        let mut namesakes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for (name, id) in members.chain(self.past.events.iter().map(|it| (&it.name, &it.id))) {
+            namesakes.entry(name.as_str()).or_default().insert(id);
+        }
+        namesakes
     }
 
     fn finding_event<'a>(&self, event: &'a FindingEventView) -> Entry<'a> {

@@ -56,8 +56,7 @@ pub(super) async fn run(
 
 /// Follows the agent, also over its restarts.
 async fn follow(client: &ApiClient, model: &watch::Sender<Model>, news: &Notify) -> Infallible {
-    // Services may have changed while there was no browser.
-    let has_service_news = Cell::new(true);
+    let has_service_news = Cell::new(false);
     let on_member = || news.notify_one();
     let on_service = || {
         has_service_news.set(true);
@@ -102,6 +101,9 @@ pub(super) struct Cache {
 }
 
 async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_news: bool) {
+    let asked_at = clock::now();
+    // Services may have changed while there was no browser, or their event is still on its way.
+    let has_service_news = has_service_news || model.borrow().has_new_browser();
     let known = model.borrow().current().map(|Snapshot { own, past, services, links, .. }| Cache {
         links: links.clone(),
         run: (own.id.clone(), own.incarnation),
@@ -112,14 +114,17 @@ async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_n
     let answer = loop {
         match timeout(ANSWER_WITHIN, &mut asked).await {
             Ok(answer) => break answer,
-            Err(_late) => model.send_modify(|model| model.on_outage(HANGS.to_owned())),
+            Err(_late) => model.send_modify(|model| model.on_outage(HANGS, clock::now())),
         }
     };
-    model.send_modify(|model| match answer {
-        Ok(snapshot) => model.on_snapshot(snapshot, clock::now()),
-        Err(AskError::TimedOut { .. }) => model.on_outage(HANGS.to_owned()),
-        Err(error) => model.on_outage(error.to_string()),
+    let reply = answer.map_err(|error| {
+        if matches!(error, AskError::TimedOut { .. }) {
+            HANGS.to_owned()
+        } else {
+            error.to_string()
+        }
     });
+    model.send_modify(|model| model.on_reply(reply, asked_at, clock::now()));
 }
 
 /// Asks the agent. An event between two answers causes another snapshot, which corrects this one.

@@ -75,7 +75,8 @@ pub(super) async fn serve(
     controls: Option<Controls>,
 ) -> Result<Infallible, Exit> {
     crate::system::raise_file_limit();
-    let model = watch::Sender::new(Model::new(feed::snapshot(&client, None).await?));
+    let first = feed::snapshot(&client, None).await?;
+    let model = watch::Sender::new(Model::new(first, crate::driver::clock::now()));
     let token = Token::new().map_err(|error| Exit::Failed(format!("no random bytes: {error}")))?;
     let unbound = |error| Exit::Failed(format!("cannot listen on {bind}: {error}"));
     let listener = TcpListener::bind(bind).await.map_err(unbound)?;

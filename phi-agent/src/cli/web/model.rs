@@ -1,13 +1,16 @@
 //! What `phi web` knows. All tabs share it, so the load on the agent does not grow with them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::documents::{Snapshot, json};
-use super::series::{Sample, Series};
+use super::documents::{Charts, Snapshot, json};
+use super::series::{Sample, Series, WINDOW};
 use crate::api::view::MemberView;
+use crate::diagnosis::words;
+use crate::views::value::wall;
 
 /// The least time between two questions to the observers of a member.
 const INQUIRY_SPACING: Duration = Duration::from_millis(700);
@@ -25,6 +28,12 @@ pub(super) type Part = (&'static str, Arc<str>);
 pub(super) struct Model {
     snapshot: Snapshot,
     parts: [Part; 4],
+    /// When the snapshot came.
+    answered: Timestamp,
+    /// When the last question was put that has ended, with a snapshot or with an error.
+    asked: Timestamp,
+    /// When the newest browser came.
+    visited: Timestamp,
     /// Why the agent does not answer. The snapshot is old then.
     outage: Option<String>,
     series: Series,
@@ -40,10 +49,13 @@ struct Inquiry {
 }
 
 impl Model {
-    pub(super) fn new(snapshot: Snapshot) -> Self {
+    pub(super) fn new(snapshot: Snapshot, now: Timestamp) -> Self {
         Self {
             parts: parts(&snapshot),
             snapshot,
+            answered: now,
+            asked: now,
+            visited: now,
             outage: None,
             series: Series::default(),
             inquiries: Vec::new(),
@@ -55,18 +67,55 @@ impl Model {
         self.outage.is_none().then_some(&self.snapshot)
     }
 
-    pub(super) fn on_snapshot(&mut self, snapshot: Snapshot, now: Timestamp) {
-        snapshot.members.members.iter().for_each(|member| self.record(member, now));
+    pub(super) const fn on_visit(&mut self, now: Timestamp) {
+        self.visited = now;
+    }
+
+    /// Returns whether a browser has come since the last question.
+    pub(super) fn has_new_browser(&self) -> bool {
+        self.visited >= self.asked
+    }
+
+    /// Takes the agent's answer to the question that was put at `asked`, or why there is none.
+    pub(super) fn on_reply(
+        &mut self,
+        reply: Result<Snapshot, String>,
+        asked: Timestamp,
+        now: Timestamp,
+    ) {
+        self.asked = asked;
+        match reply {
+            Ok(snapshot) => self.on_snapshot(snapshot, now),
+            Err(why) => self.on_outage(&why, now),
+        }
+    }
+
+    fn on_snapshot(&mut self, snapshot: Snapshot, now: Timestamp) {
+        let members = &snapshot.members.members;
+        for member in members {
+            self.record(member, now);
+        }
+        let absent = members.iter().filter(|member| !member.state.is_present());
+        let absent: BTreeSet<&str> = absent.map(|member| member.id.as_str()).collect();
+        self.series.expire(now, |id| absent.contains(id));
         self.inquiries.retain(|it| it.asked + INQUIRY_LIFETIME > now);
         (self.parts, self.snapshot, self.outage) = (parts(&snapshot), snapshot, None);
+        self.answered = now;
     }
 
-    pub(super) fn on_outage(&mut self, why: String) {
-        self.outage = Some(why);
+    pub(super) fn on_outage(&mut self, why: &str, now: Timestamp) {
+        self.outage = Some(format!("{why}. Its last answer came at {}.", time(self.answered, now)));
     }
 
-    pub(super) fn parts(&self) -> Vec<Part> {
-        self.parts.iter().cloned().chain([("outage", json(&self.outage).into())]).collect()
+    /// Returns the parts for a browser that came at `visited`. The snapshot may be hours older, so
+    /// the browser gets it only once the agent has been asked again.
+    pub(super) fn parts(&self, visited: Timestamp) -> Vec<Part> {
+        let outage = ("outage", json(&self.outage).into());
+        if self.asked >= visited {
+            self.parts.iter().cloned().chain([outage]).collect()
+        } else {
+            self.outage.is_some().then_some(outage).into_iter().collect()
+        }
     }
 
     /// Returns whether to ask the observers of member `id` now.
@@ -102,7 +151,15 @@ impl Model {
             member.told_by.clone_from(&answer.told_by);
             member.extended_patience.clone_from(&answer.extended_patience);
         }
-        Some(self.snapshot.detail(&member, self.series.of(id, now)))
+        // No more samples come, and the last ones show how it failed.
+        let has_ended = !member.state.is_present() || self.outage.is_some();
+        let end = self.series.last(id).filter(|_| has_ended);
+        let charts = Charts {
+            window_s: WINDOW.as_secs(),
+            samples: self.series.of(id, end.unwrap_or(now)),
+            end: end.map(|end| time(end, now)),
+        };
+        Some(self.snapshot.detail(&member, charts))
     }
 
     fn member(&self, id: &str) -> Option<&MemberView> {
@@ -114,6 +171,10 @@ impl Model {
             self.series.record(&member.id, sample, now);
         }
     }
+}
+
+fn time(then: Timestamp, now: Timestamp) -> String {
+    words::time(&wall(then), (now - then).as_secs_f64())
 }
 
 fn parts(snapshot: &Snapshot) -> [Part; 4] {

@@ -1,6 +1,6 @@
 //! The recent figures of members, for the charts. The agent keeps only the current ones.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -14,9 +14,9 @@ pub(super) const WINDOW: Duration = Duration::from_secs(60);
 /// Loss is the mean over this time, and over at least ten heartbeats.
 const LOSS_WINDOW: Duration = Duration::from_secs(30);
 
-/// The samples of all members within [`WINDOW`], the oldest first.
+/// The samples of each member within [`WINDOW`] of its last one, the oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Series(VecDeque<(Timestamp, String, Sample)>);
+pub(super) struct Series(BTreeMap<String, VecDeque<(Timestamp, Sample)>>);
 
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Sample {
@@ -46,25 +46,39 @@ impl Sample {
 
 impl Series {
     pub(super) fn record(&mut self, id: &str, mut sample: Sample, now: Timestamp) {
+        let samples = self.0.entry(id.to_owned()).or_default();
         let from = now - LOSS_WINDOW;
-        let first = self.0.iter().find(|(at, of, it)| of == id && *at >= from && it.lost.is_some());
+        let first = samples.iter().find(|(at, it)| *at >= from && it.lost.is_some());
         sample.loss = sample.lost.map(|(lost, interval_s)| {
             let (at, before) =
-                first.and_then(|(at, _, it)| Some((*at, it.lost?.0))).unwrap_or((now, lost));
+                first.and_then(|(at, it)| Some((*at, it.lost?.0))).unwrap_or((now, lost));
             let expected = (now - at).as_secs_f64() / interval_s;
             let lost = u32::try_from(lost.saturating_sub(before)).unwrap_or(u32::MAX);
             (f64::from(lost) / expected.max(10.0)).min(1.0)
         });
-        while self.0.front().is_some_and(|(at, ..)| *at < now - WINDOW) {
-            self.0.pop_front();
+        while samples.front().is_some_and(|(at, _)| *at < now - WINDOW) {
+            samples.pop_front();
         }
-        self.0.push_back((now, id.to_owned(), sample));
+        samples.push_back((now, sample));
     }
 
-    pub(super) fn of(&self, id: &str, now: Timestamp) -> Vec<Sample> {
-        let age = |at: &Timestamp| now - *at;
-        let own = self.0.iter().filter(|(at, of, _)| of == id && age(at) <= WINDOW);
-        own.map(|(at, _, sample)| Sample { age_s: age(at).as_secs_f64(), ..*sample }).collect()
+    /// Drops the members without a recent sample, unless their last minute `is_wanted`.
+    pub(super) fn expire(&mut self, now: Timestamp, is_wanted: impl Fn(&str) -> bool) {
+        self.0.retain(|id, samples| {
+            samples.back().is_some_and(|(at, _)| *at >= now - WINDOW) || is_wanted(id)
+        });
+    }
+
+    /// Returns the time of the last sample of member `id`.
+    pub(super) fn last(&self, id: &str) -> Option<Timestamp> {
+        Some(self.0.get(id)?.back()?.0)
+    }
+
+    /// Returns the samples of the [`WINDOW`] before `end`, with their ages at that time.
+    pub(super) fn of(&self, id: &str, end: Timestamp) -> Vec<Sample> {
+        let all = self.0.get(id).into_iter().flatten();
+        let recent = all.filter(|(at, _)| end - *at <= WINDOW);
+        recent.map(|(at, sample)| Sample { age_s: (end - *at).as_secs_f64(), ..*sample }).collect()
     }
 }
 
@@ -88,14 +102,20 @@ mod tests {
     }
 
     #[test]
-    fn samples_expire_also_if_their_member_is_gone() {
+    fn samples_expire_unless_they_are_the_last_minute_of_a_wanted_member() {
         let at = |second| Timestamp::ORIGIN + Duration::from_secs(second);
         let sample = Sample { age_s: 0.0, phi: 1.0, rtt_s: None, loss: None, lost: None };
         let mut series = Series::default();
-        series.record("gone", sample, at(0));
-        (1..=600).for_each(|second| series.record("here", sample, at(second)));
-        assert_eq!(series.0.len(), 61);
-        assert_eq!(series.of("here", at(650)).len(), 11);
-        assert!(series.of("gone", at(600)).is_empty());
+        for second in 0..=600 {
+            let ids: &[&str] = if second <= 100 { &["down", "forgotten", "up"] } else { &["up"] };
+            for id in ids {
+                series.record(id, sample, at(second));
+            }
+            series.expire(at(second), |id| id == "down");
+        }
+        assert_eq!(series.0.values().map(VecDeque::len).collect::<Vec<_>>(), [61, 61]);
+        assert_eq!(series.of("up", at(650)).len(), 11);
+        assert_eq!([series.last("down"), series.last("forgotten")], [Some(at(100)), None]);
+        assert_eq!(series.of("down", at(100)).len(), 61);
     }
 }

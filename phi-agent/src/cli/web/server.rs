@@ -108,14 +108,21 @@ impl Site {
 
     /// Returns server-sent events with the parts that have changed. A slow reader skips versions.
     fn stream(&self) -> Body {
-        // The model may be hours old, so the stream begins with its next version.
+        let visited = clock::now();
+        self.model.send_if_modified(|model| {
+            model.on_visit(visited);
+            false // no news for the other streams
+        });
         let model = self.model.subscribe();
         self.news.notify_one();
         let demo = self.controls.as_ref().map(|controls| controls.processes.clone());
         let start = (model, demo, Vec::<Part>::new());
-        Body::from_stream(stream::unfold(start, |(mut model, demo, sent)| async move {
-            model.changed().await.ok()?;
-            let mut parts = model.borrow_and_update().parts();
+        Body::from_stream(stream::unfold(start, move |(mut model, demo, sent)| async move {
+            let mut parts = Vec::new();
+            while parts.is_empty() {
+                model.changed().await.ok()?;
+                parts = model.borrow_and_update().parts(visited);
+            }
             parts.extend(demo.as_ref().map(|demo| ("demo", json(&*demo.borrow()).into())));
             let new = parts.iter().filter(|part| !sent.contains(part));
             let new: Vec<String> = new.map(|(name, json)| format!("\"{name}\":{json}")).collect();
