@@ -273,10 +273,21 @@ pub(crate) fn on_vouch(
         net.detours.on_vouch(from.id, net.cx.now);
         isolation::on_vouch(from.id, members, net);
     }
+    record_vouch(subject, then(age), heard.map(then), members, net);
+    Ok(())
+}
+
+/// Records when `subject` was last alive and last heard, if this node watches it, and judges it anew.
+pub(super) fn record_vouch(
+    subject: NodeId,
+    life: Timestamp,
+    heard: Option<Timestamp>,
+    members: &mut Membership,
+    net: &mut Transport,
+) {
     if let Some(watch) = members.watch_mut(subject) {
-        watch.record_vouch(then(age), heard.map(then));
+        watch.record_vouch(life, heard);
         retract_if_answered(subject, members, net);
         net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
     }
-    Ok(())
 }

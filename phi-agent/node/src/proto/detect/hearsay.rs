@@ -10,8 +10,8 @@
 
 use super::accuse;
 use super::relays::Relays;
+use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::context::Timer;
 use crate::proto::membership::{Membership, verify};
 use crate::proto::send::{Transport, messages};
 use crate::proto::stats::DropReason;
@@ -35,15 +35,8 @@ pub(crate) fn on_hearsay(
     }
     let (life, heard) = (from.arrived - age.get(), from.arrived - heard.get());
     verify::on_answer(&mut member, heard, &mut net.cx);
-    // News needs a way across the broken links too. But a helper that vouches itself is worth more.
-    if net.bridge(members).is_none() {
-        net.detours.on_vouch(from.id, net.cx.now);
-    }
-    if let Some(watch) = members.watch_mut(subject) {
-        watch.record_vouch(life, Some(heard));
-        accuse::retract_if_answered(subject, members, net);
-        net.cx.timers.reset(Timer::Judge(subject), net.cx.now);
-    }
+    keep_as_bridge(from.id, members, net);
+    accuse::record_vouch(subject, life, Some(heard), members, net);
     pass_back(from, news, relays, members, net);
     Ok(())
 }
@@ -63,8 +56,17 @@ pub(crate) fn pass_back(
     let Some(rumor) = news.passed_back(net.cx.since(from.arrived)) else { return };
     let askers = relays.take_untold(news.subject, net.cx.now);
     for asker in askers.into_iter().filter(|asker| *asker != from.id) {
+        keep_as_bridge(from.id, table, net);
         net.detours.on_helped(asker, net.cx.me.interval(), net.cx.now);
         messages::send_rumor(asker, rumor.clone(), table, net);
+    }
+}
+
+/// News needs a way across the broken links too. A bridge that exists stays, because a helper that
+/// has vouched for a neighbour is worth more.
+fn keep_as_bridge(helper: NodeId, table: &Table, net: &mut Transport) {
+    if net.bridge(table).is_none() {
+        net.detours.on_vouch(helper, net.cx.now);
     }
 }
 

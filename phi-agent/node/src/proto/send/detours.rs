@@ -66,15 +66,17 @@ impl Detours {
         self.helped.set(asker, until, now);
     }
 
-    /// Returns the helper that worked last, while the link to a neighbour fails in any direction.
+    /// Returns the helper that worked last, while the link to a neighbour fails in any direction,
+    /// or while others depend on this node. It may be their only way across, and watch none beyond.
     pub(crate) fn bridge(&self, table: &Table, own: Duration, now: Timestamp) -> Option<NodeId> {
         let (helper, at) = *self.helpers.first()?;
         let mut watches = table.neighbours().filter_map(Member::active_watch);
-        let is_needed = watches.any(|watch| {
+        let has_broken_link = watches.any(|watch| {
             let last = watch.signs.life().unwrap_or_else(|| watch.signs.since());
             let silent_from = last + timing::ISOLATED_SILENCE.of(watch.interval.get());
             now > silent_from || watch.fault.is_some()
         });
+        let is_needed = has_broken_link || self.dependants(now).next().is_some();
         let is_recent = now < at + timing::BRIDGE.of(own);
         (is_needed && is_recent && table.is_present(helper)).then_some(helper)
     }
@@ -91,7 +93,7 @@ impl Detours {
 
 #[cfg(test)]
 mod tests {
-    use crate::proto::test_network::Net;
+    use crate::proto::test_network::{Net, id};
 
     #[test]
     fn a_node_keeps_its_helper_whichever_direction_is_broken() {
@@ -102,5 +104,35 @@ mod tests {
             let (_, members, transport) = net.parts(1);
             assert!(transport.bridge(members).is_some(), "{cut:?}");
         }
+    }
+
+    /// Method: two sites of six keep only the link between 6 and 7. The ring decides whether those
+    /// two watch a host of the other site, so each host takes that place in turn.
+    #[test]
+    #[ignore = "long: .ci/run"]
+    fn long_both_ends_of_a_single_link_have_a_bridge_until_the_sites_are_joined_again() {
+        let mut ends_without_far_neighbour = 0;
+        for shift in 0..12 {
+            let mut net = Net::agents(12, |_| true);
+            let host = |place: u16| (place + shift) % 12 + 1;
+            let (left, right) = ([0, 1, 2, 3, 4, 5].map(host), [6, 7, 8, 9, 10, 11].map(host));
+            let links = left.iter().flat_map(|a| right.map(|b| (*a, b)));
+            let lost = links.filter(|link| *link != (left[5], right[0]));
+            net.cuts.extend(lost.flat_map(|(a, b)| [(a, b), (b, a)]));
+            net.run_ms(40_000);
+            for (end, far) in [(left[5], &right[1..]), (right[0], &left[..5])] {
+                let (_, members, transport) = net.parts(end);
+                assert!(transport.bridge(members).is_some(), "{end} with shift {shift}");
+                let watches_far = far.iter().any(|it| members.watch(id(*it)).is_some());
+                ends_without_far_neighbour += usize::from(!watches_far);
+            }
+            net.cuts.clear();
+            net.run_ms(40_000);
+            for number in 1..=12 {
+                let (_, members, transport) = net.parts(number);
+                assert_eq!(transport.bridge(members), None, "{number} with shift {shift}");
+            }
+        }
+        assert!(ends_without_far_neighbour > 0);
     }
 }

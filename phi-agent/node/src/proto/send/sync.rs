@@ -39,16 +39,21 @@ fn compare_without_heartbeats(table: &Table, net: &mut Transport) {
     if !net.cx.has(Safeguard::HelperPulls) {
         return;
     }
-    let helper = match net.bridge(table) {
+    let sources: Vec<NodeId> = match net.bridge(table) {
         // Neighbours on this side of the broken links may agree because they lack the same news.
-        Some(bridge) => {
-            is_bridge_pull_due(table.present_count(), net.cx.me.beat()).then_some(bridge)
+        Some(bridge) if is_bridge_pull_due(table.present_count(), net.cx.me.beat()) => {
+            // A dependant has only one bridge, which may lead the other way. Then nothing else
+            // brings its verdicts to this side, where they can be refuted.
+            let mut dependants: Vec<NodeId> = net.detours.dependants(net.cx.now).collect();
+            dependants.retain(|id| *id != bridge);
+            [bridge].into_iter().chain(net.cx.rng.draw(&mut dependants, 1)).collect()
         }
-        None if net.join.has_agreed_lately(&net.cx) => None,
-        None => table.draw(1, &mut net.cx.rng, Member::is_met).pop(),
+        Some(_) => Vec::new(),
+        None if net.join.has_agreed_lately(&net.cx) => Vec::new(),
+        None => table.draw(1, &mut net.cx.rng, Member::is_met),
     };
-    if let Some(helper) = helper {
-        pull(helper, net);
+    for source in sources {
+        pull(source, net);
     }
 }
 
@@ -198,6 +203,25 @@ mod tests {
     fn a_bridge_is_asked_less_often_in_a_larger_cluster() {
         let pulls = |members| (0..24).filter(|beat| is_bridge_pull_due(members, *beat)).count();
         assert_eq!([0, 16, 17, 40, 10_000].map(pulls), [24, 24, 12, 8, 3]);
+    }
+
+    #[test]
+    fn a_member_between_two_others_reads_the_tables_of_both_while_it_passes_vouches_back() {
+        let (members, mut net) = layers(4);
+        let sources = |net: &mut Transport| -> Vec<NodeId> {
+            while net.pulls.pop().is_some() {}
+            compare_without_heartbeats(&members, net);
+            std::iter::from_fn(|| net.pulls.pop()).map(|(id, _)| id).collect()
+        };
+        let interval = net.cx.me.interval();
+        for _ in 0..5 {
+            net.cx.now += interval;
+            net.detours.on_vouch(id(1), net.cx.now);
+            net.detours.on_helped(id(2), interval, net.cx.now);
+        }
+        assert_eq!(sources(&mut net), [id(1), id(2)]);
+        net.cx.now += interval * 5;
+        assert!(sources(&mut net).len() <= 1, "without requests, it has neither");
     }
 
     #[test]
