@@ -215,12 +215,12 @@ mod tests {
         };
         let interval = net.cx.me.interval();
         for _ in 0..5 {
-            net.cx.now += interval;
+            net.cx.now = net.cx.now + interval;
             net.detours.on_vouch(id(1), net.cx.now);
             net.detours.on_helped(id(2), interval, net.cx.now);
         }
         assert_eq!(sources(&mut net), [id(1), id(2)]);
-        net.cx.now += interval * 5;
+        net.cx.now = net.cx.now + interval * 5;
         assert!(sources(&mut net).len() <= 1, "without requests, it has neither");
     }
 
