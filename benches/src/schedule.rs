@@ -36,8 +36,8 @@ pub(crate) fn is_kept(trace: &Trace) -> bool {
     })
 }
 
-/// Returns whether the sender sleeps for varying times. It can stay near its schedule by chance, but
-/// each slow phase would look like a queue.
+/// Returns whether the sender sleeps for varying times. It can stay near its schedule by chance,
+/// but each slow phase would look like a queue.
 pub(crate) fn wanders(trace: &Trace) -> bool {
     let offsets = block_offsets(trace, WANDER_BLOCK);
     let moves = || offsets.iter().zip(offsets.iter().skip(1)).map(|(before, after)| after - before);

@@ -305,8 +305,8 @@ impl Columns {
         self.sent.iter().chain(&self.arrival).any(|column| !column.is_clock)
     }
 
-    /// Returns whether the delays are whole. Two columns of times may come from two clocks, and next
-    /// to the arrivals, the unit of a delay may be a guess.
+    /// Returns whether the delays are whole. Two columns of times may come from two clocks, and
+    /// next to the arrivals, the unit of a delay may be a guess.
     pub(super) fn has_round_trips(&self) -> bool {
         match (&self.sent, &self.arrival, &self.delay) {
             (Some(_), Some(_), _) => false,

@@ -165,7 +165,7 @@ impl Stats {
 mod tests {
     use super::*;
 
-    /// Goal: dashboards and alerts select these labels, so the rename of a variant must not move one.
+    /// Goal: dashboards and alerts select these labels, so a rename must not change one.
     #[test]
     fn the_reasons_keep_their_published_names() {
         let names: Vec<String> = DropReason::ALL.iter().map(ToString::to_string).collect();

@@ -6,8 +6,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::saved::millis;
-
 /// What the agent of a declared job shows about its runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -58,4 +56,9 @@ impl LastSuccess {
             Self::Unknown => None,
         }
     }
+}
+
+/// Returns a time in the unit of the stored files.
+pub(super) fn millis(time: Duration) -> u64 {
+    time.as_millis().try_into().unwrap_or(u64::MAX)
 }

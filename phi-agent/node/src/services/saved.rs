@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::address::Whereabouts;
-use super::job_times::LastSuccess;
+use super::job_times::{LastSuccess, millis};
 use super::report::{EVERY_USUAL, Reporter, TIME_MAX};
 use crate::ident::Name;
 use crate::wire::service::ServiceReason;
@@ -271,9 +271,4 @@ impl Calendar {
         let left = Duration::from_millis(unix_ms).saturating_sub(self.unix);
         self.now + left.min(longest)
     }
-}
-
-/// Returns a time in the unit of the stored files.
-pub(super) fn millis(time: Duration) -> u64 {
-    time.as_millis().try_into().unwrap_or(u64::MAX)
 }

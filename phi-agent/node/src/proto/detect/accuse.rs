@@ -277,7 +277,7 @@ pub(crate) fn on_vouch(
     Ok(())
 }
 
-/// Records when `subject` was last alive and last heard, if this node watches it, and judges it anew.
+/// Records when a watched `subject` was last alive and last heard, and judges it anew.
 pub(super) fn record_vouch(
     subject: NodeId,
     life: Timestamp,
