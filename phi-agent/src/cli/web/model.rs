@@ -30,7 +30,7 @@ pub(super) struct Model {
     parts: [Part; 4],
     /// When the snapshot came.
     answered: Timestamp,
-    /// When the last question was put that has ended, with a snapshot or with an error.
+    /// When the last finished request began, whether it succeeded or failed.
     asked: Timestamp,
     /// When the newest browser came.
     visited: Timestamp,
@@ -71,12 +71,12 @@ impl Model {
         self.visited = now;
     }
 
-    /// Returns whether a browser has come since the last question.
+    /// Returns whether a browser has connected since that request began.
     pub(super) fn has_new_browser(&self) -> bool {
         self.visited >= self.asked
     }
 
-    /// Takes the agent's answer to the question that was put at `asked`, or why there is none.
+    /// Stores the result of the request that began at `asked`: a snapshot, or why it failed.
     pub(super) fn on_reply(
         &mut self,
         reply: Result<Snapshot, String>,

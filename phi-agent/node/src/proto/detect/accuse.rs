@@ -277,7 +277,7 @@ pub(crate) fn on_vouch(
     Ok(())
 }
 
-/// Records when a watched `subject` was last alive and last heard, and judges it anew.
+/// Records a vouch for `subject`, if this node watches it, and checks the suspicion again.
 pub(super) fn record_vouch(
     subject: NodeId,
     life: Timestamp,
