@@ -109,7 +109,7 @@ impl Input {
     /// Reads `files`, and says on standard error how.
     pub(crate) fn open_all(files: &[PathBuf], options: &Options) -> Result<Vec<Self>> {
         let open = |file: &PathBuf| {
-            let reader = Reader::open(file, options)?;
+            let mut reader = Reader::open(file, options)?;
             writeln!(io::stderr(), "{}: read as {}", file.display(), reader.read_as()).ok();
             reader.warn();
             let (source, doubts) = (file.display().to_string(), reader.header().doubts.iter());
@@ -117,13 +117,11 @@ impl Input {
             let twice = reader.counts().map(|counts| counts.twice).filter(|twice| *twice > 0);
             let duplicates =
                 twice.map(|twice| format!("{source}: {twice} duplicates are left out"));
-            Ok(Self {
-                doubts: doubts.map(|doubt| doubt_in(&source, doubt)).collect(),
-                warnings: reader.warnings().chain(duplicates).collect(),
-                transit: reader.transit(),
-                silence_at_end: reader.silence_at_end().into(),
-                trace: Trace::read(reader)?,
-            })
+            let doubts = doubts.map(|doubt| doubt_in(&source, doubt)).collect();
+            let warnings = reader.warnings().chain(duplicates).collect();
+            let silence_at_end = reader.silence_at_end().into();
+            let (trace, transit) = Trace::read_with_transit(&mut reader)?;
+            Ok(Self { trace, transit, silence_at_end, doubts, warnings })
         };
         files.iter().map(open).collect()
     }
@@ -142,9 +140,15 @@ impl Trace {
     }
 
     fn read(mut reader: Reader<'_>) -> Result<Self> {
+        Ok(Self::read_with_transit(&mut reader)?.0)
+    }
+
+    /// Also returns the delay of each arrival, if the file has delays.
+    fn read_with_transit(reader: &mut Reader<'_>) -> Result<(Self, Option<Transit>)> {
         let header = reader.header();
         let (name, kind, period) = (header.name.clone(), header.kind.clone(), header.period);
         let mut arrivals: Vec<Arrival> = Vec::new();
+        let mut delays_ns: Vec<i64> = Vec::new();
         let mut first = None;
         while let Some(line) = reader.next()? {
             let Arrival { sequence: number, at } = line.arrival;
@@ -158,9 +162,10 @@ impl Trace {
             );
             if line.is_newest {
                 arrivals.push(Arrival { sequence, at });
+                delays_ns.push(line.delay_ns);
             }
         }
-        Ok(Self { name, kind, period, arrivals })
+        Ok((Self { name, kind, period, arrivals }, reader.transit(&delays_ns)))
     }
 }
 

@@ -36,6 +36,8 @@ pub(crate) struct Line {
     pub(crate) arrival: Arrival,
     /// Whether its number is higher than all previous ones. If not, the heartbeat was overtaken.
     pub(crate) is_newest: bool,
+    /// The delay as the file states it. [`Reader::transit`] knows what it means.
+    pub(crate) delay_ns: i64,
 }
 
 impl<'a> Reader<'a> {
@@ -117,22 +119,15 @@ impl<'a> Reader<'a> {
         self.counts
     }
 
-    /// Returns the delays of the arrivals that nothing has overtaken, if the file has delays.
-    pub(crate) fn transit(&self) -> Option<Transit> {
-        let mut highest = None;
-        let newest = self.log.beats.iter().filter(|beat| {
-            let is_newest = Some(beat.number) > highest;
-            highest = highest.max(Some(beat.number));
-            is_newest
-        });
-        let delays_ns: Vec<i64> = newest.map(|beat| beat.delay_ns).collect();
+    /// Interprets the delays of some lines, if the file has delays.
+    pub(crate) fn transit(&self, delays_ns: &[i64]) -> Option<Transit> {
         // A table drops its delays if they do not fit its times.
         if !self.log.has_delays || delays_ns.iter().all(|ns| *ns == 0) {
             None
         } else if self.log.has_round_trips {
-            Some(Transit::of_round_trips(&delays_ns))
+            Some(Transit::of_round_trips(delays_ns))
         } else {
-            Some(Transit::of_offsets(&delays_ns))
+            Some(Transit::of_offsets(delays_ns))
         }
     }
 
@@ -184,7 +179,7 @@ impl<'a> Reader<'a> {
         let is_newest = Some(beat.number) > self.highest;
         self.highest = self.highest.max(Some(beat.number));
         (self.taken, self.line) = (self.taken + 1, beat.line);
-        Ok(Some(Line { arrival: native::arrival(&beat), is_newest }))
+        Ok(Some(Line { arrival: native::arrival(&beat), is_newest, delay_ns: beat.delay_ns }))
     }
 }
 

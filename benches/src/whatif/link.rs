@@ -8,7 +8,7 @@ use std::time::Duration;
 use phi_node::internal::proto::{Detection, Profile};
 use phi_node::internal::sim::LinkSample;
 
-use super::delays::{Delays, Passage};
+use super::delays::{Passage, passages};
 use crate::course::Course;
 use crate::outages::gaps;
 use crate::recording::Transit;
@@ -19,7 +19,8 @@ const PART: Duration = Duration::from_secs(300);
 /// This many parts with the longest stalls are simulated, and as many with the most losses.
 pub(super) const PARTS: usize = 6;
 
-/// A link is calm while it stays below this blackout or delay, and this rate of random losses.
+/// A link is calm while it stays below this blackout or rise of the delay, and this rate of random
+/// losses.
 #[derive(Clone, Copy)]
 pub(super) struct Calm {
     stall: Duration,
@@ -33,13 +34,15 @@ impl Calm {
     /// A warning needs far less.
     pub(super) const NO_WARNINGS: Self = Self { stall: Duration::from_millis(50), loss: 0.02 };
 
-    /// Returns whether `sample` is calm, which lasts until `end`.
-    fn covers(self, sample: &LinkSample, end: Duration) -> bool {
+    /// Returns whether `sample` is calm, which lasts until `end` on a link with this least delay.
+    fn covers(self, sample: &LinkSample, end: Duration, least_delay: Duration) -> bool {
         let is_blackout = sample.loss >= 1.0;
         if is_blackout {
             return end.saturating_sub(sample.at) < self.stall;
         }
-        sample.loss < self.loss && sample.delay < self.stall
+        // A steady delay causes no silence, but a long one still makes probes time out.
+        let delay_max = (least_delay + self.stall).min(Self::NO_VERDICTS.stall);
+        sample.loss < self.loss && sample.delay < delay_max
     }
 }
 
@@ -58,27 +61,19 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// Joins the worst parts of recordings. Each comes with the delays of its file.
-    pub(super) fn worst<'a>(
-        courses: impl Iterator<Item = (&'a Course, Option<&'a Transit>)>,
-    ) -> Self {
-        let mut parts: Vec<Self> =
-            courses.flat_map(|(course, transit)| parts(course, transit)).collect();
+    /// Joins the worst of these parts, which may come from several recordings.
+    pub(super) fn worst<'a>(parts: impl Iterator<Item = &'a Self>) -> Self {
+        let mut parts: Vec<&Self> = parts.collect();
         parts.sort_by_key(|part| std::cmp::Reverse(part.stall));
         parts.get_mut(PARTS..).unwrap_or_default().sort_by(|a, b| b.loss.total_cmp(&a.loss));
         parts.truncate(2 * PARTS);
-        Self::joined(&parts)
-    }
-
-    /// Returns all of a recording but its outages.
-    pub(super) fn whole(course: &Course, transit: Option<&Transit>) -> Self {
-        Self::joined(&parts(course, transit))
+        Self::joined(parts)
     }
 
     /// Returns this link with its long calm stretches cut short. Each keeps the hour in which
     /// observers forget what came before, and the last minutes, which lead to what comes next.
     pub(super) fn shortened(&self, calm: Calm) -> Self {
-        let mut rough = self.spans().filter(|(sample, end)| !calm.covers(sample, *end)).peekable();
+        let mut rough = self.rough_spans(calm).peekable();
         let mut remembered_until = memory();
         let mut link = Self::default();
         for (sample, end) in self.spans() {
@@ -100,7 +95,14 @@ impl Link {
         self.samples.iter().zip(ends)
     }
 
-    fn joined(parts: &[Self]) -> Self {
+    /// Returns each sample that is not calm, with its end.
+    fn rough_spans(&self, calm: Calm) -> impl Iterator<Item = (&LinkSample, Duration)> {
+        let passable = self.samples.iter().filter(|sample| sample.loss < 1.0);
+        let least_delay = passable.map(|sample| sample.delay).min().unwrap_or_default();
+        self.spans().filter(move |(sample, end)| !calm.covers(sample, *end, least_delay))
+    }
+
+    pub(super) fn joined<'a>(parts: impl IntoIterator<Item = &'a Self>) -> Self {
         let mut link = Self::default();
         for part in parts {
             link.samples.extend(part.starting_at(link.length, Duration::ZERO));
@@ -120,8 +122,8 @@ impl Link {
     pub(super) fn history_from(&self, at: Duration) -> Duration {
         let latest = at.saturating_sub(HISTORY_MIN);
         let remembered = at.saturating_sub(memory())..latest;
-        let mut recent = self.spans().filter(|(_, end)| remembered.contains(end));
-        let first_rough = recent.find(|(sample, end)| !Calm::NO_VERDICTS.covers(sample, *end));
+        let mut rough = self.rough_spans(Calm::NO_VERDICTS);
+        let first_rough = rough.find(|(_, end)| remembered.contains(end));
         // A blackout may be under way at `latest`, and must not be cut off.
         let before_latest = self.samples.iter().rev().find(|sample| sample.at <= latest);
         let first = first_rough.map(|(sample, _)| sample).or(before_latest);
@@ -165,11 +167,12 @@ const fn moved(sample: &LinkSample, at: Duration) -> LinkSample {
     sample
 }
 
-fn parts(course: &Course, transit: Option<&Transit>) -> Vec<Link> {
+/// Returns all of a recording but its outages, in parts. `transit` has the delays of its file.
+pub(super) fn parts(course: &Course, transit: Option<&Transit>) -> Vec<Link> {
     let (mut parts, mut part) = (Vec::new(), Link::default());
     let period = Duration::from(course.trace.period);
     let gaps = gaps(&course.trace, &course.steps().map(|step| step.silence).collect::<Vec<_>>());
-    let passages = Delays::of(course, transit).passages(course);
+    let passages = passages(course, transit);
     let arrivals = || course.steps().zip(passages.iter().copied());
     for (((step, passage), (next, next_passage)), gap) in
         arrivals().zip(arrivals().skip(1)).zip(gaps)
@@ -233,6 +236,21 @@ mod tests {
         }
         assert_eq!(link.shortened(Calm::NO_WARNINGS).length, link.length);
         assert_eq!(link.shortened(Calm::NO_VERDICTS).length.as_secs(), 3_600);
+    }
+
+    #[test]
+    fn a_steady_delay_is_calm_unless_probes_could_time_out() {
+        let kept_s = |steady_ms: u64, rise_ms: u64| {
+            let mut link = with_blackouts(20_000, &[]);
+            for (second, sample) in link.samples.iter_mut().enumerate() {
+                let rise_ms = if second % 1_000 == 0 { rise_ms } else { 0 };
+                sample.delay = Duration::from_millis(steady_ms + rise_ms);
+            }
+            link.shortened(Calm::NO_WARNINGS).length.as_secs()
+        };
+        assert_eq!(kept_s(300, 40), 3_600);
+        assert_eq!(kept_s(300, 60), 20_000);
+        assert_eq!(kept_s(2_000, 0), 20_000);
     }
 
     #[test]

@@ -20,7 +20,7 @@ use phi_core::model::Nanos;
 use serde::Serialize;
 
 pub(crate) use self::library::false_alarms_after_a_quarter;
-use self::link::Link;
+use self::link::{Link, parts};
 pub(crate) use self::summary::Summary;
 use self::words::in_words;
 use crate::course::Course;
@@ -118,10 +118,7 @@ pub(crate) fn advice(
         None => error,
     })?;
     let outages = courses.iter().flat_map(outages).collect();
-    let with_delays = || courses.iter().zip(inputs.iter().map(|input| input.transit.as_ref()));
-    let link = Link::worst(with_delays());
-    let whole: Vec<Link> =
-        with_delays().map(|(course, transit)| Link::whole(course, transit)).collect();
+    let (link, whole) = links(&courses, inputs);
     let ordinary_silence = courses.iter().map(Course::longest_silence).max().unwrap_or_default();
     // The figures must be those of the advised code, which has a plain number.
     for course in &mut courses {
@@ -153,6 +150,13 @@ pub(crate) fn advice(
         peers,
         library,
     })
+}
+
+/// Returns the worst parts of all recordings as one link, and each recording as a link of its own.
+fn links(courses: &[Course], inputs: &[Input]) -> (Link, Vec<Link>) {
+    let parts_of = |(course, input): (&Course, &Input)| parts(course, input.transit.as_ref());
+    let recordings: Vec<Vec<Link>> = courses.iter().zip(inputs).map(parts_of).collect();
+    (Link::worst(recordings.iter().flatten()), recordings.iter().map(Link::joined).collect())
 }
 
 /// Returns an explanation if a blackout that takes a host down fits between two probes.
