@@ -139,6 +139,8 @@ impl Entry {
     pub(super) fn announce_reboot(&mut self, back_within: Duration, now: Timestamp) {
         if may_be_up(self.watch.reason()) || self.maintenance.is_awaited() {
             self.maintenance.announce_reboot(back_within, now);
+        } else {
+            self.maintenance.forget_earlier_reboot();
         }
     }
 

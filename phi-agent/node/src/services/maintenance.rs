@@ -155,6 +155,11 @@ impl Maintenance {
         let since = self.is_awaited().then_some(now);
         let back_by = now + announced;
         self.wait = Some(Wait { back_by, announced, since, is_ahead: true });
+        self.forget_earlier_reboot();
+    }
+
+    /// Keeps the next process from waiting because of a reboot that a newer one has replaced.
+    pub(super) const fn forget_earlier_reboot(&mut self) {
         self.earlier_reboot = None;
     }
 

@@ -277,6 +277,17 @@ fn a_reboot_hides_a_missing_run_but_no_failed_one() {
 }
 
 #[test]
+fn a_second_reboot_hides_a_missing_run_only_if_its_alarm_has_not_come_yet() {
+    for (waited, reason) in [(29, Maintenance), (31, Overdue)] {
+        let mut host = Host::in_2020();
+        host.job(60, 30).leave(DAY).reboot(99).job(60, 30).wait(waited);
+        assert_eq!(host.services()[0].reason, reason);
+        host.leave(60).reboot(9).job(60, 30).wait(1);
+        assert_eq!(host.services()[0].reason, reason);
+    }
+}
+
+#[test]
 fn a_wrapped_run_without_times_gives_a_later_declaration_no_deadline() {
     for (word, restarts) in [(Ended, false), (Detached, false), (Ended, true), (Detached, true)] {
         let mut host = Host::in_2020();
