@@ -189,11 +189,11 @@ fn a_signal_ends_the_wait_of_a_result_and_only_a_lost_one_brings_a_warning() {
 fn a_stop_before_any_agent_has_answered_is_a_failure_too() {
     let host = daily();
     send(host.agent.pid(), SIGSTOP);
-    let mut run =
-        host.beat("-- sh -c", "trap 'exit 0' TERM; echo runs; while sleep 0.1; do :; done");
+    let script = "trap 'echo stops; exit 0' TERM; echo runs; while sleep 0.1; do :; done";
+    let mut run = host.beat("-- sh -c", script);
     assert_eq!(run.line(), "runs");
     send(run.pid(), SIGTERM);
-    thread::sleep(Duration::from_millis(500));
+    assert_eq!(run.line(), "stops");
     send(host.agent.pid(), SIGCONT);
     assert!(run.end().success());
     until_result(&host, "killed", Some(15));

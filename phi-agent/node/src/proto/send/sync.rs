@@ -210,6 +210,7 @@ mod tests {
         let (members, mut net) = layers(4);
         let sources = |net: &mut Transport| -> Vec<NodeId> {
             while net.pulls.pop().is_some() {}
+            on_agreement(net);
             compare_without_heartbeats(&members, net);
             std::iter::from_fn(|| net.pulls.pop()).map(|(id, _)| id).collect()
         };
@@ -221,7 +222,7 @@ mod tests {
         }
         assert_eq!(sources(&mut net), [id(1), id(2)]);
         net.cx.now = net.cx.now + interval * 5;
-        assert!(sources(&mut net).len() <= 1, "without requests, it has neither");
+        assert_eq!(sources(&mut net), [], "without requests, it has neither");
     }
 
     #[test]

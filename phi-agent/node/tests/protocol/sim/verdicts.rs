@@ -75,6 +75,34 @@ fn hearsay_keeps_no_site_up_once_the_last_link_is_gone() {
     }
 }
 
+/// Method: each member of a chain reaches only the next ones, so the inner members pass vouches
+/// back, and read the tables of both sides. Then one link breaks.
+#[test]
+fn no_member_of_a_broken_chain_lists_the_other_part_as_up() {
+    let cut = |from: usize, to: usize| {
+        format!("{{ at = '15s', fault = 'cut', from = [{from}], to = [{to}] }},")
+    };
+    let pairs = || (0..5_usize).flat_map(|from| (0..5).map(move |to| (from, to)));
+    let far = pairs().filter(|(from, to)| from.abs_diff(*to) > 1);
+    let cuts: String = far.map(|(from, to)| cut(from, to)).collect();
+    // A member that is left alone gives no verdicts, so each part has at least two.
+    for first_part in [2, 3] {
+        let text = format!(
+            "nodes = 5\nduration = '100s'
+            fault = [{cuts} {{ at = '60s', fault = 'partition', nodes = '0..{first_part}' }}]"
+        );
+        for (_, changes) in runs(&text, 10, 0) {
+            for (observer, subject) in pairs() {
+                let is_about = |it: &&Change| (it.observer, it.subject) == (observer, subject);
+                let last = changes.iter().rfind(is_about);
+                let is_up = last.is_none_or(|it| it.state == State::Alive);
+                let is_same_part = (observer < first_part) == (subject < first_part);
+                assert_eq!(is_up, is_same_part, "0..{first_part}: {last:?}");
+            }
+        }
+    }
+}
+
 /// Method: the checkers of traffic and of the majority judge the pair.
 #[test]
 #[ignore = "long: .ci/run"]
