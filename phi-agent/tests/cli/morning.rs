@@ -65,6 +65,16 @@ fn a_message_forges_neither_a_line_nor_a_field() {
 }
 
 #[test]
+fn a_message_loses_its_colours_and_links_but_no_words() {
+    let one = Running::start("one", &[]);
+    one.addr();
+    let message = "\x1b[1;31mno\x1b[0m\tanswer, \x1b]8;;file:///log\x07see\x1b]8;;\x07 the log";
+    report(&one, "web", "failed", message);
+    let line = one.logged(&["Service is down"]);
+    assert!(line.contains("no answer, see the log"), "{line}");
+}
+
+#[test]
 fn a_warning_leaves_a_trace_in_the_status_and_the_metrics() {
     let one = Running::start("one", &[]);
     let two = Running::start("two", &["--seed", &one.addr()]);
