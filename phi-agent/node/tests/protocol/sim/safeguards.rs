@@ -70,15 +70,15 @@ const TESTED_WITH_SERVICES: [&str; 4] =
 /// The seeds of each scenario below.
 const SEEDS: u64 = 12;
 
-/// Member 0 hears only member 2, which does not hear member 1 either. So no helper can vouch for
-/// member 1, although most of its observers hear it.
+/// Member 0 does not hear member 1, and its requests for help get lost. So no helper vouches for
+/// member 1, although all its other observers hear it.
 const ONE_ACCUSER: &str = "
     title = 'one accuser'
     nodes = 5
     duration = '30s'
     fault = [
-        { at = '15s', for = '5s', fault = 'cut', from = [1, 3, 4], to = [0] },
-        { at = '15s', for = '5s', fault = 'cut', from = [1], to = [2] },
+        { at = '15s', for = '7s', fault = 'cut', from = [1], to = [0] },
+        { at = '15s', for = '7s', fault = 'cut', from = [0], to = [1, 2, 3, 4] },
     ]";
 
 /// A load that has stalled both observers reaches member 1. It is the first stall there, so the
