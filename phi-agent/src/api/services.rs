@@ -106,7 +106,7 @@ fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem
         port: port.map(|port| NonZeroU16::new(port).ok_or_else(no_port)).transpose()?,
         code: code.unwrap_or(0),
         program_end: program_end(&request)?,
-        message: strip_str(request.message.as_deref().unwrap_or_default()).to_string(),
+        message: strip_str(&request.message.unwrap_or_default()).to_string(),
         is_evidence: evidence.unwrap_or(source == Source::Own),
         check_age: time("check_age_s", request.check_age_s)?.unwrap_or_default(),
         is_last: request.last,
