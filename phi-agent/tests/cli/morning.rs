@@ -79,6 +79,8 @@ fn a_warning_leaves_a_trace_in_the_status_and_the_metrics() {
     let one = Running::start("one", &[]);
     let two = Running::start("two", &["--seed", &one.addr()]);
     await_output(&one, "status two", "last heartbeat");
+    // An observer gives no warning if its own stalls add up to more than the member was watched.
+    thread::sleep(Duration::from_secs(5));
     send(&two.child, Signal::SIGSTOP);
     await_output(&one, "status two", "and it still stands");
     send(&two.child, Signal::SIGCONT);
