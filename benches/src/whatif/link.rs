@@ -242,9 +242,11 @@ mod tests {
     fn a_steady_delay_is_calm_unless_probes_could_time_out() {
         let kept_s = |steady_ms: u64, rise_ms: u64| {
             let mut link = with_blackouts(20_000, &[]);
-            for (second, sample) in link.samples.iter_mut().enumerate() {
-                let rise_ms = if second % 1_000 == 0 { rise_ms } else { 0 };
-                sample.delay = Duration::from_millis(steady_ms + rise_ms);
+            for sample in &mut link.samples {
+                sample.delay = Duration::from_millis(steady_ms);
+            }
+            for sample in link.samples.iter_mut().step_by(1_000) {
+                sample.delay += Duration::from_millis(rise_ms);
             }
             link.shortened(Calm::NO_WARNINGS).length.as_secs()
         };
