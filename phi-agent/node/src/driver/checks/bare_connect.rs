@@ -33,18 +33,27 @@ mod tests {
 
     use super::*;
 
+    /// Returns the local address of each socket whose peer is this `port` on loopback.
+    fn clients_of(port: u16) -> Vec<String> {
+        let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
+        // The columns are a number, the local address, the remote address and the state.
+        let rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+        let remote = format!("0100007F:{port:04X}");
+        rows.filter(|row| row[2] == remote).map(|row| row[1].to_owned()).collect()
+    }
+
     #[tokio::test]
     async fn the_server_accepts_nothing_and_no_socket_is_left() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let addr = listener.local_addr().unwrap();
+        // Clients of an earlier server with the same port can still be in TIME_WAIT.
+        let earlier = clients_of(addr.port());
         for from in [None, Some(addr.ip())].repeat(100) {
             connect(from, addr).await.unwrap();
         }
-        let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
-        // The columns are a number, the local address, the remote address and the state.
-        let rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-        let remote = format!("0100007F:{:04X}", addr.port());
-        assert_eq!(rows.filter(|row| row[2] == remote).count(), 0);
+        let mut left = clients_of(addr.port());
+        left.retain(|client| !earlier.contains(client));
+        assert_eq!(left, [""; 0]);
         let client = TcpStream::connect(addr).unwrap();
         assert_eq!(listener.accept().unwrap().1, client.local_addr().unwrap());
     }
