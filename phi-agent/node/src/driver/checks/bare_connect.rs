@@ -34,12 +34,15 @@ mod tests {
     use super::*;
 
     /// Returns the local address of each socket whose peer is this `port` on loopback.
-    fn clients_of(port: u16) -> Vec<String> {
-        let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
-        // The columns are a number, the local address, the remote address and the state.
-        let rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-        let remote = format!("0100007F:{port:04X}");
-        rows.filter(|row| row[2] == remote).map(|row| row[1].to_owned()).collect()
+    fn clients_of(port: u16) -> io::Result<Vec<String>> {
+        let sockets = std::fs::read_to_string("/proc/net/tcp")?;
+        let server = format!("0100007F:{port:04X}");
+        let clients = sockets.lines().filter_map(|line| {
+            let mut columns = line.split_whitespace().skip(1); // the first one numbers the rows
+            let (local, remote) = (columns.next()?, columns.next()?);
+            (remote == server).then(|| local.to_owned())
+        });
+        Ok(clients.collect())
     }
 
     #[tokio::test]
@@ -47,11 +50,11 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let addr = listener.local_addr().unwrap();
         // Clients of an earlier server with the same port can still be in TIME_WAIT.
-        let earlier = clients_of(addr.port());
+        let earlier = clients_of(addr.port()).unwrap();
         for from in [None, Some(addr.ip())].repeat(100) {
             connect(from, addr).await.unwrap();
         }
-        let mut left = clients_of(addr.port());
+        let mut left = clients_of(addr.port()).unwrap();
         left.retain(|client| !earlier.contains(client));
         assert_eq!(left, [""; 0]);
         let client = TcpStream::connect(addr).unwrap();
