@@ -43,7 +43,7 @@ async fn main() -> anyhow::Result<()> {
     let builder = Cluster::builder("router", &name).set("http", http.to_string());
     let cluster = builder.seeds(std::env::args().skip(2)).start()?;
     if tokio::time::timeout(Duration::from_secs(10), cluster.joined()).await.is_err() {
-        let problem = cluster.why_not_joined().map(|it| it.to_string()).unwrap_or_default();
+        let problem = cluster.why_not_joined().map_or_default(|it| it.to_string());
         anyhow::bail!("cannot join the other instances: {problem}");
     }
     println!("URL http://{http} seed {}", cluster.local_addr());

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 75
     # Debian as root, with the right to create network namespaces, and with IPv6 on loopback.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
       - uses: actions/checkout@v5
@@ -31,7 +31,7 @@ jobs:
   full:
     runs-on: ubuntu-latest
     timeout-minutes: 120
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     strategy:
       fail-fast: false
       matrix:
@@ -54,7 +54,7 @@ jobs:
         runner: [ubuntu-latest, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v5
       - run: phi-agent/packaging/build
@@ -89,7 +89,7 @@ jobs:
   controller:
     runs-on: ubuntu-latest
     timeout-minutes: 40
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3
@@ -103,13 +103,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init # Wine and QEMU run in network namespaces
     steps:
       - uses: actions/checkout@v5
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
       - run: apt-get update -qq && apt-get install -qq -y iproute2 nftables # or tests are skipped
       - run: .ci/full portable
 

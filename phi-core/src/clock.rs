@@ -8,7 +8,7 @@ use std::time::Instant;
 use crate::time::Timestamp;
 
 /// The farthest instant that a timestamp becomes. Some systems have no later ones.
-const FAR_AWAY: Duration = Duration::from_secs(30 * 365 * 86_400);
+const FAR_AWAY: Duration = Duration::from_hours(30 * 365 * 24);
 
 /// How far [`Clock::with_past`] reaches back, at most: 2²⁷ s are over four years.
 const PAST: Duration = Duration::from_secs(1 << 27);

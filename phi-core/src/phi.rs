@@ -164,7 +164,7 @@ mod tests {
             assert!(format!("{error}").contains("1000000"), "{error}");
         }
         assert!(Threshold::new(f64::MIN_POSITIVE).is_ok());
-        assert!(Threshold::new(Threshold::MAX.value()) == Ok(Threshold::MAX));
+        assert_eq!(Threshold::new(Threshold::MAX.value()), Ok(Threshold::MAX));
     }
 
     /// Goal: a level reaches a threshold when it is equal to it, not only when it is above it.

@@ -40,7 +40,7 @@ pub(super) async fn run(args: Args) -> Result<()> {
         listen_addr: args.bind,
         seed_nodes: seeds.map(ToString::to_string).collect(),
         failure_detector_config,
-        marked_for_deletion_grace_period: Duration::from_secs(900),
+        marked_for_deletion_grace_period: Duration::from_mins(15),
         catchup_callback: None,
         extra_liveness_predicate: None,
         protocol_version,

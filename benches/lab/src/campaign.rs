@@ -127,7 +127,7 @@ impl Campaign {
     }
 
     fn program_word(&self, program: usize) -> String {
-        self.programs.get(program).map(|program| word(&program.name)).unwrap_or_default()
+        self.programs.get(program).map_or_default(|program| word(&program.name))
     }
 
     /// Runs the trials of a batch, each in its own thread. The kernel ends agents with the thread

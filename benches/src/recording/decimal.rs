@@ -124,7 +124,7 @@ pub(super) fn is_digits(text: &str) -> bool {
 /// Returns the number `text` times `10^decimals`.
 fn scaled(text: &str, decimals: i32) -> Option<i128> {
     let sign = if text.starts_with(['-', '−']) { -1 } else { 1 };
-    let text = text.strip_prefix(['-', '−', '+']).unwrap_or(text);
+    let text = text.trim_prefix(['-', '−', '+']);
     let (text, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, part) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let digits = || whole.bytes().chain(part.bytes());

@@ -159,7 +159,7 @@ impl Head<'_> {
             hosts.next().is_some_and(|first| hosts.any(|host| !host.eq_ignore_ascii_case(first)))
         };
         let is_source = |index: &usize| {
-            let name = self.names.get(*index).map(|name| key(name).0).unwrap_or_default();
+            let name = self.names.get(*index).map_or_default(|name| key(name).0);
             SOURCE.iter().any(|part| name.contains(part))
         };
         let mut columns = self.columns(|index| self.may_name_hosts(index) && differs(index));

@@ -72,7 +72,7 @@ pub(crate) fn read(lines: &mut Lines<'_>, options: &Options, log: &mut Log) -> R
         "{}: this file has no reply{}. Replies look like `[1700000000.123456] 64 bytes from \
          192.0.2.1: icmp_seq=1 ttl=57 time=12.3 ms` (`ping -D`)",
         lines.source(),
-        options.host.first().map(|host| format!(" from {host}")).unwrap_or_default()
+        options.host.first().map_or_default(|host| format!(" from {host}"))
     );
     let numbers = || log.beats.iter().map(|beat| beat.number);
     let banners = log.runs.iter().filter(|run| run.first.is_some()).count();

@@ -140,7 +140,7 @@ impl<'a> Reader<'a> {
 
     /// Says in one line how the file was read.
     pub(crate) fn read_as(&self) -> String {
-        let counts = self.counts.map(|counts| format!(": {counts}")).unwrap_or_default();
+        let counts = self.counts.map_or_default(|counts| format!(": {counts}"));
         format!("{}{counts}", self.log.read_as)
     }
 

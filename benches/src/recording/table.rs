@@ -128,7 +128,7 @@ impl<'a> Table<'a> {
                 .iter_mut()
                 .filter_map(|it| Self::with_header(lines, line, it, options, kind));
             best = best.into_iter().chain(tried).min_by_key(|(fit, _)| Reverse(*fit));
-            let fit = best.as_ref().map(|(fit, _)| *fit).unwrap_or_default();
+            let fit = best.as_ref().map_or_default(|(fit, _)| *fit);
             // A bad first row is an error, not a title.
             if fit.is_readable || (fit.has_columns && line.text.starts_with(char::is_numeric)) {
                 break;
@@ -289,7 +289,7 @@ fn hint(fields: &[String], is_data: bool) -> String {
         field.split_once('=').is_some_and(|(key, value)| is_in(SEQUENCE, key) && is_digits(value))
     };
     let sequence = fields.iter().position(is_sequence);
-    let sequence = sequence.map(|index| format!(" --sequence {}", index + 1)).unwrap_or_default();
+    let sequence = sequence.map_or_default(|index| format!(" --sequence {}", index + 1));
     match fields.iter().position(|field| is_time(field)) {
         Some(index) if is_data => format!(
             "Its columns are: {columns:.200}. Name any delays with --delay, and the times like \

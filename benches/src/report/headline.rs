@@ -233,7 +233,7 @@ impl<'a> Headline<'a> {
             };
             let cell = |rate: &f64| {
                 let count = at(&with.ratios, *rate).map(|_| self.counted(&with.name, *rate));
-                let count = count.map(|count| format!(" ({count})")).unwrap_or_default();
+                let count = count.map_or_default(|count| format!(" ({count})"));
                 format!("{} / {}{count}", text(with, *rate), text(without, *rate))
             };
             let cells = rates.iter().map(cell);

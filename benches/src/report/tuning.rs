@@ -6,7 +6,7 @@ use super::committed;
 
 /// Returns one short sentence about `recordings`. Those of the tuning are known by their names.
 pub(super) fn in_words(recordings: &[Recording]) -> String {
-    let known = committed().map(|findings| findings.report.results.known).unwrap_or_default();
+    let known = committed().map_or_default(|findings| findings.report.results.known);
     let is_known = |recording: &&Recording| known.iter().any(|other| other.name == recording.name);
     let all = recordings.len();
     let these = if all == 1 { "this recording".into() } else { format!("these {all} recordings") };

@@ -135,7 +135,7 @@ fn read(args: &Args, data_set: Option<&DataSet>) -> Result<Reader<'static>> {
         }
     }
     let period = args.options.period.or_else(|| data_set?.period_ns.map(Nanos::new));
-    let shown = args.files.first().map(|file| file.display().to_string()).unwrap_or_default();
+    let shown = args.files.first().map_or_default(|file| file.display().to_string());
     Reader::of_log(log, &shown, &Options { period, ..options })
 }
 
@@ -156,8 +156,7 @@ fn for_header(doubt: &str) -> String {
 /// Returns the name of a file without `.txt` and `.gz`.
 fn stem(path: &Path) -> String {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let name = name.strip_suffix(".gz").unwrap_or(&name);
-    name.strip_suffix(".txt").unwrap_or(name).to_owned()
+    name.trim_suffix(".gz").trim_suffix(".txt").to_owned()
 }
 
 fn origin(files: &[PathBuf], data_set: Option<&DataSet>) -> String {

@@ -20,7 +20,7 @@ const PAUSES_S: [u64; 11] = [3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 const REPLAYS: u32 = 3;
 
 /// A longer recording takes too long for that, and has each phase many times anyway.
-const LONG: Duration = Duration::from_secs(4 * 3_600);
+const LONG: Duration = Duration::from_hours(4);
 
 /// Two lapses teach the agent, and each of them can end in a verdict.
 const VERDICTS_TO_LEARN: usize = 2;

@@ -240,7 +240,7 @@ mod tests {
         let deadline = detector.deadline(Threshold::new(phi).expect("legal"));
         assert!(phi > 50_f64.log10(), "50 heartbeats alone would need less than {phi}");
         assert!(deadline.saturating_since(detector.last()) > longest.into(), "{phi}");
-        let month = Duration::from_secs(30 * 86_400);
+        let month = Duration::from_hours(30 * 24);
         let error =
             threshold(std::slice::from_ref(&course), month).expect_err("far too long").to_string();
         assert!(error.contains("Record for 7h 12m or longer"), "{error}");

@@ -168,7 +168,7 @@ fn too_coarse(inputs: &[Input]) -> Result<Option<String>> {
 }
 
 fn outages(course: &Course) -> impl Iterator<Item = Outage> {
-    let start = course.trace.arrivals.first().map(|first| first.at).unwrap_or_default();
+    let start = course.trace.arrivals.first().map_or_default(|first| first.at);
     course.outages().map(move |step| Outage {
         recording: course.trace.name.clone(),
         start_s: seconds(step.arrival.at.saturating_since(start)),

@@ -127,7 +127,7 @@ fn a_real_clock_is_read_with_reordered_rows() {
 
         // Only a flag or Unix times show that this column is a clock.
         order.sort_unstable();
-        order.chunks_exact_mut(2).for_each(<[usize]>::reverse);
+        order.as_chunks_mut::<2>().0.iter_mut().for_each(|pair| pair.reverse());
         assert!(!run_on(table(&order, 0), "traces show in").0);
         assert_eq!(read(table(&order, 0), "--arrival time")[0], count, "with the flag");
         assert_eq!(read(table(&order, 1_700_000_000), "")[0], count, "Unix times");

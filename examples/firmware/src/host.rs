@@ -3,6 +3,7 @@
 //! All unsafe code of this example is here, and everything that depends on the processor.
 
 use core::arch::{asm, global_asm};
+use core::ffi::c_void;
 use core::fmt;
 use core::panic::PanicInfo;
 
@@ -125,11 +126,12 @@ fn exit(code: u8) -> ! {
 ///
 /// As in C: `to` and `from` are valid for `length` bytes and do not overlap.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn memcpy(to: *mut u8, from: *const u8, length: usize) -> *mut u8 {
+unsafe extern "C" fn memcpy(to: *mut c_void, from: *const c_void, length: usize) -> *mut c_void {
+    let (target, source) = (to.cast::<u8>(), from.cast::<u8>());
     for i in 0..length {
         // SAFETY: the caller guarantees it. The access is volatile because the compiler would
         // otherwise turn this loop into a call of `memcpy` itself.
-        unsafe { to.add(i).write_volatile(from.add(i).read_volatile()) };
+        unsafe { target.add(i).write_volatile(source.add(i).read_volatile()) };
     }
     to
 }
@@ -140,10 +142,10 @@ unsafe extern "C" fn memcpy(to: *mut u8, from: *const u8, length: usize) -> *mut
 ///
 /// As in C: `to` is valid for `length` bytes.
 #[unsafe(no_mangle)]
-unsafe extern "C" fn memset(to: *mut u8, value: i32, length: usize) -> *mut u8 {
+unsafe extern "C" fn memset(to: *mut c_void, value: i32, length: usize) -> *mut c_void {
     for i in 0..length {
         // SAFETY: the caller guarantees it.
-        unsafe { to.add(i).write_volatile(value.to_le_bytes()[0]) };
+        unsafe { to.cast::<u8>().add(i).write_volatile(value.to_le_bytes()[0]) };
     }
     to
 }

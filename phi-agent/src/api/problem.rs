@@ -51,7 +51,7 @@ pub(super) enum Problem {
         "no member has the name or id {}; {}list all members with `phi members` or \
          GET /v1/members",
         quoted(name),
-        similar.as_ref().map(|name| format!("try \"{name}\", or ")).unwrap_or_default()
+        similar.as_ref().map_or_default(|name| format!("try \"{name}\", or "))
     )]
     NoSuchMember { name: String, similar: Option<Name> },
     #[error("this agent has not met \"{name}\" since its start; before, it was at {addr}")]

@@ -81,7 +81,7 @@ impl ApiClient {
         question: Question,
     ) -> Result<VerdictView, AskError> {
         let failed = if question == Question::Failure { "&failed=true" } else { "" };
-        let query = who.map(|who| format!("?who={who}{failed}")).unwrap_or_default();
+        let query = who.map_or_default(|who| format!("?who={who}{failed}"));
         self.get(&format!("/v1/verdict{query}")).await
     }
 }

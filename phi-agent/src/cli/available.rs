@@ -216,7 +216,7 @@ async fn handle_all(
     handler: &Handler<'_>,
     below: Option<f64>,
 ) -> Result<(), Exit> {
-    let below = below.map(|below| below.to_string()).unwrap_or_default();
+    let below = below.map_or_default(|below| below.to_string());
     let mut has_succeeded = true;
     let mut log = ChangeLog::default();
     loop {

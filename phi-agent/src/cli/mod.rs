@@ -153,7 +153,6 @@ fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
 }
 
 /// Runs the subcommand that the command line names.
-#[must_use]
 pub fn main() -> ExitCode {
     let args: Args = guesses::parse();
     let runtime = match runtime() {

@@ -195,7 +195,7 @@ fn table(mut all: Vec<ServiceView>) -> String {
 
 fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
     let (since, age) = (time(&it.since, it.state_age_s), coarse(it.state_age_s));
-    let phi = it.phi.map(|phi| format!(" (φ {})", level(phi))).unwrap_or_default();
+    let phi = it.phi.map_or_default(|phi| format!(" (φ {})", level(phi)));
     let mut lines = vec![
         format!("{}  {} since {since} ({age})\n", it.title(), state(it)),
         format!("Why   {}{phi}", it.story()),

@@ -71,7 +71,7 @@ impl MemberReport {
             why.push(format!("{} {}: {}", it.subject, it.title, it.what));
             advice.extend((!advice.contains(&it.advice)).then(|| it.advice.clone()));
         }
-        let detail = bearing.detail(member).map(|it| format!(", {it}")).unwrap_or_default();
+        let detail = bearing.detail(member).map_or_default(|it| format!(", {it}"));
         Self {
             headline: headline(member, all) + &detail,
             why,

@@ -77,7 +77,7 @@ fn advice(seed: &SeedView, view: &MembersView, own: &SelfView) -> String {
 /// Returns what is wrong with a seed whose member was forgotten, and what to do.
 fn forgotten(seed: &SeedView, view: &MembersView, past: &[EventView]) -> Option<(String, String)> {
     let last = past.iter().rfind(|event| seed.is_at(&event.name, event.addr))?;
-    let name = Some(&last.name).filter(|_| last.is(EventKind::Forgotten))?;
+    let name = last.is(EventKind::Forgotten).then_some(&last.name)?;
     let heir =
         bearer(name, &view.members).map(|heir| format!("{name} is at {} now", address(heir.addr)));
     let why = heir.unwrap_or_else(|| format!("{name} was there, and is forgotten"));

@@ -163,7 +163,7 @@ pub(crate) fn event(event: &EventView) -> String {
         }
         _ => word.to_owned(),
     };
-    let age = event.state_age_s.map(|age| format!(" for {}", coarse(age))).unwrap_or_default();
+    let age = event.state_age_s.map_or_default(|age| format!(" for {}", coarse(age)));
     match &event.event {
         EventName::State(Liveness::Away) => {
             let left = event.back_within_s.unwrap_or_default();

@@ -53,7 +53,7 @@ impl Settings {
         let away_on_stop = values.away_on_stop.map(|away| away.0).filter(|away| !away.is_zero());
         let dual_stack = names_no_addr && !options.keys.is_empty();
         let options = Options { dual_stack, confirmation_wait: CONFIRMATION_WAIT, ..options };
-        let jobs = values.services.as_ref().map(Services::jobs).unwrap_or_default();
+        let jobs = values.services.as_ref().map_or_default(Services::jobs);
         Ok(Self { values, options, socket, away_on_stop, patience, warnings: Vec::new(), jobs })
     }
 
@@ -65,7 +65,7 @@ impl Settings {
 
     /// Returns the services that the agent checks itself.
     pub(crate) fn services(&self) -> Vec<Declared> {
-        self.values.services.as_ref().map(Services::declared).unwrap_or_default()
+        self.values.services.as_ref().map_or_default(Services::declared)
     }
 
     /// Returns the format of the log.

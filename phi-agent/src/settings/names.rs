@@ -30,7 +30,7 @@ pub fn keys() -> Vec<Key> {
 
 fn key(arg: &Arg) -> Key {
     let name = arg.get_id().as_str();
-    let text = arg.get_help().map(ToString::to_string).unwrap_or_default();
+    let text = arg.get_help().map_or_default(ToString::to_string);
     let (help, default) = match text.split_once(" [default: ") {
         Some((help, default)) => (help, default.strip_suffix(']')),
         None => (text.as_str(), None),

@@ -102,7 +102,7 @@ impl Sources {
             SourcedError { error, set }
         })?;
         let doubtful = warnings::all(&layer, &settings).into_iter().map(|(key, text)| {
-            let origin = self.set_by(key).map(|origin| format!("{origin}: ")).unwrap_or_default();
+            let origin = self.set_by(key).map_or_default(|origin| format!("{origin}: "));
             format!("{origin}{key}: {text}")
         });
         let services = layer.services.iter().flat_map(|it| it.warnings(&surroundings.addrs));
@@ -187,7 +187,7 @@ impl fmt::Display for SourcedError {
 
 /// Returns the keys that have a value in `layer`.
 fn set_keys(layer: &Layer) -> BTreeSet<String> {
-    toml::Table::try_from(layer).map(|table| table.keys().cloned().collect()).unwrap_or_default()
+    toml::Table::try_from(layer).map_or_default(|table| table.keys().cloned().collect())
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ fn respelled(line: &str, before: &str) -> Option<String> {
         plain.parse::<f64>().ok().map(|_| format!("\"{plain}s\"")),
         Some(plain),
         Some(format!("[{value}]")),
-        Some(format!("\"/{value}\"")).filter(|_| key == "http" && !value.contains([':', '@'])),
+        (key == "http" && !value.contains([':', '@'])).then(|| format!("\"/{value}\"")),
     ];
     spellings.into_iter().flatten().map(|value| format!("{key} = {value}")).find(|it| is_legal(it))
 }

@@ -268,7 +268,7 @@ impl ServiceView {
     pub(crate) fn story(&self) -> String {
         let is_away = self.maintenance && self.reason != ServiceReason::Maintenance;
         let away = if is_away { " (maintenance)" } else { "" };
-        let message = self.message.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
+        let message = self.message.as_ref().map_or_default(|it| format!(": {it}"));
         format!("{}{away}{message}", self.why)
     }
 

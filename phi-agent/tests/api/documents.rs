@@ -257,8 +257,7 @@ fn the_sample_of_the_config_file_is_complete() {
             let file = tempfile::NamedTempFile::new().expect("a temporary file");
             fs::write(file.path(), &line).expect("writable");
             Sources::default().over_file(file.path()).expect("a legal example");
-            let default =
-                default.map(|default| format!("# Default: {default}\n")).unwrap_or_default();
+            let default = default.map_or_default(|default| format!("# Default: {default}\n"));
             write!(sample, "\n# {help}\n{default}#{line}\n").expect("text");
         }
     }

@@ -171,11 +171,10 @@ impl<K: Clone + Eq + Hash> Table<K> {
     ) {
         let beat = Beat::new(seq, at, self.caller.last_call());
         if let Some((slot, peer)) = slot.and_then(|slot| Some((slot, self.peers.value_mut(slot)?)))
+            && peer.try_heartbeat(beat)
         {
-            if peer.try_heartbeat(beat) {
-                self.late.set(slot, peer.suspicious_from());
-                return self.note_silence(slot);
-            }
+            self.late.set(slot, peer.suspicious_from());
+            return self.note_silence(slot);
         }
         self.record_any(slot, key, seq, at);
     }

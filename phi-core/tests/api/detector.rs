@@ -1,9 +1,5 @@
 //! Goal: the detector keeps its promises, even with unusual sequences of heartbeats.
-#![expect(
-    clippy::expect_used,
-    clippy::float_cmp,
-    reason = "parameters of the tests are legal; equal states give equal bits"
-)]
+#![expect(clippy::expect_used, reason = "parameters of the tests are legal")]
 
 use core::time::Duration;
 use std::collections::BTreeSet;

@@ -1,10 +1,9 @@
 //! Goal: the models other than the normal one follow their formulas and keep their promises.
 #![expect(
     clippy::expect_used,
-    clippy::float_cmp,
     clippy::cast_precision_loss,
     clippy::indexing_slicing,
-    reason = "parameters of the tests are legal; equal states give equal bits; tests are small"
+    reason = "parameters of the tests are legal; tests are small"
 )]
 
 use core::f64::consts::LN_10;

@@ -219,7 +219,7 @@ fn false_alarms(preset: Preset, has_bursts: bool) -> usize {
     let mut random = 1_u64;
     for second in 0..86_400 {
         random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        let is_lost = (random >> 33) % 10 == 0;
+        let is_lost = (random >> 33).is_multiple_of(10);
         let step_ms = if has_bursts && second % 600 < 10 { 1 } else { 500 };
         for ms in (0..1_000).step_by(step_ms) {
             let now = start + SECOND * second + Duration::from_millis(ms);

@@ -21,7 +21,7 @@ const LOST_ONE_IN: u64 = 50;
 /// Returns whether the network loses this heartbeat. The same ones are lost in every run.
 fn is_lost(peer: usize, number: u64) -> bool {
     let mixed = (peer as u64 * 1_000_003 + number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    (mixed >> 32) % LOST_ONE_IN == 0
+    (mixed >> 32).is_multiple_of(LOST_ONE_IN)
 }
 
 /// Sends numbered heartbeats to `to`, and stops after `beats` of them.

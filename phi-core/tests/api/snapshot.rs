@@ -1,12 +1,7 @@
 //! Goal: the knowledge of a detector survives a restart to the last bit, and no input creates a bad
 //! detector.
 #![cfg(feature = "serde")]
-#![expect(
-    clippy::expect_used,
-    clippy::float_cmp,
-    clippy::cast_precision_loss,
-    reason = "a test; equal states give equal bits; counts are small"
-)]
+#![expect(clippy::expect_used, clippy::cast_precision_loss, reason = "a test; counts are small")]
 
 use core::time::Duration;
 

@@ -41,7 +41,7 @@ impl<const COMPRESSES: bool> Members for Nodes<COMPRESSES> {
                 listen_addr: addr(number),
                 seed_nodes: vec![addr(1).to_string()],
                 failure_detector_config: FailureDetectorConfig::default(),
-                marked_for_deletion_grace_period: Duration::from_secs(900),
+                marked_for_deletion_grace_period: Duration::from_mins(15),
                 catchup_callback: None,
                 extra_liveness_predicate: None,
                 protocol_version: if COMPRESSES {

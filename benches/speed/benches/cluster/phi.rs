@@ -17,6 +17,7 @@ impl Clusters {
     }
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "the rivals have to wait in these methods")]
 impl Members for Clusters {
     async fn start(values: Vec<Values>) -> Result<Self> {
         let (network, key) = (Network::new(1), new_key()?);

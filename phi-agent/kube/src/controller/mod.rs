@@ -186,10 +186,10 @@ impl Controller {
             let all = verdicts.remove(node).unwrap_or_default();
             let newest = all.iter().min_by_key(|it| it.age());
             let up = all.iter().find(|it| it.state() == State::Up);
-            let agent = up.or(newest).map(|it| it.process_id()).unwrap_or_default();
+            let agent = up.or(newest).map_or_default(|it| it.process_id());
             let host = Host { is_up: up.is_some(), agent, ready_since: it.ready_since.clone() };
             hosts.insert(node.clone(), host);
-            let (id, age) = newest.map(|it| (it.verdict_id(), it.age())).unwrap_or_default();
+            let (id, age) = newest.map_or_default(|it| (it.verdict_id(), it.age()));
             if !self.cases.get(node).is_some_and(|case| case.is_about(&id)) {
                 self.cases.insert(node.clone(), Case::new(id, age));
             }

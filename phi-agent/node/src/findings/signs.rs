@@ -18,7 +18,7 @@ const LINK_REPORTS_KEPT_MAX: usize = 4 * CROWD * LINK_REPORTS_MAX;
 /// How much later than this agent another one may notice that a member is down.
 pub(super) const NOTICE: Duration = Duration::from_secs(10);
 /// The longest time for which a fault that does not show counts as present.
-const QUIET_MAX: Duration = Duration::from_secs(900);
+const QUIET_MAX: Duration = Duration::from_mins(15);
 /// The most age that a sign has when this agent first hears of it.
 const CREDIT_MAX: Duration = Duration::from_secs(4);
 /// A lossy link has been reported, with near certainty, by the time of so many gaps.

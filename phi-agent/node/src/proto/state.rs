@@ -18,7 +18,7 @@ pub(crate) const fn is_far_ahead(claim: Incarnation, known: Incarnation) -> bool
 }
 
 /// The longest time that a member can announce to be away.
-pub const AWAY_MAX: Duration = Duration::from_secs(24 * 3_600);
+pub const AWAY_MAX: Duration = Duration::from_hours(24);
 
 /// Whether a member is there, as an observer sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -135,7 +135,7 @@ impl Declared {
             hash.update(part);
         };
         add(&port.get().to_le_bytes());
-        add(address.map(|ip| ip.to_string()).unwrap_or_default().as_bytes());
+        add(address.map_or_default(|ip| ip.to_string()).as_bytes());
         for time in [Some(every), Some(limit), grace.as_ref()] {
             add(&time.map_or(u128::MAX, Duration::as_nanos).to_le_bytes());
         }

@@ -11,7 +11,7 @@ use crate::ident::Name;
 use crate::wire::service::{SERVICES_MAX, ServiceReason};
 
 /// The longest interval, grace period and maintenance. A monthly job fits.
-pub const TIME_MAX: Duration = Duration::from_secs(32 * 86_400);
+pub const TIME_MAX: Duration = Duration::from_hours(32 * 24);
 /// The time between two heartbeats of a service that names none.
 pub(super) const EVERY_USUAL: Duration = Duration::from_secs(1);
 /// The legal times between two heartbeats.

@@ -313,7 +313,7 @@ impl Process {
         }
         // They are daily jobs, so that they need no further reports to keep their state.
         let reason = if roll % 8 < 4 { ServiceReason::Alive } else { ServiceReason::Failed };
-        let every = Some(Duration::from_secs(86_400));
+        let every = Some(Duration::from_hours(24));
         for name in names {
             self.beat(&Beat { every, ..Beat::own(name, 0, reason) }, now, outputs);
         }

@@ -78,7 +78,7 @@ impl SimRng {
     /// Returns 32 bytes that seed a node's own random numbers.
     pub(super) fn seed(&mut self) -> [u8; 32] {
         let mut seed = [0; 32];
-        for chunk in seed.chunks_exact_mut(8) {
+        for chunk in seed.as_chunks_mut::<8>().0 {
             chunk.copy_from_slice(&self.bits().to_be_bytes());
         }
         seed

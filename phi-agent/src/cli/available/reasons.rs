@@ -13,7 +13,7 @@ pub(super) async fn print(client: &ApiClient, list: &AvailableView) {
         return;
     };
     // The list has only ids. If the agent has ended since, those must do.
-    let members = client.members().await.map(|view| view.members).unwrap_or_default();
+    let members = client.members().await.map_or_default(|view| view.members);
     let names = members.iter().map(|member| (member.id.as_str(), name(member))).collect();
     for line in lines(left_out, &names) {
         warn(&line);

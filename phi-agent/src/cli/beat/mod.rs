@@ -144,7 +144,7 @@ running even if the agent is unavailable.";
 
 /// Also takes `/NAME`, so that a name may look like a flag.
 fn name(text: &str) -> Result<Name, SelectorError> {
-    let OneService(name) = text.strip_prefix('/').unwrap_or(text).parse()?;
+    let OneService(name) = text.trim_prefix('/').parse()?;
     Ok(name)
 }
 

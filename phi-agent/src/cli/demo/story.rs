@@ -42,7 +42,7 @@ impl Story {
     /// Says how many agents have reported a change, and how long after its `cause` the last did.
     pub(super) fn reports(&mut self, reports: &Reports, cause: &str) -> io::Result<()> {
         let Reports { state, expected, times_s, reason } = reports;
-        let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+        let reason = reason.as_ref().map_or_default(|reason| format!(" ({reason})"));
         let time = times_s.last().map(|last| format!(", {} after {cause}", length(*last)));
         let (count, time) = (times_s.len(), time.unwrap_or_default());
         self.say(&format!("  {count} of {expected} agents report it {state}{reason}{time}."))

@@ -111,7 +111,7 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
 
 /// Parses `n3`, or `3`.
 fn member(text: &str) -> Result<usize, String> {
-    let number = text.strip_prefix('n').unwrap_or(text);
+    let number = text.trim_prefix('n');
     number.parse().map_err(|_| format!("{text:?} is not a member like n3"))
 }
 

@@ -28,7 +28,7 @@ pub(super) fn run(
     let (mut left, mut measured) = (rows.iter(), Vec::new());
     let measure = |run: u64| {
         let run = usize::try_from(run).ok().and_then(|run| runs.get(run));
-        run.map(|(row, seed)| row.measure(*seed)).unwrap_or_default()
+        run.map_or_default(|(row, seed)| row.measure(*seed))
     };
     sweep::in_order(0..runs.len() as u64, jobs, measure, |values| {
         // Results arrive in the order of the runs, so a row is complete when all its seeds are.

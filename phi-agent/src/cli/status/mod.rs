@@ -179,12 +179,12 @@ fn text(status: &Status) -> String {
 }
 
 fn paragraph(problem: &Problem) -> String {
-    let about = problem.subject().map(|name| format!("{name}  ")).unwrap_or_default();
+    let about = problem.subject().map_or_default(|name| format!("{name}  "));
     let state = problem.title();
     let since = problem.since.as_ref().zip(problem.age_s);
     let since = since.map(|(since, age)| format!(" since {} ({})", time(since, age), coarse(age)));
     let since = since.unwrap_or_default();
-    let at = problem.addr.map(|addr| format!("   {}", address(addr))).unwrap_or_default();
+    let at = problem.addr.map_or_default(|addr| format!("   {}", address(addr)));
     let down =
         problem.victims().iter().map(|it| format!("  Down {it}\n")).collect::<Vec<_>>().concat();
     let Problem { what, advice, .. } = problem;

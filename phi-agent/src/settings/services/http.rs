@@ -74,7 +74,7 @@ impl TryFrom<Value> for Target {
             Some("https") => true,
             Some(_) | None => return Err(forms.to_owned()),
         };
-        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let query = url.query().map_or_default(|query| format!("?{query}"));
         Ok(Self {
             server: Some(server(&url, is_tls)?),
             path: format!("{}{query}", url.path()),

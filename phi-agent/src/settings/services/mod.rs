@@ -193,8 +193,8 @@ impl Service {
         Some(HttpCheck {
             server: target.server.clone(),
             path: target.path.clone(),
-            headers: self.headers.clone().map(|it| it.0).unwrap_or_default(),
-            statuses: self.status.clone().map(|it| it.0).unwrap_or_default(),
+            headers: self.headers.clone().map_or_default(|it| it.0),
+            statuses: self.status.clone().map_or_default(|it| it.0),
         })
     }
 }

@@ -43,7 +43,7 @@ const PATIENCE_QUARTERS: u32 = 5;
 /// How much longer than the patience φ can hold back a verdict, in quarters of an interval.
 const PHI_WAIT_QUARTERS: u32 = 7;
 
-const DAY: Duration = Duration::from_secs(86_400);
+const DAY: Duration = Duration::from_hours(24);
 
 /// The model that computes φ.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -70,7 +70,7 @@ impl Default for Observers {
 pub const MEMBERS_PER_ADDRESS: usize = 8;
 
 /// How long a member that is down or left stays in the list, unless the operator sets another time.
-pub const FORGET_AFTER: Duration = Duration::from_secs(72 * 3_600);
+pub const FORGET_AFTER: Duration = Duration::from_hours(72);
 
 /// The most members that a node keeps in its table: 1 to 10,000.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

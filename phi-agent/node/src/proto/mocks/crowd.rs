@@ -222,7 +222,7 @@ impl Mocks {
 
     /// Finds the agent's neighbours again.
     fn review(&mut self, now: Timestamp) {
-        let ids = self.agent_id.map(|id| self.rings.observers(id, &|_| false)).unwrap_or_default();
+        let ids = self.agent_id.map_or_default(|id| self.rings.observers(id, &|_| false));
         let all: BTreeSet<usize> =
             ids.iter().filter_map(|id| self.by_id.get(id)).copied().collect();
         let before = std::mem::replace(&mut self.neighbours, all.clone());

@@ -70,7 +70,7 @@ impl Incomplete {
             return Some(chunk.bytes.clone());
         }
         let place = self.0.iter().position(|(other, _)| *other == owner);
-        let mut parts = place.and_then(|it| self.0.remove(it)).map(|it| it.1).unwrap_or_default();
+        let mut parts = place.and_then(|it| self.0.remove(it)).map_or_default(|it| it.1);
         parts.insert(chunk.index, chunk.bytes.clone());
         if parts.keys().copied().eq(0..chunk.count) {
             return Some(parts.into_values().flatten().collect());

@@ -160,7 +160,7 @@ impl Rings {
     ) -> impl Iterator<Item = NodeId> + '_ {
         let place = (hash(number, start), start);
         let ring = usize::try_from(number).ok().and_then(|number| self.rings.get(number));
-        let ring = ring.map(Vec::as_slice).unwrap_or_default();
+        let ring = ring.map_or_default(Vec::as_slice);
         let (before, after) = ring.split_at(ring.partition_point(|other| *other < place));
         // The ring is closed: after its end, the walk goes on at its beginning.
         let mut round = after.iter().chain(before);

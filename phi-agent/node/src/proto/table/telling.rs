@@ -45,8 +45,7 @@ impl Member {
 
     /// Returns what others are told about it at `now`.
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
-        let gone_for =
-            || Some(self.lasted(now)).filter(|_| self.history.account != Account::Unknown);
+        let gone_for = || (self.history.account != Account::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
         Presence {
             id: self.id,

@@ -15,7 +15,7 @@ use crate::proto::timing;
 use crate::proto::watch::Silence;
 
 /// How long a warning is recent: long enough to ask about last night.
-const RECENT: Duration = Duration::from_secs(24 * 3_600);
+const RECENT: Duration = Duration::from_hours(24);
 /// Warnings within this time share one counter, which bounds the memory for each member.
 const BUCKET: Duration = Duration::from_secs(3_600);
 /// The time between two looks for what has expired.

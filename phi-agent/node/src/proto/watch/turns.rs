@@ -11,10 +11,7 @@ pub(crate) fn free_turn(mut taken: Vec<Duration>, interval: Duration) -> Duratio
     taken.sort_unstable();
     let Some(first) = taken.first().copied() else { return Duration::ZERO };
     taken.push(first + interval);
-    let pauses = taken.windows(2).filter_map(|pair| match pair {
-        [from, to] => Some((to.saturating_sub(*from), *from)),
-        _ => None,
-    });
+    let pauses = taken.array_windows().map(|[from, to]| (to.saturating_sub(*from), *from));
     // Any of several equal gaps would do, but the choice must be the same each time.
     let (pause, from) = pauses.max().unwrap_or_default();
     let turn = from + pause / 2;

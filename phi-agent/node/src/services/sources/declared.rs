@@ -51,7 +51,7 @@ impl ByCheck {
         let same = old.filter(|it| it.passed() == Some(declared.digest()));
         Self {
             said,
-            whereabouts: same.map(|it| it.whereabouts.clone()).unwrap_or_default(),
+            whereabouts: same.map_or_default(|it| it.whereabouts.clone()),
             warms_up: declared.grace.map(|grace| now + grace),
             state: State::Checking(Checker::new(declared, same.is_some(), now)),
             checked: None,
@@ -66,7 +66,7 @@ impl ByCheck {
         Self {
             said: Said::restore(saved),
             state: State::Restored { every: saved.every(), port: saved.port, passed },
-            whereabouts: saved.passed.as_ref().map(|it| it.at.clone()).unwrap_or_default(),
+            whereabouts: saved.passed.as_ref().map_or_default(|it| it.at.clone()),
             warms_up: None,
             checked: None,
             refuses_check: false,

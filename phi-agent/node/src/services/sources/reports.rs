@@ -24,7 +24,7 @@ const THRESHOLD: f64 = 2.5;
 /// The shortest silence for any interval. A busy host delays processes by almost as much.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// The longest interval whose rhythm is learnt.
-const LEARNT_MAX: Duration = Duration::from_secs(13 * 86_400);
+const LEARNT_MAX: Duration = Duration::from_hours(13 * 24);
 /// The most by which a crash of the agent may delay the alarm for an overdue job.
 const CRASH_DELAY_MAX: Duration = Duration::from_secs(60);
 /// How long a port may take to accept.

@@ -55,7 +55,7 @@ impl Keys {
 
     /// Reads a length of time.
     pub(super) fn length(&mut self, key: &str) -> Duration {
-        self.required(key).map(|(_, Length(length))| length).unwrap_or_default()
+        self.required(key).map_or_default(|(_, Length(length))| length)
     }
 
     /// Reads a length of time that must not be zero, because something repeats after it.

@@ -39,7 +39,7 @@ pub(super) use scenario_file::read_toml;
 pub(super) const SEEDS: usize = 3;
 
 /// The longest simulation: a year.
-const DURATION_MAX: Duration = Duration::from_secs(366 * 86_400);
+const DURATION_MAX: Duration = Duration::from_hours(366 * 24);
 
 /// In a shorter run, random faults begin before the members have met, so it gets no prelude.
 const PRELUDE_FROM: Duration = Duration::from_secs(60);

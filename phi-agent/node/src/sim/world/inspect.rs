@@ -15,7 +15,7 @@ impl World {
             && let Err(broken) = process.node().check_invariants()
         {
             let subject = broken.member.and_then(|id| self.truth.home(id));
-            let about = subject.map(|subject| format!(" for n{subject}")).unwrap_or_default();
+            let about = subject.map_or_default(|subject| format!(" for n{subject}"));
             let text = format!("n{observer} breaks \"{}\"{about}", broken.invariant);
             self.broken = Some(Finding { at: self.elapsed(), checker: "invariants", text });
         }

@@ -278,7 +278,7 @@ fn host(index: usize, drift_ppm_max: u32, rng: &mut SimRng) -> Host {
     let width = usize::try_from(drift_ppm_max).unwrap_or(0) * 2 + 1;
     let roll = i32::try_from(rng.below(width)).unwrap_or(0);
     let drift_ppm = roll - i32::try_from(drift_ppm_max).unwrap_or(0);
-    let uptime = rng.between(Duration::from_secs(10), Duration::from_secs(31_536_000));
+    let uptime = rng.between(Duration::from_secs(10), Duration::from_hours(365 * 24));
     let shown = Timestamp::ORIGIN + uptime;
     Host::new(HostId::new(index), id, Clock::new(START, shown, drift_ppm), drift_ppm)
 }

@@ -184,8 +184,8 @@ pub(super) fn own_error(why: &dyn Display) -> CheckResult {
 
 /// The address matters if the server now listens at another one, which the check does not follow.
 pub(super) fn refused(plan: &Plan, port: NonZeroU16) -> CheckResult {
-    let at = plan.expected().map(|ip| format!(" at {ip}")).unwrap_or_default();
-    let but = plan.alternative.map(|ip| format!("{LISTENS_AT}{ip}")).unwrap_or_default();
+    let at = plan.expected().map_or_default(|ip| format!(" at {ip}"));
+    let but = plan.alternative.map_or_default(|ip| format!("{LISTENS_AT}{ip}"));
     CheckResult::Failed(format!("port {port} refuses connections{at}{but}"))
 }
 

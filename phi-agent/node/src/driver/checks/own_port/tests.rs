@@ -225,7 +225,7 @@ async fn a_server_at_debians_host_name_is_found() {
 async fn a_health_page_does_not_cover_for_a_port_that_has_closed() {
     for has_accepted in [false, true] {
         let ((service, port), (health, health_port)) = (listen(MEMBER), listen(MEMBER));
-        let mut service = Some(service).filter(|_| has_accepted);
+        let mut service = has_accepted.then_some(service);
         let mut registry = declare(port, Some(url(false, "a", health_port)), LONG);
         for passes in [true, !has_accepted] {
             serve(health.try_clone().unwrap(), |mut client, _| {

@@ -177,7 +177,7 @@ impl Net {
 
     /// Returns what a host has saved for its next process.
     pub(crate) fn saved(&self, number: u16) -> Memory {
-        self.disks.get(&number).map(|(memory, _)| memory.clone()).unwrap_or_default()
+        self.disks.get(&number).map_or_default(|(memory, _)| memory.clone())
     }
 
     /// Returns the state of `subject` in the table of `observer`.

@@ -43,7 +43,7 @@ impl Days {
 
     fn note_step(&mut self, step: &Step, job: &Job) {
         if !matches!(step, Step::Wait(_)) {
-            let path = job.service.as_ref().map(|it| format!("/{it}")).unwrap_or_default();
+            let path = job.service.as_ref().map_or_default(|it| format!("/{it}"));
             self.world.note_fault(|| format!("  n{}{path}: {step:.1?}", job.host.index()));
         }
     }

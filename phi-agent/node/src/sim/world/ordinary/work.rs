@@ -97,7 +97,7 @@ impl Days {
             (Work::Maintenance | Work::Deploy, None) | (Work::SlowStart, _) => return,
         };
         let service = service.map(|it| it.name);
-        let path = service.as_ref().map(|name| format!("/{name}")).unwrap_or_default();
+        let path = service.as_ref().map_or_default(|name| format!("/{name}"));
         self.note(name, format!("{name} of n{}{path}", host.index()));
         self.add_job(work, host, service, steps);
     }

@@ -25,7 +25,7 @@ const SETTLE: Duration = Duration::from_secs(9);
 /// No fault begins earlier than this before the first step.
 const LEAD: Duration = Duration::from_secs(5);
 const CALM: Duration = Duration::from_secs(30);
-const WINDOW: Duration = Duration::from_secs(1_800);
+const WINDOW: Duration = Duration::from_mins(30);
 const MOMENT: Duration = Duration::from_millis(10);
 
 pub(super) const SIGTERM: Input<'static> = Input::Leave(Leave::Restart(AWAY_ON_STOP));
