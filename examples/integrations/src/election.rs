@@ -1,10 +1,11 @@
 //! Elections with openraft: a follower starts one when φ says that the leader is gone.
 //!
-//! openraft's own timer waits for a fixed time. φ adapts to the network, so a bad network causes no
-//! needless elections.
+//! openraft's own timer waits for a fixed time. φ adapts to the network, so a bad network causes far
+//! fewer needless elections.
 
 use std::time::Duration;
 
+use openraft::storage::RaftStateMachine;
 use openraft::{Config, Raft, RaftTypeConfig};
 use phi_core::{Change, Peers};
 use tokio::sync::mpsc::Receiver;
@@ -34,9 +35,14 @@ pub fn config() -> Config {
 
 /// Starts an election whenever the leader is gone. Runs as long as the node.
 ///
-/// Your server must pass on each `AppendEntries` that it receives in `heard`: the id of the leader,
-/// and a number that grows by 1 with each message on this connection.
-pub async fn watch_leader<C: RaftTypeConfig>(raft: Raft<C>, mut heard: Receiver<(C::NodeId, u64)>) {
+/// Your server must pass on each heartbeat that it receives in `heard`: the id of the leader, and a
+/// number that grows by 1 with each message on this connection. Heartbeats are the `AppendEntries`
+/// that come from a client of `new_heartbeat_client`.
+pub async fn watch_leader<C, S>(raft: Raft<C, S>, mut heard: Receiver<(C::NodeId, u64)>)
+where
+    C: RaftTypeConfig,
+    S: RaftStateMachine<C>,
+{
     let mut peers = Peers::new(HEARTBEAT); // the default threshold is φ = 4
     let (mut last, mut election) = (None, None);
     loop {
@@ -54,9 +60,8 @@ pub async fn watch_leader<C: RaftTypeConfig>(raft: Raft<C>, mut heard: Receiver<
                 election = Some(Instant::now() + JITTER.mul_f64(fastrand::f64()));
             },
             () = sleep_until(start), if election.is_some() => {
-                let is_leader = { let state = raft.metrics(); let state = state.borrow();
-                    state.current_leader.as_ref() == Some(&state.id) };
-                if is_leader || raft.trigger().elect().await.is_err() {
+                let with_pre_vote = false;
+                if raft.is_leader() || raft.trigger().elect(with_pre_vote).await.is_err() {
                     election = None;
                 } else {
                     election = Some(Instant::now() + RETRY + JITTER.mul_f64(fastrand::f64()));
