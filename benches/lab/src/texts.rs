@@ -82,9 +82,11 @@ impl Desk<'_> {
 #[ignore = "needs root, network namespaces and a minute"]
 fn as_root_operators_get_the_right_reason_for_each_fault() {
     requirements::check().expect("root, and all programs");
-    // The test runs in `target/debug/deps`, and the agent is one folder above.
-    let phi = env::current_exe().expect("Linux").with_file_name("../phi");
-    let program = Program::find(AgentName::Phi, Some(&phi)).expect("cargo build -p phi-agent");
+    // The agent is in `target/debug`, and this test is somewhere below that folder.
+    let test = env::current_exe().expect("Linux");
+    let mut places = test.ancestors().map(|folder| folder.join("phi"));
+    let phi = places.find(|path| path.is_file()).expect("cargo build -p phi-agent");
+    let program = Program::find(AgentName::Phi, Some(&phi)).expect("a program");
     let folder = tempfile::tempdir().expect("a folder");
     let mut network = Network::new(RunName::own(), 1).expect("a bridge");
     network.grow(NODES).expect("links");

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
@@ -58,36 +58,27 @@ fn NAME() -> Result<(), Box<dyn std::error::Error>> {
 }
 "#;
 
-/// Compiles `program` against the phi-core that this test was built with, and returns its output.
+/// Runs `program` in a package that depends on phi-core, and returns its output.
 fn run_rust(program: &str) -> String {
     let folder = tempfile::tempdir().expect("a folder for the test");
-    let (source, binary) = (folder.path().join("main.rs"), folder.path().join("main"));
-    fs::write(&source, program).expect("writable");
-    let test = std::env::current_exe().expect("a path");
-    let deps = test.parent().expect("a folder");
-    let is_core = |path: &PathBuf| {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        name.starts_with("libphi_core-") && path.extension().is_some_and(|it| it == "rlib")
-    };
-    let files = fs::read_dir(deps).expect("readable").map(|file| file.expect("named").path());
-    let mut cores: Vec<PathBuf> = files.filter(is_core).collect();
-    // Builds with other features leave their files here, too. The newest that fits is taken.
-    cores.sort_by_key(|path| fs::metadata(path).and_then(|file| file.modified()).ok());
-    let rustc = Path::new(env!("CARGO")).with_file_name("rustc");
-    let mut errors = String::new();
-    for core in cores.iter().rev() {
-        let mut command = Command::new(if rustc.exists() { &rustc } else { Path::new("rustc") });
-        command.args(["--edition=2024", "--extern", &format!("phi_core={}", core.display())]);
-        let output = command.arg("-L").arg(deps).arg(&source).arg("-o").arg(&binary).output();
-        let output = output.expect("rustc runs");
-        if output.status.success() {
-            errors.clear();
-            break;
-        }
-        errors.push_str(&String::from_utf8_lossy(&output.stderr));
-    }
-    assert!(binary.exists(), "the code does not compile: {errors}");
-    text(&Command::new(binary).output().expect("runs"))
+    let package = folder.path();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let core = json!(root.join("phi-core")); // TOML quotes a string as JSON does
+    let manifest = format!(
+        r#"package = {{ name = "printed", edition = "2024" }}
+        bin = [{{ name = "printed", path = "main.rs" }}]
+        dependencies = {{ phi-core = {{ path = {core} }} }}
+        [workspace]"#
+    );
+    fs::write(package.join("Cargo.toml"), manifest).expect("writable");
+    fs::write(package.join("main.rs"), program).expect("writable");
+    // These versions of the crates are on this machine already.
+    fs::copy(root.join("Cargo.lock"), package.join("Cargo.lock")).expect("writable");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["run", "--quiet", "--offline", "--target-dir", "target"]).current_dir(package);
+    let output = cargo.output().expect("cargo runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    text(&output)
 }
 
 /// Returns a table of 200 probes with random delays, a blackout, and an outage.
