@@ -7,6 +7,8 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
+use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory as _};
+
 /// Returns `text` with all hidden characters escaped as in JSON: `\u202e`.
 ///
 /// This does not change the meaning of a JSON document, because such characters occur only inside
@@ -45,10 +47,10 @@ fn is_hidden(c: char) -> bool {
     !c.is_ascii() && (!is_printable(c) || is_blank(c))
 }
 
-/// Asks the standard library, which escapes all that is not printable.
+/// The group "other" has control and format characters, and private and unassigned code points.
 fn is_printable(c: char) -> bool {
-    // It also escapes a combining mark, such as a Thai vowel, unless that follows other text.
-    c.escape_debug().len() == 1 || format!("a{c}").escape_debug().count() == 2
+    let group = c.general_category_group();
+    !matches!(group, GeneralCategoryGroup::Other | GeneralCategoryGroup::Separator)
 }
 
 /// Returns whether `c` is a letter or a mark that shows nothing.
@@ -70,7 +72,8 @@ mod tests {
     #[test]
     fn hidden_characters_are_escaped() {
         assert_eq!(visible("a\u{202e}b\u{200b}"), "a\\u202eb\\u200b");
-        for plain in ["", "plain \u{1b}[1m\n", "Zürich 東京 🦀", "φ −1 µs ±2 ██·· 2⁶⁴ → …"]
+        for plain in
+            ["", "มุมไบ \u{308}", "plain \u{1b}[1m\n", "Zürich 東京 🦀", "φ −1 µs ±2 ██·· 2⁶⁴ → …"]
         {
             assert_eq!(visible(plain), plain);
         }

@@ -191,6 +191,7 @@ fn vowel_marks_and_accents_stay_text() {
         for args in [
             &["members"][..],
             &["members", "--json"],
+            &["members", "--label", city],
             &["status", city],
             &["check-config", "--label", &label],
             &["check-config", "--label", city],
