@@ -1,7 +1,7 @@
 //! Elections with openraft: a follower starts one when φ says that the leader is gone.
 //!
-//! openraft's own timer waits for a fixed time. φ adapts to the network, so a bad network causes far
-//! fewer needless elections.
+//! openraft's own timer waits for a fixed time. φ adapts to the network, so a bad network causes
+//! far fewer needless elections.
 
 use std::time::Duration;
 
