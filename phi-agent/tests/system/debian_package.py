@@ -1,9 +1,10 @@
-"""Makes phi's Debian package around a given binary, in a few seconds and without Cargo.
+"""Makes phi's Debian package around a given binary.
 
-The files and the maintainer scripts are those of the real package. Only the lines that cargo-deb
-generates are written here. `.ci/install` checks the real package.
+`build_package` takes a few seconds, and needs no Cargo. The files and the maintainer scripts are
+those of the real package. Only the lines that cargo-deb generates are written here.
 """
 
+import os
 import shutil
 import subprocess
 import tempfile
@@ -12,7 +13,6 @@ from pathlib import Path
 import tomllib
 
 CRATE = Path(__file__).resolve().parents[2]
-PACKAGING = CRATE / "packaging"
 
 # What replaces #DEBHELPER# in each script, for the `systemd-units` of Cargo.toml.
 GENERATED = {
@@ -36,8 +36,8 @@ def copy(source: Path, target: Path, mode: int) -> None:
     target.chmod(mode)
 
 
-def copy_assets(program: Path, root: Path) -> None:
-    manifest = tomllib.loads((CRATE / "Cargo.toml").read_text())
+def copy_assets(program: Path, crate: Path, root: Path) -> None:
+    manifest = tomllib.loads((crate / "Cargo.toml").read_text())
     for asset in manifest["package"]["metadata"]["deb"]["assets"]:
         if isinstance(asset, dict):
             link = root / asset["dest"]
@@ -46,24 +46,25 @@ def copy_assets(program: Path, root: Path) -> None:
             continue
         pattern, destination, mode = asset
         is_program = pattern == "target/release/phi"
-        sources = {"phi": program} if is_program else {it.name: it for it in CRATE.glob(pattern)}
+        sources = {"phi": program} if is_program else {it.name: it for it in crate.glob(pattern)}
         assert sources, f"Cargo.toml names {pattern}, which does not exist"
         for name, source in sources.items():
             target = root / destination / name if destination.endswith("/") else root / destination
             copy(source, target, int(mode, 8))
 
 
-def build_package(program: Path, version: str, package: Path) -> None:
+def build_package(program: Path, version: str, package: Path, crate: Path = CRATE) -> None:
     """Writes the file `package`. A higher `version` makes it an upgrade."""
+    packaging = crate / "packaging"
     with tempfile.TemporaryDirectory() as folder:
         root = Path(folder)
         root.chmod(0o755)
-        copy_assets(program, root)
-        copy(PACKAGING / "phi.service", root / "usr/lib/systemd/system/phi.service", 0o644)
-        copy(PACKAGING / "phi.sysusers", root / "usr/lib/sysusers.d/phi.conf", 0o644)
+        copy_assets(program, crate, root)
+        copy(packaging / "phi.service", root / "usr/lib/systemd/system/phi.service", 0o644)
+        copy(packaging / "phi.sysusers", root / "usr/lib/sysusers.d/phi.conf", 0o644)
         for name, lines in GENERATED.items():
             script = root / "DEBIAN" / name
-            copy(PACKAGING / "debian" / name, script, 0o755)
+            copy(packaging / "debian" / name, script, 0o755)
             script.write_text(script.read_text().replace("#DEBHELPER#", lines))
         (root / "DEBIAN/control").write_text(
             f"Package: phi\nVersion: {version}\nArchitecture: all\n"
@@ -71,3 +72,12 @@ def build_package(program: Path, version: str, package: Path) -> None:
         )
         command = ["dpkg-deb", "-Znone", "--build", str(root), str(package)]
         subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
+
+
+def build_real_package(program: Path, package: Path) -> None:
+    """Writes the file `package` with the script that builds a release."""
+    with tempfile.TemporaryDirectory() as target:
+        environment = os.environ | {"PHI_CURRENT": str(program.resolve()), "CARGO_TARGET_DIR": target}
+        subprocess.run([CRATE / "packaging/build"], env=environment, stdout=subprocess.DEVNULL, check=True)
+        (built,) = Path(target).glob("package-deb/*.deb")
+        shutil.copyfile(built, package)

@@ -1,6 +1,7 @@
 """Judges one event by the rows that the clients got acknowledged during it."""
 
 import itertools
+import re
 import time
 from dataclasses import dataclass
 
@@ -10,6 +11,14 @@ from testbed import Figures, until
 
 # Longer than the guard and a start of PostgreSQL need, so a second primary has time to show.
 SETTLE_S = 15
+# Long enough for a failover that should not happen: the verdict, FAILED_FOR, and a margin.
+QUIET_S = 35
+# A shorter problem can end before its alert is sent. So events that must raise none last this long.
+ALERT_S = 50
+# What the clients see while nothing stops, on a busy machine.
+NO_OUTAGE_S = 3
+# Asynchronous replication can lose the last row of each of the two clients.
+IN_FLIGHT = 2
 ANY = float("inf")
 
 
@@ -20,6 +29,8 @@ class Row:
     client: str
     server: str
     id: str
+    # Whether the commit waits for a synchronous standby, if the primary has one.
+    is_default_commit: bool
     began: float
     acknowledged: float
 
@@ -37,8 +48,8 @@ class Event:
         """Includes the last seconds before the event, whose rows may not have been replicated."""
         lines = (self.pair.hosts.shared / "rows").read_text().split("\n")[:-1]
         rows = [
-            Row(client, server, row, float(began), float(acknowledged))
-            for client, server, row, began, acknowledged in map(str.split, lines)
+            Row(client, server, row, commit == "on", float(began), float(acknowledged))
+            for client, server, row, commit, began, acknowledged in map(str.split, lines)
         ]
         return [row for row in rows if row.acknowledged > self.since - 5]
 
@@ -51,15 +62,18 @@ class Event:
 
         until(has_written, f"{self.name}: {host.name} takes writes", 120, 0.5)
 
-    def until_alert(self, text: str, limit_s: float = 120) -> None:
+    def until_alert(self, pattern: str, limit_s: float = 120) -> float:
+        """Returns how long the event has lasted by then."""
+
         def has_arrived() -> bool:
-            return any(text in alert for alert in self.pair.alerts_since(self.since))
+            return any(re.search(pattern, alert) for alert in self.pair.alerts_since(self.since))
 
         try:
             until(has_arrived, "", limit_s, 1)
         except TimeoutError:
             alerts = self.pair.alerts_since(self.since)
-            raise AssertionError(f"{self.name}: no alert says '{text}': {alerts}") from None
+            raise AssertionError(f"{self.name}: no alert matches '{pattern}': {alerts}") from None
+        return time.monotonic() - self.since
 
     def rows_of_second_primary(self) -> int:
         """Counts the writes that the old primary accepted after the standby's first one."""
@@ -79,7 +93,7 @@ class Event:
         self.until_writable(survivor)
         time.sleep(SETTLE_S)
         self.until_writable(survivor)
-        acknowledged = {row.id for row in self.rows()}
+        acknowledged = {row.id for row in self.rows() if row.is_default_commit}
         stored = set(sql(survivor, "select id from rows").split())
         was_fenced = self.pair.switch.switched_off > self._switched_off_before
         was_promoted = any(row.server == self.pair.standby.name for row in self.rows())

@@ -1,50 +1,31 @@
 """Follows the guide to failover with real PostgreSQL under real systemd, and then breaks things.
 
 Each trial takes one site through a few events. Clients write to both hosts all the time.
+Replication is synchronous, as the set-up leaves it, unless an event turns that off.
 """
 
 import time
 from pathlib import Path
 
-from debian_package import build_package
-from failover_event import ANY, SETTLE_S, Event
-from failover_pair import DATA, Pair, armed_pair, sql
+from failover_event import (
+    ALERT_S,
+    ANY,
+    IN_FLIGHT,
+    NO_OUTAGE_S,
+    QUIET_S,
+    SETTLE_S,
+    Event,
+)
+from failover_pair import Pair, armed_pair, sql
+from systemd_hosts import DEBIAN_12, DEBIAN_13
 from testbed import Figures, until
-
-# Long enough for a failover that should not happen: the verdict, FAILED_FOR, and a margin.
-QUIET_S = 35
-# A shorter problem can end before its alert is sent. So events that must raise none last this long.
-ALERT_S = 50
-# Asynchronous replication can lose the last row of each of the two clients.
-IN_FLIGHT = 2
-# What the clients see while nothing stops, on a busy machine.
-NO_OUTAGE_S = 3
-START = "systemctl start --no-block postgresql@15-main"
-FILL_SLOTS = """
-import psycopg2, time
-held = []
-while True:
-    try:
-        held.append(psycopg2.connect(""))
-    except psycopg2.OperationalError:
-        time.sleep(0.05)
-"""
-
-
-def kill_postgres(pair: Pair) -> None:
-    pair.primary.run("systemctl kill --signal=KILL postgresql@15-main")
 
 
 def begin_slow_promotion(pair: Pair) -> None:
     """Stops the standby's recovery process, which completes a promotion, and kills the primary."""
     pair.standby.run("pkill -STOP -f '^postgres: .* startup'")
     pair.primary.power_off()
-    pair.standby.until(f"test -e {DATA}/promote")
-
-
-def fail_over_by_hand(pair: Pair) -> None:
-    (commands,) = pair.printed("Fail over by hand")
-    pair.standby.run(commands)
+    pair.standby.until(f"test -e {pair.data}/promote")
 
 
 def way_back(pair: Pair) -> Figures:
@@ -58,100 +39,109 @@ def way_back(pair: Pair) -> Figures:
     return figures
 
 
-def failover_planned_work(program: Path) -> Figures:
-    with armed_pair(program) as pair:
-        announce_stop, announce_reboot = pair.printed("Planned work")
-        event = Event(pair, "announced_reboot")
-        pair.primary.run(announce_reboot)
-        pair.primary.reboot(ALERT_S)
-        figures = event.judge(fails_over=False, alerts=0)
-
-        event = Event(pair, "plain_reboot")
-        pair.primary.reboot(QUIET_S)
-        figures |= event.judge(fails_over=False)
-
-        event = Event(pair, "announced_stop")
-        pair.primary.run(announce_stop + "systemctl stop postgresql@15-main")
-        time.sleep(ALERT_S)
-        pair.primary.run(START)
-        return figures | event.judge(fails_over=False, alerts=0)
+def override(pair: Pair) -> Figures:
+    """Leaves the standby off, and replication asynchronous."""
+    event = Event(pair, "override")
+    pair.standby.shut_down()
+    pair.primary.reboot()
+    pair.until_guard_waits()
+    time.sleep(SETTLE_S)
+    pair.until_guard_waits()
+    (commands,) = pair.printed("Start the primary without the standby")
+    pair.primary.run(commands)
+    pair.primary.run("test ! -e /run/skip-guard")
+    return event.judge(fails_over=False)
 
 
-def failover_after_planned_work(program: Path) -> Figures:
-    """The cases in which planned work does end in a failover."""
-    with armed_pair(program) as pair:
-        event = Event(pair, "not_back_in_time")
-        _, announce_reboot = pair.printed("Planned work")
-        pair.primary.run(announce_reboot.replace("30m", "30s"))
-        pair.primary.shut_down()
-        time.sleep(max(0, event.since + 40 - time.monotonic()))
-        assert pair.switch.switched_off == 0, "the standby has not waited for the announced time"
-        figures = event.judge(fails_over=True, outage_s=60)
-        pair.go_back()
+def dead_host(pair: Pair) -> Figures:
+    event = Event(pair, "dead_host_returns")
+    pair.primary.power_off()
+    event.until_writable(pair.standby)
+    pair.primary.power_on()
+    pair.until_guard_waits()
+    event.until_alert("the failover has acted")
+    return event.judge(fails_over=True, outage_s=30)
 
-        # This is how the guide makes db1 the primary again.
-        event = Event(pair, "unannounced_stop")
-        pair.primary.run("systemctl stop postgresql")
+
+def whole_guide(program: Path, release: str) -> Figures:
+    """After the way back, the events run with the roles exchanged."""
+    with armed_pair(program, release) as pair:
+        figures = Event(pair, "set_up").judge(fails_over=False, outage_s=NO_OUTAGE_S, alerts=0)
+        figures |= dead_host(pair)
+        figures |= way_back(pair)
+        figures |= override(pair)
+        pair.standby.power_on()
+        pair.make_synchronous()
+        pair.until_armed()
+
+        event = Event(pair, "try_it")
+        (shut_down,) = pair.printed("Try it")
+        pair.primary.run(shut_down)
         return figures | event.judge(fails_over=True, outage_s=30)
 
 
-def failover_everyday(program: Path) -> Figures:
-    """The last event shows that the failover still works after the others."""
-    with armed_pair(program) as pair:
-        build_package(program, "2", pair.hosts.shared / "next.deb")
-        event = Event(pair, "package_upgrade")
-        for host in pair.hosts.hosts:
-            agent = host.run("systemctl show -P MainPID phi")
-            host.run("dpkg --install /shared/next.deb")
-            assert host.run("systemctl show -P MainPID phi") not in (agent, "0\n")
-        time.sleep(QUIET_S)
-        figures = event.judge(fails_over=False, outage_s=NO_OUTAGE_S, alerts=0)
+def failover_debian_12(program: Path) -> Figures:
+    return whole_guide(program, DEBIAN_12)
 
-        event = Event(pair, "full_slots")
-        pair.primary.write("/usr/local/lib/fill.py", FILL_SLOTS)
-        pair.primary.run("systemd-run --unit=fill --uid=postgres python3 /usr/local/lib/fill.py")
-        is_full = "runuser -u postgres -- psql -Xwl 2>&1 | grep 'too many clients'"
-        pair.primary.until(is_full)
-        time.sleep(ALERT_S)
-        pair.primary.until(is_full, 5)
-        pair.primary.run("systemctl stop fill")
-        figures |= event.judge(fails_over=False, outage_s=NO_OUTAGE_S, alerts=0)
 
-        event = Event(pair, "logins_rejected")
-        pair.primary.run("sed -i '1i local all all reject' /etc/postgresql/15/main/pg_hba.conf")
-        pair.primary.run("systemctl reload postgresql@15-main")
-        return figures | event.judge(fails_over=True, lost=IN_FLIGHT)
+def failover_debian_13(program: Path) -> Figures:
+    return whole_guide(program, DEBIAN_13)
 
 
 def failover_dead_host(program: Path) -> Figures:
-    """After the way back, the second event runs with the roles exchanged."""
+    """The promotion also starts a daemon, which must outlive the loop."""
     with armed_pair(program) as pair:
-        event = Event(pair, "dead_host_returns")
-        pair.primary.power_off()
-        event.until_writable(pair.standby)
-        pair.primary.power_on()
-        pair.until_guard_waits()
-        event.until_alert("the failover has acted")
-        figures = event.judge(fails_over=True, lost=IN_FLIGHT, outage_s=30)
-        figures |= way_back(pair)
+        pair.standby.run("echo 'setsid --fork sleep 9999' >>/usr/local/bin/promote")
+        figures = dead_host(pair)
+        pair.standby.until("! systemctl is-active fail-over")
+        figures["daemon_of_promote_is_gone"] = (not pair.standby.succeeds("pgrep -fx 'sleep 9999'"), 0)
+        return figures
 
+
+def failover_killed(program: Path) -> Figures:
+    with armed_pair(program) as pair:
         event = Event(pair, "killed_and_restarted")
-        kill_postgres(pair)
+        pair.kill_postgres()
         event.until_writable(pair.standby)
         pair.primary.power_on()
         pair.until_guard_waits()
-        pair.primary.run("systemctl restart --no-block postgresql postgresql@15-main")
-        pair.primary.attempt("timeout 10 pg_ctlcluster 15 main start")
+        pair.primary.run(f"systemctl restart --no-block postgresql {pair.unit}")
+        pair.primary.attempt(f"timeout 10 pg_ctlcluster {pair.version} main start")
         event.until_alert("the failover has acted")
-        return figures | event.judge(fails_over=True, lost=IN_FLIGHT, outage_s=30)
+        figures = event.judge(fails_over=True, outage_s=30)
+        pair.go_back()
+
+        event = Event(pair, "unreadable_data")
+        pair.primary.run(f"chmod 0 {pair.data}/global/pg_filenode.map")
+        return figures | event.judge(fails_over=True, outage_s=30)
+
+
+def failover_on_port_alone(program: Path) -> Figures:
+    """Only the closed port shows these failures, so both services must have that port."""
+    with armed_pair(program) as pair:
+        pair.primary.drop("tcp dport 16180")
+        # The witnesses need a moment to learn that the host check no longer works.
+        pair.primary.run("systemctl restart phi")
+        pair.until_armed()
+        event = Event(pair, "dead_host_without_host_check")
+        pair.primary.power_off()
+        figures = event.judge(fails_over=True, outage_s=45)
+        pair.primary.drop()
+        pair.go_back()
+
+        event = Event(pair, "killed_without_agent")
+        pair.primary.run("systemctl stop phi")
+        time.sleep(10)
+        pair.kill_postgres()
+        return figures | event.judge(fails_over=True, outage_s=45)
 
 
 def failover_slow_promotion(program: Path) -> Figures:
     with armed_pair(program) as pair:
         event = Event(pair, "killed_and_restarted_at_once")
-        kill_postgres(pair)
-        pair.primary.until("! systemctl is-active postgresql@15-main")
-        pair.primary.run("systemctl restart postgresql@15-main")
+        pair.kill_postgres()
+        pair.primary.until(f"! systemctl is-active {pair.unit}")
+        pair.primary.run(f"systemctl restart {pair.unit}")
         time.sleep(QUIET_S - SETTLE_S)
         figures = event.judge(fails_over=False)
 
@@ -168,7 +158,7 @@ def failover_slow_promotion(program: Path) -> Figures:
         event.until_writable(pair.standby)
         # Nor must a reboot of the new primary, for which the old one still waits.
         pair.standby.reboot()
-        return figures | event.judge(fails_over=True, lost=IN_FLIGHT)
+        return figures | event.judge(fails_over=True)
 
 
 def partition(pair: Pair, name: str, lost: float) -> Figures:
@@ -181,16 +171,16 @@ def partition(pair: Pair, name: str, lost: float) -> Figures:
 
 def failover_partition(program: Path) -> Figures:
     with armed_pair(program) as pair:
-        figures = partition(pair, "partition", lost=ANY)
-        assert figures["partition.lost"][0] > IN_FLIGHT, "no client wrote behind the partition"
+        # A standby that was copied from a synchronous primary has the setting too.
+        sql(pair.standby, f"alter system set synchronous_standby_names = '{pair.standby.name}'")
+        sql(pair.standby, "select pg_reload_conf()")
+        figures = partition(pair, "partition", lost=0)
         figures |= way_back(pair)
-        # A standby that was copied from such a primary has the setting too.
-        (synchronous,) = pair.printed("Lose no acknowledged write")
-        for host in (pair.primary, pair.standby):
-            host.run(synchronous)
-        until(lambda: sql(pair.primary, "select sync_state from pg_stat_replication") == "sync", "sync")
-        time.sleep(5)
-        return figures | partition(pair, "synchronous_partition", lost=0)
+
+        pair.make_asynchronous()
+        figures |= partition(pair, "asynchronous_partition", lost=ANY)
+        assert figures["asynchronous_partition.lost"][0] > IN_FLIGHT, "no client wrote behind the partition"
+        return figures
 
 
 def failover_frozen(program: Path) -> Figures:
@@ -203,8 +193,8 @@ def failover_frozen(program: Path) -> Figures:
         figures = event.judge(fails_over=False)
 
         event = Event(pair, "frozen_postgres")
-        pair.primary.run("systemctl kill --signal=STOP postgresql@15-main")
-        figures |= event.judge(fails_over=True, lost=IN_FLIGHT, outage_s=45)
+        pair.primary.run(f"systemctl kill --signal=STOP {pair.unit}")
+        figures |= event.judge(fails_over=True, outage_s=45)
         pair.go_back()
 
         event = Event(pair, "paused_machine")
@@ -213,7 +203,7 @@ def failover_frozen(program: Path) -> Figures:
         event.until_writable(pair.standby)
         pair.primary.reconnect()
         pair.primary.thaw()
-        return figures | event.judge(fails_over=True, lost=IN_FLIGHT, outage_s=30)
+        return figures | event.judge(fails_over=True, outage_s=30)
 
 
 def failover_fence_fails(program: Path) -> Figures:
@@ -246,14 +236,17 @@ def failover_fence_fails(program: Path) -> Figures:
         pair.primary.power_off()
         until(lambda: pair.switch.refused >= 2, "two tries to fence", 120)
         pair.switch.works = True
-        return figures | event.judge(fails_over=True, lost=IN_FLIGHT)
+        return figures | event.judge(fails_over=True)
 
 
 def failover_standby_faults(program: Path) -> Figures:
     with armed_pair(program) as pair:
         event = Event(pair, "standby_reboots")
-        pair.standby.reboot(ALERT_S)
-        pair.until_armed()
+        before, afterwards = pair.printed("Reboot the standby")
+        pair.primary.run(before)
+        pair.standby.reboot(ALERT_S + 20)
+        pair.primary.run(afterwards)
+        pair.make_synchronous()
         figures = event.judge(fails_over=False, outage_s=NO_OUTAGE_S, alerts=0)
 
         event = Event(pair, "standby_cut_off")
@@ -262,31 +255,35 @@ def failover_standby_faults(program: Path) -> Figures:
             time.sleep(seconds)
             pair.standby.reconnect()
             time.sleep(10)
-        return figures | event.judge(fails_over=False, outage_s=NO_OUTAGE_S)
+        figures |= event.judge(fails_over=False)
+        pair.until_armed()
+
+        # The standby has missed nothing, because the primary was dead by then.
+        event = Event(pair, "standby_cut_off_after_dead_host")
+        pair.primary.power_off()
+        pair.standby.until("phi wait db1/replication failed --for 2s --timeout 20s")
+        pair.standby.cut()
+        time.sleep(8)
+        pair.standby.reconnect()
+        return figures | event.judge(fails_over=True)
 
 
 def failover_without_standby(program: Path) -> Figures:
     with armed_pair(program) as pair:
-        event = Event(pair, "override")
-        pair.standby.shut_down()
-        pair.primary.reboot()
-        pair.until_guard_waits()
-        time.sleep(SETTLE_S)
-        pair.until_guard_waits()
-        (override,) = pair.printed("Start the primary without the standby")
-        pair.primary.run(override)
-        pair.primary.run("test ! -e /run/skip-guard")
-        figures = event.judge(fails_over=False)
+        figures = override(pair)
 
         # The standby lacks all rows since its shutdown.
         event = Event(pair, "old_standby_returns")
         pair.primary.until("phi wait db1/pg up --timeout 0s")
-        kill_postgres(pair)
+        *_, synchronous = pair.printed("Set it up")
+        assert not pair.primary.succeeds(synchronous), "each commit would hang without the standby"
+        event.until_writable(pair.primary)
+        pair.kill_postgres()
         pair.standby.power_on()
         pair.standby.until("phi wait db1/pg failed --timeout 0s")
         time.sleep(QUIET_S)
         event.until_alert("db1/pg is down")
-        pair.primary.run(START)
+        pair.start_postgres()
         return figures | event.judge(fails_over=False)
 
 
@@ -315,10 +312,10 @@ def failover_primary_stays_dead(program: Path) -> Figures:
         time.sleep(QUIET_S)
         event.until_alert("db1 is down")
         assert pair.switch.switched_off == 0
-        fail_over_by_hand(pair)
+        pair.fail_over_by_hand()
         pair.primary.power_on()
         pair.until_guard_waits()
-        return event.judge(fails_over=True, lost=IN_FLIGHT)
+        return event.judge(fails_over=True)
 
 
 def failover_second_fault(program: Path) -> Figures:
@@ -331,17 +328,8 @@ def failover_second_fault(program: Path) -> Figures:
         event.until_alert("the failover has acted")
         assert sql(pair.standby, "select pg_is_in_recovery()") == "t"
         pair.until_guard_waits()
-        fail_over_by_hand(pair)
-        figures = event.judge(fails_over=True, lost=IN_FLIGHT)
-        pair.go_back()
-
-        # The guide admits this loss: nothing watches the lag.
-        event = Event(pair, "primary_dies_while_standby_is_cut_off")
-        pair.standby.cut()
-        time.sleep(20)
-        kill_postgres(pair)
-        pair.standby.reconnect()
-        return figures | event.judge(fails_over=True, lost=ANY)
+        pair.fail_over_by_hand()
+        return event.judge(fails_over=True)
 
 
 def failover_disarmed(program: Path) -> Figures:
@@ -354,8 +342,7 @@ def failover_disarmed(program: Path) -> Figures:
         ):
             event = Event(pair, f"{unit}_stopped")
             pair.standby.run(f"systemctl stop {unit}")
-            event.until_alert(text, limit_s)
-            figures[f"{event.name}.alert_s"] = (time.monotonic() - event.since, limit_s)
+            figures[f"{event.name}.alert_s"] = (event.until_alert(text, limit_s), limit_s)
             pair.standby.run(f"systemctl start {unit}")
             pair.until_armed()
         pair.standby.run("rm /usr/local/bin/fence; systemctl restart fail-over")
@@ -391,18 +378,19 @@ def failover_without_fence(program: Path) -> Figures:
 # The longest come first, so that the others run next to them.
 FAILOVER_GUIDE = (
     failover_disarmed,
-    failover_planned_work,
     failover_frozen,
     failover_fence_fails,
-    failover_dead_host,
+    failover_debian_12,
+    failover_debian_13,
     failover_standby_faults,
     failover_partition,
-    failover_everyday,
+    failover_killed,
+    failover_on_port_alone,
     failover_slow_promotion,
     failover_power_cut,
     failover_without_standby,
     failover_second_fault,
-    failover_after_planned_work,
+    failover_dead_host,
     failover_primary_stays_dead,
     failover_without_guard,
     failover_without_fence,

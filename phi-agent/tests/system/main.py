@@ -23,6 +23,8 @@ from containers import CONTAINERS
 from declared import declared
 from failover import FAILOVER
 from failover_guide import FAILOVER_GUIDE
+from failover_old_copies import FAILOVER_OLD_COPIES
+from failover_routine import FAILOVER_ROUTINE
 from gray import GRAY
 from half_dead import HALF_DEAD
 from history import HISTORY
@@ -57,11 +59,12 @@ HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_names
 LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
 GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
+PAIRS = (*FAILOVER_GUIDE, *FAILOVER_ROUTINE, *FAILOVER_OLD_COPIES)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
     "guides": (*GUIDES, *PARTIAL, *JOBS),
     "findings": (*GRAY, repeated_blackouts),
-    "recipes": (*FAILOVER_GUIDE, *RECIPES),
+    "recipes": (*PAIRS, *RECIPES),
 }
 TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}
 RUNS = 3
@@ -69,7 +72,7 @@ TRIALS_AT_ONCE = 2 * (os.cpu_count() or 1)
 # These would delay the others, or their own runs. So they run alone, and one run at a time.
 LARGE = ("speed", "declared", "real_servers", "early_warning", "all_leave_at_once")
 # These boot hosts with systemd, and take them through several events. They run only once.
-ONCE = tuple(trial.__name__ for trial in FAILOVER_GUIDE)
+ONCE = tuple(trial.__name__ for trial in PAIRS)
 # These load the machine on purpose, or count the requests that fail until a deadline.
 ALONE = ("starved", "route")
 # These times say how long there could be two primaries. Load is no excuse for them.
