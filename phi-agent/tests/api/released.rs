@@ -78,11 +78,20 @@ fn settings_and_key_of_54e8a3e_are_accepted() {
     assert_accepted_with_service(key, include_str!("../released/54e8a3e/phi.toml"));
 }
 
-/// Method: the sample also has the table of a job.
 #[test]
 fn settings_and_key_of_9c39669_are_accepted() {
     let key = include_str!("../released/9c39669/test.key");
-    let sample = include_str!("../released/9c39669/phi.toml");
+    assert_accepted_with_job(key, include_str!("../released/9c39669/phi.toml"));
+}
+
+#[test]
+fn settings_and_key_of_f12c8fc_are_accepted() {
+    let key = include_str!("../released/f12c8fc/test.key");
+    assert_accepted_with_job(key, include_str!("../released/f12c8fc/phi.toml"));
+}
+
+/// Method: the sample also has the table of a job.
+fn assert_accepted_with_job(key: &str, sample: &str) {
     let (settings, job) = sample.split_once("#[services.backup]\n").expect("a job");
     assert_accepted_with_service(key, settings.rsplit_once("\n\n").expect("a comment").0);
     let job = job.replace('#', "").trim().replace('\n', ", ");

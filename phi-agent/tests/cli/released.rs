@@ -301,14 +301,24 @@ fn members_and_services_of_54e8a3e_open_whole() {
 /// one has failed, and one has never run.
 #[test]
 fn members_and_services_of_9c39669_open_whole() {
-    let services = without_boot(include_str!("../released/9c39669/services.json"));
+    assert_members_and_jobs_open("9c39669", include_str!("../released/9c39669/services.json"));
+}
+
+/// Method: the same cluster. The file also has the last success of each job.
+#[test]
+fn members_and_services_of_f12c8fc_open_whole() {
+    assert_members_and_jobs_open("f12c8fc", include_str!("../released/f12c8fc/services.json"));
+}
+
+fn assert_members_and_jobs_open(release: &str, services: &str) {
+    let services = without_boot(services);
     // The job that has never run is overdue by now, or will be.
     let mut services: Vec<Value> = serde_json::from_str(&services).expect("a list");
     for service in services.iter_mut().filter(|service| service["name"] == "new") {
         service.as_object_mut().expect("fields").remove("reason");
     }
     let reasons = [("web", "alive"), ("failing", "exited")];
-    assert_members_and_services_open("9c39669", &json!(services).to_string(), &reasons);
+    assert_members_and_services_open(release, &json!(services).to_string(), &reasons);
 }
 
 /// Returns the file of services without the boot in which it was written.

@@ -12,6 +12,7 @@
 //! | [`Extension::OfferDeclined`] | the ordinary Report that answers this Query |
 //! | [`Lookup`] | order to forget start 0, which no member has |
 //! | [`Hearsay`] | vouch for start 0, which no member has |
+//! | [a member with one source](super::Presence::is_single_source) | presence that was placed in start 0 |
 //! | [`SharedProof`] | notice about id 0, which no member has |
 //! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie |
 //!
@@ -298,9 +299,9 @@ mod tests {
 
     /// Method: the heartbeat was captured in a cluster that had 14 members.
     #[test]
-    fn a_proof_of_9c39669_is_understood() {
+    fn a_proof_of_f12c8fc_is_understood() {
         let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
-        let line = include_str!("../../../tests/released/9c39669/proof.txt").trim();
+        let line = include_str!("../../../tests/released/f12c8fc/proof.txt").trim();
         let bytes: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
         let message = crate::wire::Datagram::decode(&bytes).unwrap().message;
         let Message::Heartbeat(heartbeat) = message else { panic!("{message:?}") };
