@@ -201,7 +201,7 @@ fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
         }
         EventKind::Forgotten => "forgotten: removed from the list of members".to_owned(),
         // The event does not show the cause: a reinstalled host, or a restart without saved state.
-        EventKind::Replaced => "replaced by a new member with the same name".to_owned(),
+        EventKind::Replaced => "replaced by a member with its name or address".to_owned(),
         EventKind::CutOff => format!("CUT OFF{age}: this host hears no other member"),
         EventKind::NotHeard => "CUT OFF: the others do not hear this host".to_owned(),
         EventKind::Connected => "connected".to_owned(),

@@ -53,11 +53,12 @@ from routing import ROUTING
 from servers import real_servers, slow_restart
 from services import speed, starved, traffic
 from testbed import Figures
+from turnover import TURNOVER
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
 LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
-GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *NAT, *BOOTS, *LISTS)
+GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 PAIRS = (*FAILOVER_GUIDE, *FAILOVER_ROUTINE, *FAILOVER_OLD_COPIES)
 GROUPS = {

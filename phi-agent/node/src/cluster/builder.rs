@@ -212,8 +212,8 @@ impl Builder {
     /// While it is down, it counts against the majority for at least three days.
     ///
     /// Without a state directory, the member is *ephemeral*: each start is a new member. If it ends
-    /// without a graceful leave, it counts against the majority until a new member with its name
-    /// takes its place, or until it [expires](Self::forget_after).
+    /// without a graceful leave, it counts against the majority until a member with its name or
+    /// address takes its place, or until it [expires](Self::forget_after).
     ///
     /// Members of both kinds expire only while the others hold a majority. Without one, they stay
     /// until a member calls [`Cluster::forget`].

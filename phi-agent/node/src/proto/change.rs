@@ -32,7 +32,7 @@ pub enum Change {
     },
     /// The member was gone, and has been removed from the list.
     Forgotten,
-    /// The member was gone, and another one with its name has taken its place.
+    /// The member was gone, and another one with its name or address has taken its place.
     Replaced,
     /// This node itself is cut off, or is connected again.
     Standing(Standing),

@@ -278,6 +278,9 @@ pub(crate) const LOOKUP_SPACING: Permille = Permille(8_000);
 /// How long a node without a settled majority asks in each beat, after its counts last changed.
 pub(crate) const CATCHING_UP: Permille = Permille(20_000);
 
+/// How long one source must keep reporting a member that does not answer, before it is believed.
+pub(crate) const SINGLE_SOURCE: Permille = Permille(20_000);
+
 /// How long a node that starts waits for members from before, once it has met one of them.
 pub(crate) const MISSED: Permille = Permille(3_000);
 

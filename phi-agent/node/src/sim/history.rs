@@ -130,6 +130,8 @@ pub(super) enum Observation<'a> {
     List(&'a Listing),
     /// That program has set its values to `number`.
     Published { host: usize, number: u64 },
+    /// A twin of `host` looks like its successor, so some members may count only one of the two.
+    TakenForReplaced { host: usize },
     /// A deploy has taken a step.
     Deploy(DeployNews),
     /// Time passed.

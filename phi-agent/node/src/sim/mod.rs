@@ -31,6 +31,7 @@
 //! - `handover`: an outage ends just as another fault begins. Use it with 40 to 150 members.
 //! - `partitions`: partitions last for up to 90 s, in one direction or both, among 3 to 16 members.
 //!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses, and whole sides stall.
+//!   Some hosts are ephemeral, and some share a name.
 //!   One run in eight has 24 to 40 members with shrunk limits, which meet the rules for hundreds.
 //! - `graphs`: among 4 to 9 members, all links break for good, except those of a connected graph:
 //!   two sites with up to three links between them, a chain, a ring, a tree or a random mesh.
@@ -39,7 +40,7 @@
 //! - `embedded`: the default faults, with most members embedded in programs that read events and
 //!   change values.
 //! - `deploys`: an orchestrator replaces ephemeral pods in batches. They leave, are killed or
-//!   vanish, sometimes during a partition.
+//!   vanish, sometimes during a partition. New pods may get the names or addresses of old ones.
 //!
 //! `ordinary-days` checks that following the guides triggers no alert. Operators run overlapping
 //! tasks on 2 to 30 hosts: restarts, reboots, maintenance, deploys, key rotations, and adding or

@@ -230,6 +230,19 @@ pub struct Presence {
 }
 
 impl Presence {
+    /// The value of `placed` that marks a member that the sender knows from only one source. No
+    /// process has start 0, so each address that the member names itself takes precedence.
+    pub(crate) const SINGLE_SOURCE: Incarnation = Incarnation::of_start(0);
+
+    pub(crate) fn is_single_source(&self) -> bool {
+        self.placed == Self::SINGLE_SOURCE
+    }
+
+    /// Returns it with that mark.
+    pub(crate) fn as_single_source(&self) -> Self {
+        Self { placed: Self::SINGLE_SOURCE, ..self.clone() }
+    }
+
     /// Returns it as bytes, for a file.
     ///
     /// # Errors

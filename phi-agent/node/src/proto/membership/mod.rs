@@ -16,6 +16,7 @@ pub(crate) mod memory;
 mod quorum;
 pub(crate) mod refute;
 pub(crate) mod search;
+mod single_source;
 mod sources;
 mod tally;
 pub(crate) mod verify;

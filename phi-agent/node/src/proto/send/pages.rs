@@ -67,8 +67,9 @@ fn send_counted(mut transfer: Transfer, table: &Table, net: &mut Transport) {
         |member: &&Member| member.state.liveness.is_absent() && net.join.may_report(member);
     let absent: Vec<&Member> = remaining(transfer, table).filter(is_told).collect();
     let present = table.select(|id| id != to && digest::contains(wanted.present, id));
+    let is_passed_on = |member: &&Member| member.is_reported() || member.is_single_source();
     let mut present: Vec<&Member> =
-        present.filter(|member| member.is_present() && member.is_reported()).collect();
+        present.filter(|member| member.is_present()).filter(is_passed_on).collect();
     // If the budget cuts the answers short, each asker learns of other members. The test
     // `answers_that_are_cut_short_cover_the_table_together` needs that.
     let first = net.cx.rng.below(present.len());

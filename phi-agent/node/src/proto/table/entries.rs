@@ -10,12 +10,22 @@ use crate::proto::state::Liveness;
 
 const STATE_COUNT: usize = Liveness::Left as usize + 1;
 
+#[cfg(test)]
+thread_local!(static LOOKUPS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) });
+
+/// Returns how often this thread has looked a member up. Tests bound costs with it.
+#[cfg(test)]
+pub(crate) fn lookups() -> usize {
+    LOOKUPS.get()
+}
+
 /// All members except this node itself.
 #[derive(Debug)]
 pub(super) struct Entries {
     by_id: BTreeMap<NodeId, Box<Member>>,
     by_session: BTreeMap<SessionId, NodeId>,
-    by_name: BTreeSet<(Name, NodeId)>,
+    /// Those that run come first among namesakes, so that finding them skips the dead.
+    by_name: BTreeSet<(Name, Liveness, NodeId)>,
     by_source: BTreeSet<(SocketAddr, NodeId)>,
     /// The few members whose address differs from their source.
     by_other_addr: BTreeSet<(SocketAddr, NodeId)>,
@@ -44,6 +54,8 @@ impl Entries {
     }
 
     pub(super) fn get(&self, id: NodeId) -> Option<&Member> {
+        #[cfg(test)]
+        LOOKUPS.set(LOOKUPS.get() + 1);
         self.by_id.get(&id).map(Box::as_ref)
     }
 
@@ -75,7 +87,7 @@ impl Entries {
             gone = Some(id);
         }
         self.by_session.insert(member.session, member.id);
-        self.by_name.insert((member.name.clone(), member.id));
+        self.by_name.insert((member.name.clone(), member.state.liveness, member.id));
         self.by_source.insert((member.path.source, member.id));
         self.by_other_addr.extend(other_addr(&member));
         self.recount(None, Some(member.state.liveness));
@@ -90,7 +102,7 @@ impl Entries {
             self.by_source.remove(&(old.path.source, id));
             self.by_other_addr.remove(&(old.addr, id));
             self.recount(Some(old.state.liveness), None);
-            self.by_name.remove(&(old.name, old.id));
+            self.by_name.remove(&(old.name, old.state.liveness, id));
         }
     }
 
@@ -141,7 +153,17 @@ impl Entries {
         self.counts.get(liveness as usize).copied().unwrap_or(0)
     }
 
-    /// Records that a member has left the state `old`, and entered the state `new`.
+    /// Updates the indexes, after the member `id` has left the state `old`.
+    pub(super) fn on_transition(&mut self, id: NodeId, old: Liveness) {
+        let Some(member) = self.by_id.get(&id) else { return };
+        let new = member.state.liveness;
+        if let Some((name, ..)) = self.by_name.take(&(member.name.clone(), old, id)) {
+            self.by_name.insert((name, new, id));
+        }
+        self.recount(Some(old), Some(new));
+    }
+
+    /// Counts one member less in the state `old`, and one more in the state `new`.
     pub(super) fn recount(&mut self, old: Option<Liveness>, new: Option<Liveness>) {
         if let Some(count) = old.and_then(|old| self.counts.get_mut(old as usize)) {
             *count = count.saturating_sub(1);
@@ -157,15 +179,15 @@ impl Entries {
             return;
         };
         let old = std::mem::replace(&mut member.name, name.clone());
-        self.by_name.remove(&(old, id));
-        self.by_name.insert((name.clone(), id));
+        self.by_name.remove(&(old, member.state.liveness, id));
+        self.by_name.insert((name.clone(), member.state.liveness, id));
     }
 
-    /// Returns all members with this name.
-    pub(super) fn named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Member> {
-        let from = (name.clone(), NodeId::from_bits(0));
-        let named = self.by_name.range(from..).take_while(move |(other, _)| other == name);
-        named.filter_map(|(_, id)| self.get(*id))
+    /// Returns all members with this name, in the order of their states.
+    pub(super) fn named(&self, name: &Name) -> impl Iterator<Item = &Member> + use<'_> {
+        let first = (name.clone(), Liveness::Up, NodeId::from_bits(0));
+        let last = (name.clone(), Liveness::Left, NodeId::from_bits(u128::MAX));
+        self.by_name.range(first..=last).filter_map(|(_, _, id)| self.get(*id))
     }
 
     /// Returns the member that left longest ago. If none has left, it is the one that has been down

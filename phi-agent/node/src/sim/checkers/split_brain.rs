@@ -2,6 +2,9 @@
 //! or resume, and while members expire. This assumes that membership had converged, and that no
 //! member has joined, left or was forgotten by force since.
 //!
+//! Nothing tells a twin from a successor, so twins can be removed while they run. One such member
+//! is no excuse, because majorities of two counts that differ by one overlap. Two are.
+//!
 //! A host that was suspended gets the whole limit again, because its clock has stood still. A pause
 //! or an overload is no excuse, because the clock shows the process what it has missed.
 //!
@@ -28,6 +31,8 @@ pub(super) struct SplitBrain {
     bounds: Bounds,
     /// The count of joins and leaves when all members last knew each other.
     converged: Option<u64>,
+    /// The twins that may have been removed since all members last knew each other.
+    removed_twins: BTreeSet<usize>,
     /// When each member last held a majority, and when it was last cut off after that.
     held: BTreeMap<usize, (Timestamp, Option<Timestamp>)>,
     /// Since when each member has been cut off.
@@ -45,6 +50,7 @@ impl SplitBrain {
         Self {
             bounds,
             converged: None,
+            removed_twins: BTreeSet::new(),
             held: BTreeMap::new(),
             cut_off_since: BTreeMap::new(),
             holders: BTreeSet::new(),
@@ -68,6 +74,9 @@ impl SplitBrain {
     fn opponents(&self, hosts: impl Iterator<Item = usize>, truth: &Truth) -> Option<[usize; 2]> {
         // If a cut has changed since the last tick, the sides may be one again.
         if self.converged != Some(truth.turnover) || self.sides_at < truth.cuts_changed {
+            return None;
+        }
+        if self.removed_twins.len() > 1 {
             return None;
         }
         let mut hosts = hosts.filter(|host| truth.is_awake(*host, self.bounds.down_within));
@@ -138,7 +147,13 @@ impl Checker for SplitBrain {
             }
             // No program can ask the process until it has run again.
             Observation::Pause { host, .. } => _ = self.holders.remove(&host),
+            Observation::TakenForReplaced { host } => _ = self.removed_twins.insert(host),
             Observation::Tick => {
+                // Views lag behind the cuts, so they show convergence only after a quiet time.
+                let is_open = !self.removed_twins.is_empty();
+                if is_open && truth.is_quiet(self.bounds.calm_for) && self.has_converged(truth) {
+                    self.removed_twins.clear();
+                }
                 if self.converged != Some(truth.turnover) {
                     self.converged = self.has_converged(truth).then_some(truth.turnover);
                 }
@@ -194,6 +209,18 @@ mod tests {
             let mut stage = one_way_partition();
             event(&mut stage.show(&claim(2, 1)).wait(20).truth);
             assert_eq!(stage.show(&claim(2, 2)).show(&claim(2, 1)).found.len(), violations);
+        }
+    }
+
+    #[test]
+    fn only_two_removed_twins_are_an_excuse() {
+        for (twins, violations) in [(&[1, 1][..], 1), (&[0, 1], 0)] {
+            let mut stage = one_way_partition();
+            stage.truth.fault(true);
+            for &host in twins {
+                stage.show(&Observation::TakenForReplaced { host });
+            }
+            assert_eq!(stage.wait(20).found.len(), violations);
         }
     }
 

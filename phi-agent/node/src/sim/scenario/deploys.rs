@@ -1,6 +1,7 @@
 //! Random scenarios in which an orchestrator replaces all members, again and again.
 //!
-//! Each pod is a host of its own, with a new name and no disk. It starts once.
+//! Each pod is a host of its own, without a disk. It starts once. In some deploys, it gets the name
+//! or the address of an old pod.
 
 use std::time::Duration;
 
@@ -22,6 +23,8 @@ const PACE_MARGIN: Duration = Duration::from_secs(10);
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 /// The pods of a run, unless its cluster is large. Checkers look at larger worlds less often.
 const PODS_MAX: usize = 64;
+/// The chance that a deploy reuses names, and the same for addresses.
+const REUSE: f64 = 0.4;
 /// How often a deploy that does not fit into the run is drawn again.
 const DRAWS_MAX: usize = 8;
 
@@ -44,7 +47,7 @@ pub(in crate::sim) enum Step {
         style: Style,
         keeps_majority: bool,
     },
-    Start(HostId),
+    Start(HostId, Legacy),
     Stop(HostId, Stop),
     /// The last pod was started or stopped.
     End,
@@ -52,6 +55,13 @@ pub(in crate::sim) enum Step {
     ForgetDead,
     /// Each member must count all running pods now, and no others.
     Settled,
+}
+
+/// The old pods whose name and address a new one gets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::sim) struct Legacy {
+    pub(in crate::sim) name: Option<HostId>,
+    pub(in crate::sim) address: Option<HostId>,
 }
 
 /// How a deploy stops its pods.
@@ -85,6 +95,10 @@ struct Draft {
     running: Vec<HostId>,
     /// Whether dead pods may still count.
     has_dead: bool,
+    /// The old pods of this deploy whose names are still to be given away, …
+    free_names: Vec<HostId>,
+    /// … and those that have stopped, if it reuses their addresses.
+    free_addresses: Option<Vec<HostId>>,
 }
 
 impl Deploys {
@@ -98,6 +112,8 @@ impl Deploys {
             at: FIRST_AT,
             running: (0..replicas).map(HostId::new).collect(),
             has_dead: false,
+            free_names: Vec::new(),
+            free_addresses: None,
         };
         let pods_max = PODS_MAX.max(4 * replicas).min(HOSTS_MAX);
         let fits = |it: &Draft| it.at <= duration && it.pods() <= pods_max;
@@ -126,6 +142,8 @@ impl Draft {
         let is_harmless = matches!(style, Style::Leave | Style::Paced);
         let keeps_majority = is_harmless && !has_partition && !self.has_dead;
         let began = self.at;
+        self.free_names = if rng.chance(REUSE) { self.running.clone() } else { Vec::new() };
+        self.free_addresses = rng.chance(REUSE).then(Vec::new);
         self.add(Step::Begin { style, keeps_majority });
         match paced {
             Some(forget_after) => self.kill_at_pace(forget_after + PACE_MARGIN, rng),
@@ -199,10 +217,12 @@ impl Draft {
             let pod = HostId::new(self.pods());
             self.deploys.later_pods += 1;
             self.running.push(pod);
-            return self.add(Step::Start(pod));
+            let legacy = self.take_legacy();
+            return self.add(Step::Start(pod, legacy));
         }
         let pod = self.running.remove(rng.below(*old));
         *old -= 1;
+        self.free_addresses.iter_mut().for_each(|free| free.push(pod));
         let stop = match style {
             Style::Leave => Stop::Leave,
             Style::Mixed if rng.chance(0.5) => Stop::Leave,
@@ -210,6 +230,13 @@ impl Draft {
             Style::Kill | Style::Mixed | Style::Paced => Stop::Vanish,
         };
         self.add(Step::Stop(pod, stop));
+    }
+
+    /// Takes a name and an address for a new pod. It prefers the name of a pod that has stopped.
+    fn take_legacy(&mut self) -> Legacy {
+        self.free_names.sort_by_key(|pod| !self.running.contains(pod));
+        let address = self.free_addresses.as_mut().and_then(Vec::pop);
+        Legacy { name: self.free_names.pop(), address }
     }
 
     /// Splits old and new pods at random, at some time of the deploy that `began` then.
@@ -250,6 +277,7 @@ mod tests {
     #[test]
     fn each_pod_starts_and_stops_once_and_every_kind_of_deploy_occurs() {
         let (mut kinds, duration) = (BTreeSet::new(), Duration::from_secs(300));
+        let mut legacies = BTreeSet::new();
         for (seed, replicas) in (0..60).zip([1, 2, 3, 6, 40].into_iter().cycle()) {
             let deploys = Deploys::draw(replicas, duration, &mut SimRng::new(seed, 1));
             assert!(deploys.steps.is_sorted_by_key(|(at, _)| *at) && !deploys.steps.is_empty());
@@ -258,12 +286,16 @@ mod tests {
                 assert!(at <= duration);
                 match step {
                     Step::Begin { style, keeps_majority: k } => _ = kinds.insert((style.name(), k)),
-                    Step::Start(pod) => assert!(running.insert(pod)),
+                    Step::Start(pod, legacy) => {
+                        assert!(legacy.address.is_none_or(|old| !running.contains(&old)));
+                        legacies.insert((legacy.name.is_some(), legacy.address.is_some()));
+                        assert!(running.insert(pod));
+                    }
                     Step::Stop(pod, _) => assert!(running.remove(&pod)),
                     Step::End | Step::ForgetDead | Step::Settled => assert!(!running.is_empty()),
                 }
             }
         }
-        assert_eq!(kinds.len(), 5, "{kinds:?}");
+        assert_eq!((kinds.len(), legacies.len()), (5, 4), "{kinds:?}");
     }
 }

@@ -3,6 +3,7 @@
 mod deploys;
 mod graphs;
 mod handover;
+mod identities;
 mod mixed;
 mod named;
 mod outages;
@@ -27,7 +28,7 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::{Config, FORGET_AFTER, Profile};
 use crate::sim::spelling::nearest;
 use crate::wire::Labels;
-pub(super) use deploys::{Deploys, Step, Stop};
+pub(super) use deploys::{Deploys, Legacy, Step, Stop};
 pub use mixed::random_faults;
 pub use named::{NAMED, Named};
 pub(super) use prelude::Prelude;
@@ -80,6 +81,8 @@ pub struct Scenario {
     pub(super) prelude: Prelude,
     /// The labels of the first members. The others have none.
     pub(super) labels: Vec<Labels>,
+    /// The number in the name of each of the first members. The others have that of their host.
+    pub(super) names: Vec<usize>,
     /// The members whose log is part of the story, if that is [narrated](Self::narrated).
     pub(super) narrated: Option<BTreeSet<usize>>,
 }
@@ -207,6 +210,7 @@ impl Scenario {
             faults: Faults::Planned(Vec::new()),
             prelude: Prelude::default(),
             labels: Vec::new(),
+            names: Vec::new(),
             narrated: None,
         }
     }
@@ -247,11 +251,22 @@ impl Scenario {
     pub(super) fn config(&self, index: usize, id: NodeId, start: Incarnation) -> Option<Config> {
         let usual = self.profile.detection();
         let detection = self.tolerate_pause.map_or(usual, |it| usual.with_tolerated_pause(it));
-        let config =
-            Config::new(id, format!("n{index}").parse().ok()?, start, self.interval).ok()?;
+        let name = format!("n{}", self.name_of(index)).parse().ok()?;
+        let config = Config::new(id, name, start, self.interval).ok()?;
         let config = config.with_labels(self.labels.get(index).cloned().unwrap_or_default());
         let Self { safeguards, forget_after, .. } = *self;
         Some(Config { detection, safeguards, forget_after, ..config })
+    }
+
+    /// Returns the number in the name of the member on the host `index`.
+    pub(super) fn name_of(&self, index: usize) -> usize {
+        self.names.get(index).copied().unwrap_or(index)
+    }
+
+    /// Returns the other hosts that have the name of the host `index` from the start.
+    pub(super) fn namesakes(&self, index: usize) -> impl Iterator<Item = usize> {
+        let name = self.name_of(index);
+        (0..self.nodes).filter(move |other| *other != index && self.name_of(*other) == name)
     }
 
     /// Returns the longest pause that the members must tolerate.
@@ -264,8 +279,8 @@ impl Scenario {
         if self.has_deploys() { hosts } else { SEEDS.min(self.nodes) }
     }
 
-    /// Returns this scenario with the size, the kind of partitions and the prelude that `seed`
-    /// gives it.
+    /// Returns this scenario with the size, the kind of partitions, the names and the prelude that
+    /// `seed` gives it.
     pub(super) fn sized_by(&self, seed: u64) -> Cow<'_, Self> {
         let mut sized = self.with_drawn_size(seed);
         // A deploy replaces its pods, and so clears what was learnt about them.
@@ -289,13 +304,19 @@ impl Scenario {
         }
         let nodes = partitions::draw_size(self.nodes, &mut rng);
         let draw = if rng.chance(0.5) { Draw::PartialPartitions } else { Draw::Partitions };
-        Cow::Owned(match partitions::draw_shrunk_size(self.nodes, &mut rng) {
+        let mut sized = match partitions::draw_shrunk_size(self.nodes, &mut rng) {
             Some(nodes) => {
                 let faults = Faults::Random(Draw::LargePartitions);
                 Self { nodes, faults, ..self.clone().with_shrunk_limits() }
             }
             None => Self { nodes, faults: Faults::Random(draw), ..self.clone() },
-        })
+        };
+        sized.labels = identities::draw_labels(sized.nodes, &mut rng);
+        // Programs are asked about by the name of their host.
+        if !sized.has_programs() {
+            sized.names = identities::draw_names(sized.nodes, &mut rng);
+        }
+        Cow::Owned(sized)
     }
 
     /// Shrinks the limits that depend on size, so that a few dozen members behave like hundreds.

@@ -10,7 +10,7 @@ use crate::ident::NodeId;
 use crate::sim::facts::Phase;
 use crate::sim::history::{DeployNews, Observation};
 use crate::sim::place::HostId;
-use crate::sim::scenario::{Deploys, Step, Stop};
+use crate::sim::scenario::{Deploys, Legacy, Step, Stop};
 use crate::wire::Labels;
 
 /// The time between two look-ups of the name that lists all pods.
@@ -24,6 +24,7 @@ impl World {
         }
         let ephemeral = Labels::default().ephemeral().unwrap_or_default();
         self.scenario.labels = vec![ephemeral; self.hosts.len()];
+        self.scenario.names = (0..self.hosts.len()).collect();
         for (at, step) in deploys.steps {
             self.event_queue.schedule(self.now + at, Event::Deploy(step));
         }
@@ -38,7 +39,8 @@ impl World {
                 self.note_fault(|| style.name().to_owned());
                 self.check(Observation::Deploy(DeployNews::Begins { keeps_majority }));
             }
-            Step::Start(id) => {
+            Step::Start(id, legacy) => {
+                self.hand_down(legacy, id);
                 self.note_fault(|| format!("n{} starts", id.index()));
                 self.start(id);
                 self.check(Observation::Deploy(DeployNews::Started(id.index())));
@@ -73,6 +75,21 @@ impl World {
 
     fn running_pods(&self) -> Vec<HostId> {
         (0..self.hosts.len()).filter(|index| self.truth.runs(*index)).map(HostId::new).collect()
+    }
+
+    /// Gives the pod `id`, which is about to start, the name and the address of old ones.
+    fn hand_down(&mut self, legacy: Legacy, id: HostId) {
+        let index = id.index();
+        let old_name = legacy.name.map(|old| self.scenario.name_of(old.index()));
+        if let Some((name, old_name)) = self.scenario.names.get_mut(index).zip(old_name) {
+            *name = old_name;
+            self.note_fault(|| format!("n{index} is named n{old_name}"));
+        }
+        // A pod that is still leaving keeps its address.
+        if let Some(old) = legacy.address.filter(|old| self.process(*old).is_none()) {
+            self.exchange_places(old.index(), index);
+            self.note_fault(|| format!("n{index} gets the address of n{}", old.index()));
+        }
     }
 
     fn stop_pod(&mut self, id: HostId, stop: Stop) {

@@ -300,6 +300,10 @@ impl World {
 
     fn note_move(&mut self, index: usize) {
         self.truth.moved(index);
+        // It may now be where one of them was, like a host that was installed again.
+        for host in self.scenario.namesakes(index).collect::<Vec<_>>() {
+            self.check(Observation::TakenForReplaced { host });
+        }
         if let Some(host) = self.hosts.get_mut(index) {
             host.moves = host.moves.wrapping_add(1);
         }
@@ -314,10 +318,10 @@ impl World {
     }
 
     pub(super) fn swap_addresses_of(&mut self, first: usize, id: HostId) {
-        // That fails for the first host itself, which has nothing to do.
-        let Ok([one, other]) = self.hosts.get_disjoint_mut([first, id.index()]) else { return };
-        std::mem::swap(&mut one.place.address, &mut other.place.address);
-        self.swapped.extend([one.place, other.place].map(|it| (it.address.number, it.host)));
+        if first == id.index() {
+            return;
+        }
+        self.exchange_places(first, id.index());
         self.note_move(first);
         self.note_move(id.index());
         // If both ends of a link move at once, neither can tell the other where it is now.
@@ -327,6 +331,13 @@ impl World {
             self.truth.close(from, to, false);
         }
         self.event_queue.schedule(self.now + LOOKUP, Event::LookUpSeeds);
+    }
+
+    /// Lets the network take each host's packets to the other one.
+    pub(super) fn exchange_places(&mut self, one: usize, other: usize) {
+        let Ok([one, other]) = self.hosts.get_disjoint_mut([one, other]) else { return };
+        std::mem::swap(&mut one.place.address, &mut other.place.address);
+        self.swapped.extend([one.place, other.place].map(|it| (it.address.number, it.host)));
     }
 
     /// Starts a process that is still in the phase that its fault left it in.

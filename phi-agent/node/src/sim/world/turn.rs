@@ -246,9 +246,8 @@ impl World {
     fn report_events(&mut self, index: usize, events: &[proto::Event]) {
         for event in events {
             let (id, number) = (event.id, event.number);
-            // Only a member that is cut off does this, and only if it is told to.
-            if event.change == proto::Change::Forgotten && event.liveness.is_present() {
-                self.truth.on_forgotten(index, id);
+            if matches!(event.change, proto::Change::Forgotten | proto::Change::Replaced) {
+                self.report_removal(index, event);
             }
             self.narrate(index, event.change);
             if event.change != proto::Change::State {
@@ -262,6 +261,23 @@ impl World {
             let (state, incarnation) = (event.liveness.into(), event.incarnation);
             let at = self.now;
             self.on_change(id, Change { at, observer: index, subject, number, state, incarnation });
+        }
+    }
+
+    /// Records that the member on the host `observer` has removed another one from its table.
+    fn report_removal(&mut self, observer: usize, event: &proto::Event) {
+        let is_replaced = event.change == proto::Change::Replaced;
+        if event.liveness.is_present() {
+            // A namesake has proved its address, or a member that is cut off was told to forget it.
+            self.truth.on_forgotten(observer, event.id);
+        } else if is_replaced {
+            *self.tally.occurred.entry("heir").or_default() += 1;
+        }
+        let Some(host) = self.truth.home(event.id) else { return };
+        let has_twin = self.scenario.namesakes(host).next().is_some();
+        // A member never decides about its own name.
+        if has_twin && self.scenario.name_of(observer) != self.scenario.name_of(host) {
+            self.check(Observation::TakenForReplaced { host });
         }
     }
 

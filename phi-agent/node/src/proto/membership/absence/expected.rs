@@ -44,6 +44,11 @@ impl Expected {
         self.remembered.values()
     }
 
+    /// Returns one of those.
+    pub(crate) fn get(&self, id: NodeId) -> Option<&Presence> {
+        self.remembered.get(&id)
+    }
+
     /// Returns whether `id` is one of those.
     pub(crate) fn misses(&self, id: NodeId) -> bool {
         self.remembered.contains_key(&id)

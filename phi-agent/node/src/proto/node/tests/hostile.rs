@@ -40,7 +40,7 @@ pub(crate) fn from_member(net: &Net, index: u16, message: Message) -> Vec<u8> {
 }
 
 /// Returns a datagram that member `from` could have sent to host `to`.
-fn datagram(net: &Net, from: u16, to: u16, message: Message) -> Vec<u8> {
+pub(super) fn datagram(net: &Net, from: u16, to: u16, message: Message) -> Vec<u8> {
     let session = session_of(net, from);
     let pass = net.tokens.get(&(addr(from), addr(to))).copied().unwrap_or_default();
     Datagram { session, sequence: 1 << 40, pass, message }.encode().expect("fits")
@@ -84,7 +84,7 @@ const FORGED: Farewell = Farewell([7; 16]);
 const ABSENT: IpAddr = IpAddr::V4(Ipv4Addr::new(11, 0, 0, 1));
 
 /// Returns the description of a member that does not exist.
-fn fake_member(number: u32) -> Presence {
+pub(super) fn fake_member(number: u32) -> Presence {
     Presence {
         id: NodeId::from_bits(u128::from(number) << 64),
         name: "absent".parse().expect("a name"),

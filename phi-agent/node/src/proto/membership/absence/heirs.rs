@@ -1,0 +1,148 @@
+//! When another member has taken the place of one that is gone.
+//!
+//! A member that is gone has an *heir* if a new member has taken its address, or if exactly one
+//! running member has its name. A name that several carry shows nothing.
+//!
+//! | the member | with an heir |
+//! |---|---|
+//! | its process has ended | is [replaced](is_replaced) at once |
+//! | ephemeral, and only silent | [expires](super::expiry) early, with a majority |
+//! | not ephemeral, and only silent | stays down, until its operator has looked |
+//!
+//! A process that has ended is on no side of a partition, so dropping it needs no majority. It
+//! still needs an heir, because the member may only be restarting.
+
+use super::expiry::settles_in;
+use crate::ident::{Name, NodeId};
+use crate::proto::context::Context;
+use crate::proto::state::Liveness;
+use crate::proto::table::{Member, Table};
+use crate::wire::Reason;
+
+/// Returns whether `member` is gone, and may expire early because it has an heir.
+pub(super) fn expires_early(member: &Member, table: &Table, cx: &Context) -> bool {
+    heir_by_name(member, table, cx).is_some()
+}
+
+/// Returns whether `member` has an heir, and its process has ended. A table that is not synced may
+/// lack a namesake, so only an address counts there.
+pub(crate) fn is_replaced(member: &Member, table: &Table, is_synced: bool, cx: &Context) -> bool {
+    let is_taken_by = |other: &Member| takes_address(other, member, cx);
+    if !member.is_present() && at_address_of(member, table).any(is_taken_by) {
+        return true;
+    }
+    let Some(heir) = heir_by_name(member, table, cx).filter(|_| is_synced) else { return false };
+    // A firewall can refuse for a process that runs. If one heir removed several namesakes, those
+    // could be the other side of a partition.
+    let counts = |namesake: &&Member| namesake.state.liveness != Liveness::Left;
+    let has_third = table.named(&member.name).take_while(counts).nth(2).is_some();
+    !has_third && has_ended(member, heir, cx)
+}
+
+/// Returns the members that may have an heir, now that `member` has come or gone.
+pub(crate) fn concerned(member: &Member, table: &Table, cx: &Context) -> Vec<NodeId> {
+    let is_taken = |other: &&Member| takes_address(member, other, cx);
+    let mut concerned: Vec<&Member> = if member.is_present() {
+        at_address_of(member, table).filter(is_taken).collect()
+    } else {
+        vec![member]
+    };
+    if only_bearer(&member.name, table).is_some() {
+        concerned.extend(table.named(&member.name).filter(|other| !other.is_present()));
+    }
+    concerned.into_iter().map(|member| member.id).collect()
+}
+
+fn heir_by_name<'a>(member: &Member, table: &'a Table, cx: &Context) -> Option<&'a Member> {
+    let may_have_heir = member.labels.is_ephemeral() || member.has_announced_leave();
+    // An heir leaves the decision to the others. Otherwise two twins could each remove the other,
+    // and both be a majority of one.
+    let is_own_name = cx.me.config().identity.name == member.name;
+    if member.is_present() || !may_have_heir || is_own_name {
+        return None;
+    }
+    only_bearer(&member.name, table)
+}
+
+/// Returns the running member with this name, if there is exactly one.
+fn only_bearer<'a>(name: &Name, table: &'a Table) -> Option<&'a Member> {
+    let mut bearers = table.bearers(name);
+    let first = bearers.next();
+    first.filter(|_| bearers.next().is_none())
+}
+
+/// Returns whether the process of `member` has ended, and is not just restarting.
+fn has_ended(member: &Member, heir: &Member, cx: &Context) -> bool {
+    match member.state.liveness {
+        // The heir may be a twin, and the member may only be restarting its agent.
+        Liveness::Away if member.has_announced_leave() => {
+            member.lasted(cx.now) >= settles_in(member, cx) || is_new(heir, member, cx)
+        }
+        Liveness::Down => {
+            let is_refused = member.known_cause().is_some_and(|it| it.reason == Reason::Refused);
+            member.has_announced_leave() || is_refused
+        }
+        // One that has left counts no more, and its last record may still be on its way.
+        Liveness::Up | Liveness::Suspect | Liveness::Away | Liveness::Left => false,
+    }
+}
+
+fn at_address_of<'a>(member: &Member, table: &'a Table) -> impl Iterator<Item = &'a Member> {
+    table.all_at(member.path.source).chain(table.listed_at(member.addr))
+}
+
+/// Returns whether `heir` runs where `gone` was, and is its successor there.
+fn takes_address(heir: &Member, gone: &Member, cx: &Context) -> bool {
+    if !heir.is_present() || gone.is_present() {
+        return false;
+    }
+    if heir.name == gone.name {
+        return heir.addr == gone.addr;
+    }
+    // Many members can advertise one address. Only handshakes show that both were there.
+    let were_there = heir.is_met() && gone.is_met() && heir.path.source == gone.path.source;
+    // A host that should stay keeps its alarm and its failover when its address is reused.
+    were_there && gone.labels.is_ephemeral() && is_new(heir, gone, cx)
+}
+
+/// Returns whether `heir` first started when `gone` went, or later. An older member may have been
+/// given its address during a partition.
+fn is_new(heir: &Member, gone: &Member, cx: &Context) -> bool {
+    let oldest = gone.lasted(cx.now).saturating_add(settles_in(gone, cx));
+    let is_young = heir.runs_for(cx.now).is_some_and(|runs_for| runs_for <= oldest);
+    is_young && heir.state.incarnation.start == 1
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::proto::fixture::{id, layers, presence};
+    use crate::proto::state::State;
+    use crate::proto::table::lookups;
+    use crate::wire::{Finding, Labels, Presence};
+
+    /// Returns the members that are looked at while so many namesakes of a running one are learnt
+    /// as down, and as many others die.
+    fn cost(dead: u16) -> usize {
+        let (mut members, mut net) = layers(1);
+        let (name, labels) = (presence(1).name, Labels::default().ephemeral().unwrap());
+        let before = lookups();
+        for (first, finding) in [(2, Finding::Down), (2 + dead, Finding::Alive)] {
+            for number in first..first + dead {
+                let (name, labels) = (name.clone(), labels.clone());
+                let told = Presence { name, labels, finding, ..presence(number) };
+                members.admit(&told, told.addr, None, &mut net).unwrap();
+            }
+        }
+        for number in 2 + dead..2 + 2 * dead {
+            members.apply(id(number), State::down(presence(number).incarnation), None, &mut net);
+        }
+        assert_eq!(members.absent_count(), usize::from(2 * dead));
+        lookups() - before
+    }
+
+    #[test]
+    fn the_cost_grows_linearly_with_the_dead() {
+        let (few, many) = (cost(30), cost(120));
+        assert!(many < 5 * few, "{few}, {many}");
+    }
+}
