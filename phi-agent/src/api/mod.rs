@@ -28,6 +28,7 @@
 //! - A user may have 32 connections. 24 of them may be streams, and 8 of those recordings. A
 //!   further one replaces one that has sent no request yet. If all have sent one, the server closes
 //!   the new one at once. Ordinary users share 64 connections, including 48 streams.
+//! - A verdict about a lost host is held for up to 3.5 s, and counts as a stream meanwhile.
 //! - A stream that has nothing to report for four seconds sends `{"event":"keep-alive"}`.
 //! - Fields that end in `_s` are durations in seconds.
 //! - Fields that end in `_ns` are times: nanoseconds of this host's `CLOCK_MONOTONIC`. They are

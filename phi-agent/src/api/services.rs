@@ -150,6 +150,7 @@ fn name(text: &str) -> Result<Name, Problem> {
 
 async fn verdict(
     State(agent): State<Control>,
+    Extension(peer): Extension<Peer>,
     query: Result<Query<VerdictQuery>, QueryRejection>,
 ) -> Result<Json<VerdictView>, Problem> {
     let Query(VerdictQuery { who, failed }) = query?;
@@ -158,6 +159,7 @@ async fn verdict(
         return Err(Problem::BadQuery("`failed` needs `who`".to_owned()));
     }
     let question = if failed { Question::Failure } else { Question::State };
-    let (verdict, now) = agent.verdict(who, question).await?;
+    // A held answer counts as a stream, so that connections remain for the heartbeats of services.
+    let (verdict, now) = agent.verdict(who, question, || peer.place_for_stream().ok()).await?;
     Ok(Json(VerdictView::new(verdict, question, now)))
 }

@@ -20,6 +20,8 @@ const POLL: Duration = Duration::from_millis(100);
 const LOOK_UP: Duration = Duration::from_secs(1);
 /// The time for an answer when `--timeout` has ended, or is shorter.
 const LAST_ANSWER: Duration = Duration::from_millis(750);
+/// The same for a question about a failure, which the agent [holds](Question::held_for) longer.
+const LAST_ANSWER_ON_FAILURE: Duration = Duration::from_secs(4);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -119,7 +121,11 @@ async fn ask(
     question: Question,
     end: Timestamp,
 ) -> Result<VerdictView, Exit> {
-    let left = (end - clock::now()).max(LAST_ANSWER);
+    let least = match question {
+        Question::State => LAST_ANSWER,
+        Question::Failure => LAST_ANSWER_ON_FAILURE,
+    };
+    let left = (end - clock::now()).max(least);
     let answer = tokio::time::timeout(left, client.verdict(who, question)).await;
     answer
         .map_err(|_late| Exit::NoResponse("the agent did not answer in time".to_owned()))?

@@ -19,6 +19,7 @@ from addresses import ADDRESSES
 from alert_faults import ALERT_FAULTS
 from alerts import ALERTS
 from boots import BOOTS
+from confirmation import CONFIRMATION
 from containers import CONTAINERS
 from declared import declared
 from failover import FAILOVER
@@ -58,7 +59,7 @@ from turnover import TURNOVER
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
 LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
-GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *NAT, *BOOTS, *LISTS)
+GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *CONFIRMATION, *NAT, *BOOTS, *LISTS)
 RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 PAIRS = (*FAILOVER_GUIDE, *FAILOVER_ROUTINE, *FAILOVER_OLD_COPIES)
 GROUPS = {
@@ -71,7 +72,8 @@ TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}
 RUNS = 3
 TRIALS_AT_ONCE = 2 * (os.cpu_count() or 1)
 # These would delay the others, or their own runs. So they run alone, and one run at a time.
-LARGE = ("speed", "declared", "real_servers", "early_warning", "all_leave_at_once")
+LARGE: tuple[str, ...] = ("speed", "declared", "real_servers", "early_warning")
+LARGE += ("all_leave_at_once", "handler_among_21")
 # These boot hosts with systemd, and take them through several events. They run only once.
 ONCE = tuple(trial.__name__ for trial in PAIRS)
 # These load the machine on purpose, or count the requests that fail until a deadline.

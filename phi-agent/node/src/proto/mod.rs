@@ -143,6 +143,7 @@ pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
 pub(crate) use hosts::reach;
+pub(crate) use hosts::recheck_spacing;
 pub(crate) use hosts::results::{CheckResults, is_uncheckable};
 pub(crate) use io::{LISTENED_MAX, SEEDS_MAX};
 #[cfg(feature = "sim")]

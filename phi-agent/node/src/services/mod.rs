@@ -10,6 +10,7 @@ pub(crate) mod catch_up;
 mod check;
 mod check_result;
 mod checkpoint;
+mod confirmation;
 mod entry;
 mod exclusion;
 mod failure;

@@ -21,7 +21,7 @@ use crate::proto::{
     self, CONFIRMATION_WAIT, Config, Liveness, MembersMax, Memory, Node, Safeguard,
 };
 use crate::seal::{Key, Ring};
-use crate::services::verdict::{Question, Who};
+use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, BootId, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::{HEADER_LEN, Header, Kind, Labels};
@@ -295,8 +295,17 @@ impl Process {
 
     /// Returns the answer of `phi wait … failed`.
     pub(super) fn has_failed(&mut self, who: &Who, now: Timestamp, outputs: &mut Outputs) -> bool {
+        self.ask_about_failure(who, now, outputs).failed() == Some(true)
+    }
+
+    pub(super) fn ask_about_failure(
+        &mut self,
+        who: &Who,
+        now: Timestamp,
+        outputs: &mut Outputs,
+    ) -> Verdict {
         self.handle(Input::Look { has_failed: Some(who) }, now, outputs);
-        self.engine.verdict(Some(who), Question::Failure, now).failed() == Some(true)
+        self.engine.verdict(Some(who), Question::Failure, now)
     }
 
     /// Gives the member the services or labels that `roll` stands for. Some fill several datagrams.

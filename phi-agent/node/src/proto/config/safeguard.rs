@@ -92,11 +92,19 @@ pub enum Safeguard {
     Hearsay,
     /// A request for help goes the way by which the last news of its subject has come.
     Routes,
+    /// The loss of a host is confirmed only with a proof of the majority that is newer.
+    FreshProof,
+    /// Its failure is confirmed only when the witnesses have checked again after that proof.
+    Recheck,
+    /// A member that stops hands the recent stops of others to the member that confirms it.
+    Handover,
+    /// An equal digest of records from the helper around broken links counts as a neighbour's.
+    BridgeDigest,
 }
 
 impl Safeguard {
     /// All safeguards of the membership, with their names.
-    pub const ALL: [(&'static str, Self); 41] = [
+    pub const ALL: [(&'static str, Self); 45] = [
         ("majority", Self::Majority),
         ("refutation", Self::Refutation),
         ("isolation", Self::Isolation),
@@ -138,6 +146,10 @@ impl Safeguard {
         ("last-recovery", Self::LastRecovery),
         ("hearsay", Self::Hearsay),
         ("routes", Self::Routes),
+        ("fresh-proof", Self::FreshProof),
+        ("recheck", Self::Recheck),
+        ("handover", Self::Handover),
+        ("bridge-digest", Self::BridgeDigest),
     ];
 
     #[cfg(feature = "sim")]

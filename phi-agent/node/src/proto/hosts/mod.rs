@@ -37,6 +37,7 @@ use crate::proto::table::{Sender, Table};
 use crate::wire::record::{CHECKED_MAX, Packet};
 use crate::wire::{Message, Rumor};
 use objections::Objections;
+pub(crate) use target::recheck_spacing;
 use witness::{Round, Witness};
 
 /// For so long after a question about an absent host without services, the witnesses check it.

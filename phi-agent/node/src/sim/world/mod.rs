@@ -7,6 +7,8 @@ mod faults;
 mod inspect;
 
 mod checks;
+#[cfg(test)]
+mod confirmation_tests;
 pub(super) mod jobs;
 #[cfg(test)]
 mod lapse_tests;

@@ -63,9 +63,18 @@ cases! {
 }
 
 /// Scenario files have no services. So the first of these is tested in
-/// `proto/node/tests/partial.rs`, and the others in `sim/world/planned`.
-const TESTED_WITH_SERVICES: [&str; 4] =
-    ["objections", "repeated-news", "confirmed-leave", "last-recovery"];
+/// `proto/node/tests/partial.rs`, and the others in `planned` and `confirmation_tests` of
+/// `sim/world`.
+const TESTED_WITH_SERVICES: [&str; 8] = [
+    "objections",
+    "repeated-news",
+    "confirmed-leave",
+    "last-recovery",
+    "handover",
+    "fresh-proof",
+    "recheck",
+    "bridge-digest",
+];
 
 /// The seeds of each scenario below.
 const SEEDS: u64 = 12;

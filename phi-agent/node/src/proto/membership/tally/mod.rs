@@ -1,5 +1,6 @@
 //! What this node has collected towards its majority: the [`proof`], and the [`poll`] for it.
 
+mod arrivals;
 mod line;
 pub(super) mod poll;
 pub(super) mod proof;
@@ -10,6 +11,7 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::proto::state::Liveness;
 use crate::wire::Interval;
+use arrivals::Arrivals;
 use poll::Poll;
 use proof::Proofs;
 use spares::Spares;
@@ -18,6 +20,7 @@ use spares::Spares;
 #[derive(Debug, Default)]
 pub(super) struct Tally {
     pub(super) proofs: Proofs,
+    pub(super) arrivals: Arrivals,
     pub(super) poll: Poll,
     pub(super) spares: Spares,
     /// How often the neighbours answer, as of the last beat. It is at least this node's interval.

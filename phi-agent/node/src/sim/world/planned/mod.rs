@@ -6,7 +6,8 @@
 
 mod case;
 mod cost;
-mod site;
+pub(super) mod site;
+mod together;
 mod view;
 
 use std::collections::BTreeMap;

@@ -38,8 +38,8 @@ pub(super) struct Ending {
     pub(super) views: Vec<View>,
 }
 
-pub(super) struct Site {
-    pub(super) world: World,
+pub(in crate::sim::world) struct Site {
+    pub(in crate::sim::world) world: World,
     next_report: Timestamp,
     /// When the fault begins (`true`) and ends, and the host that it hits.
     switches: VecDeque<(Timestamp, bool, Kind, HostId)>,
@@ -47,7 +47,11 @@ pub(super) struct Site {
 
 impl Site {
     /// Returns a cluster in which these hosts have a server.
-    pub(super) fn new(scenario: &Scenario, seed: u64, servers: &[(HostId, Watch)]) -> Self {
+    pub(in crate::sim::world) fn new(
+        scenario: &Scenario,
+        seed: u64,
+        servers: &[(HostId, Watch)],
+    ) -> Self {
         let mut world = World::new(scenario, seed, false).without_checkers();
         for &(host, watch) in servers {
             let (rng, now) = (&mut world.rng, world.now);
@@ -100,7 +104,7 @@ impl Site {
         }
     }
 
-    pub(super) fn pass(&mut self, time: Duration) {
+    pub(in crate::sim::world) fn pass(&mut self, time: Duration) {
         script::pass(self, time);
     }
 
@@ -207,7 +211,7 @@ impl Site {
         }
     }
 
-    fn set_life(&mut self, host: HostId, life: Life) {
+    pub(in crate::sim::world) fn set_life(&mut self, host: HostId, life: Life) {
         let program = &mut self.world.hosts[host.index()].programs[0];
         (program.life, program.since) = (life, self.world.now);
     }

@@ -1,0 +1,39 @@
+//! Confirms the loss of a host. The promise that a minority starts no failover rests on this file.
+//!
+//! The smaller side of a partition keeps its majority for up to a lease, and loses hosts meanwhile.
+//! Bad news cannot tell it so in time, because the members beyond the cut may have no observer on
+//! this side. So a verdict needs good news instead:
+//!
+//! 1. **A proof of the majority that is newer than the verdict.** A cut precedes each verdict that
+//!    it causes, and no answer crosses it. So a minority never has such a proof.
+//! 2. **For *failed*, one more round of checks after that proof has arrived.** When a cut heals,
+//!    the proof comes at once, but the witnesses take their results back only at their next check.
+//!
+//! No earlier date will do. The agent may have been absent before the cut, and two witnesses may
+//! have had broken links.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::verdict::Verdict;
+use crate::proto::{Node, Safeguard, recheck_spacing};
+
+/// The time for the answer to a check, and for the witness's record to arrive here.
+const NEWS: Duration = Duration::from_millis(100);
+
+/// Returns whether a program may act on the verdict `found`, which is about a lost host.
+pub(super) fn is_confirmed(found: Verdict, node: &Node, now: Timestamp) -> bool {
+    let safeguards = node.config().safeguards;
+    if !safeguards.has(Safeguard::FreshProof) {
+        return true;
+    }
+    let Some(arrived) = node.proved_since_at(found.since) else { return false };
+    if !found.is_failed || !safeguards.has(Safeguard::Recheck) {
+        return true;
+    }
+    // Witnesses check a host at its own interval.
+    let subject = found.subject.and_then(|id| node.member(id));
+    let interval = subject.map_or(node.config().identity.interval, |subject| subject.interval);
+    now >= arrived + recheck_spacing(interval) + NEWS
+}

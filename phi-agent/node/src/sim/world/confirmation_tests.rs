@@ -1,0 +1,190 @@
+//! Goal: a minority never says *failed*, and a program in a majority soon gets its answer.
+
+mod cuts;
+
+use std::ops::Range;
+use std::time::Duration;
+
+use super::planned::site::Site;
+use super::script::SECOND;
+use crate::services::verdict::{Question, Verdict};
+use crate::sim::facts::Phase;
+use crate::sim::network::rule::Ways;
+use crate::sim::place::{HostId, Hosts};
+use crate::sim::scenario::Scenario;
+use crate::sim::workload::{Life, Watch};
+
+/// The host of the server.
+const PRIMARY: HostId = HostId(0);
+const STEP: Duration = Duration::from_millis(50);
+/// The promised time until a dead service has failed.
+const PROMISED: Duration = Duration::from_secs(15);
+
+fn scenario(members: usize, without: Option<&str>) -> Scenario {
+    let scenario = Scenario::quiet("confirmation", members, Duration::from_hours(1));
+    without.into_iter().fold(scenario, |scenario, safeguard| scenario.without(safeguard).unwrap())
+}
+
+fn site(scenario: &Scenario, seed: u64) -> Site {
+    let mut site = Site::new(scenario, seed, &[(PRIMARY, Watch::Settings)]);
+    site.pass(8 * scenario.interval);
+    site
+}
+
+impl Site {
+    /// Returns what the agent on `host` says about a failure of the server, without holding it.
+    fn ask(&mut self, host: usize) -> Verdict {
+        let (who, mut verdict) = ("n0/s0".parse().unwrap(), None);
+        self.world.with_process(HostId::new(host), |process, now, outputs| {
+            verdict = Some(process.ask_about_failure(&who, now, outputs));
+        });
+        verdict.unwrap()
+    }
+
+    fn lists_as_failed(&self, host: usize) -> bool {
+        let services = self.world.process(HostId::new(host)).unwrap().engine().services();
+        services.board.listing().iter().any(|service| service.failed)
+    }
+
+    /// Lets a handler on each of these `hosts` ask once, as soon as its agent lists the failure.
+    /// Returns when each has got its yes, or `None` if one has not.
+    fn handle_failure(&mut self, hosts: &[usize]) -> Option<Vec<Handled>> {
+        let began = self.world.now;
+        let (mut listed, mut handled) = (vec![None; hosts.len()], vec![None; hosts.len()]);
+        while handled.contains(&None) && self.world.now < began + 2 * PROMISED {
+            self.pass(STEP);
+            let after = self.world.now - began;
+            for (place, host) in hosts.iter().enumerate() {
+                listed[place] =
+                    listed[place].or_else(|| self.lists_as_failed(*host).then_some(after));
+                let Some(listed) = listed[place].filter(|_| handled[place].is_none()) else {
+                    continue;
+                };
+                let verdict = self.ask(*host);
+                let is_held = verdict.is_pending() && after < listed + Question::Failure.held_for();
+                if verdict.failed() == Some(true) {
+                    handled[place] = Some(Handled { listed, confirmed: after });
+                } else if !is_held {
+                    return None;
+                }
+            }
+        }
+        handled.into_iter().collect()
+    }
+
+    fn power_off(&mut self, hosts: Range<usize>) {
+        hosts.for_each(|host| self.world.kill(HostId::new(host), Phase::Dead, "host-death"));
+    }
+
+    fn isolate(&mut self, hosts: Hosts, time: Duration) {
+        let ways = Ways::Between(vec![hosts]);
+        self.world.switch_cut(0, &ways, true);
+        self.pass(time);
+        self.world.switch_cut(0, &ways, false);
+    }
+}
+
+/// The times from a death until an agent lists the failure, and until it confirms it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Handled {
+    listed: Duration,
+    confirmed: Duration,
+}
+
+/// The first `dead` hosts lose their power, and up to four others have a handler.
+fn handle_death(mut site: Site, dead: usize) -> Vec<Handled> {
+    let hosts: Vec<usize> = (dead..site.world.hosts.len()).rev().take(4).collect();
+    site.power_off(0..dead);
+    site.handle_failure(&hosts).expect("each handler gets its yes")
+}
+
+fn assert_confirmed_soon(sizes: &[usize], seeds: Range<u64>) {
+    for (&members, seed) in sizes.iter().flat_map(|it| seeds.clone().map(move |seed| (it, seed))) {
+        for dead in [1, members / 3] {
+            let handled = handle_death(site(&scenario(members, None), seed), dead);
+            let delay = handled.iter().map(|it| it.confirmed.saturating_sub(it.listed)).max();
+            assert!(delay <= Some(Duration::from_millis(1_300)), "{members} {seed}: {handled:?}");
+        }
+    }
+}
+
+#[test]
+fn a_handler_that_asks_once_gets_its_yes_an_interval_after_the_listing() {
+    assert_confirmed_soon(&[3, 5], 0..1);
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_handler_that_asks_once_gets_its_yes_among_dozens() {
+    assert_confirmed_soon(&[9, 21, 32], 0..4);
+}
+
+/// Method: one host dies, or a zone. In half of the runs, the first four have had two lapses.
+#[test]
+#[ignore = "takes minutes: .ci/full confirmation"]
+fn full_a_handler_that_asks_once_gets_its_yes_among_300() {
+    for (seed, (dead, lapses)) in (0..).zip([(1, 0), (100, 0), (1, 2), (100, 2)]) {
+        let mut site = site(&scenario(300, None), seed);
+        for _ in 0..lapses {
+            site.isolate(Hosts::of(0..4), 5 * SECOND);
+            site.pass(12 * SECOND);
+        }
+        let handled = handle_death(site, dead);
+        println!("{dead} dead, {lapses} lapses: {handled:.1?}");
+        assert!(handled.iter().all(|it| it.confirmed <= PROMISED));
+    }
+}
+
+#[test]
+fn a_lost_host_costs_no_poll_unless_a_program_asks() {
+    let bytes = |without, asks| {
+        let mut site = site(&scenario(12, without), 0);
+        site.power_off(0..1);
+        for _ in 0..100 {
+            site.pass(2 * STEP);
+            if asks {
+                site.ask(11);
+            }
+        }
+        site.world.hosts.iter().map(|host| host.sent_bytes).sum::<u64>()
+    };
+    assert_eq!(bytes(None, false), bytes(Some("fresh-proof"), false));
+    assert!(bytes(None, true) < bytes(Some("fresh-proof"), true) + 5_000);
+}
+
+/// Returns how long a standby that reaches only one member, which is no neighbour, needs to say
+/// that the server has failed.
+fn failover_behind_a_hub(without: Option<&str>, fail: fn(&mut Site)) -> Option<Duration> {
+    let (members, standby) = (12, 11);
+    let mut site = site(&scenario(members, without), 0);
+    let ids = site.world.ids();
+    let neighbours = site.world.process(PRIMARY).unwrap().node().observers(ids[standby]);
+    let hub = (1..standby).find(|host| !neighbours.contains(&ids[*host])).unwrap();
+    let others = Hosts::of((0..standby).filter(|host| *host != hub));
+    site.world.switch_cut(0, &Ways::Both(Hosts::of([standby]), others), true);
+    site.pass(30 * SECOND);
+    assert!(site.world.process(HostId::new(standby)).unwrap().node().majority().is_held());
+    assert_ne!(site.ask(standby).failed(), Some(true));
+
+    fail(&mut site);
+    let began = site.world.now;
+    while site.ask(standby).failed() != Some(true) {
+        site.pass(2 * STEP);
+        if site.world.now > began + PROMISED {
+            return None;
+        }
+    }
+    Some(site.world.now - began)
+}
+
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_standby_whose_neighbours_are_beyond_broken_links_gets_the_verdict() {
+    let server_dies = |site: &mut Site| site.set_life(PRIMARY, Life::Dead);
+    let host_dies = |site: &mut Site| site.power_off(0..1);
+    let agent_dies = |site: &mut Site| site.world.kill(PRIMARY, Phase::Crashed, "crash");
+    assert!(failover_behind_a_hub(None, server_dies).is_some());
+    assert!(failover_behind_a_hub(None, host_dies).is_some());
+    assert_eq!(failover_behind_a_hub(None, agent_dies), None);
+    assert_eq!(failover_behind_a_hub(Some("bridge-digest"), server_dies), None);
+}
