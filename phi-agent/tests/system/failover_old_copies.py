@@ -111,7 +111,7 @@ def waits(program: Path, *faults: Fault) -> Figures:
             fault(pair)
             time.sleep(QUIET_S + 10)
             # From the third outage on, phi reports a host that flaps.
-            event.until_alert("db1 (is down|flaps)")
+            event.until_alert("db1(/pg)? (is down|flaps)")
             repair_rules(pair)
             pair.primary.power_on()
             figures |= event.judge(fails_over=False)
@@ -140,7 +140,8 @@ def loses_rows(program: Path, *faults: Fault) -> Figures:
 
 # After `standby_reboots`, the standby cannot catch up, so that comes last.
 LAG = (broken_replication, standby_cut_off, standby_reboots)
-SECOND_FAULTS = (second_replica, boots_and_dies_again, third_agent_restarts)
+# A third outage makes the host flap, and that alert would hide the next one for ten minutes.
+SECOND_FAULTS = (second_replica, third_agent_restarts, boots_and_dies_again)
 NO_NEWS = (primary_without_agent, checks_refused)
 
 
@@ -173,7 +174,7 @@ def failover_repaired(program: Path) -> Figures:
     with armed_pair(program) as pair:
         event = Event(pair, "replication_stays_broken")
         pair.break_replication()
-        figures: Figures = {f"{event.name}.alert_s": (event.until_alert("db1/replication is down"), 75)}
+        figures: Figures = {f"{event.name}.alert_s": (event.until_alert("db1/replication is down"), 70)}
         # The guide says that no setting prevents this.
         insert = "timeout --signal=INT 2 psql -Xc \"insert into rows values ('cancelled')\""
         assert "INSERT 0 1" in pair.primary.attempt(f"runuser -u postgres -- {insert}").stdout

@@ -8,7 +8,7 @@ from debian_package import CRATE, build_package, build_real_package
 from failover_event import ALERT_S, IN_FLIGHT, NO_OUTAGE_S, QUIET_S, Event
 from failover_pair import LEARN_S, Pair, armed_pair, blocks, replicating_pair, sql
 from systemd_hosts import SystemdHost
-from testbed import Figures, run
+from testbed import Figures, run, until
 
 # The release whose units have no check of the replication.
 COMMIT_0_13_0 = "f12c8fc"
@@ -127,7 +127,7 @@ def failover_full_slots(program: Path) -> Figures:
     with armed_pair(program) as pair:
         # A new locale needs a new process.
         pair.primary.run("localedef -i de_DE -f UTF-8 de_DE.UTF-8")
-        sql(pair.primary, "alter system set lc_messages = 'de_DE.UTF-8'")
+        pair.primary.write(f"{pair.settings}/conf.d/german.conf", "lc_messages = 'de_DE.UTF-8'\n")
         pair.primary.run(f"systemctl restart {pair.unit}")
         pair.until_armed()
         event = Event(pair, "full_slots_in_german")
@@ -183,6 +183,45 @@ def failover_phi_upgrade(program: Path) -> Figures:
         return figures | still_fails_over(pair, "dead_host_after_upgrade")
 
 
+def failover_own_settings(program: Path) -> Figures:
+    """The set-up is repeated on a pair that has its own synchronous replication, and its own conninfo."""
+    with replicating_pair(program) as pair:
+
+        def configure(host: SystemdHost, setting: str, value: str) -> None:
+            quoted = value.replace("'", "''")
+            sql(host, f"alter system set {setting} = '{quoted}'")
+            sql(host, "select pg_reload_conf()")
+
+        def until_synchronous_as(name: str) -> None:
+            query = "select application_name from pg_stat_replication where sync_state = 'sync'"
+            until(lambda: sql(pair.primary, query) == name, f"the primary waits for {name}", 60, 0.5)
+
+        configure(pair.standby, "primary_conninfo", "host=db1 user=replicator application_name=mine")
+        configure(pair.primary, "synchronous_standby_names", "mine")
+        until_synchronous_as("mine")
+        event = Event(pair, "own_settings")
+        steps = pair.printed("Set it up")
+        settings, _, on_standby, *_ = steps
+        refusal = pair.standby.attempt(settings + on_standby).stdout
+        assert 'add "db2" to its synchronous_standby_names' in refusal, refusal
+        event.until_writable(pair.primary)
+
+        configure(pair.primary, "synchronous_standby_names", "first 1 (mine, db2)")
+        for conninfo in (
+            "postgresql://replicator@db1?application_name=mine",
+            "postgresql://replicator@db1",
+            "host=db1 user=replicator password='two words'",
+        ):
+            configure(pair.standby, "primary_conninfo", conninfo)
+            pair.arm(steps)
+            until_synchronous_as("db2")
+            named = sql(pair.standby, "show primary_conninfo")
+            pair.standby.run(on_standby)
+            assert named.startswith(conninfo)
+            assert sql(pair.standby, "show primary_conninfo") == named
+        return event.judge(fails_over=False) | still_fails_over(pair, "dead_host_with_own_settings")
+
+
 def failover_old_units(program: Path) -> Figures:
     """The pair follows the guide of 0.13.0, with that package's files. Then it gets the real package."""
     with tempfile.TemporaryDirectory() as folder:
@@ -231,6 +270,7 @@ FAILOVER_ROUTINE = (
     failover_renamed,
     failover_old_units,
     failover_phi_upgrade,
+    failover_own_settings,
     failover_full_slots,
     failover_crash_loop,
 )
