@@ -1,7 +1,7 @@
 """Follows the guide to jobs under real cron and a real systemd timer, on hosts that reboot.
 
 All files are as the guide prints them, with these exceptions: the schedule is changed to get a run
-within a minute, the time limits are seconds, and the script has a trap and counts its runs.
+within a minute, the time limits are seconds, and the script has a trap, locks itself and counts its runs.
 """
 
 import json
@@ -135,7 +135,9 @@ def set_up_job(scheduler: Scheduler) -> None:
     host = scheduler.host
     (table,) = blocks("A job")
     (script,) = blocks("Put the steps into a script")
-    additions = "trap 'exit 0' TERM\necho run >>/srv/backups/runs\n"
+    # Many scripts have such a lock, which must not meet that of the cron line.
+    own_lock = 'exec 9<"$0"; flock -n 9 || exit 0\n'
+    additions = f"trap 'exit 0' TERM\n{own_lock}echo run >>/srv/backups/runs\n"
     assert "pipefail\n" in script
     host.write("/usr/local/bin/backup", script.replace("pipefail\n", f"pipefail\n{additions}"), 0o755)
     host.write("/srv/data/file", "data\n")
