@@ -20,6 +20,10 @@ const JITTER: Duration = Duration::from_millis(100);
 /// A candidate tries again after this time, if there is no winner.
 const RETRY: Duration = Duration::from_millis(200);
 
+/// A node that starts waits this long for a leader. A healthy leader must reach it sooner, or each
+/// restart of a follower causes an election.
+const FIRST_HEARTBEAT: Duration = Duration::from_secs(1);
+
 /// Returns settings without openraft's own election timer.
 #[must_use]
 pub fn config() -> Config {
@@ -33,7 +37,7 @@ pub fn config() -> Config {
     }
 }
 
-/// Starts an election whenever the leader is gone. Runs as long as the node.
+/// Starts an election whenever the leader is gone, or there is none. Runs as long as the node.
 ///
 /// Your server must pass on each heartbeat that it receives in `heard`: the id of the leader, and a
 /// number that grows by 1 with each message on this connection. Heartbeats are the `AppendEntries`
@@ -44,7 +48,9 @@ where
     S: RaftStateMachine<C>,
 {
     let mut peers = Peers::new(HEARTBEAT); // the default threshold is φ = 4
-    let (mut last, mut election) = (None, None);
+    let mut last = None;
+    // φ can only miss a leader that it has heard. After a start, there may be none.
+    let mut election = Some(after(FIRST_HEARTBEAT));
     loop {
         let start = election.unwrap_or_else(Instant::now);
         tokio::select! {
@@ -53,20 +59,30 @@ where
                 if let Some(old) = last.replace(leader.clone()).filter(|old| *old != leader) {
                     peers.remove(&old); // it is a follower now, and silent for a good reason
                 }
-                peers.heartbeat_seq(leader, number);
-                election = None;
+                peers.heartbeat_seq(leader.clone(), number);
+                // A repeated number leaves the leader down, and so do the first ones after its
+                // restart. There would be no second change to start an election.
+                if peers.is_available(&leader) {
+                    election = None;
+                }
             }
             change = peers.changed() => if let Change::Down(_) = change {
-                election = Some(Instant::now() + JITTER.mul_f64(fastrand::f64()));
+                election = Some(after(Duration::ZERO));
             },
             () = sleep_until(start), if election.is_some() => {
                 let with_pre_vote = false;
-                if raft.is_leader() || raft.trigger().elect(with_pre_vote).await.is_err() {
-                    election = None;
-                } else {
-                    election = Some(Instant::now() + RETRY + JITTER.mul_f64(fastrand::f64()));
+                if !raft.is_leader() && raft.trigger().elect(with_pre_vote).await.is_err() {
+                    return; // the node has stopped
                 }
+                // A leader keeps the timer too. A candidate can depose it, lose, and so never send
+                // a heartbeat.
+                election = Some(after(RETRY));
             }
         }
     }
+}
+
+/// Returns the time for an election after this delay.
+fn after(delay: Duration) -> Instant {
+    Instant::now() + delay + JITTER.mul_f64(fastrand::f64())
 }
