@@ -6,6 +6,7 @@ fault also runs as a control, in which the loop ignores the replication and must
 
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from failover_event import ANY, IN_FLIGHT, QUIET_S, Event
@@ -169,15 +170,23 @@ def failover_no_news_control(program: Path) -> Figures:
     return loses_rows(program, *NO_NEWS)
 
 
+def cancel_waiting_commit(pair: Pair) -> str:
+    """Returns what its client is told."""
+    waiting = "pg_stat_activity where wait_event = 'SyncRep' and usename = 'postgres'"
+    cancel = f"select pg_cancel_backend(pid) from {waiting}"
+    with ThreadPoolExecutor() as pool:
+        answer = pool.submit(sql, pair.primary, "insert into rows values ('cancelled')")
+        until(lambda: sql(pair.primary, cancel) == "t", "the commit waits for the standby", 60, 0.5)
+        return answer.result()
+
+
 def failover_repaired(program: Path) -> Figures:
     """Broken replication raises an alert by itself, and its repair brings the failover back."""
     with armed_pair(program) as pair:
         event = Event(pair, "replication_stays_broken")
         pair.break_replication()
         figures: Figures = {f"{event.name}.alert_s": (event.until_alert("db1/replication is down"), 70)}
-        # The guide says that no setting prevents this.
-        insert = "timeout --signal=INT 2 psql -Xc \"insert into rows values ('cancelled')\""
-        assert "INSERT 0 1" in pair.primary.attempt(f"runuser -u postgres -- {insert}").stdout
+        assert "INSERT 0 1" in cancel_waiting_commit(pair), "the guide says that this reports success"
         pair.make_asynchronous()
         event.until_writable(pair.primary)
         pair.remove_rule()
