@@ -33,6 +33,9 @@ class Job:
         *_times, user, line = blocks("With cron")[0].strip().split(maxsplit=6)
         assert user == "backup", user
         line = line.replace("phi beat backup", f"phi beat {self.name}")
+        cron_file = self.script.with_suffix(".cron")
+        cron_file.touch(0o644)
+        line = line.replace("/etc/cron.d/backup", str(cron_file))
         return f"{AS_BACKUP} {line.replace('/usr/local/bin/backup', str(self.script))}"
 
     def run(self, script: str) -> str:
