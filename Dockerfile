@@ -1,9 +1,10 @@
 # Builds an image of the agent from the sources. The host needs neither Rust nor Linux.
 # compose.yaml uses it. For Kubernetes, use phi-agent/packaging/image, which adds the controller.
 
+# The tag names a version of Rust, because Docker would reuse an older image that it has cached.
 # The C library of the base must be at least as new as that of the build image.
-ARG BUILD_IMAGE=docker.io/library/rust:1-bookworm
-ARG BASE_IMAGE=docker.io/library/debian:bookworm-slim
+ARG BUILD_IMAGE=docker.io/library/rust:1.100-trixie
+ARG BASE_IMAGE=docker.io/library/debian:trixie-slim
 
 FROM ${BUILD_IMAGE} AS build
 # A profile of Cargo.toml. `dev` builds faster, and gives a larger and slower binary.

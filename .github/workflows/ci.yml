@@ -20,7 +20,7 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -38,7 +38,7 @@ jobs:
         # Other findings need a person to trace them, so they block only a release.
         part: [released, explore 30 --only-fatal, sweeps, figures, safeguards, builds]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -56,13 +56,13 @@ jobs:
     timeout-minutes: 60
     container: rust:1.100-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: phi-agent/packaging/build
       - name: Run the packaged program in a cluster
         run: |
           dpkg-deb --extract target/package-deb/*.deb target/unpacked
           PHI_CURRENT=$PWD/target/unpacked/usr/bin/phi .ci/soak 40 4
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ runner.arch }}
           path: |
@@ -79,7 +79,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           merge-multiple: true
@@ -91,7 +91,7 @@ jobs:
     timeout-minutes: 40
     container: rust:1.100-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -106,14 +106,14 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init # Wine and QEMU run in network namespaces
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: apt-get update -qq && apt-get install -qq -y iproute2 nftables # or tests are skipped
       - run: .ci/full portable
 
   advisories:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           command: check advisories
@@ -132,7 +132,7 @@ jobs:
     timeout-minutes: 40
     steps:
       - run: git config --global core.autocrlf false
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: cargo test --locked -p phi-core --all-features
       - run: cargo test --locked -p phi-node --features sim,testing --lib
 
@@ -142,5 +142,5 @@ jobs:
     env:
       TMPDIR: /tmp # the usual folder is too deep for the paths of sockets
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: cargo test --locked --no-fail-fast --workspace
