@@ -15,7 +15,7 @@ use super::commit::Membership;
 use super::learn::reported_alive;
 use crate::ident::NodeId;
 use crate::proto::send::{Transport, storm};
-use crate::proto::table::Table;
+use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::wire::Presence;
 
@@ -34,7 +34,7 @@ pub(super) fn is_believed(
     };
     let has_company = || {
         reported_alive(members, &net.cx).any(is_another)
-            || members.present().any(|member| member.is_single_source())
+            || members.present().any(Member::is_single_source)
     };
     // With the mark, another member has already waited, and has found two.
     let is_due = told.is_single_source() && members.get(told.id).is_none()

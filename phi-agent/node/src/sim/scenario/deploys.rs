@@ -278,6 +278,10 @@ mod tests {
     fn each_pod_starts_and_stops_once_and_every_kind_of_deploy_occurs() {
         let (mut kinds, duration) = (BTreeSet::new(), Duration::from_secs(300));
         let mut legacies = BTreeSet::new();
+        let mut start = |running: &mut BTreeSet<HostId>, pod, legacy: Legacy| {
+            legacies.insert((legacy.name.is_some(), legacy.address.is_some()));
+            legacy.address.is_none_or(|old| !running.contains(&old)) && running.insert(pod)
+        };
         for (seed, replicas) in (0..60).zip([1, 2, 3, 6, 40].into_iter().cycle()) {
             let deploys = Deploys::draw(replicas, duration, &mut SimRng::new(seed, 1));
             assert!(deploys.steps.is_sorted_by_key(|(at, _)| *at) && !deploys.steps.is_empty());
@@ -286,11 +290,7 @@ mod tests {
                 assert!(at <= duration);
                 match step {
                     Step::Begin { style, keeps_majority: k } => _ = kinds.insert((style.name(), k)),
-                    Step::Start(pod, legacy) => {
-                        assert!(legacy.address.is_none_or(|old| !running.contains(&old)));
-                        legacies.insert((legacy.name.is_some(), legacy.address.is_some()));
-                        assert!(running.insert(pod));
-                    }
+                    Step::Start(pod, legacy) => assert!(start(&mut running, pod, legacy)),
                     Step::Stop(pod, _) => assert!(running.remove(&pod)),
                     Step::End | Step::ForgetDead | Step::Settled => assert!(!running.is_empty()),
                 }

@@ -12,12 +12,18 @@
 //! A process that has ended is on no side of a partition, so dropping it needs no majority. It
 //! still needs an heir, because the member may only be restarting.
 
+use std::time::Duration;
+
 use super::expiry::settles_in;
 use crate::ident::{Name, NodeId};
 use crate::proto::context::Context;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Reason;
+
+/// How late a verdict can be, in multiples of the time to settle. If a deploy kills the observers of
+/// a member too, a survivor watches it only after their verdicts, and successors refuse nothing.
+const LATE_VERDICT: u32 = 5;
 
 /// Returns whether `member` is gone, and may expire early because it has an heir.
 pub(super) fn expires_early(member: &Member, table: &Table, cx: &Context) -> bool {
@@ -76,7 +82,8 @@ fn has_ended(member: &Member, heir: &Member, cx: &Context) -> bool {
     match member.state.liveness {
         // The heir may be a twin, and the member may only be restarting its agent.
         Liveness::Away if member.has_announced_leave() => {
-            member.lasted(cx.now) >= settles_in(member, cx) || is_new(heir, member, cx)
+            let settled = settles_in(member, cx);
+            member.lasted(cx.now) >= settled || is_new(heir, member, settled, cx)
         }
         Liveness::Down => {
             let is_refused = member.known_cause().is_some_and(|it| it.reason == Reason::Refused);
@@ -102,13 +109,14 @@ fn takes_address(heir: &Member, gone: &Member, cx: &Context) -> bool {
     // Many members can advertise one address. Only handshakes show that both were there.
     let were_there = heir.is_met() && gone.is_met() && heir.path.source == gone.path.source;
     // A host that should stay keeps its alarm and its failover when its address is reused.
-    were_there && gone.labels.is_ephemeral() && is_new(heir, gone, cx)
+    let verdict_lag = settles_in(gone, cx).saturating_mul(LATE_VERDICT);
+    were_there && gone.labels.is_ephemeral() && is_new(heir, gone, verdict_lag, cx)
 }
 
-/// Returns whether `heir` first started when `gone` went, or later. An older member may have been
-/// given its address during a partition.
-fn is_new(heir: &Member, gone: &Member, cx: &Context) -> bool {
-    let oldest = gone.lasted(cx.now).saturating_add(settles_in(gone, cx));
+/// Returns whether `heir` first started at most `lag` before `gone` went. An older member may have
+/// been given its address during a partition.
+fn is_new(heir: &Member, gone: &Member, lag: Duration, cx: &Context) -> bool {
+    let oldest = gone.lasted(cx.now).saturating_add(lag);
     let is_young = heir.runs_for(cx.now).is_some_and(|runs_for| runs_for <= oldest);
     is_young && heir.state.incarnation.start == 1
 }

@@ -115,22 +115,25 @@ fn such_members_still_count_after_restarts_and_are_ordinary_once_they_are_reache
     assert_eq!((site.counts(), single_source(&site.net)), (vec![(5, 5); 5], 0));
 }
 
+/// Lets host 1 tell host `to` of twelve invented members, from the number `first` on.
+fn lie(net: &mut Net, to: u16, first: u16, is_marked: bool) {
+    let invented = (first..first + 12).map(|number| fake_member(number.into()));
+    let mark = |it: Presence| if is_marked { it.as_single_source() } else { it };
+    let members = List::first_of(invented.map(mark).collect::<Vec<_>>());
+    let incarnation = net.node(1).incarnation();
+    let bytes = datagram(net, 1, to, Message::Page(Page { incarnation, members }));
+    net.deliver(to, addr(1), &bytes);
+}
+
 /// Method: the liar tells all hosts of the same members, or each of others at first. Then it
 /// confirms whatever it has told any host.
 #[test]
 fn a_liar_that_insists_adds_at_most_eight_members() {
+    let page = |to: u16, second: u16| if second < 45 { to } else { 2 + (to + second) % 4 };
     for (stride, is_marked) in [(0, false), (12, false), (12, true)] {
         let mut net = Net::cluster(5);
         for second in 0..90 {
-            for to in 2..=5 {
-                let page = if second < 45 { to } else { 2 + (to + second) % 4 };
-                let invented = (0..12).map(|k| fake_member(u32::from(1 + page * stride + k)));
-                let mark = |it: Presence| if is_marked { it.as_single_source() } else { it };
-                let members = List::first_of(invented.map(mark).collect::<Vec<_>>());
-                let incarnation = net.node(1).incarnation();
-                let bytes = datagram(&net, 1, to, Message::Page(Page { incarnation, members }));
-                net.deliver(to, addr(1), &bytes);
-            }
+            (2..=5).for_each(|to| lie(&mut net, to, 1 + page(to, second) * stride, is_marked));
             net.run(SECOND);
             assert!((2..=5).all(|host| net.node(host).members().count() <= 4 + 8), "{second}");
             if second < 20 && !is_marked {
