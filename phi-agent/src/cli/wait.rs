@@ -1,5 +1,6 @@
 //! `phi wait`: an exit code that a program may act on.
 
+use std::mem;
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -88,7 +89,7 @@ async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
     let end = args.timeout.map_or(Timestamp::MAX, |it| clock::now() + it.0);
     let wanted = args.state.unwrap_or(Wanted::Up);
     let question = if wanted == Wanted::Failed { Question::Failure } else { Question::State };
-    let mut streak = Streak { wanted, since: None };
+    let mut streak = Streak { wanted, since: None, last_answer: None };
     // Once the agent has answered, its absence is only a doubt. It may be restarting.
     let mut answer = Ok(ask(&client, subject.who.as_ref(), question, end).await?);
     let mut has_warned = false;
@@ -208,11 +209,13 @@ impl Subject {
     }
 }
 
-/// Since when this command has seen the wanted state without a doubt.
+/// Since when the wanted state has held without a doubt, while this command was watching.
 #[derive(Debug)]
 struct Streak {
     wanted: Wanted,
     since: Option<Timestamp>,
+    /// The time of the answer to the previous question, if the agent gave one.
+    last_answer: Option<Timestamp>,
 }
 
 impl Streak {
@@ -222,9 +225,13 @@ impl Streak {
             return None; // the next answer says whether the state has held meanwhile
         }
         let before = self.since.take();
+        let last_answer = mem::replace(&mut self.last_answer, answer.map(|it| it.as_of_ns.0));
         let answer = answer.filter(|answer| self.wanted.is_met(answer))?;
-        let now = answer.as_of_ns.0;
-        let since = before.filter(|since| answer.since_ns.0 <= *since).unwrap_or(now);
+        let (began, now) = (answer.since_ns.0, answer.as_of_ns.0);
+        // The agent holds an answer while it confirms a failure, and that time counts.
+        let is_new = last_answer.is_some_and(|last_answer| began > last_answer);
+        let start = if is_new { began } else { now };
+        let since = before.filter(|since| began <= *since).unwrap_or(start);
         self.since = Some(since);
         Some(now - since)
     }
@@ -237,15 +244,17 @@ mod tests {
     use crate::views::value::MonoNs;
 
     #[test]
-    fn the_time_counts_from_the_first_sight_and_again_after_any_doubt() {
-        let mut streak = Streak { wanted: Wanted::Down, since: None };
+    fn only_time_counts_that_the_command_has_watched_without_a_doubt() {
+        let mut streak = Streak { wanted: Wanted::Down, since: None, last_answer: None };
         for (state, since, now, lasted) in [
             (Down, 1, 50, Some(0)),
             (Unknown, 55, 55, None), // only paused
             (Down, 1, 60, Some(10)),
-            (Down, 65, 70, Some(0)),
+            (Down, 65, 70, Some(5)),
             (Unknown, 75, 80, None),
             (Down, 65, 90, Some(0)),
+            (Unknown, 95, 100, None),
+            (Down, 101, 120, Some(19)), // held
         ] {
             let [since_ns, as_of_ns] = [since, now].map(|it| MonoNs(Timestamp::from_nanos(it)));
             let answer = VerdictView {
@@ -259,6 +268,6 @@ mod tests {
             };
             assert_eq!(streak.record(Some(&answer)), lasted.map(Duration::from_nanos));
         }
-        assert_eq!((streak.record(None), streak.since), (None, None));
+        assert_eq!((streak.record(None), streak.since, streak.last_answer), (None, None, None));
     }
 }

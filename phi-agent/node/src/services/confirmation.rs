@@ -34,6 +34,7 @@ pub(super) fn is_confirmed(found: Verdict, node: &Node, now: Timestamp) -> bool 
     }
     // Witnesses check a host at its own interval.
     let subject = found.subject.and_then(|id| node.member(id));
-    let interval = subject.map_or(node.config().identity.interval, |subject| subject.interval);
+    let own_interval = node.config().identity.interval;
+    let interval = subject.map_or(own_interval, |subject| subject.interval);
     now >= arrived + recheck_spacing(interval) + NEWS
 }

@@ -50,26 +50,30 @@ impl Site {
     /// Returns when each has got its yes, or `None` if one has not.
     fn handle_failure(&mut self, hosts: &[usize]) -> Option<Vec<Handled>> {
         let began = self.world.now;
-        let (mut listed, mut handled) = (vec![None; hosts.len()], vec![None; hosts.len()]);
-        while handled.contains(&None) && self.world.now < began + 2 * PROMISED {
+        let mut handlers = vec![Handler::Idle; hosts.len()];
+        let is_open = |it: &Handler| matches!(it, Handler::Idle | Handler::Asking { .. });
+        while handlers.iter().any(is_open) && self.world.now < began + 2 * PROMISED {
             self.pass(STEP);
-            let after = self.world.now - began;
-            for (place, host) in hosts.iter().enumerate() {
-                listed[place] =
-                    listed[place].or_else(|| self.lists_as_failed(*host).then_some(after));
-                let Some(listed) = listed[place].filter(|_| handled[place].is_none()) else {
-                    continue;
-                };
-                let verdict = self.ask(*host);
-                let is_held = verdict.is_pending() && after < listed + Question::Failure.held_for();
-                if verdict.failed() == Some(true) {
-                    handled[place] = Some(Handled { listed, confirmed: after });
-                } else if !is_held {
-                    return None;
-                }
+            for (handler, host) in handlers.iter_mut().zip(hosts) {
+                *handler = self.advance(*handler, *host, self.world.now - began);
             }
         }
-        handled.into_iter().collect()
+        let handled = |it| if let Handler::Done(handled) = it { handled } else { None };
+        handlers.into_iter().map(handled).collect()
+    }
+
+    fn advance(&mut self, handler: Handler, host: usize, after: Duration) -> Handler {
+        let listed = match handler {
+            Handler::Idle if self.lists_as_failed(host) => after,
+            Handler::Asking { listed } => listed,
+            Handler::Idle | Handler::Done(_) => return handler,
+        };
+        let verdict = self.ask(host);
+        if verdict.is_pending() && after < listed + Question::Failure.held_for() {
+            return Handler::Asking { listed };
+        }
+        let is_yes = verdict.failed() == Some(true);
+        Handler::Done(is_yes.then_some(Handled { listed, confirmed: after }))
     }
 
     fn power_off(&mut self, hosts: Range<usize>) {
@@ -89,6 +93,17 @@ impl Site {
 struct Handled {
     listed: Duration,
     confirmed: Duration,
+}
+
+/// A program that asks once, when its agent lists the failure.
+#[derive(Clone, Copy, Debug)]
+enum Handler {
+    Idle,
+    Asking {
+        listed: Duration,
+    },
+    /// It has its answer, which is a yes unless it is `None`.
+    Done(Option<Handled>),
 }
 
 /// The first `dead` hosts lose their power, and up to four others have a handler.
