@@ -79,7 +79,7 @@ fn a_restarted_ephemeral_member_is_not_called_reinstalled() {
     says(&one, "1 left");
 
     let _second = Running::start("pod", &["--ephemeral", "--seed", &seed, "--bind", &addr]);
-    wait_for("the event", || ask(&one, "events").1.contains("replaced by a new member"));
+    wait_for("the event", || ask(&one, "events").1.contains("replaced by a member"));
     assert!(!ask(&one, "events").1.contains("installed"));
 }
 

@@ -16,14 +16,22 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::verdict::Verdict;
+use crate::ident::NodeId;
 use crate::proto::{Node, Safeguard, recheck_spacing};
 
 /// The time for the answer to a check, and for the witness's record to arrive here.
 const NEWS: Duration = Duration::from_millis(100);
 
-/// Returns whether a program may act on the verdict `found`, which is about a lost host.
-pub(super) fn is_confirmed(found: Verdict, node: &Node, now: Timestamp) -> bool {
+/// A verdict about a lost host.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Loss {
+    pub(super) subject: Option<NodeId>,
+    pub(super) since: Timestamp,
+    pub(super) is_failed: bool,
+}
+
+/// Returns whether a program may act on the verdict `found`.
+pub(super) fn is_confirmed(found: Loss, node: &Node, now: Timestamp) -> bool {
     let safeguards = node.config().safeguards;
     if !safeguards.has(Safeguard::FreshProof) {
         return true;

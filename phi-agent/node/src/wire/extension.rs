@@ -12,7 +12,7 @@
 //! | [`Extension::OfferDeclined`] | the ordinary Report that answers this Query |
 //! | [`Lookup`] | order to forget start 0, which no member has |
 //! | [`Hearsay`] | vouch for start 0, which no member has |
-//! | [a member with one source](super::Presence::is_single_source) | presence that was placed in start 0 |
+//! | [one source](super::Presence::is_single_source) | presence that was placed in start 0 |
 //! | [`SharedProof`] | notice about id 0, which no member has |
 //! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie |
 //!

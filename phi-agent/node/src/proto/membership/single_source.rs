@@ -12,7 +12,6 @@
 //! more than [`BELIEVED_MAX`] members to any table, whatever it tells the others.
 
 use super::commit::Membership;
-use super::learn::reported_alive;
 use crate::ident::NodeId;
 use crate::proto::send::{Transport, storm};
 use crate::proto::table::{Member, Table};
@@ -33,7 +32,7 @@ pub(super) fn is_believed(
         other.id != told.id && is_insisted_on(other.id, source, members, net)
     };
     let has_company = || {
-        reported_alive(members, &net.cx).any(is_another)
+        members.sources.reported_alive(&net.cx).any(is_another)
             || members.present().any(Member::is_single_source)
     };
     // With the mark, another member has already waited, and has found two.

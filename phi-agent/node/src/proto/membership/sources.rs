@@ -11,6 +11,8 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::config::MembersMax;
+use crate::proto::context::Context;
+use crate::proto::timing;
 use crate::wire::{Finding, Presence, Span};
 
 /// The most processes at a time.
@@ -99,8 +101,13 @@ impl Sources {
         told.filter(|told| told.since <= then).map(|told| told.presence.addr)
     }
 
-    /// Returns the live processes that one member has reported after `then`, each with that member.
-    pub(super) fn living(&self, then: Timestamp) -> impl Iterator<Item = (&Presence, NodeId)> {
+    /// Returns the live processes that still have only one source, each with that source.
+    pub(super) fn reported_alive<'a>(
+        &'a self,
+        cx: &Context,
+    ) -> impl Iterator<Item = (&'a Presence, NodeId)> + use<'a> {
+        // A member that still exists is reported again, because the tables differ.
+        let then = cx.now - timing::SETTLED.of(cx.me.interval());
         let recent = self.by_subject.values().filter(move |told| told.repeated > then);
         let living = recent.filter(|told| told.presence.finding == Finding::Alive);
         living.map(|told| (&*told.presence, told.source))

@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use super::{Checker, Report};
 use crate::proto::Suspicion;
 use crate::sim::facts::Phase;
-use crate::sim::history::Observation;
+use crate::sim::history::{Change, Observation, State};
 use crate::sim::truth::Truth;
 
 /// The last datagrams of a member have arrived, and have had their effect, after this time.
@@ -84,6 +84,13 @@ fn silent_since(host: usize, truth: &Truth) -> Option<Timestamp> {
 
 impl Checker for Levels {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
+        // A member with an heir is forgotten at its verdict, so no look sees its last level.
+        if let Observation::Change(Change { observer, subject, state: State::Down, .. }) =
+            *observation
+            && let Some(last) = self.looks.get_mut(&observer)
+        {
+            last.raised.retain(|(raised, _)| *raised != subject);
+        }
         let Observation::Levels { observer, raised } = *observation else { return };
         let look = Look { at: truth.now, raised: raised.to_vec() };
         if self.is_in_force(truth) && truth.is_calm(observer, self.calm_for) {
@@ -100,7 +107,7 @@ impl Checker for Levels {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::checkers::settled::Stage;
+    use crate::sim::checkers::settled::{FIRST, Stage};
 
     fn violations(dies: &[usize], levels: [Suspicion; 2]) -> usize {
         let mut stage = Stage::new(5, Levels::new(true, Duration::from_secs(10)));
@@ -122,5 +129,16 @@ mod tests {
         assert_eq!(violations(&[1], [warned, none]), 1);
         assert_eq!(violations(&[1, 2], [warned, none]), 0, "the observer may have died");
         assert_eq!(violations(&[], [none, warned]), 1);
+    }
+
+    #[test]
+    fn a_member_has_no_level_once_it_is_down_and_forgotten() {
+        let mut stage = Stage::new(5, Levels::new(true, Duration::from_secs(10)));
+        stage.all_meet().wait(20).truth.ended(1, Phase::Dead);
+        let raised = [(1, Suspicion::SUSPECT)];
+        stage.wait(1).show(&Observation::Levels { observer: 0, raised: &raised });
+        stage.says(0, 1, State::Down, FIRST);
+        stage.wait(1).show(&Observation::Levels { observer: 0, raised: &[] });
+        assert!(stage.found.is_empty());
     }
 }

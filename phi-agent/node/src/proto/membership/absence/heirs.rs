@@ -14,15 +14,15 @@
 
 use std::time::Duration;
 
-use super::expiry::settles_in;
+use super::settling::settles_in;
 use crate::ident::{Name, NodeId};
 use crate::proto::context::Context;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Reason;
 
-/// How late a verdict can be, in multiples of the time to settle. If a deploy kills the observers of
-/// a member too, a survivor watches it only after their verdicts, and successors refuse nothing.
+/// How late a verdict can be, in multiples of the time to settle. If a deploy kills the observers
+/// of a member too, a survivor watches it only after their verdicts, and successors refuse nothing.
 const LATE_VERDICT: u32 = 5;
 
 /// Returns whether `member` is gone, and may expire early because it has an heir.
