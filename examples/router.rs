@@ -20,6 +20,7 @@ use tokio::sync::watch;
 
 /// An instance gets no requests from the first warning on, about a second after it falls silent.
 const SUSPICION_MAX: f64 = 2.0;
+const BEAT: Duration = Duration::from_secs(1);
 
 struct Instances {
     available: watch::Receiver<Vec<Member>>,
@@ -56,8 +57,13 @@ async fn main() -> anyhow::Result<()> {
         .route("/work", get(async move || format!("done by {name}\n")));
     tokio::spawn(axum::serve(listener, routes.with_state(Arc::new(instances))).into_future());
 
+    while cluster.beat("http", BEAT).is_ok() {
+        // This loop shares its thread with the server, so the beats stop if the server hangs.
+        if tokio::time::timeout(BEAT, sigterm.recv()).await.is_ok() {
+            break;
+        }
+    }
     // The server runs during the leave, because the others still send clients here.
-    sigterm.recv().await;
     Ok(cluster.leave().await?)
 }
 
@@ -73,8 +79,10 @@ async fn follow(cluster: Cluster, list: watch::Sender<Vec<Member>>) {
 /// Sends the client to each live instance in turn.
 async fn route(State(instances): State<Arc<Instances>>) -> Result<Redirect, StatusCode> {
     let members = instances.available.borrow();
+    // A member whose application hangs is still available, but no longer serving.
+    let serving = members.iter().filter(|member| member.is_serving("http"));
     let addrs: Vec<SocketAddr> =
-        members.iter().filter_map(|member| member.get("http")?.parse().ok()).collect();
+        serving.filter_map(|member| member.get("http")?.parse().ok()).collect();
     let turn = instances.turn.fetch_add(1, Ordering::Relaxed) % addrs.len().max(1);
     let addr = addrs.get(turn).ok_or(StatusCode::SERVICE_UNAVAILABLE)?;
     Ok(Redirect::temporary(&format!("http://{addr}/work")))

@@ -126,6 +126,12 @@ pub(crate) fn advice(it: &ServiceView) -> String {
              good, run there: phi beat {name} --forget"
         ),
         (_, true) => format!("see `phi status {host}`"),
+        // Its host may have no agent, and `phi beat` cannot reach an embedded member.
+        (ServiceReason::PortClosed, false) if it.embedded => format!(
+            "see why {member} has ended, and start it again; if it is gone for good, run: \
+             phi forget {host}"
+        ),
+        (_, false) if it.embedded => format!("see whether {member} hangs, and restart it if so"),
         (reason, false) if it.is_declared_job() => {
             let is_overdue = reason == ServiceReason::Overdue;
             let question =
@@ -267,5 +273,14 @@ mod tests {
         let all =
             [("down", true), ("unknown", true), ("ended", true), ("down", false)].map(service);
         assert_eq!(counts(&all), "1 down, 2 in maintenance, 1 ended");
+    }
+
+    #[test]
+    fn the_advice_for_an_embedded_member_needs_no_agent_on_its_host() {
+        for reason in ["port-closed", "silent", "host-unreachable"] {
+            let fields = serde_json::json!({"embedded": true, "reason": reason});
+            let advice = advice(&ServiceView::example(&fields));
+            assert!(!advice.contains("phi beat") && advice.contains("db1"), "{advice}");
+        }
     }
 }

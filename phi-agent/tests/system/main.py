@@ -55,6 +55,7 @@ from servers import real_servers, slow_restart
 from services import speed, starved, traffic
 from testbed import Figures
 from turnover import TURNOVER
+from workers import WORKERS
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
@@ -65,6 +66,7 @@ PAIRS = (*FAILOVER_GUIDE, *FAILOVER_ROUTINE, *FAILOVER_OLD_COPIES)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
     "guides": (*GUIDES, *PARTIAL, *JOBS),
+    "tenure": WORKERS,
     "findings": (*GRAY, repeated_blackouts),
     "recipes": (*PAIRS, *RECIPES),
 }

@@ -66,6 +66,8 @@ pub struct ServiceObservation {
     pub is_declared: bool,
     /// Whether the server has refused its check. It runs then, and the check may be wrong.
     pub refuses_check: bool,
+    /// Whether it runs in the process of its member, which is a `Cluster`.
+    pub is_embedded: bool,
     /// Its last success and its deadline, if it is a declared job on this host.
     pub job_times: Option<JobTimes>,
     /// The address at which it listens, if that is not its member's.
@@ -297,6 +299,12 @@ impl ServiceObservation {
         self.is_declared && self.port.is_none()
     }
 
+    /// Returns whether it is down because the process of its embedded member has ended.
+    #[must_use]
+    pub fn has_process_ended(&self) -> bool {
+        self.is_embedded && self.reason == ServiceReason::PortClosed
+    }
+
     /// Returns whether it needs attention.
     #[must_use]
     pub fn is_alarm(&self) -> bool {
@@ -438,6 +446,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         code: (it.code > 0).then_some(it.code),
         since,
         host_check,
+        is_embedded: records.is_embedded(id),
         phi: None,
         due_at: None,
         job_times: None,

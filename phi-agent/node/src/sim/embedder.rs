@@ -54,6 +54,7 @@ impl Embedder {
             members: self.mailbox.members().iter().map(listed).collect(),
             absent: self.look_for_absent(),
             majority: self.mailbox.majority(|| now),
+            tenure: self.mailbox.tenure(|| now),
             has_joined: self.mailbox.problem().is_none(),
         }
     }

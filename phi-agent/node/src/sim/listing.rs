@@ -14,6 +14,7 @@ pub(super) struct Listing {
     pub(super) members: Vec<Listed>,
     pub(super) absent: Vec<NodeId>,
     pub(super) majority: Majority,
+    pub(super) tenure: Option<u64>,
     pub(super) has_joined: bool,
 }
 

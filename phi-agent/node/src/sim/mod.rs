@@ -114,6 +114,8 @@
 //! - `repeated-failure`: each process marks only one event per outage as `newly_failed`.
 //! - `lists`: an embedded member's events match its list, which converges to the running members
 //!   and their latest values (`agree-within`).
+//! - `tenure`: an embedded member keeps no tenure for `down-within` in a minority, and gets none
+//!   back that it has lost.
 //! - `deploys`: without a partition, a deploy keeps the majority if pods leave, or are killed at
 //!   the pace in `docs/guides/embed.md`. Otherwise, forgetting the dead pods restores it within
 //!   20 s.

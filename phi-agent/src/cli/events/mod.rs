@@ -74,6 +74,7 @@ A handler receives the event as JSON on standard input, and in the environment v
 PHI_EVENT_MEMBER, PHI_EVENT_SERVICE, PHI_EVENT_REASON, PHI_EVENT_ADDR and PHI_EVENT_FAILED (1 or 0).
 PHI_EVENT_NEWLY_FAILED is 1 only the first time an outage is reported as failed. PHI_EVENT_IP is
 the address of a service, and PHI_EVENT_LOCAL_ONLY is 1 if the service listens only on loopback.
+A failure in an event is not confirmed: run `phi wait WHO failed --timeout 0s` before you act.
 
 At startup and after each `gap`, the handler receives a `snapshot`, and a `service-snapshot` if
 services are included. With --exec, the command ignores SIGHUP and waits if the agent is

@@ -340,6 +340,7 @@ mod tests {
             let heard = Control::of(&one).listen(up.id).await.expect("it runs").expect("observed");
             timeout(LIMIT, ten_of(heard)).await.expect("in time");
         }
-        assert!(news.recv().now_or_never().is_none(), "there is no further event");
+        let further = news.recv().now_or_never();
+        assert!(further.is_none(), "{further:?}");
     }
 }

@@ -138,6 +138,7 @@ mod tests {
             members,
             absent: Vec::new(),
             majority: Majority { present: 2, known: 2 },
+            tenure: None,
             has_joined: true,
         };
         change(&mut listing);

@@ -27,6 +27,7 @@ mod sides;
 mod sizes;
 mod split_brain;
 mod suspicion;
+mod tenure;
 mod tolerated_pause;
 mod traffic;
 mod wait_log;
@@ -95,6 +96,7 @@ impl Checkers {
             ("traffic", Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within))),
             ("events", Box::new(numbering::Events::new(hosts))),
             ("lists", Box::new(lists::Lists::new(normal_within))),
+            ("tenure", Box::new(tenure::Tenures::new(bounds.down_within))),
             ("deploys", Box::new(deploys::Deploys::default())),
         ];
         let in_force = all.iter().map(|(name, _)| (*name, Duration::ZERO)).collect();
