@@ -21,10 +21,6 @@ use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Reason;
 
-/// How late a verdict can be, in multiples of the time to settle. If a deploy kills the observers
-/// of a member too, a survivor watches it only after their verdicts, and successors refuse nothing.
-const LATE_VERDICT: u32 = 5;
-
 /// Returns whether `member` is gone, and may expire early because it has an heir.
 pub(super) fn expires_early(member: &Member, table: &Table, cx: &Context) -> bool {
     heir_by_name(member, table, cx).is_some()
@@ -82,8 +78,8 @@ fn has_ended(member: &Member, heir: &Member, cx: &Context) -> bool {
     match member.state.liveness {
         // The heir may be a twin, and the member may only be restarting its agent.
         Liveness::Away if member.has_announced_leave() => {
-            let settled = settles_in(member, cx);
-            member.lasted(cx.now) >= settled || is_new(heir, member, settled, cx)
+            let lasted = member.lasted(cx.now);
+            lasted >= settles_in(member, cx) || was_new(heir, lasted, member, cx)
         }
         Liveness::Down => {
             let is_refused = member.known_cause().is_some_and(|it| it.reason == Reason::Refused);
@@ -109,14 +105,19 @@ fn takes_address(heir: &Member, gone: &Member, cx: &Context) -> bool {
     // Many members can advertise one address. Only handshakes show that both were there.
     let were_there = heir.is_met() && gone.is_met() && heir.path.source == gone.path.source;
     // A host that should stay keeps its alarm and its failover when its address is reused.
-    let verdict_lag = settles_in(gone, cx).saturating_mul(LATE_VERDICT);
-    were_there && gone.labels.is_ephemeral() && is_new(heir, gone, verdict_lag, cx)
+    if !were_there || !gone.labels.is_ephemeral() {
+        return false;
+    }
+    // If a deploy kills the observers of a member too, its verdict comes long after its successor.
+    let has_followed = heir.path.introduced > gone.path.introduced && !gone.path.may_have_moved;
+    let came_as_new = has_followed && was_new(heir, cx.since(heir.path.introduced), gone, cx);
+    came_as_new || was_new(heir, gone.lasted(cx.now), gone, cx)
 }
 
-/// Returns whether `heir` first started at most `lag` before `gone` went. An older member may have
-/// been given its address during a partition.
-fn is_new(heir: &Member, gone: &Member, lag: Duration, cx: &Context) -> bool {
-    let oldest = gone.lasted(cx.now).saturating_add(lag);
+/// Returns whether `heir` had just started for the first time so long `ago`, or has done so since.
+/// An older member may have been given the address of `gone` during a partition.
+fn was_new(heir: &Member, ago: Duration, gone: &Member, cx: &Context) -> bool {
+    let oldest = ago.saturating_add(settles_in(gone, cx));
     let is_young = heir.runs_for(cx.now).is_some_and(|runs_for| runs_for <= oldest);
     is_young && heir.state.incarnation.start == 1
 }
