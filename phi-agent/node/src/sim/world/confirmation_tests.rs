@@ -72,6 +72,9 @@ impl Site {
         if verdict.is_pending() && after < listed + Question::Failure.held_for() {
             return Handler::Asking { listed };
         }
+        println!(
+            "n{host} listed the failure after {listed:.1?}, and has at {after:.1?}: {verdict:?}"
+        );
         let is_yes = verdict.failed() == Some(true);
         Handler::Done(is_yes.then_some(Handled { listed, confirmed: after }))
     }
