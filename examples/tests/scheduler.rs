@@ -157,6 +157,10 @@ impl Fleet {
             _ => self.network.cut([&cluster]),
         }
         self.pass_between(9, 11).await?;
+        // The others wait longer for a worker that has been frozen lately.
+        if self.losses.since_verdict < Some(5 * SECOND) {
+            self.pass(10 * SECOND).await?;
+        }
         let away = self.take_losses().context(fault.to_owned())?;
         match fault {
             "freeze" => self.set_frozen(index, false)?,
