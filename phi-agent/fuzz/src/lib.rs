@@ -20,7 +20,6 @@ use phi_node::internal::wire::Kind;
 // The test network looks for these at the root of its crate.
 use phi_node::ident;
 use phi_node::internal::{proto, seal, wire};
-use test_network::Nodes;
 
 /// A target: the code that runs one input.
 pub type Target = fn(&[u8]);
@@ -40,11 +39,9 @@ pub fn datagram(data: &[u8]) {
     datagram::run(data);
 }
 
-/// Runs one input of the target `fuzz_node`, with and without records.
+/// Runs one input of the target `fuzz_node`.
 pub fn node(data: &[u8]) {
-    for nodes in [Nodes::WithRecords, Nodes::Bare] {
-        run(data, |input| node::run(input, nodes));
-    }
+    run(data, node::run);
 }
 
 /// Runs one input of the target `fuzz_api`.

@@ -13,7 +13,7 @@ use phi_node::internal::proto::{Config, MembersMax, Memory};
 use phi_node::internal::wire::{Datagram, Envelope, Kind, Message, Pass, Proof, VERSION};
 
 use crate::lies::{HOSTS, Host, Lie, News};
-use crate::test_network::{Net, Nodes, addr, config, id};
+use crate::test_network::{Net, addr, config, id};
 
 /// The nodes that run from the beginning.
 const MEMBERS: u16 = 3;
@@ -109,10 +109,10 @@ struct Stage {
     started: BTreeSet<(u16, u8)>,
 }
 
-pub(crate) fn run(input: Input, nodes: Nodes) {
+pub(crate) fn run(input: Input) {
     let members_max = if input.has_small_tables { FEW } else { MembersMax::MAX };
     let (running, started) = (BTreeSet::new(), BTreeSet::new());
-    let mut stage = Stage { net: Net::of(nodes), members_max, running, started };
+    let mut stage = Stage { net: Net::new(), members_max, running, started };
     for host in 1..=MEMBERS {
         stage.start(host, 1, &[addr(1)]);
     }
@@ -249,7 +249,7 @@ fn proof(net: &Net, from: Host, to: Host) -> Proof {
 /// Returns the longest datagram of each kind from a cluster. One member cannot reach another, one
 /// leaves, and a member of another cluster is refused.
 pub(crate) fn samples() -> BTreeMap<Kind, Vec<u8>> {
-    let mut net = Net::cluster_of(40, Nodes::Bare); // records have no public kind
+    let mut net = Net::cluster(40);
     net.cut(1, 2);
     net.run(Duration::from_secs(10));
     net.leave(3);
@@ -259,7 +259,8 @@ pub(crate) fn samples() -> BTreeMap<Kind, Vec<u8>> {
     net.run(Duration::from_secs(1));
     let mut longest: BTreeMap<Kind, Vec<u8>> = BTreeMap::new();
     for (_, _, bytes) in net.transmissions {
-        let envelope = Envelope::parse(&bytes).expect("a node sent it");
+        // Records have no public kind.
+        let Ok(envelope) = Envelope::parse(&bytes) else { continue };
         let known = longest.entry(envelope.header.kind).or_default();
         if known.len() < bytes.len() {
             *known = bytes;

@@ -1,4 +1,4 @@
-//! Goal: the snapshots and the import paths of earlier releases still work.
+//! Goal: the snapshots of earlier releases still open.
 //!
 //! Method: the code of each release wrote the files in `data/COMMIT`, after 488 heartbeats.
 //! The expected figures are what that code computed. Never write these files again.

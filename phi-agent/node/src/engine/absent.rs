@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn a_member_that_is_not_heard_lists_all_that_it_does_not_count() {
-        let mut net = Net::agents(5, |_| true);
+        let mut net = Net::agents(5);
         net.cuts.extend((2..=5).map(|other| (1, other)));
         let mut was_unheard = false;
         for _ in 0..200 {

@@ -59,7 +59,9 @@ impl Engine {
         node.set_unresolved_seeds(has_unresolved_seeds);
         node.set_seed_names(seed_names);
         node.set_earlier_setup(setup);
-        node.start_records(checks_hosts, at.now);
+        if checks_hosts {
+            node.become_witness(at.now);
+        }
 
         let is_restart = node.incarnation().start > 1;
         let restore = if is_restart { Registry::rejoin } else { Registry::restore };

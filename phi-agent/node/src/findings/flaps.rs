@@ -287,7 +287,7 @@ mod tests {
     }
 
     fn flaps_as(is_job: bool, rounds: usize, round: &[(ServiceReason, bool)]) -> bool {
-        let (mut net, mut flaps) = (Net::agents(3, |_| true), Flaps::default());
+        let (mut net, mut flaps) = (Net::agents(3), Flaps::default());
         let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
         let steps = [(ServiceReason::Alive, false)].iter().chain(round);
         for (changes, &(reason, failed)) in

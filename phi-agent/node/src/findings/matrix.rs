@@ -162,10 +162,10 @@ mod tests {
     /// Returns members that have told each other their round trips. The first `in_a` of them are in
     /// zone a, and the others in zone b.
     fn zones(in_a: u16, in_b: u16) -> Net {
-        let mut net = Net::agents(0, |_| true);
+        let mut net = Net::agents(0);
         net.detection = net.detection.with_roving_probes(true);
         for number in 1..=in_a + in_b {
-            net.start_agent(number, 1, true);
+            net.start_agent(number, 1);
             let zone = if number <= in_a { "a" } else { "b" };
             let labels = Labels::new([("zone".parse().unwrap(), zone.to_owned())].into()).unwrap();
             let now = net.now;

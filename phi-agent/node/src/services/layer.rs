@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn the_list_is_current_again_a_second_after_a_cut_from_all_neighbours() {
-        let net = Net::agents(3, |_| true);
+        let net = Net::agents(3);
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
         assert!(layer.readiness(&net.nodes[&1], net.now).for_services());
         layer.registry.freshness.on_cut_from_news(net.now);
@@ -202,7 +202,7 @@ mod tests {
 
     #[test]
     fn after_a_suspend_there_is_no_verdict_until_a_neighbour_has_confirmed_the_records() {
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
         net.nodes.get_mut(&2).unwrap().edit_record(net.now).services =
             vec![Service { failed: Some(true), ..killed }];
@@ -233,7 +233,7 @@ mod tests {
         for (stall_ms, slept_s, state) in
             [(2_000, 0, Up), (13_000, 0, Down), (0, 2, Unknown), (2_000, 9, Unknown)]
         {
-            let mut net = Net::agents(3, |_| true);
+            let mut net = Net::agents(3);
             let (before, now) = (net.now, net.now + Duration::from_millis(stall_ms));
             let node = net.node_mut(1);
             let mut layer = Layer::new(Registry::default(), node);
@@ -254,7 +254,7 @@ mod tests {
         use crate::proto::{ForgetError, Standing};
         use crate::services::ServiceState::{Down, Unknown, Up};
 
-        let mut net = Net::agents(5, |_| true);
+        let mut net = Net::agents(5);
         net.power_off(5);
         net.run_ms(20_000);
         let mut layer = Layer::new(Registry::default(), net.node(1));
@@ -278,7 +278,7 @@ mod tests {
     #[test]
     fn a_restarted_agent_awaits_reminders_for_a_second_after_catching_up_unless_it_is_alone() {
         for (count, expected) in [(3, [true, true, false]), (1, [false; 3])] {
-            let mut net = Net::agents(count, |_| true);
+            let mut net = Net::agents(count);
             let start = net.now;
             let node = net.node_mut(1);
             if count == 1 {
@@ -298,7 +298,7 @@ mod tests {
     #[test]
     fn a_short_suspend_restarts_the_time_of_a_failure_only_if_it_has_hidden_a_recovery() {
         for (slept_s, changes, is_restarted) in [(2, 0, false), (2, 2, true), (5, 0, true)] {
-            let mut net = Net::agents(3, |_| true);
+            let mut net = Net::agents(3);
             let mut layer = Layer::new(Registry::default(), net.node(1));
             let failed_since = |changes, layer: &mut Layer, net: &mut Net| {
                 let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
@@ -320,7 +320,7 @@ mod tests {
 
     #[test]
     fn a_failure_ends_behind_a_single_hub_even_if_the_recovery_cannot_be_read() {
-        let mut net = Net::agents(4, |_| true);
+        let mut net = Net::agents(4);
         let mut layer = Layer::new(Registry::default(), net.node(3));
         net.partition(&[1], &[3, 4], true);
         for (reason, has_failed) in [(ServiceReason::Killed, true), (ServiceReason::Alive, false)] {
@@ -338,7 +338,7 @@ mod tests {
     #[ignore = "long: .ci/run"]
     fn long_a_new_minority_gives_no_verdict_about_a_host_whose_agent_was_absent_before() {
         for phase in (0..1_000).step_by(100) {
-            let mut net = Net::agents(5, |_| true);
+            let mut net = Net::agents(5);
             net.report(1, ServiceReason::Alive);
             net.run_ms(5_000);
             let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
@@ -360,7 +360,7 @@ mod tests {
 
     #[test]
     fn other_members_learn_of_a_maintenance_that_is_extended_by_the_same_time() {
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         let mut layer = Layer::new(Registry::default(), &net.nodes[&1]);
         let beat = Beat::own("pg".parse().unwrap(), 1, ServiceReason::Alive);
         layer.registry.beat(&beat, |_| true, net.now).unwrap();
@@ -378,7 +378,7 @@ mod tests {
     #[test]
     fn an_outage_outlasts_a_later_start_of_the_same_process() {
         use ServiceReason::{Alive, Exited, Killed};
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         let mut own = Layer::new(Registry::default(), &net.nodes[&1]);
         let mut other = Layer::new(Registry::default(), &net.nodes[&2]);
         let mut new_failures = |report: Option<ServiceReason>| {
@@ -401,7 +401,7 @@ mod tests {
     #[ignore = "long: .ci/run"]
     fn long_a_node_that_was_deaf_takes_no_old_failure_from_a_member_that_others_have_lost() {
         for phase in (0..1_000).step_by(200) {
-            let mut net = Net::agents(5, |_| true);
+            let mut net = Net::agents(5);
             let killed = Service::new("pg".parse().unwrap(), ServiceReason::Killed);
             net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
                 vec![Service { failed: Some(true), ..killed }];

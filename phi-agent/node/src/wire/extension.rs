@@ -9,12 +9,10 @@
 //! | [`Extension::Introduction`] | Query about id 2⁶⁴, with the tag `greet` |
 //! | [`Extension::Address`] | Query about id 0, with the tag `address` |
 //! | [`Extension::Offer`] | Query about the receiver, with the tag `records` |
-//! | [`Extension::OfferDeclined`] | the ordinary Report that answers this Query |
 //! | [`Lookup`] | order to forget start 0, which no member has |
 //! | [`Hearsay`] | vouch for start 0, which no member has |
 //! | [one source](super::Presence::is_single_source) | presence that was placed in start 0 |
 //! | [`SharedProof`] | notice about id 0, which no member has |
-//! | [the offer of proofs](offering_proofs) | the last four bytes of a cookie |
 //!
 //! A tag starts the padding. If the extension has a value, one byte with its length and the value
 //! follow.
@@ -27,7 +25,7 @@ use bincode::{Decode, Encode};
 use super::address::AddressNote;
 use super::body;
 use super::bounded::Span;
-use super::message::{Hello, Message, Proof};
+use super::message::{Hello, Message};
 use super::report::Query;
 use super::rumor::{Rumor, Rumors};
 use crate::ident::{Incarnation, Name, NodeId};
@@ -36,13 +34,12 @@ const JOINER_PADDING: [u8; 16] = *b"newcomer\0\0\0\0\0\0\0\0";
 const INTRODUCTION_TAG: &[u8] = b"greet";
 const ADDRESS_TAG: &[u8] = b"address";
 const OFFER_TAG: &[u8] = b"records";
-const PROOFS_TAG: [u8; 4] = *b"prf1";
 
 /// No member has these ids.
 const INTRODUCTION_SUBJECT: NodeId = NodeId::from_bits(1 << 64);
 const ADDRESS_SUBJECT: NodeId = NodeId::from_bits(0);
 
-/// What a Hello, a Query or a Report really says. Each `incarnation` is that of the sender.
+/// What a Hello or a Query really says. Each `incarnation` is that of the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Extension<'a> {
     /// A Hello whose sender has no table yet, and wants to join `cluster`.
@@ -53,27 +50,17 @@ pub(crate) enum Extension<'a> {
     Address { incarnation: Incarnation, note: AddressNote },
     /// The sender offers to exchange records.
     Offer,
-    /// The sender is a bare node, which exchanges no records.
-    OfferDeclined,
 }
 
 impl<'a> Extension<'a> {
     /// Returns the extension that travels as `message`, if there is one.
-    ///
-    /// `records_peer` is the sender, if it is a member and this node exchanges records. A node
-    /// without records takes an offer for a plain Query.
-    pub(crate) fn decode(message: &'a Message, records_peer: Option<NodeId>) -> Option<Self> {
+    pub(crate) fn decode(message: &'a Message) -> Option<Self> {
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other kind serves as a disguise")]
         match message {
             Message::Hello(Hello { cluster, padding: JOINER_PADDING }) => {
                 Some(Self::Joiner { cluster })
             }
-            Message::Query(query) => Self::in_query(query)
-                .filter(|extension| records_peer.is_some() || *extension != Self::Offer),
-            // Only an offer asks a member about itself.
-            Message::Report(report) if Some(report.subject) == records_peer => {
-                Some(Self::OfferDeclined)
-            }
+            Message::Query(query) => Self::in_query(query),
             _ => None,
         }
     }
@@ -119,8 +106,8 @@ impl Lookup {
 
 /// A vouch that a helper has passed back. It is a sign of life, but no answer for the majority.
 ///
-/// The refutation of the vouch has `hops` in its lowest 4 bits, and `start` above them. 0.12.0
-/// drops such a vouch as stale, so it cannot enter the proof there either.
+/// The refutation of the vouch has `hops` in its lowest 4 bits, and `start` above them. No member
+/// has the start 0 of that vouch, so it cannot be taken for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hearsay {
     pub(crate) subject: NodeId,
@@ -212,16 +199,6 @@ impl SharedProof {
     }
 }
 
-/// Returns a `cookie` that also offers to pass proofs on.
-///
-/// Each cookie has that tag. Version 0.12.0 passes proofs only to the members that send it.
-pub(crate) fn offering_proofs(mut cookie: Proof) -> Proof {
-    if let Some(last) = cookie.0.last_chunk_mut() {
-        *last = PROOFS_TAG;
-    }
-    cookie
-}
-
 /// Returns a Hello, which is an [`Extension::Joiner`] if the sender `is_joiner`.
 pub(crate) const fn hello(cluster: Name, is_joiner: bool) -> Message {
     let padding = if is_joiner { JOINER_PADDING } else { [0; 16] };
@@ -266,7 +243,6 @@ fn value_after<T: Decode<()>>(tag: &[u8], query: &Query) -> Option<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::Report;
 
     const FIRST: Incarnation = Incarnation::of_start(1);
     const PEER: NodeId = NodeId::from_bits(7);
@@ -282,7 +258,7 @@ mod tests {
         assert!(short.padding.starts_with(b"greet\x06\0\x0a\0\0\x01\x07\0"));
         let longest = ([u16::MAX; 8], u16::MAX).into();
         let expected = Extension::Introduction { incarnation: FIRST, joiner: longest };
-        assert_eq!(Extension::decode(&introduction(longest, FIRST), None), Some(expected));
+        assert_eq!(Extension::decode(&introduction(longest, FIRST)), Some(expected));
     }
 
     #[test]
@@ -291,7 +267,7 @@ mod tests {
         assert!(short.padding.starts_with(b"address\x07\x01\x00\x0a\x00\x00\x01\x07\x00"));
         let longest = AddressNote::Translated(([u16::MAX; 8], u16::MAX).into());
         let expected = Extension::Address { incarnation: FIRST, note: longest };
-        assert_eq!(Extension::decode(&address(longest, FIRST), None), Some(expected));
+        assert_eq!(Extension::decode(&address(longest, FIRST)), Some(expected));
         let mut damaged = short;
         damaged.padding[ADDRESS_TAG.len()] = u8::MAX;
         assert_eq!(Extension::in_query(&damaged), None);
@@ -311,23 +287,9 @@ mod tests {
     }
 
     #[test]
-    fn only_a_node_with_records_sees_an_offer() {
+    fn the_format_of_an_offer_is_stable() {
         let message = offer(PEER, FIRST);
         assert!(as_query(&message).padding.starts_with(b"records\0"));
-        assert_eq!(Extension::decode(&message, Some(PEER)), Some(Extension::Offer));
-        assert_eq!(Extension::decode(&message, None), None);
-    }
-
-    #[test]
-    fn only_a_report_about_its_sender_declines_an_offer() {
-        for (question, expected) in [
-            (offer(PEER, FIRST), Some(Extension::OfferDeclined)),
-            (address(AddressNote::Question, FIRST), None),
-            (introduction(([10, 0, 0, 1], 7).into(), FIRST), None),
-        ] {
-            let subject = as_query(&question).subject;
-            let report = Message::Report(Report { incarnation: FIRST, subject, sight: None });
-            assert_eq!(Extension::decode(&report, Some(PEER)), expected);
-        }
+        assert_eq!(Extension::decode(&message), Some(Extension::Offer));
     }
 }

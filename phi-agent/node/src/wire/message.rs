@@ -160,8 +160,7 @@ pub struct Welcome {
     pub accused: Option<Incarnation>,
     /// The address that the receiver's datagrams come from.
     pub seen_at: SocketAddr,
-    /// The digest of the sender's table, or zeros, which are 64 bytes shorter. Zeros make an older
-    /// agent pull from a seed, as a new one always does.
+    /// Agents send zeros, and do not read this. It stays because the handshake's format is final.
     pub table: Digest,
 }
 

@@ -116,8 +116,7 @@
 //! no observer. Its padding makes it as long as the `Report`, so it cannot amplify a flood. The
 //! padding also carries extensions:
 //!
-//! - `records`, in a query about the receiver, offers records. A bare node answers with an ordinary
-//!   `Report`, and then never gets kind 17.
+//! - `records`, in a query about the receiver, offers records. The receiver answers with its digest.
 //! - `address`, in a query about id 0, starts a note about a member's address.
 //! - `greet`, in a query about id 2⁶⁴, introduces a joining node by its address. The node asks for
 //!   that with the word `newcomer` in the padding of its `Hello`.
@@ -136,6 +135,7 @@
 //! record field
 //! 3, 5  Services. Field 3 is frozen at ten reasons, and has the closest one. Field 5 has the
 //!       exact reason, the evidence and the port.
+//! 11    Reserved, like 21. Version 0.13.0 sends both, and they mean nothing.
 //! 13    Which services in maintenance have ended as planned.
 //! 14    The member's values: up to 64 pairs of UTF-8 strings, 2,048 bytes in total. A Cluster
 //!       always writes it.
@@ -148,8 +148,6 @@
 //! 18    The local address of a member behind NAT.
 //! 19    The seconds of "phi leave --back-within".
 //! 20    Empty. It says that the member's disk refuses the changes of its services.
-//! 21    Empty. Each record has it, and field 11. Without them, version 0.12.0 ignores the
-//!       member for warnings and findings.
 //! 22    Whether the member still reaches absent hosts and their ports. Only routing uses it.
 //! 23    One bit for each service that is up, but has closed its port. The first has the lowest.
 //!
@@ -192,13 +190,13 @@
 //!
 //! ## Adding something
 //!
-//! Agents of version 0.12.0 and later form one cluster, and each drops a datagram that it cannot
-//! decode. So do not add a message. Add a field to a record or to its packet, under a new number.
+//! Agents of two versions form one cluster during an upgrade, and each drops a datagram that it
+//! cannot decode. So do not add a message. Add a field to a record or to its packet, under a new
+//! number.
 //!
-//! Records flow only after a handshake, and never to a bare node. Something that is needed earlier,
-//! or that must get an answer from every member, can go into the padding of a `Hello` or a `Query`.
-//! It must fit that padding, and begin with a tag of its own. The ordinary answer of a member that
-//! does not know the tag must do no harm.
+//! Records flow only after a handshake. Something that is needed earlier can go into the padding of
+//! a `Hello` or a `Query`. It must fit that padding, and begin with a tag of its own. The ordinary
+//! answer of a member that does not know the tag must do no harm.
 
 pub(crate) mod address;
 mod body;

@@ -70,8 +70,6 @@ pub(crate) struct Content {
     pub(crate) reaches: Vec<ReachReport>,
     /// The absent members without services whose hosts it asks the witnesses to check.
     pub(crate) asks: Vec<NodeId>,
-    /// Whether it reports faults of its links, and answers a survey.
-    pub(crate) measures: bool,
     /// Their ages count from when the record was written.
     pub(crate) link_reports: Vec<LinkReport>,
     /// What its program publishes. A `Cluster` always has this field, so that its record is never
@@ -87,8 +85,6 @@ pub(crate) struct Content {
     pub(crate) is_unsaved: bool,
     /// The address of its host, if NAT makes others see it at another one.
     pub(crate) local_addr: Option<SocketAddr>,
-    /// Whether it understands warnings, and passes them on.
-    pub(crate) warns: bool,
 }
 
 /// What gives way in a record that would be too long. That takes dozens of services with long names
@@ -243,7 +239,6 @@ impl Content {
             self.is_witness.then_some((8, Vec::new())),
             self.is_reached.then_some((9, Vec::new())),
             self.in_maintenance.then_some((10, Vec::new())),
-            self.measures.then_some((11, Vec::new())),
             list(12, &self.link_reports.iter().map(LinkReport::encode).collect::<Vec<_>>()),
             planned.iter().any(|it| *it > 0).then_some((13, planned)),
             self.values.as_ref().map(|values| (14, values.encode())),
@@ -253,7 +248,6 @@ impl Content {
             self.local_addr.filter(|_| room != Room::NoAddresses).map(|addr| (18, bytes(&addr))),
             self.back_within_s.map(|seconds| (19, bytes(&seconds))),
             self.is_unsaved.then_some((20, Vec::new())),
-            self.warns.then_some((21, Vec::new())),
             list(22, &self.reaches).filter(|_| has_room_for_routing),
             (closed != 0 && has_room_for_routing).then(|| (23, bytes(&closed))),
         ];
@@ -275,7 +269,6 @@ impl Content {
                 8 => content.is_witness = true,
                 9 => content.is_reached = true,
                 10 => content.in_maintenance = true,
-                11 => content.measures = true,
                 12 => content.link_reports = decode_link_reports(&value)?,
                 // It follows the services, and has one byte for each.
                 13 => content.services.iter_mut().zip(value).for_each(|(it, number)| {
@@ -288,10 +281,9 @@ impl Content {
                 18 => content.local_addr = Some(body::decode(&value)?),
                 19 => content.back_within_s = Some(body::decode(&value)?),
                 20 => content.is_unsaved = true,
-                21 => content.warns = true,
                 22 => content.reaches = decode_reaches(&value)?,
                 23 => mark_closed_ports(&mut content.services, body::decode(&value)?),
-                _of_a_later_version => {}
+                _unknown => {}
             }
         }
         content.services.iter_mut().zip(details).for_each(|(it, details)| refine(it, details));
@@ -418,7 +410,7 @@ impl Packet {
                     let list: List<Note, NOTES_MAX> = body::decode(&value)?;
                     packet.notes = list.as_slice().to_vec();
                 }
-                _of_a_later_version => {}
+                _unknown => {}
             }
         }
         let is_legal = |it: &Chunk| {
@@ -472,9 +464,8 @@ mod tests {
     fn link_reports_keep_their_format_and_skip_unknown_symptoms() {
         let known = (NodeId::from_bits(1), 2, 200, 30, 20, 1);
         let link_reports = Vec::from_iter(LinkReport::decode(known));
-        let content = Content { measures: true, link_reports, ..Content::default() };
-        let record =
-            |all: &[link_report::Encoded]| bytes(&vec![(11_u8, Vec::new()), (12, bytes(&all))]);
+        let content = Content { link_reports, ..Content::default() };
+        let record = |all: &[link_report::Encoded]| bytes(&vec![(12_u8, bytes(&all))]);
         assert_eq!(content.encode(), record(&[known]));
         assert!(content.encode().ends_with(&[2, 200, 30, 20, 1]));
         assert_eq!(Content::decode(&record(&[(known.0, 99, 0, 0, 0, 0), known])), Ok(content));
@@ -482,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finer_reason_is_the_nearest_one_for_older_agents() {
+    fn field_3_has_the_nearest_one_of_a_finer_reason() {
         for (finer, nearest) in ServiceReason::FINER {
             let services = vec![Service::new("a".parse().unwrap(), finer)];
             let content = Content { services, ..Content::default() };
@@ -541,13 +532,11 @@ mod tests {
             in_maintenance: true,
             back_within_s: Some(u32::MAX),
             is_unsaved: true,
-            measures: true,
             link_reports: Vec::new(),
             values: Some(values),
             is_last: true,
             normal_loss_ppm: Some(100_000),
             local_addr: Some(([u16::MAX; 8], u16::MAX).into()),
-            warns: true,
         };
         content.set_link_reports(
             LinkReport::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap(),

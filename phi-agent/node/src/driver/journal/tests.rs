@@ -8,7 +8,7 @@ use crate::services::{Layer, Registry};
 #[test]
 fn a_hung_agent_and_a_pulled_cable_read_differently() {
     for hangs in [true, false] {
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         net.nodes.remove(&1);
         if !hangs {
             net.power_off(1);
@@ -28,7 +28,7 @@ fn a_hung_agent_and_a_pulled_cable_read_differently() {
 fn another_host_logs_an_outage_until_its_end_and_nothing_else() {
     use ServiceReason::{Alive, CheckFailed, Ended, Removed, Starting};
     for end in [Alive, Ended, Removed] {
-        let (mut net, mut journal) = (Net::agents(3, |_| true), Journal::default());
+        let (mut net, mut journal) = (Net::agents(3), Journal::default());
         let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
         let mut lines = Vec::new();
         for reason in [Starting, Alive, CheckFailed, Starting, end, Starting, Alive] {

@@ -19,7 +19,7 @@ struct Watched {
 impl Watched {
     /// The members above `plain` have the labels `labels`.
     fn new(count: u16, plain: u16, labels: &[(&str, &str)]) -> Self {
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         let labels = labels.iter().map(|(key, it)| (key.parse().unwrap(), (*it).to_owned()));
         let labels = Labels::new(labels.collect()).unwrap();
         for (_, node) in net.nodes.range_mut(plain + 1..) {
@@ -183,7 +183,7 @@ fn long_links_that_are_cut_do_not_speak_for_a_lossy_host() {
 fn long_a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
     let mut it = Watched::new(12, 12, &[]);
     it.net.detection = it.net.detection.with_roving_probes(true);
-    (1..=12).for_each(|number| it.net.start_agent(number, 2, true));
+    (1..=12).for_each(|number| it.net.start_agent(number, 2));
     it.run(15);
     let links = it.net.nodes[&1].links();
     let is_far = |number: &u16| *number != 1 && !links.contains(&(id(1), id(*number)));
@@ -210,7 +210,7 @@ fn a_pair_flaps_only_if_the_absences_were_not_announced() {
             }
             pair.net.power_off(2);
             pair.follow(10);
-            pair.net.start_agent(2, start, true);
+            pair.net.start_agent(2, start);
             pair.follow(20);
         }
         let expected = (!is_announced).then_some((Kind::Flapping, Some(Hint::IsOwn)));

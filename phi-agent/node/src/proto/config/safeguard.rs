@@ -67,8 +67,7 @@ pub enum Safeguard {
     OneWayVerdicts,
     /// A new member replaces a remembered one only if it has both its address and its name.
     SameName,
-    /// A majority needs recent answers of more than half of the known members. The name is older
-    /// than the proof that now brings them.
+    /// A majority needs recent answers of more than half of the known members.
     RollCall,
     /// A member that gets answers from the subject of a trial tells the witnesses.
     Objections,

@@ -56,7 +56,7 @@ mod tests {
         for (threshold, fault) in thresholds.flat_map(|it| faults.map(|fault| (it, fault))) {
             let (mut net, size) = (Net::new(), rng.u16(3..12));
             net.detection = net.detection.with_threshold(Threshold::new(threshold).unwrap());
-            (1..=size).for_each(|number| net.start_agent(number, 1, true));
+            (1..=size).for_each(|number| net.start_agent(number, 1));
             net.run_ms(rng.u64(15_000..30_000));
             match fault {
                 (Reason::Deaf, _) => net.cuts.extend((2..=size).map(|from| (from, 1))),

@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn an_accuser_decides_alone_after_ten_seconds_without_an_objection() {
         for (accused_for_s, is_down) in [(9, false), (10, true)] {
-            let mut net = Net::agents(5, |_| true);
+            let mut net = Net::agents(5);
             net.run_ms(15_000);
             let (_, members, transport) = net.parts(1);
             let since = transport.cx.now - Duration::from_secs(accused_for_s);
@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn the_suspect_itself_decides_what_follows_a_lapsed_accusation() {
         for (is_dead, expected) in [(true, Liveness::Down), (false, Liveness::Up)] {
-            let mut net = Net::agents(12, |_| true);
+            let mut net = Net::agents(12);
             let reader = (3..=12).find(|it| !net.node(1).observers(id(1)).contains(&id(*it)));
             let reader = reader.unwrap();
             for number in 2..=12 {

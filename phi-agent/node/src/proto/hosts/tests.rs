@@ -30,7 +30,7 @@ fn assert_below_rate_limit(seconds: &[Vec<u16>], witnesses: std::ops::RangeInclu
 #[test]
 fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
     for (blocked_for, is_lost) in [(0, true), (75_000, false)] {
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         net.report(1, Alive);
         net.run_ms(5_000);
         net.blocked.extend([(2, 1), (3, 1)]);
@@ -49,7 +49,7 @@ fn a_host_is_lost_only_if_its_check_has_worked_and_no_firewall_came_since() {
 #[ignore = "long: .ci/run"]
 fn long_a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
     for size in [3, 5] {
-        let mut net = Net::agents(size, |_| true);
+        let mut net = Net::agents(size);
         net.report(1, Alive);
         for (last_blocked, is_blamed) in [(2, false), (size, true)] {
             net.blocked.extend((2..=last_blocked).map(|witness| (witness, 1)));
@@ -66,7 +66,7 @@ fn long_a_host_is_not_blamed_for_one_witness_that_cannot_connect() {
 fn long_no_witness_trips_a_rate_limit_while_another_one_loses_its_link_again_and_again() {
     let mut rng = fastrand::Rng::with_seed(1);
     for size in [3, 6, 9] {
-        let mut net = Net::agents(size, |_| true);
+        let mut net = Net::agents(size);
         net.ports = Ports::Open;
         net.report(1, Alive);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = 22.try_into().ok();
@@ -83,7 +83,7 @@ fn long_no_witness_trips_a_rate_limit_while_another_one_loses_its_link_again_and
 
 #[test]
 fn a_host_behind_a_slow_link_gets_longer_for_its_check() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     let waits = [1, 900, 9_000].map(|rtt| {
         net.parts(1).1.watch_mut(id(2)).unwrap().rtt = Some(Duration::from_millis(rtt));
         [2, 3].map(|host| net.nodes[&1].host_check_wait(addr(host)).as_millis())
@@ -93,7 +93,7 @@ fn a_host_behind_a_slow_link_gets_longer_for_its_check() {
 
 #[test]
 fn without_services_no_round_runs_between_two_checks() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     let (records, members, transport) = net.parts(1);
     let mut checks = HostChecks::default();
     checks.proceed(records, members, transport);
@@ -109,8 +109,8 @@ fn without_services_no_round_runs_between_two_checks() {
 #[test]
 fn idle_witnesses_check_a_new_neighbour_and_notice_a_new_firewall() {
     for (blocked_for, is_lost) in [(0, true), (320_000, false)] {
-        let mut net = Net::agents(3, |_| true);
-        net.start_agent(4, 1, true);
+        let mut net = Net::agents(3);
+        net.start_agent(4, 1);
         net.run_ms(20_000);
         net.blocked.extend([(1, 4), (2, 4), (3, 4)]);
         net.run_ms(blocked_for);
@@ -129,7 +129,7 @@ fn idle_witnesses_check_a_new_neighbour_and_notice_a_new_firewall() {
 fn long_an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
     let mut rng = fastrand::Rng::with_seed(1);
     for (does_host_die, within) in [(false, 13_500), (true, 5_000)].repeat(4) {
-        let (mut net, port) = (Net::agents(8, |_| true), 22.try_into().ok());
+        let (mut net, port) = (Net::agents(8), 22.try_into().ok());
         net.ports = Ports::Open;
         net.report(1, Alive);
         net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = port;
@@ -150,7 +150,7 @@ fn long_an_open_port_stays_below_a_rate_limit_and_its_end_is_found_in_time() {
 
 /// Returns a cluster in which the port of host 1 has opened late, and has been open for `open_ms`.
 fn with_slow_server(size: u16, open_ms: u64) -> Net {
-    let mut net = Net::agents(size, |_| true);
+    let mut net = Net::agents(size);
     net.report(1, Alive);
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).services[0].port = 22.try_into().ok();
     net.ports = Ports::Closed;
@@ -201,7 +201,7 @@ fn long_a_witness_stops_waiting_for_its_turn_if_the_server_or_the_host_is_gone_t
 
 #[test]
 fn good_news_is_out_before_the_other_witnesses_have_given_up() {
-    let mut net = Net::agents(11, |_| true);
+    let mut net = Net::agents(11);
     net.report(1, Alive);
     net.run_ms(5_000);
     net.nodes.remove(&1);
@@ -217,14 +217,14 @@ fn good_news_is_out_before_the_other_witnesses_have_given_up() {
 
 #[test]
 fn good_news_stays_until_the_witnesses_that_are_cut_off_know_of_a_return() {
-    let mut net = Net::agents(4, |_| true);
+    let mut net = Net::agents(4);
     net.report(1, Alive);
     net.run_ms(5_000);
     net.nodes.remove(&1);
     net.blocked.extend([(3, 1), (4, 1)]);
     net.cuts.extend([(3, 1), (4, 1), (1, 3), (1, 4)]);
     net.run_ms(20_000);
-    net.start_agent(1, 2, true);
+    net.start_agent(1, 2);
     net.report(1, Alive);
     for _ in 0..200 {
         net.run_ms(10);

@@ -5,7 +5,7 @@ use crate::wire::link_report::Symptom;
 
 #[test]
 fn a_cut_link_is_reported_by_its_receiver_and_a_healthy_cluster_reports_nothing() {
-    let mut net = Net::agents(5, |_| true);
+    let mut net = Net::agents(5);
     let link_reports = |net: &Net| {
         let all = net.nodes[&3].records().link_reports(net.now);
         all.map(|(owner, it)| (owner, it.peer, it.symptom)).collect::<Vec<_>>()
@@ -28,11 +28,11 @@ fn only_the_lowest_ids_report_stalls_if_all_stall_but_any_member_does_if_few_sta
     use crate::seal::Ring;
 
     for (stalling, reporting) in [(1..=12, 1..=6), (12..=12, 12..=12), (11..=12, 11..=12)] {
-        let mut net = Net::agents(0, |_| true);
+        let mut net = Net::agents(0);
         for number in 1..=12 {
             let mut config = config(number, 1);
             config.safeguards = config.safeguards.with_shrunk_limits();
-            net.start_from_disk(config, &Ring::plaintext(), &[addr(2)], true);
+            net.start_from_disk(config, &Ring::plaintext(), &[addr(2)]);
         }
         net.run_ms(15_000);
         for _ in 0..4 {
@@ -52,9 +52,9 @@ fn only_the_lowest_ids_report_stalls_if_all_stall_but_any_member_does_if_few_sta
 /// Method: all links lose 5 %, and only member 3 calls that normal.
 #[test]
 fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
-    let mut net = Net::agents(5, |_| true);
+    let mut net = Net::agents(5);
     net.detection = net.detection.with_normal_loss_ppm(80_000);
-    net.start_agent(3, 2, true);
+    net.start_agent(3, 2);
     net.run_ms(15_000);
     net.loss_percent = 5;
     net.run_ms(400_000);
@@ -67,9 +67,9 @@ fn normal_loss_holds_in_both_directions_of_the_links_of_its_host() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_member_probes_one_that_reports_their_link() {
-    let mut net = Net::agents(30, |_| true);
+    let mut net = Net::agents(30);
     net.detection = net.detection.with_roving_probes(true);
-    (1..=30).for_each(|number| net.start_agent(number, 2, true));
+    (1..=30).for_each(|number| net.start_agent(number, 2));
     net.run_ms(15_000);
     let others = (2..=30).filter(|it| !net.nodes[&1].member(id(*it)).unwrap().is_observed());
     net.cuts = others.take(6).map(|it| (it, 1)).collect();

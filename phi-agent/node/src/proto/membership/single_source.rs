@@ -52,9 +52,7 @@ pub(super) fn is_known_as_such(id: NodeId, members: &Membership) -> bool {
 /// Returns whether `source` alone has long reported a member that is unknown here, and silent.
 fn is_insisted_on(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
     let then = net.cx.now - timing::SINGLE_SOURCE.of(net.cx.me.interval());
-    // While many members join, both its answer and a second source may only be late.
-    let is_silent =
-        |addr| net.contacts().is_silent(addr) && net.cx.now >= storm::ends_at(addr, members, net);
+    let is_silent = |addr| storm::stays_silent(addr, members, net);
     // A known member counts already, and one source must not give it another address.
     members.get(id).is_none() && members.sources.place(id, source, then).is_some_and(is_silent)
 }

@@ -47,11 +47,9 @@ impl Mocks {
         let mock = self.all.get_mut(index)?;
         let (identity, pass, runs_for) = (mock.identity.clone(), Pass::default(), age(now));
         let answer = match message {
-            Message::Hello(_) => {
-                Message::Challenge(Challenge { proof: extension::offering_proofs(COOKIE) })
-            }
+            Message::Hello(_) => Message::Challenge(Challenge { proof: COOKIE }),
             Message::Challenge(Challenge { proof }) => {
-                let challenge = extension::offering_proofs(COOKIE);
+                let challenge = COOKIE;
                 let cluster = self.cluster.clone();
                 Message::Join(Join { proof, challenge, pass, cluster, identity, runs_for })
             }

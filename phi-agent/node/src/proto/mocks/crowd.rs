@@ -74,7 +74,6 @@ impl Mocks {
             services: services.map(|name| Service::new(name, ServiceReason::Alive)).collect(),
             is_witness: true,
             is_reached: true,
-            measures: true,
             ..Content::default()
         };
         let ring = Ring::new(vec![key], false).ok()?;

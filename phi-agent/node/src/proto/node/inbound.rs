@@ -11,7 +11,7 @@ use crate::proto::diagnose::query;
 use crate::proto::membership::{learn, leave};
 use crate::proto::send::{storm, sync};
 use crate::proto::session::handshake;
-use crate::proto::session::sealing::{self, Opened};
+use crate::proto::session::sealing::{self, Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::wire::extension::Extension;
 use crate::wire::{Message, Refusal};
@@ -31,10 +31,42 @@ impl Node {
         self.net.cx.waited = Duration::ZERO;
     }
 
+    /// Handles a datagram about records, and passes on all others.
+    fn on_opened(&mut self, opened: Opened<Body>) -> Result<(), DropReason> {
+        let Opened { from, member, message } = opened;
+        let Self { layers, members, net, .. } = self;
+        if let (Body::Message(message), Some(by)) = (&message, member) {
+            layers.hosts.on_message((by, message), &layers.records, members, net);
+        }
+        match (message, member) {
+            (Body::Records(it), Some(by)) => {
+                layers.records.on_packet(by.id, &it, members, net)?;
+                layers.hosts.on_packet(&it);
+                layers.warnings.on_notes(by.id, &it.notes, members, net);
+                layers.links.on_packet((by.id, &it), &layers.records, members, net);
+                if let Some(note) = it.path {
+                    self.on_path_note(by.id, note);
+                }
+            }
+            (Body::Records(_), None) => return Err(DropReason::Kind),
+            (Body::Message(message @ Message::Ack(_)), Some(by)) => {
+                layers.links.on_ack(by.id, net.cx.now);
+                self.on_message(Opened { from, member, message })?;
+            }
+            (Body::Message(message @ Message::Challenge(_)), _) => {
+                // The answer to a test begins no handshake: the two keep the path that they have.
+                if !self.ends_address_test(from.header.session) {
+                    self.on_message(Opened { from, member, message })?;
+                }
+            }
+            (Body::Message(message), _) => self.on_message(Opened { from, member, message })?,
+        }
+        Ok(())
+    }
+
     /// Handles a message: a handshake of any sender, everything else only of a member.
-    pub(super) fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
-        let records_peer = opened.member.filter(|_| self.layers.is_started).map(|sender| sender.id);
-        match Extension::decode(&opened.message, records_peer) {
+    fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
+        match Extension::decode(&opened.message) {
             Some(extension) => self.on_extension(extension, &opened),
             None => self.on_plain(opened),
         }
@@ -63,9 +95,6 @@ impl Node {
                 sessions.translations.on_note(from.id, note, members, net);
             }
             (Some(from), Extension::Offer) => layers.records.on_offer(from.id, members, net),
-            (Some(from), Extension::OfferDeclined) => {
-                layers.records.on_declined(from.id, members, net.cx.now);
-            }
         }
         Ok(())
     }

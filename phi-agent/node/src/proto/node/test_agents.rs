@@ -14,38 +14,29 @@ use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};
 
 impl Net {
-    /// Starts `count` agents on a network without latency, and runs them for 15 s. Those for which
-    /// `has_records` is false stand for releases without records.
-    pub(crate) fn agents(count: u16, has_records: fn(u16) -> bool) -> Self {
+    /// Starts `count` agents on a network without latency, and runs them for 15 s.
+    pub(crate) fn agents(count: u16) -> Self {
         let mut net = Self::new();
         // Roving probes would count as bytes of records.
         net.detection = Detection::default().with_roving_probes(false);
         net.latency = Duration::ZERO;
-        (1..=count).for_each(|number| net.start_agent(number, 1, has_records(number)));
+        (1..=count).for_each(|number| net.start_agent(number, 1));
         net.run_ms(15_000);
         net
     }
 
     /// Starts the `start`th agent of a host, in plaintext and with host 2 as its seed.
-    pub(crate) fn start_agent(&mut self, number: u16, start: u64, has_records: bool) {
-        self.start_from_disk(config(number, start), &Ring::plaintext(), &[addr(2)], has_records);
+    pub(crate) fn start_agent(&mut self, number: u16, start: u64) {
+        self.start_from_disk(config(number, start), &Ring::plaintext(), &[addr(2)]);
     }
 
     /// Starts an agent on the host that its id stands for, with what its last process has saved.
-    pub(crate) fn start_from_disk(
-        &mut self,
-        config: Config,
-        keys: &Ring,
-        seeds: &[SocketAddr],
-        has_records: bool,
-    ) {
+    pub(crate) fn start_from_disk(&mut self, config: Config, keys: &Ring, seeds: &[SocketAddr]) {
         let number = (0..=u16::MAX).find(|it| id(*it) == config.identity.id).expect("a host");
         let config = Config { detection: self.detection, ..config };
         let seed = std::array::from_fn(|_| self.rng.u8(..));
         let mut node = Node::new(config, &seed, self.now);
-        if has_records {
-            node.start_records(true, self.now);
-        }
+        node.become_witness(self.now);
         let (memory, setup) = self.disks.get(&number).cloned().unzip();
         node.set_seed_names(seeds.iter().map(SocketAddr::to_string).collect());
         node.set_earlier_setup(setup);
@@ -94,7 +85,7 @@ impl Net {
     /// Checks that all nodes have the current record of node 1, with these services.
     #[track_caller]
     pub(crate) fn assert_all_see(&self, count: usize, reason: ServiceReason) {
-        for node in self.nodes.values().filter(|node| node.layers.is_started) {
+        for node in self.nodes.values() {
             let record = node.records().get(id(1)).unwrap();
             let incarnation =
                 node.member(id(1)).map_or_else(|| node.incarnation(), |it| it.state.incarnation);

@@ -71,10 +71,8 @@ impl Node {
     /// Does all that is due once in each interval.
     fn on_beat(&mut self, due: Timestamp) {
         heartbeat::begin_beat(due, &self.members, &mut self.net.cx);
-        if self.layers.is_started {
-            self.beat_layers(due);
-            self.look_at_paths();
-        }
+        self.beat_layers(due);
+        self.look_at_paths();
         let Self { sessions, members, net, .. } = self;
         isolation::check_unheard(members, net);
         sync::on_beat(members, net);

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use crate::ident::Incarnation;
-use crate::proto::DropReason;
 use crate::proto::membership::refute::refute;
-use crate::proto::test_network::{Net, id};
+use crate::proto::test_network::{Net, Process, addr, config, id};
+use crate::proto::{DropReason, Input, Node};
 use crate::wire::Values;
 use crate::wire::record::{Chunk, Content, Packet, Version};
 use crate::wire::service::ServiceReason as Reason;
 
 #[test]
 fn the_longest_record_arrives_at_once_and_despite_loss() {
-    let mut net = Net::agents(12, |_| true);
+    let mut net = Net::agents(12);
     net.report(64, Reason::Alive);
     net.run_ms(0);
     net.assert_all_see(64, Reason::Alive);
@@ -24,7 +24,7 @@ fn the_longest_record_arrives_at_once_and_despite_loss() {
 
 #[test]
 fn calm_records_go_together_and_a_failure_does_not_wait() {
-    let mut net = Net::agents(12, |_| true);
+    let mut net = Net::agents(12);
     let mut burst = |reason| {
         net.run_ms(10_000);
         let mut bytes = 0;
@@ -46,31 +46,30 @@ fn calm_records_go_together_and_a_failure_does_not_wait() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_versions_cost_nothing_when_idle_and_little_at_a_restart() {
-    let mut net = Net::agents(32, |_| true);
+    let mut net = Net::agents(32);
     assert!((1..=32).all(|number| net.knowing_version_of(number) == 32));
     assert_eq!(net.run_ms(10_000), 0);
-    net.start_agent(1, 2, true);
+    net.start_agent(1, 2);
     let bytes = net.run_ms(10_000);
     assert!(bytes < 250, "{bytes}");
     assert_eq!(net.knowing_version_of(9), 32);
 }
 
 #[test]
-fn records_pass_older_agents_and_never_reach_them() {
-    let mut net = Net::agents(20, |number| number % 8 == 1);
+fn a_node_has_records_although_its_driver_never_edits_one() {
+    let mut net = Net::agents(5);
     net.report(1, Reason::Alive);
-    net.run_ms(0);
+    net.spawn(6, Node::new(config(6, 1), &[6; 32], net.now), Process::default());
+    net.handle(6, Input::Seeds(&[addr(2)]));
+    net.run_ms(5_000);
     net.assert_all_see(1, Reason::Alive);
-    assert_eq!(net.knowing_version_of(9), 3);
-    net.start_agent(9, 2, false);
-    net.run_ms(10_000);
-    assert_eq!(net.knowing_version_of(9), 0, "after a rollback");
+    assert_eq!(net.knowing_version_of(6), 6);
     assert!(net.nodes.values().all(|it| !it.stats().dropped.contains_key(&DropReason::Kind)));
 }
 
 #[test]
 fn a_member_that_was_cut_off_gets_the_last_record_of_one_that_is_absent() {
-    let mut net = Net::agents(6, |_| true);
+    let mut net = Net::agents(6);
     net.report(1, Reason::Alive);
     net.run_ms(5_000);
     net.cuts.extend((1..6).flat_map(|other| [(6, other), (other, 6)]));
@@ -88,7 +87,7 @@ fn a_member_that_was_cut_off_gets_the_last_record_of_one_that_is_absent() {
 #[ignore = "long: .ci/run"]
 fn long_a_member_that_is_cut_from_its_neighbours_sends_its_record_around_them() {
     for size in [12, 20, 33] {
-        let mut net = Net::agents(size, |_| true);
+        let mut net = Net::agents(size);
         net.report(1, Reason::Failed);
         net.run_ms(5_000);
         let (records, ..) = net.parts(1);
@@ -103,7 +102,7 @@ fn long_a_member_that_is_cut_from_its_neighbours_sends_its_record_around_them() 
 
 #[test]
 fn a_flapping_service_sends_one_record_a_second() {
-    let mut net = Net::agents(8, |_| true);
+    let mut net = Net::agents(8);
     net.report(1, Reason::Alive);
     let once = net.run_ms(2_000);
     let flap = |reason| {
@@ -118,7 +117,7 @@ fn a_flapping_service_sends_one_record_a_second() {
 
 #[test]
 fn the_owner_overwrites_a_wrong_record_of_any_version() {
-    let mut net = Net::agents(4, |_| true);
+    let mut net = Net::agents(4);
     net.report(1, Reason::Alive);
     for (start, counter) in [(1, 7), (1, u32::MAX), (u64::MAX, 1)] {
         let owners = vec![(id(1), Version { incarnation: Incarnation::of_start(start), counter })];
@@ -134,7 +133,7 @@ fn the_owner_overwrites_a_wrong_record_of_any_version() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_refutation_that_nobody_waits_for_reaches_all_members() {
-    let mut net = Net::agents(60, |_| true);
+    let mut net = Net::agents(60);
     net.report(1, Reason::Alive);
     let (_, members, transport) = net.parts(1);
     assert!(refute(Incarnation::of_start(1), None, members, transport));
@@ -149,7 +148,7 @@ fn long_a_refutation_that_nobody_waits_for_reaches_all_members() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_an_alarm_does_not_wait_for_values_that_change_all_the_time() {
-    let mut net = Net::agents(24, |_| true);
+    let mut net = Net::agents(24);
     let text = |round: usize| Values::new([("k", &*format!("{round:02047}"))]).ok();
     let change_all = |net: &mut Net, round| {
         for node in net.nodes.values_mut() {
@@ -178,7 +177,7 @@ fn long_an_alarm_does_not_wait_for_values_that_change_all_the_time() {
 #[test]
 fn only_broken_links_cause_extra_pulls_and_no_record_may_be_ahead_of_the_table() {
     for is_broken in [true, false] {
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         net.report(1, Reason::Alive);
         net.run_ms(1_000);
         net.partition(&[1], &[3], is_broken);
@@ -198,7 +197,7 @@ fn only_broken_links_cause_extra_pulls_and_no_record_may_be_ahead_of_the_table()
 
 #[test]
 fn the_record_of_a_later_incarnation_crosses_a_single_hub() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     net.partition(&[1], &[3], true);
     net.run_ms(5_000);
     net.refute(1);
@@ -210,11 +209,11 @@ fn the_record_of_a_later_incarnation_crosses_a_single_hub() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_spokes_learn_the_versions_of_each_other() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     let spokes: Vec<u16> = (4..=20).collect();
     net.partition(&spokes, &spokes, true);
     for spoke in &spokes {
-        net.start_agent(*spoke, 1, true);
+        net.start_agent(*spoke, 1);
     }
     (0..30).for_each(|_| _ = net.run_ms(1_000));
     assert!(spokes.iter().all(|spoke| net.knowing_version_of(*spoke) == 20));

@@ -98,7 +98,7 @@ mod tests {
     #[test]
     fn a_node_keeps_its_helper_whichever_direction_is_broken() {
         for cut in [(1, 2), (2, 1)] {
-            let mut net = Net::agents(5, |_| true);
+            let mut net = Net::agents(5);
             net.cuts.insert(cut);
             net.run_ms(15_000);
             let (_, members, transport) = net.parts(1);
@@ -113,7 +113,7 @@ mod tests {
     fn long_both_ends_of_a_single_link_have_a_bridge_until_the_sites_are_joined_again() {
         let mut ends_without_far_neighbour = 0;
         for shift in 0..12 {
-            let mut net = Net::agents(12, |_| true);
+            let mut net = Net::agents(12);
             let host = |place: u16| (place + shift) % 12 + 1;
             let (left, right) = ([0, 1, 2, 3, 4, 5].map(host), [6, 7, 8, 9, 10, 11].map(host));
             let links = left.iter().flat_map(|a| right.map(|b| (*a, b)));

@@ -101,6 +101,11 @@ pub(crate) fn on_introduction(
     Ok(())
 }
 
+/// Returns whether `addr` is silent although no join storm can have delayed its answer.
+pub(crate) fn stays_silent(addr: SocketAddr, table: &Table, net: &Transport) -> bool {
+    net.contacts().is_silent(addr) && net.cx.now >= ends_at(addr, table, net)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -121,7 +126,7 @@ mod tests {
         let (members, mut net) = layers(3);
         let cluster = net.cx.me.config().cluster.clone();
         let passes_on = |port, hello: &Message, net: &mut Transport| {
-            let Some(Extension::Joiner { cluster }) = Extension::decode(hello, None) else {
+            let Some(Extension::Joiner { cluster }) = Extension::decode(hello) else {
                 return false;
             };
             pass_on(peer(port), cluster, &members, net)

@@ -112,7 +112,7 @@ impl Poll {
     /// Returns whether each member has tried in vain, and the last answer is overdue.
     fn has_failed(&mut self, table: &Table, beat: u64) -> bool {
         self.tried_by.retain(|id, _| table.is_present(*id));
-        // A member that has not tried, such as a bare node, may be the one beyond the NAT.
+        // A member that has not tried yet may be the one beyond the NAT.
         let has_tried = |member: &Member| self.tried_by.get(&member.id) >= Some(&TRIES_OF_EACH);
         let have_all_tried = table.met().all(has_tried);
         if self.tries < TRIES_MIN || self.tried_by.is_empty() || !have_all_tried {

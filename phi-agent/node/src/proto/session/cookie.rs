@@ -5,8 +5,7 @@
 //! ```
 //!
 //! A sender that returns the cookie receives datagrams at that address, and did so within the last
-//! two slots. The idea comes from TCP's SYN cookies. The last 32 bits can give way to
-//! [an offer](crate::wire::extension::offering_proofs).
+//! two slots. The idea comes from TCP's SYN cookies.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,7 +14,7 @@ use phi_core::Timestamp;
 
 use crate::ident::{NodeId, SessionId};
 use crate::proto::leave_token::{first_half, keyed};
-use crate::wire::{Farewell, Pass, Proof, extension};
+use crate::wire::{Farewell, Pass, Proof};
 
 /// The length of a time slot. A cookie is valid for one to two of them.
 const SLOT: Duration = Duration::from_secs(60);
@@ -51,7 +50,7 @@ impl CookieSecret {
         let slot = slot(now);
         [slot, slot.wrapping_sub(1)]
             .into_iter()
-            .any(|slot| cookie == extension::offering_proofs(self.of_slot(addr, session, slot)))
+            .any(|slot| cookie == self.of_slot(addr, session, slot))
     }
 
     /// Returns the leave token of a session that follows the one of this process at `now`.
@@ -104,7 +103,7 @@ mod tests {
         let secret = CookieSecret::new([3; 32]);
         let (addr, session) = (SocketAddr::from(([10, 0, 0, 1], 7)), SessionId::from_bits(9));
         let now = Timestamp::from_nanos(90_000_000_000);
-        let cookie = extension::offering_proofs(secret.challenge(addr, session, now));
+        let cookie = secret.challenge(addr, session, now);
         let later = |s| now + Duration::from_secs(s);
         assert!(secret.accepts(cookie, addr, session, now));
         assert!(secret.accepts(cookie, addr, session, later(60)));

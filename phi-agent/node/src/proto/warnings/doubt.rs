@@ -25,8 +25,7 @@ pub(super) fn due_at(watch: &Watch, net: &Transport) -> Option<Timestamp> {
     unanswered_at(PROBES, watch, net)
 }
 
-/// Returns whether this node may warn without a second observer. Those may be dead too, or too old
-/// to know warnings.
+/// Returns whether this node may warn without a second observer. The others may be dead too.
 pub(super) fn is_enough_alone(watch: &Watch, table: &Table, net: &Transport) -> bool {
     let is_unanswered = unanswered_at(PROBES_ALONE, watch, net).is_some_and(|at| at <= net.cx.now);
     // A node that hears nobody would warn of all. But one of a pair has nobody else to hear.

@@ -297,8 +297,8 @@ impl Warnings {
         true
     }
 
-    /// Sends the next batch to the neighbours on the rings. The rings leave out the agents that are
-    /// too old, and those that are silent themselves.
+    /// Sends the next batch to the neighbours on the rings. The rings leave out the members that
+    /// are silent themselves, and those whose record has not arrived yet.
     fn flood(&mut self, records: &Records, table: &Table, net: &mut Transport) {
         let now = net.cx.now;
         let mut watches = table.neighbours().filter_map(Member::active_watch);

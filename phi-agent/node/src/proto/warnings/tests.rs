@@ -21,7 +21,7 @@ fn cut_off_member_1(net: &mut Net) {
 #[ignore = "long: .ci/run"]
 fn long_all_members_learn_of_a_silence_early_and_the_level_never_falls() {
     for (size, phase) in [(3, 0), (5, 300), (12, 600), (20, 900)] {
-        let mut net = Net::agents(size, |_| true);
+        let mut net = Net::agents(size);
         net.run_ms(phase);
         let mut before = levels(&net);
         assert!(before.iter().all(|level| *level == Suspicion::NONE));
@@ -39,7 +39,7 @@ fn long_all_members_learn_of_a_silence_early_and_the_level_never_falls() {
 
 #[test]
 fn a_sign_of_life_clears_the_warning_everywhere() {
-    let mut net = Net::agents(12, |_| true);
+    let mut net = Net::agents(12);
     cut_off_member_1(&mut net);
     net.run_ms(1_800);
     assert!(levels(&net).iter().all(|level| *level >= Suspicion::WARNED));
@@ -50,7 +50,7 @@ fn a_sign_of_life_clears_the_warning_everywhere() {
 
 #[test]
 fn a_member_that_is_cut_off_warns_of_nobody() {
-    let mut net = Net::agents(8, |_| true);
+    let mut net = Net::agents(8);
     cut_off_member_1(&mut net);
     for _ in 0..100 {
         net.run_ms(100);
@@ -60,7 +60,7 @@ fn a_member_that_is_cut_off_warns_of_nobody() {
 
 #[test]
 fn a_warning_expires_if_the_all_clear_is_lost() {
-    let mut net = Net::agents(12, |_| true);
+    let mut net = Net::agents(12);
     cut_off_member_1(&mut net);
     net.run_ms(1_800);
     let observers = net.nodes[&1].observers(id(1));
@@ -72,21 +72,8 @@ fn a_warning_expires_if_the_all_clear_is_lost() {
 }
 
 #[test]
-fn new_members_are_warned_among_older_ones() {
-    let mut net = Net::agents(12, |number| number % 3 != 0);
-    net.nodes.remove(&1);
-    let mut warned = std::collections::BTreeSet::new();
-    for _ in 0..60 {
-        net.run_ms(50);
-        let is_warned = |node: &crate::proto::Node| node.warned(net.now).eq([id(1)]);
-        warned.extend(net.nodes.iter().filter(|it| is_warned(it.1)).map(|it| *it.0));
-    }
-    assert_eq!(Vec::from_iter(warned), [2, 4, 5, 7, 8, 10, 11]);
-}
-
-#[test]
 fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
-    let net = Net::agents(3, |_| true);
+    let net = Net::agents(3);
     let member = net.nodes[&2].member(id(1)).unwrap();
     let mut warnings = Warnings::default();
     let mut is_stored = |kind, round, millis| {
@@ -103,7 +90,7 @@ fn a_later_round_wins_and_floods_about_one_member_are_spaced() {
 
 #[test]
 fn each_member_remembers_the_warnings_and_the_length_of_the_last() {
-    let mut net = Net::agents(8, |_| true);
+    let mut net = Net::agents(8);
     for count in 1..=3 {
         let cut_at = net.now;
         cut_off_member_1(&mut net);
@@ -129,7 +116,7 @@ fn each_member_remembers_the_warnings_and_the_length_of_the_last() {
 #[test]
 fn the_whole_silence_covers_a_pause_whether_a_verdict_has_ended_the_warning_or_not() {
     for pause_ms in [2_000, 3_400, 8_000, 20_000] {
-        let mut net = Net::agents(8, |_| true);
+        let mut net = Net::agents(8);
         net.pause(1, Duration::from_millis(pause_ms));
         net.run_ms(pause_ms - 10);
         assert_eq!(net.node(2).recent_warnings(id(1)).unwrap().last_silence, None);

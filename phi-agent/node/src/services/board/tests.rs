@@ -18,7 +18,7 @@ impl Board {
 
 #[test]
 fn the_maintenance_of_an_absent_member_has_a_deadline() {
-    let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+    let (mut net, mut board) = (Net::agents(3), Board::default());
     let service = Service { maintenance_s: 30, ..Service::new("a".parse().unwrap(), Maintenance) };
     net.nodes.get_mut(&1).unwrap().edit_record(net.now).services = vec![service];
     net.run_ms(5_000);
@@ -34,7 +34,7 @@ fn the_maintenance_of_an_absent_member_has_a_deadline() {
 
 /// Returns the events of a reader while a service says its `last` word and its agent stops.
 fn shutdown(last: ServiceReason, is_busy: bool) -> Vec<(ServiceReason, Suspicion)> {
-    let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+    let (mut net, mut board) = (Net::agents(3), Board::default());
     let mut events = Vec::new();
     net.report(1, Alive);
     net.run_ms(1_000);
@@ -68,7 +68,7 @@ fn the_leave_of_an_agent_ends_no_service_that_runs_or_is_down() {
 
 #[test]
 fn only_the_first_failure_of_an_outage_is_new() {
-    let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+    let (mut net, mut board) = (Net::agents(3), Board::default());
     let mut is_new = |(reason, failed)| {
         let service =
             Service { failed: Some(failed), ..Service::new("a".parse().unwrap(), reason) };
@@ -94,10 +94,10 @@ fn only_the_first_failure_of_an_outage_is_new() {
 #[test]
 fn an_outage_outlasts_a_restart_of_the_agent_unless_the_service_was_up_in_between() {
     for (changes_after_restart, expected) in [(0, 1), (1, 1), (2, 2)] {
-        let (mut net, mut board) = (Net::agents(3, |_| true), Board::default());
+        let (mut net, mut board) = (Net::agents(3), Board::default());
         let mut events = Vec::new();
         for (start, changes) in [(2, 6), (3, changes_after_restart)] {
-            net.start_agent(1, start, true);
+            net.start_agent(1, start);
             let down = Service::new("a".parse().unwrap(), CheckFailed);
             net.nodes.get_mut(&1).unwrap().edit_record(net.now).services =
                 vec![Service { changes, failed: Some(true), ..down }];
@@ -112,7 +112,7 @@ fn an_outage_outlasts_a_restart_of_the_agent_unless_the_service_was_up_in_betwee
 
 #[test]
 fn a_late_record_of_a_dead_host_begins_no_second_outage() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     net.report(1, Alive);
     net.run_ms(1_000);
     let up = observe(id(1), &net.nodes[&2], net.now).remove(0);
@@ -127,7 +127,7 @@ fn a_late_record_of_a_dead_host_begins_no_second_outage() {
 
 #[test]
 fn a_count_that_goes_back_in_the_same_start_is_that_of_a_new_process() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     net.report(1, Killed);
     net.run_ms(1_000);
     let down = observe(id(1), net.node(2), net.now).remove(0);

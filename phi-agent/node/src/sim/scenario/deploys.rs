@@ -222,7 +222,9 @@ impl Draft {
         }
         let pod = self.running.remove(rng.below(*old));
         *old -= 1;
-        self.free_addresses.iter_mut().for_each(|free| free.push(pod));
+        if let Some(free) = &mut self.free_addresses {
+            free.push(pod);
+        }
         let stop = match style {
             Style::Leave => Stop::Leave,
             Style::Mixed if rng.chance(0.5) => Stop::Leave,

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::Net;
 use super::process::{self, Process};
-use super::{Net, Nodes};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::NodeControl as _;
 use crate::proto::{Config, Input, Memory, Node};
@@ -28,14 +28,12 @@ pub(crate) fn config(number: u16, start: u64) -> Config {
 
 impl Net {
     /// Returns a node whose random choices depend only on its host and its start.
-    fn repeatable_node(&self, number: u16, config: Config, now: Timestamp) -> Node {
+    fn repeatable_node(number: u16, config: Config, now: Timestamp) -> Node {
         let [host, ..] = number.to_le_bytes();
         let [start, ..] = config.identity.incarnation.start.to_le_bytes();
         let seed = std::array::from_fn(|place| if place.is_multiple_of(2) { host } else { start });
         let mut node = Node::new(config, &seed, now);
-        if self.kind == Nodes::WithRecords {
-            node.start_records(true, now);
-        }
+        node.become_witness(now);
         node
     }
 
@@ -49,7 +47,7 @@ impl Net {
     /// Starts a node on a host with an empty disk.
     pub(crate) fn start(&mut self, number: u16, config: Config, seeds: &[SocketAddr]) {
         self.disks.remove(&number);
-        self.spawn(number, self.repeatable_node(number, config, self.now), Process::default());
+        self.spawn(number, Self::repeatable_node(number, config, self.now), Process::default());
         if let Some(ring) = self.keys.clone() {
             self.handle(number, Input::Keys(&ring));
         }
@@ -58,7 +56,7 @@ impl Net {
 
     /// Starts a node on a host whose clock has just begun.
     pub(crate) fn boot(&mut self, number: u16, seeds: &[SocketAddr]) {
-        let node = self.repeatable_node(number, config(number, 1), Timestamp::ORIGIN);
+        let node = Self::repeatable_node(number, config(number, 1), Timestamp::ORIGIN);
         let behind = self.now - Timestamp::ORIGIN;
         self.spawn(number, node, Process { behind, ..Process::default() });
         self.handle(number, Input::Seeds(seeds));
@@ -81,7 +79,7 @@ impl Net {
     pub(crate) fn restore_snapshot(&mut self, number: u16, config: Config, then: Timestamp) {
         let (_, journal) = self.journal.take().expect("a journal");
         let (started, _) = journal.first().expect("the start");
-        let mut node = self.repeatable_node(number, config, *started);
+        let mut node = Self::repeatable_node(number, config, *started);
         for (at, entry) in journal.iter().take_while(|(at, _)| *at <= then) {
             node.handle(entry.input(), *at).expect("drained");
             let _sent_before = process::drain(&mut node);

@@ -651,14 +651,14 @@ fn a_lasting_minority_rarely_asks_about_absent_members() {
 #[test]
 fn the_host_of_a_missing_member_is_checked_only_at_an_address_that_was_verified() {
     for is_verified in [true, false] {
-        let mut net = Net::agents(3, |_| true);
+        let mut net = Net::agents(3);
         (1..=3).for_each(|host| net.power_off(host));
         net.disks.remove(&2); // it would be a second source
         if !is_verified {
             net.disks.get_mut(&1).unwrap().1.verified.clear();
         }
-        net.start_agent(2, 2, true);
-        net.start_agent(1, 2, true);
+        net.start_agent(2, 2);
+        net.start_agent(1, 2);
         net.run_ms(40_000);
         let member = net.node(1).member(id(3)).unwrap();
         assert!(member.is_missing());

@@ -183,8 +183,7 @@ fn a_busy_seed_is_rarely_asked_for_its_address() {
     net.run(9 * SECOND);
     // An offer of records travels as a query too.
     let sent = net.transmissions.iter().filter_map(|(_, _, bytes)| Datagram::decode(bytes).ok());
-    let asks = |it: &Datagram| {
-        matches!(Extension::decode(&it.message, None), Some(Extension::Address { .. }))
-    };
+    let asks =
+        |it: &Datagram| matches!(Extension::decode(&it.message), Some(Extension::Address { .. }));
     assert_eq!(sent.filter(asks).count(), 2);
 }

@@ -15,7 +15,6 @@ fn join(net: &mut Net, advertise: SocketAddr) {
         config(OWN, 1).with_advertise(Some(advertise)),
         &Ring::plaintext(),
         &[addr(1)],
-        true,
     );
 }
 
@@ -27,7 +26,7 @@ fn is_wrong(net: &Net) -> bool {
 #[ignore = "long: .ci/run"]
 fn long_a_mistyped_or_copied_address_is_found() {
     for (others, advertise) in [(1, NOWHERE), (1, addr(1)), (4, addr(3)), (12, NOWHERE)] {
-        let mut net = Net::agents(others, |_| true);
+        let mut net = Net::agents(others);
         join(&mut net, advertise);
         net.run_ms(20_000);
         assert!(is_wrong(&net), "{advertise} among {others}");
@@ -40,7 +39,7 @@ fn long_a_mistyped_or_copied_address_is_found() {
 
 #[test]
 fn a_port_that_is_mapped_later_ends_the_alarm_and_the_test() {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     join(&mut net, NOWHERE);
     net.run_ms(20_000);
     assert!(is_wrong(&net));
@@ -52,16 +51,13 @@ fn a_port_that_is_mapped_later_ends_the_alarm_and_the_test() {
     assert!(net.transmissions.iter().all(|(_, to, _)| *to != NOWHERE));
 }
 
-/// Method: like NAT without hairpinning, the mapped port works for only one member. That one may
-/// be too old to say so, and datagrams may be lost.
+/// Method: like NAT without hairpinning, the mapped port works for only one member. Datagrams may
+/// be lost.
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_an_address_that_one_member_reaches_is_never_named() {
-    let all_new: fn(u16) -> bool = |_| true;
-    for (outside, is_new, loss_percent) in
-        [(1, all_new, 0), (12, all_new, 0), (7, all_new, 5), (5, |number| number != 5, 0)]
-    {
-        let mut net = Net::agents(12, is_new);
+    for (outside, loss_percent) in [(1, 0), (12, 0), (7, 5)] {
+        let mut net = Net::agents(12);
         net.mapped.insert((outside, NOWHERE), addr(OWN));
         join(&mut net, NOWHERE);
         net.loss_percent = loss_percent;
@@ -75,7 +71,7 @@ fn long_an_address_that_one_member_reaches_is_never_named() {
 #[test]
 fn a_node_that_is_alone_or_cut_off_blames_no_address() {
     for others in [0, 3] {
-        let mut net = Net::agents(others, |_| true);
+        let mut net = Net::agents(others);
         join(&mut net, NOWHERE);
         net.run_ms(1_000);
         net.cuts.extend((1..=others).map(|number| (number, OWN)));
@@ -86,7 +82,7 @@ fn a_node_that_is_alone_or_cut_off_blames_no_address() {
 
 #[test]
 fn a_liar_causes_few_hellos() {
-    let mut net = Net::agents(2, |_| true);
+    let mut net = Net::agents(2);
     join(&mut net, NOWHERE);
     net.run_ms(35_000);
     net.transmissions.clear();

@@ -18,11 +18,11 @@ fn start(net: &mut Net, number: u16, start: u64) {
         Config { forget_after: Duration::from_millis(FORGET_AFTER_MS), ..config(number, start) };
     let seeds: Vec<_> =
         [1, 2, 3, 201].into_iter().filter(|seed| *seed != number).map(addr).collect();
-    net.start_from_disk(config, &Ring::plaintext(), &seeds, true);
+    net.start_from_disk(config, &Ring::plaintext(), &seeds);
 }
 
 fn cluster(size: u16) -> Net {
-    let mut net = Net::agents(0, |_| true);
+    let mut net = Net::agents(0);
     (1..=size).for_each(|number| start(&mut net, number, 1));
     net.run_ms(15_000);
     net
@@ -243,7 +243,7 @@ fn long_after_a_power_cut_four_of_ten_drop_no_member_although_three_have_old_dis
 
 /// Gives three members so many that are gone, with the longest labels, and lets a fourth join.
 fn assert_sync_finishes(down: u16, left: u16, within_ms: u64) {
-    let mut net = Net::agents(3, |_| true);
+    let mut net = Net::agents(3);
     let mut rng = fastrand::Rng::with_seed(left.into());
     let labels = Labels::new([("job".parse().unwrap(), "x".repeat(240))].into()).unwrap();
     for number in 0..down + left {
@@ -257,7 +257,7 @@ fn assert_sync_finishes(down: u16, left: u16, within_ms: u64) {
             while transport.cx.outbox.poll().is_some() {}
         }
     }
-    net.start_agent(4, 1, true);
+    net.start_agent(4, 1);
     net.run_ms(3_000);
     assert!(down > 100 || net.nodes[&4].has_agreed(), "members that have left delay no join");
     net.run_ms(within_ms);

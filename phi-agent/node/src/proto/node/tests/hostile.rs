@@ -9,7 +9,7 @@ use proptest::prelude::*;
 
 use super::faults::{alarms, assert_all_up};
 use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
-use crate::proto::test_network::{Net, Nodes, addr, config, id};
+use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{DropReason, Event, Liveness};
 use crate::wire::{
     Accusation, Challenge, Datagram, Digest, Echo, Farewell, Finding, Gossip, Grounds, Header,
@@ -19,16 +19,6 @@ use crate::wire::{
 
 const SECOND: Duration = Duration::from_secs(1);
 pub(crate) const FIRST: Incarnation = Incarnation::of_start(1);
-
-const BOTH: [Nodes; 2] = [Nodes::WithRecords, Nodes::Bare];
-
-/// Runs a test with each kind of node, because the two accept different datagrams.
-fn both_ways(test: impl Fn(Nodes)) {
-    for nodes in BOTH {
-        println!("with {nodes:?}");
-        test(nodes);
-    }
-}
 
 fn session_of(net: &Net, index: u16) -> SessionId {
     net.sessions.get(&addr(index)).copied().expect("it has sent something")
@@ -103,182 +93,162 @@ pub(super) fn fake_member(number: u32) -> Presence {
 /// Method: send one datagram of each invalid kind. Each may change only the counter for its reason.
 #[test]
 fn bad_datagrams_are_counted_by_reason() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        let good = from_member(
-            &net,
-            2,
-            Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
-        );
-        let mut encrypted = [&good[..], &[0; 16]].concat();
-        encrypted[5] = 9;
-        for (bytes, reason) in [
-            (vec![], DropReason::Short),
-            (vec![0; 2_000], DropReason::Oversize),
-            (vec![7; 40], DropReason::Version),
-            ([&[0xF1, 99][..], &[0; 40]].concat(), DropReason::Kind),
-            (encrypted, DropReason::UnknownKey),
-            (
-                [&good[..good.len() - Pass::LEN], &[1], &good[good.len() - Pass::LEN..]].concat(),
-                DropReason::Body,
-            ),
-        ] {
-            net.deliver(1, addr(2), &bytes);
-            let stats = net.node(1).stats();
-            assert_eq!(stats.dropped.get(&reason), Some(&1), "{reason:?}: {stats:?}");
-        }
-        net.deliver(1, addr(9), &good);
-        assert_eq!(net.node(1).stats().dropped.get(&DropReason::Unproven), Some(&1));
-        assert_eq!(net.holds(1, 2), Some(Liveness::Up));
-    });
+    let mut net = Net::cluster(2);
+    let good = from_member(
+        &net,
+        2,
+        Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
+    );
+    let mut encrypted = [&good[..], &[0; 16]].concat();
+    encrypted[5] = 9;
+    for (bytes, reason) in [
+        (vec![], DropReason::Short),
+        (vec![0; 2_000], DropReason::Oversize),
+        (vec![7; 40], DropReason::Version),
+        ([&[0xF1, 99][..], &[0; 40]].concat(), DropReason::Kind),
+        (encrypted, DropReason::UnknownKey),
+        (
+            [&good[..good.len() - Pass::LEN], &[1], &good[good.len() - Pass::LEN..]].concat(),
+            DropReason::Body,
+        ),
+    ] {
+        net.deliver(1, addr(2), &bytes);
+        let stats = net.node(1).stats();
+        assert_eq!(stats.dropped.get(&reason), Some(&1), "{reason:?}: {stats:?}");
+    }
+    net.deliver(1, addr(9), &good);
+    assert_eq!(net.node(1).stats().dropped.get(&DropReason::Unproven), Some(&1));
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
 }
 
 /// Method: an unauthenticated peer sends a page that cannot be decoded. It must be dropped because
 /// of its sender, so that a flood of pages costs little.
 #[test]
 fn unauthenticated_peers_are_dropped_before_their_pages_are_decoded() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        let (kind, session) = (Kind::Page, SessionId::from_bits(7));
-        let header = Header { kind, key: KeyId::PLAINTEXT, session, sequence: 1 };
-        let page = [&header.to_bytes()[..], &[0xFF; 1_000]].concat();
-        for (from, reason) in [(addr(9), DropReason::Unproven), (addr(2), DropReason::Unproven)] {
-            let before = net.node(1).stats().dropped.get(&reason).copied();
-            net.deliver(1, from, &page);
-            let dropped = &net.node(1).stats().dropped;
-            assert!(dropped.get(&reason).copied() > before, "{dropped:?}");
-            assert_eq!(dropped.get(&DropReason::Body), None);
-        }
-    });
+    let mut net = Net::cluster(2);
+    let (kind, session) = (Kind::Page, SessionId::from_bits(7));
+    let header = Header { kind, key: KeyId::PLAINTEXT, session, sequence: 1 };
+    let page = [&header.to_bytes()[..], &[0xFF; 1_000]].concat();
+    for (from, reason) in [(addr(9), DropReason::Unproven), (addr(2), DropReason::Unproven)] {
+        let before = net.node(1).stats().dropped.get(&reason).copied();
+        net.deliver(1, from, &page);
+        let dropped = &net.node(1).stats().dropped;
+        assert!(dropped.get(&reason).copied() > before, "{dropped:?}");
+        assert_eq!(dropped.get(&DropReason::Body), None);
+    }
 }
 
 /// Method: a flood leaves datagrams unread, and node 1 hears nothing more from member 2. Its signs
 /// of life may be among them, so node 1 must not judge it until all are read.
 #[test]
 fn no_member_is_judged_while_datagrams_are_unread() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        net.power_off(2);
-        net.read_until = Some(net.now);
-        net.run(20 * SECOND);
-        assert_eq!(alarms(&net, 1), Vec::<&Event>::new());
-        net.read_until = None;
-        net.run(10 * SECOND);
-        assert_eq!(net.holds(1, 2), Some(Liveness::Down));
-    });
+    let mut net = Net::cluster(2);
+    net.power_off(2);
+    net.read_until = Some(net.now);
+    net.run(20 * SECOND);
+    assert_eq!(alarms(&net, 1), Vec::<&Event>::new());
+    net.read_until = None;
+    net.run(10 * SECOND);
+    assert_eq!(net.holds(1, 2), Some(Liveness::Down));
 }
 
 /// Method: forge a leave message of member 2. First it comes from the address of member 3, then it
 /// names an incarnation that member 2 never had. Node 1 must believe neither.
 #[test]
 fn no_member_can_leave_for_another() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(3, nodes);
-        let ends = Message::Leave(Leave {
-            incarnation: Incarnation::of_start(99),
-            back_within: None,
-            farewell: FORGED,
-        });
-        let forged = from_member(&net, 2, ends);
-        net.deliver(1, addr(3), &forged); // the session of 2, but the address of 3
-        net.deliver(1, addr(2), &forged); // an incarnation that 2 never had
-        assert_eq!(net.holds(1, 2), Some(Liveness::Up));
-        assert_eq!(net.holds(1, 3), Some(Liveness::Up));
-        assert!(net.node(1).stats().dropped.contains_key(&DropReason::Stale));
+    let mut net = Net::cluster(3);
+    let ends = Message::Leave(Leave {
+        incarnation: Incarnation::of_start(99),
+        back_within: None,
+        farewell: FORGED,
     });
+    let forged = from_member(&net, 2, ends);
+    net.deliver(1, addr(3), &forged); // the session of 2, but the address of 3
+    net.deliver(1, addr(2), &forged); // an incarnation that 2 never had
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
+    assert_eq!(net.holds(1, 3), Some(Liveness::Up));
+    assert!(net.node(1).stats().dropped.contains_key(&DropReason::Stale));
 }
 
 /// Method: forge messages of member 2 from its own address. The sessions are right, because every
 /// member knows them, and each message names the incarnation that 2 is in. Nothing may change.
 #[test]
 fn a_session_and_a_false_address_are_not_enough() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(4, nodes);
-        let state = |net: &Net| {
-            let node = net.node(1);
-            let members = node.members().map(|member| (member.state, member.addr, member.since));
-            (node.incarnation(), members.collect::<Vec<_>>(), net.process(1).events.len())
-        };
-        let before = state(&net);
-        let known = Some(Incarnation::of_start(60_000));
-        let refused = Refused { proof: Proof([0; 16]), reason: Refusal::OldIncarnation, known };
-        let found = Rumor::Found {
-            id: id(3),
+    let mut net = Net::cluster(4);
+    let state = |net: &Net| {
+        let node = net.node(1);
+        let members = node.members().map(|member| (member.state, member.addr, member.since));
+        (node.incarnation(), members.collect::<Vec<_>>(), net.process(1).events.len())
+    };
+    let before = state(&net);
+    let known = Some(Incarnation::of_start(60_000));
+    let refused = Refused { proof: Proof([0; 16]), reason: Refusal::OldIncarnation, known };
+    let found =
+        Rumor::Found { id: id(3), incarnation: FIRST, finding: Finding::Left { farewell: FORGED } };
+    for message in [
+        Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
+        Message::Leave(Leave {
             incarnation: FIRST,
-            finding: Finding::Left { farewell: FORGED },
-        };
-        for message in [
-            Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
-            Message::Leave(Leave {
-                incarnation: FIRST,
-                back_within: Some(Span::of(SECOND)),
-                farewell: FORGED,
-            }),
-            Message::Gossip(Gossip { incarnation: FIRST, rumors: List::first_of([found]) }),
-            Message::Heartbeat(heartbeat(Incarnation::of_start(2), 1 << 40)),
-            Message::Refused(refused),
-        ] {
-            let (session, sequence) = (session_of(&net, 2), 1 << 40);
-            let forged = Datagram { session, sequence, pass: Pass::default(), message };
-            net.deliver(1, addr(2), &forged.encode().expect("fits"));
-            net.run(SECOND / 100);
-            assert_eq!(state(&net), before, "{:?}", forged.message);
-        }
-    });
+            back_within: Some(Span::of(SECOND)),
+            farewell: FORGED,
+        }),
+        Message::Gossip(Gossip { incarnation: FIRST, rumors: List::first_of([found]) }),
+        Message::Heartbeat(heartbeat(Incarnation::of_start(2), 1 << 40)),
+        Message::Refused(refused),
+    ] {
+        let (session, sequence) = (session_of(&net, 2), 1 << 40);
+        let forged = Datagram { session, sequence, pass: Pass::default(), message };
+        net.deliver(1, addr(2), &forged.encode().expect("fits"));
+        net.run(SECOND / 100);
+        assert_eq!(state(&net), before, "{:?}", forged.message);
+    }
 }
 
 /// Method: a joining node cannot reach its seed at first. Meanwhile somebody sends it datagrams
 /// with its own session and the address of that seed. It must still join as soon as it can.
 #[test]
 fn an_unauthenticated_peer_cannot_keep_a_node_from_its_seed() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        net.partition(&[3], &[1, 2], true);
-        net.start(3, config(3, 1), &[addr(1)]);
-        for second in 0..20 {
-            if second == 10 {
-                net.partition(&[3], &[1, 2], false);
-            }
-            let hello = Hello { cluster: "phi".parse().expect("a name"), padding: [0; 16] };
-            let (session, pass) = (session_of(&net, 3), Pass::default());
-            let own = Datagram { session, sequence: 1 << 40, pass, message: Message::Hello(hello) };
-            net.deliver(3, addr(1), &own.encode().expect("fits"));
-            net.run(SECOND);
+    let mut net = Net::cluster(2);
+    net.partition(&[3], &[1, 2], true);
+    net.start(3, config(3, 1), &[addr(1)]);
+    for second in 0..20 {
+        if second == 10 {
+            net.partition(&[3], &[1, 2], false);
         }
-        assert_all_up(&net, &[1, 2, 3]);
-    });
+        let hello = Hello { cluster: "phi".parse().expect("a name"), padding: [0; 16] };
+        let (session, pass) = (session_of(&net, 3), Pass::default());
+        let own = Datagram { session, sequence: 1 << 40, pass, message: Message::Hello(hello) };
+        net.deliver(3, addr(1), &own.encode().expect("fits"));
+        net.run(SECOND);
+    }
+    assert_all_up(&net, &[1, 2, 3]);
 }
 
 /// Method: send a thousand forged challenges in the name of a seed that does not answer, and of a
 /// member. The seed gets one answer for each hello, and the member gets ten in a second.
 #[test]
 fn forged_challenges_draw_few_answers() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        let seed = addr(9);
-        net.start(3, config(3, 1), &[addr(1), seed]);
-        net.run(10 * SECOND);
-        net.transmissions.clear();
-        for _ in 0..1_000 {
-            for from in [seed, addr(1)] {
-                let challenge = Message::Challenge(Challenge { proof: Proof([7; 16]) });
-                let (session, pass) = (SessionId::from_bits(7), Pass::default());
-                let forged = Datagram { session, sequence: 1, pass, message: challenge };
-                net.deliver(3, from, &forged.encode().expect("fits"));
-            }
-            net.run(SECOND / 1_000);
+    let mut net = Net::cluster(2);
+    let seed = addr(9);
+    net.start(3, config(3, 1), &[addr(1), seed]);
+    net.run(10 * SECOND);
+    net.transmissions.clear();
+    for _ in 0..1_000 {
+        for from in [seed, addr(1)] {
+            let challenge = Message::Challenge(Challenge { proof: Proof([7; 16]) });
+            let (session, pass) = (SessionId::from_bits(7), Pass::default());
+            let forged = Datagram { session, sequence: 1, pass, message: challenge };
+            net.deliver(3, from, &forged.encode().expect("fits"));
         }
-        let sent = |to: SocketAddr, kind: Kind| {
-            let sent =
-                net.transmissions.iter().filter(|(from, at, _)| (*from, *at) == (addr(3), to));
-            sent.filter(|(_, _, bytes)| {
-                Header::parse(bytes).is_ok_and(|header| header.kind == kind)
-            })
+        net.run(SECOND / 1_000);
+    }
+    let sent = |to: SocketAddr, kind: Kind| {
+        let sent = net.transmissions.iter().filter(|(from, at, _)| (*from, *at) == (addr(3), to));
+        sent.filter(|(_, _, bytes)| Header::parse(bytes).is_ok_and(|header| header.kind == kind))
             .count()
-        };
-        assert!(sent(seed, Kind::Join) <= 1 + sent(seed, Kind::Hello));
-        assert!(sent(addr(1), Kind::Join) <= 11, "{}", sent(addr(1), Kind::Join));
-    });
+    };
+    assert!(sent(seed, Kind::Join) <= 1 + sent(seed, Kind::Hello));
+    assert!(sent(addr(1), Kind::Join) <= 11, "{}", sent(addr(1), Kind::Join));
 }
 
 /// Method: tell each observer of a healthy member twice that its host refuses datagrams, as two
@@ -286,86 +256,79 @@ fn forged_challenges_draw_few_answers() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_forged_refusals_bring_no_member_down() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(8, nodes);
-        for round in 0..200 {
-            for observer in (1..=8).filter(|index| *index != 3) {
-                let sent = net.transmissions.iter().rev();
-                let mut to_3 =
-                    sent.filter(|(from, to, _)| (*from, *to) == (addr(observer), addr(3)));
-                let quoted = to_3.next().expect("it has sent something").2.clone();
-                net.refuse(observer, addr(3), &quoted);
-                net.refuse(observer, addr(3), &quoted);
-            }
-            net.run(SECOND / 10);
-            let accused = (1..=8).flat_map(|observer| alarms(&net, observer)).next();
-            assert_eq!(accused, None, "round {round}");
-        }
-        net.kill(3);
-        net.run(SECOND / 2);
+    let mut net = Net::cluster(8);
+    for round in 0..200 {
         for observer in (1..=8).filter(|index| *index != 3) {
-            assert_eq!(net.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
+            let sent = net.transmissions.iter().rev();
+            let mut to_3 = sent.filter(|(from, to, _)| (*from, *to) == (addr(observer), addr(3)));
+            let quoted = to_3.next().expect("it has sent something").2.clone();
+            net.refuse(observer, addr(3), &quoted);
+            net.refuse(observer, addr(3), &quoted);
         }
-    });
+        net.run(SECOND / 10);
+        let accused = (1..=8).flat_map(|observer| alarms(&net, observer)).next();
+        assert_eq!(accused, None, "round {round}");
+    }
+    net.kill(3);
+    net.run(SECOND / 2);
+    for observer in (1..=8).filter(|index| *index != 3) {
+        assert_eq!(net.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
+    }
 }
 
 /// Method: one member claims in every possible way that member 3 is gone. Node 1 hears member 3, so
 /// it must ask member 3 first, and keep it.
 #[test]
 fn a_liar_cannot_remove_a_member_that_is_heard() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(5, nodes);
-        for round in 0..50 {
-            let accusation = accusation(3, 1 << 32 | round);
-            let found = [Finding::Down, Finding::Left { farewell: FORGED }]
-                .map(|finding| Rumor::Found { id: id(3), incarnation: FIRST, finding });
-            let notice = Rumor::Notice { id: id(3), incarnation: FIRST };
-            send_rumors_to_1(&mut net, 2, [accusation, notice].into_iter().chain(found).collect());
-            net.run(Duration::from_millis(300));
-            assert_ne!(net.holds(1, 3), Some(Liveness::Down), "round {round}");
-            assert_ne!(net.holds(1, 3), Some(Liveness::Left), "round {round}");
-        }
-        net.run(10 * SECOND);
-        assert_all_up(&net, &[1, 2, 3, 4, 5]);
-        assert!(alarms(&net, 1).iter().all(|event| event.liveness == Liveness::Suspect));
-    });
+    let mut net = Net::cluster(5);
+    for round in 0..50 {
+        let accusation = accusation(3, 1 << 32 | round);
+        let found = [Finding::Down, Finding::Left { farewell: FORGED }]
+            .map(|finding| Rumor::Found { id: id(3), incarnation: FIRST, finding });
+        let notice = Rumor::Notice { id: id(3), incarnation: FIRST };
+        send_rumors_to_1(&mut net, 2, [accusation, notice].into_iter().chain(found).collect());
+        net.run(Duration::from_millis(300));
+        assert_ne!(net.holds(1, 3), Some(Liveness::Down), "round {round}");
+        assert_ne!(net.holds(1, 3), Some(Liveness::Left), "round {round}");
+    }
+    net.run(10 * SECOND);
+    assert_all_up(&net, &[1, 2, 3, 4, 5]);
+    assert!(alarms(&net, 1).iter().all(|event| event.liveness == Liveness::Suspect));
 }
 
 /// Method: accuse a node in past, current and future incarnations, up to the largest numbers. The
 /// node must always move above the incarnations that others may believe, one step at a time.
 #[test]
 fn a_node_steps_over_every_incarnation_that_others_may_believe() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        let accuse = |net: &mut Net, start, refutation| {
-            let incarnation = Incarnation { start, refutation };
-            let (subject, grounds) = (id(1), Grounds::Silent);
-            let accusation = Accusation { subject, incarnation, round: 1 << 32 | 1, grounds };
-            send_rumors_to_1(net, 2, vec![Rumor::Accusation(accusation)]);
-            let own = net.node(1).incarnation();
-            (own.start, own.refutation)
-        };
-        let wait = |net: &mut Net| net.run(Duration::from_millis(100));
-        assert_eq!(accuse(&mut net, 1, 0), (1, 1));
-        assert_eq!(accuse(&mut net, 1, 0), (1, 1), "this is refuted already");
-        assert_eq!(accuse(&mut net, 1, 1), (1, 1), "this is too soon after the last refutation");
-        wait(&mut net);
-        assert_eq!(accuse(&mut net, 1, 1), (1, 2));
-        wait(&mut net);
-        assert_eq!(accuse(&mut net, 1, u32::MAX - 1), (1, u32::MAX));
-        wait(&mut net);
-        assert_eq!(accuse(&mut net, 1, u32::MAX), (2, 0), "the refutations are used up");
-        wait(&mut net);
-        assert_eq!(accuse(&mut net, 60_000, 7), (60_001, 0));
-        wait(&mut net);
-        for start in [1 << 17, u64::MAX] {
-            let after = accuse(&mut net, start, 0);
-            assert_eq!(after, (60_001, 0), "no member believes so large a step");
-        }
-        net.run(SECOND);
-        let held = net.node(2).members().next().expect("a member").state;
-        assert_eq!(held.incarnation, net.node(1).incarnation());
-    });
+    let mut net = Net::cluster(2);
+    let accuse = |net: &mut Net, start, refutation| {
+        let incarnation = Incarnation { start, refutation };
+        let (subject, grounds) = (id(1), Grounds::Silent);
+        let accusation = Accusation { subject, incarnation, round: 1 << 32 | 1, grounds };
+        send_rumors_to_1(net, 2, vec![Rumor::Accusation(accusation)]);
+        let own = net.node(1).incarnation();
+        (own.start, own.refutation)
+    };
+    let wait = |net: &mut Net| net.run(Duration::from_millis(100));
+    assert_eq!(accuse(&mut net, 1, 0), (1, 1));
+    assert_eq!(accuse(&mut net, 1, 0), (1, 1), "this is refuted already");
+    assert_eq!(accuse(&mut net, 1, 1), (1, 1), "this is too soon after the last refutation");
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 1, 1), (1, 2));
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 1, u32::MAX - 1), (1, u32::MAX));
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 1, u32::MAX), (2, 0), "the refutations are used up");
+    wait(&mut net);
+    assert_eq!(accuse(&mut net, 60_000, 7), (60_001, 0));
+    wait(&mut net);
+    for start in [1 << 17, u64::MAX] {
+        let after = accuse(&mut net, start, 0);
+        assert_eq!(after, (60_001, 0), "no member believes so large a step");
+    }
+    net.run(SECOND);
+    let held = net.node(2).members().next().expect("a member").state;
+    assert_eq!(held.incarnation, net.node(1).incarnation());
 }
 
 /// Returns the members that do not watch node 1. The cluster must be large enough to have some.
@@ -390,53 +353,47 @@ pub(crate) fn send_rumor(net: &mut Net, liar: u16, to: u16, rumor: Rumor) {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_one_lie_about_an_incarnation_does_not_last() {
-    both_ways(|nodes| {
-        let far = |refutation| Incarnation { start: 1, refutation };
-        let later = |start| Presence {
+    let far = |refutation| Incarnation { start: 1, refutation };
+    let later = |start| Presence {
+        id: id(1),
+        name: "n1".parse().expect("a name"),
+        incarnation: Incarnation::of_start(start),
+        placed: Incarnation::of_start(start),
+        ..fake_member(77)
+    };
+    let lies = [
+        Rumor::Notice { id: id(1), incarnation: far(70_000) },
+        Rumor::Notice { id: id(1), incarnation: far(u32::MAX) },
+        Rumor::Found { id: id(1), incarnation: far(5), finding: Finding::Alive },
+        Rumor::Found { id: id(1), incarnation: far(u32::MAX), finding: Finding::Alive },
+        Rumor::Found { id: id(1), incarnation: far(3), finding: Finding::Down },
+        Rumor::Found {
             id: id(1),
-            name: "n1".parse().expect("a name"),
-            incarnation: Incarnation::of_start(start),
-            placed: Incarnation::of_start(start),
-            ..fake_member(77)
-        };
-        let lies = [
-            Rumor::Notice { id: id(1), incarnation: far(70_000) },
-            Rumor::Notice { id: id(1), incarnation: far(u32::MAX) },
-            Rumor::Found { id: id(1), incarnation: far(5), finding: Finding::Alive },
-            Rumor::Found { id: id(1), incarnation: far(u32::MAX), finding: Finding::Alive },
-            Rumor::Found { id: id(1), incarnation: far(3), finding: Finding::Down },
-            Rumor::Found {
-                id: id(1),
-                incarnation: far(3),
-                finding: Finding::Left { farewell: FORGED },
-            },
-            Rumor::Presence(Box::new(later(2))),
-            Rumor::Presence(Box::new(later(60_000))),
-            Rumor::Presence(Box::new(later(u64::MAX - 1))),
-        ];
-        for (number, lie) in lies.into_iter().enumerate() {
-            let mut net = Net::cluster_of(10, nodes);
-            let non_observers = non_observers_of_1(&net, 10);
-            send_rumor(&mut net, non_observers[0], non_observers[1], lie);
-            net.run(10 * SECOND);
-            assert_all_up(&net, &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-            let own = net.node(1).incarnation();
-            for observer in 2..=10 {
-                let member = net.node(observer).members().find(|member| member.id == id(1));
-                let held = member.expect("known").state.incarnation;
-                assert_eq!(held, own, "lie {number}: 1 as seen by {observer}");
-            }
-            net.power_off(1);
-            net.run(10 * SECOND);
-            for observer in 2..=10 {
-                assert_eq!(
-                    net.holds(observer, 1),
-                    Some(Liveness::Down),
-                    "lie {number}: {observer}"
-                );
-            }
+            incarnation: far(3),
+            finding: Finding::Left { farewell: FORGED },
+        },
+        Rumor::Presence(Box::new(later(2))),
+        Rumor::Presence(Box::new(later(60_000))),
+        Rumor::Presence(Box::new(later(u64::MAX - 1))),
+    ];
+    for (number, lie) in lies.into_iter().enumerate() {
+        let mut net = Net::cluster(10);
+        let non_observers = non_observers_of_1(&net, 10);
+        send_rumor(&mut net, non_observers[0], non_observers[1], lie);
+        net.run(10 * SECOND);
+        assert_all_up(&net, &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+        let own = net.node(1).incarnation();
+        for observer in 2..=10 {
+            let member = net.node(observer).members().find(|member| member.id == id(1));
+            let held = member.expect("known").state.incarnation;
+            assert_eq!(held, own, "lie {number}: 1 as seen by {observer}");
         }
-    });
+        net.power_off(1);
+        net.run(10 * SECOND);
+        for observer in 2..=10 {
+            assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "lie {number}: {observer}");
+        }
+    }
 }
 
 /// Method: a member withdraws accusations against node 1 that it never made, in ever higher rounds.
@@ -444,55 +401,46 @@ fn long_one_lie_about_an_incarnation_does_not_last() {
 /// detect it.
 #[test]
 fn false_retractions_do_not_hide_a_death() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(10, nodes);
-        let non_observers = non_observers_of_1(&net, 10);
-        let liar = non_observers[0];
-        for to in (2..=10).filter(|to| *to != liar) {
-            for round in [9, 1 << 32 | 9, u64::MAX] {
-                send_rumor(&mut net, liar, to, Rumor::Retraction { subject: id(1), round });
-            }
-            let (id, finding) = (id(1), Finding::Away { left: Span::MAX, farewell: FORGED });
-            send_rumor(&mut net, liar, to, Rumor::Found { id, incarnation: FIRST, finding });
+    let mut net = Net::cluster(10);
+    let non_observers = non_observers_of_1(&net, 10);
+    let liar = non_observers[0];
+    for to in (2..=10).filter(|to| *to != liar) {
+        for round in [9, 1 << 32 | 9, u64::MAX] {
+            send_rumor(&mut net, liar, to, Rumor::Retraction { subject: id(1), round });
         }
-        net.run(SECOND);
-        net.power_off(1);
-        net.run(15 * SECOND);
-        for observer in 2..=10 {
-            assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
-        }
-    });
+        let (id, finding) = (id(1), Finding::Away { left: Span::MAX, farewell: FORGED });
+        send_rumor(&mut net, liar, to, Rumor::Found { id, incarnation: FIRST, finding });
+    }
+    net.run(SECOND);
+    net.power_off(1);
+    net.run(15 * SECOND);
+    for observer in 2..=10 {
+        assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
+    }
 }
 
 /// Method: node 1 dies. Meanwhile one member tells all others, again and again, that node 1 has
 /// left or is away. They must still report it down, and keep it down.
 #[test]
 fn no_member_can_announce_a_leave_for_a_dead_one() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(10, nodes);
-        let liar = non_observers_of_1(&net, 10)[0];
-        net.power_off(1);
-        for round in 0..100 {
-            let left = Finding::Left { farewell: FORGED };
-            let away = Finding::Away { left: Span::MAX, farewell: FORGED };
-            let finding = if round % 2 == 0 { left } else { away };
-            for to in (2..=10).filter(|to| *to != liar) {
-                send_rumor(
-                    &mut net,
-                    liar,
-                    to,
-                    Rumor::Found { id: id(1), incarnation: FIRST, finding },
-                );
-            }
-            net.run(SECOND / 10);
+    let mut net = Net::cluster(10);
+    let liar = non_observers_of_1(&net, 10)[0];
+    net.power_off(1);
+    for round in 0..100 {
+        let left = Finding::Left { farewell: FORGED };
+        let away = Finding::Away { left: Span::MAX, farewell: FORGED };
+        let finding = if round % 2 == 0 { left } else { away };
+        for to in (2..=10).filter(|to| *to != liar) {
+            send_rumor(&mut net, liar, to, Rumor::Found { id: id(1), incarnation: FIRST, finding });
         }
-        for observer in 2..=10 {
-            assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
-            let events = net.process(observer).events.iter().filter(|event| event.id == id(1));
-            let gone = events.filter(|event| !event.liveness.is_present()).count();
-            assert_eq!(gone, 1, "as reported by {observer}");
-        }
-    });
+        net.run(SECOND / 10);
+    }
+    for observer in 2..=10 {
+        assert_eq!(net.holds(observer, 1), Some(Liveness::Down), "1 as seen by {observer}");
+        let events = net.process(observer).events.iter().filter(|event| event.id == id(1));
+        let gone = events.filter(|event| !event.liveness.is_present()).count();
+        assert_eq!(gone, 1, "as reported by {observer}");
+    }
 }
 
 /// Method: cut a member off from all others but node 1 and a liar. The liar tells it that node 1 is
@@ -502,15 +450,13 @@ fn no_member_can_announce_a_leave_for_a_dead_one() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_member_asks_before_it_believes_a_notice() {
-    both_ways(|nodes| {
-        for stall in [Duration::ZERO, Duration::from_millis(1_600)] {
-            assert_asks_before_believing(stall, nodes);
-        }
-    });
+    for stall in [Duration::ZERO, Duration::from_millis(1_600)] {
+        assert_asks_before_believing(stall);
+    }
 }
 
-fn assert_asks_before_believing(stall: Duration, nodes: Nodes) {
-    let mut net = Net::cluster_of(40, nodes);
+fn assert_asks_before_believing(stall: Duration) {
+    let mut net = Net::cluster(40);
     let non_observers = non_observers_of_1(&net, 40);
     let told = *non_observers.first().expect("a member");
     let watched = net.node(told).observers(id(told));
@@ -534,52 +480,48 @@ fn assert_asks_before_believing(stall: Duration, nodes: Nodes) {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_verdicts_from_the_far_side_of_a_partition_are_not_believed() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(40, nodes);
-        let far: Vec<u16> = (3..=40).collect();
-        let joiners: Vec<u16> = (41..=50).collect();
-        net.partition(&[1, 2], &far, true);
-        net.partition(&joiners, &far, true);
-        for index in &joiners {
-            net.start(*index, config(*index, 1), &[addr(1), addr(2)]);
-        }
-        net.run(3 * SECOND);
-        let watched_by_1 = net.node(1).observers(id(1));
-        let told = joiners.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
-        let told = told.expect("a newcomer that does not watch node 1");
-        let watched = net.node(told).observers(id(told));
-        let watches = |index: &&u16| watched.contains(&id(**index));
-        let sender = *far.iter().find(watches).expect("a neighbour on the far side");
-        assert_eq!(net.holds(told, 1), Some(Liveness::Up));
-        net.partition(&joiners, &far, false);
-        net.run(SECOND);
-        assert!(net.tokens.contains_key(&(addr(sender), addr(told))), "they have met");
-        let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
-        send_rumor(&mut net, sender, told, gone);
-        assert_eq!(net.holds(told, 1), Some(Liveness::Up));
-    });
+    let mut net = Net::cluster(40);
+    let far: Vec<u16> = (3..=40).collect();
+    let joiners: Vec<u16> = (41..=50).collect();
+    net.partition(&[1, 2], &far, true);
+    net.partition(&joiners, &far, true);
+    for index in &joiners {
+        net.start(*index, config(*index, 1), &[addr(1), addr(2)]);
+    }
+    net.run(3 * SECOND);
+    let watched_by_1 = net.node(1).observers(id(1));
+    let told = joiners.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
+    let told = told.expect("a newcomer that does not watch node 1");
+    let watched = net.node(told).observers(id(told));
+    let watches = |index: &&u16| watched.contains(&id(**index));
+    let sender = *far.iter().find(watches).expect("a neighbour on the far side");
+    assert_eq!(net.holds(told, 1), Some(Liveness::Up));
+    net.partition(&joiners, &far, false);
+    net.run(SECOND);
+    assert!(net.tokens.contains_key(&(addr(sender), addr(told))), "they have met");
+    let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
+    send_rumor(&mut net, sender, told, gone);
+    assert_eq!(net.holds(told, 1), Some(Liveness::Up));
 }
 
 /// Method: tell nodes 1 and 2 ten times per second that others believe they are down. They must
 /// still detect that member 3 is dead.
 #[test]
 fn false_notices_do_not_stop_a_node_from_accusing() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(4, nodes);
-        net.power_off(3);
-        let mut found_after = None;
-        for tenth in 0..150 {
-            for to in [1, 2] {
-                let incarnation = net.node(to).incarnation();
-                send_rumor(&mut net, 4, to, Rumor::Notice { id: id(to), incarnation });
-            }
-            net.run(100 * Duration::from_millis(1));
-            if net.holds(1, 3) == Some(Liveness::Down) {
-                found_after.get_or_insert(tenth);
-            }
+    let mut net = Net::cluster(4);
+    net.power_off(3);
+    let mut found_after = None;
+    for tenth in 0..150 {
+        for to in [1, 2] {
+            let incarnation = net.node(to).incarnation();
+            send_rumor(&mut net, 4, to, Rumor::Notice { id: id(to), incarnation });
         }
-        assert!(found_after.is_some_and(|tenth| tenth < 120), "{found_after:?}");
-    });
+        net.run(100 * Duration::from_millis(1));
+        if net.holds(1, 3) == Some(Liveness::Down) {
+            found_after.get_or_insert(tenth);
+        }
+    }
+    assert!(found_after.is_some_and(|tenth| tenth < 120), "{found_after:?}");
 }
 
 /// Method: one member sends 1,000 accusations per second for 10 s, each in a new round. Half of
@@ -588,116 +530,105 @@ fn false_notices_do_not_stop_a_node_from_accusing() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_flood_of_accusations_is_not_amplified() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(10, nodes);
-        net.run(SECOND);
-        let mut idle: BTreeMap<SocketAddr, usize> = BTreeMap::new();
-        net.transmissions.clear();
-        net.run(10 * SECOND);
-        for (from, _, _) in std::mem::take(&mut net.transmissions) {
-            *idle.entry(from).or_default() += 1;
-        }
-        for round in 0..10_000_u64 {
-            let (subject, refutation) = if round % 2 == 0 { (3, 0) } else { (1, round / 2) };
-            let refutation = u32::try_from(refutation).expect("small");
-            let (subject, round) = (id(subject), 1 << 32 | round);
-            let incarnation = Incarnation { start: 1, refutation };
-            let grounds = Grounds::Refused;
-            let accusation = Accusation { subject, incarnation, round, grounds };
-            send_rumors_to_1(&mut net, 2, vec![Rumor::Accusation(accusation)]);
-            net.run(Duration::from_millis(1));
-        }
-        let sent_by_1 = net.transmissions.iter().filter(|(from, _, _)| *from == addr(1));
-        let idle_1 = idle.get(&addr(1)).copied().unwrap_or(0);
-        // For 10 s, at most ten refutations per second to each of nine members, and as many
-        // vouches.
-        let answers = sent_by_1.clone().filter(|(_, to, _)| *to != addr(2)).count();
-        assert!(answers <= idle_1 + 10 * 10 * 9 * 2, "{answers} datagrams, and {idle_1} when idle");
-        assert!(
-            sent_by_1.count() <= answers + 10_000 + 500,
-            "at most one answer per accusation may go to the liar"
-        );
-        net.run(10 * SECOND);
-        assert_all_up(&net, &(1..=10).collect::<Vec<_>>());
-        for observer in 1..=10 {
-            let down = alarms(&net, observer);
-            assert!(
-                down.iter().all(|event| event.liveness != Liveness::Down),
-                "{observer}: {down:?}"
-            );
-        }
-    });
+    let mut net = Net::cluster(10);
+    net.run(SECOND);
+    let mut idle: BTreeMap<SocketAddr, usize> = BTreeMap::new();
+    net.transmissions.clear();
+    net.run(10 * SECOND);
+    for (from, _, _) in std::mem::take(&mut net.transmissions) {
+        *idle.entry(from).or_default() += 1;
+    }
+    for round in 0..10_000_u64 {
+        let (subject, refutation) = if round % 2 == 0 { (3, 0) } else { (1, round / 2) };
+        let refutation = u32::try_from(refutation).expect("small");
+        let (subject, round) = (id(subject), 1 << 32 | round);
+        let incarnation = Incarnation { start: 1, refutation };
+        let grounds = Grounds::Refused;
+        let accusation = Accusation { subject, incarnation, round, grounds };
+        send_rumors_to_1(&mut net, 2, vec![Rumor::Accusation(accusation)]);
+        net.run(Duration::from_millis(1));
+    }
+    let sent_by_1 = net.transmissions.iter().filter(|(from, _, _)| *from == addr(1));
+    let idle_1 = idle.get(&addr(1)).copied().unwrap_or(0);
+    // For 10 s, at most ten refutations per second to each of nine members, and as many
+    // vouches.
+    let answers = sent_by_1.clone().filter(|(_, to, _)| *to != addr(2)).count();
+    assert!(answers <= idle_1 + 10 * 10 * 9 * 2, "{answers} datagrams, and {idle_1} when idle");
+    assert!(
+        sent_by_1.count() <= answers + 10_000 + 500,
+        "at most one answer per accusation may go to the liar"
+    );
+    net.run(10 * SECOND);
+    assert_all_up(&net, &(1..=10).collect::<Vec<_>>());
+    for observer in 1..=10 {
+        let down = alarms(&net, observer);
+        assert!(down.iter().all(|event| event.liveness != Liveness::Down), "{observer}: {down:?}");
+    }
 }
 
 /// Method: within 1 s, a member sends 100 new accusations, and withdraws 100 accusations that it
 /// never made. No member may pass them on, and the number of answers must depend on the time only.
 #[test]
 fn accusations_and_retractions_are_not_passed_on() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(10, nodes);
-        net.transmissions.clear();
-        for round in 0..100_u64 {
-            let subject = NodeId::from_bits(round.into());
-            let retraction = Rumor::Retraction { subject, round: 1 << 32 | round };
-            send_rumors_to_1(&mut net, 2, vec![accusation(3, 1 << 32 | round), retraction]);
-            net.run(Duration::from_millis(10));
-        }
-        let mut idle = Net::cluster_of(10, nodes);
-        idle.transmissions.clear();
-        idle.run(SECOND);
-        // Nodes with records also probe links at random, whether or not anybody lies.
-        // Such a probe and its answer may be records, which count as pages.
-        let headers = idle.transmissions.iter().filter_map(|it| Header::parse_any(&it.2).ok());
-        let is_link_probe = |it: &Header| matches!(it.kind, Kind::Probe | Kind::Ack | Kind::Page);
-        let link_probes = headers.filter(is_link_probe).count();
-        let sent = net.transmissions.len() - link_probes;
-        // In this second, ten idle members send 50 heartbeats, one to each of five neighbours.
-        // Node 1 also vouches every 0.2 s, to the accuser and the voters.
-        assert!(sent <= 50 + 5 * 5 + 20, "{sent} datagrams after 100 lies");
-    });
+    let mut net = Net::cluster(10);
+    net.transmissions.clear();
+    for round in 0..100_u64 {
+        let subject = NodeId::from_bits(round.into());
+        let retraction = Rumor::Retraction { subject, round: 1 << 32 | round };
+        send_rumors_to_1(&mut net, 2, vec![accusation(3, 1 << 32 | round), retraction]);
+        net.run(Duration::from_millis(10));
+    }
+    let mut idle = Net::cluster(10);
+    idle.transmissions.clear();
+    idle.run(SECOND);
+    // Nodes also probe links at random, whether or not anybody lies.
+    // Such a probe and its answer may be records, which count as pages.
+    let headers = idle.transmissions.iter().filter_map(|it| Header::parse_any(&it.2).ok());
+    let is_link_probe = |it: &Header| matches!(it.kind, Kind::Probe | Kind::Ack | Kind::Page);
+    let link_probes = headers.filter(is_link_probe).count();
+    let sent = net.transmissions.len() - link_probes;
+    // In this second, ten idle members send 50 heartbeats, one to each of five neighbours.
+    // Node 1 also vouches every 0.2 s, to the accuser and the voters.
+    assert!(sent <= 50 + 5 * 5 + 20, "{sent} datagrams after 100 lies");
 }
 
 /// Method: claim once that a member is away and will be back in 0 s. Each member may pass this on
 /// only once.
 #[test]
 fn an_absence_of_zero_seconds_is_not_repeated_forever() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(4, nodes);
-        net.transmissions.clear();
-        send_rumors_to_1(
-            &mut net,
-            2,
-            vec![Rumor::Found {
-                id: id(3),
-                incarnation: FIRST,
-                finding: Finding::Away { left: Span::default(), farewell: FORGED },
-            }],
-        );
-        net.run(100 * Duration::from_millis(1));
-        assert!(net.transmissions.len() < 30, "{}", net.transmissions.len());
-    });
+    let mut net = Net::cluster(4);
+    net.transmissions.clear();
+    send_rumors_to_1(
+        &mut net,
+        2,
+        vec![Rumor::Found {
+            id: id(3),
+            incarnation: FIRST,
+            finding: Finding::Away { left: Span::default(), farewell: FORGED },
+        }],
+    );
+    net.run(100 * Duration::from_millis(1));
+    assert!(net.transmissions.len() < 30, "{}", net.transmissions.len());
 }
 
 /// Method: accuse node 1 a thousand times at the same moment, each time in another incarnation. It
 /// must refute only once, to each neighbour. Only the accuser may get more answers.
 #[test]
 fn refutations_are_rate_limited() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(10, nodes);
-        net.transmissions.clear();
-        for refutation in 0..1_000 {
-            let incarnation = Incarnation { start: 1, refutation };
-            let (subject, round) = (id(1), 1 << 32 | u64::from(refutation));
-            let grounds = Grounds::Deaf;
-            let accusation = Accusation { subject, incarnation, round, grounds };
-            send_rumors_to_1(&mut net, 2, vec![Rumor::Accusation(accusation)]);
-        }
-        net.run(SECOND / 1_000);
-        assert_eq!(net.node(1).incarnation(), Incarnation { start: 1, refutation: 1 });
-        let own = net.transmissions.iter().filter(|(from, ..)| *from == addr(1));
-        let others = own.filter(|(_, to, _)| *to != addr(2)).count();
-        assert!((1..=8).contains(&others), "{others}");
-    });
+    let mut net = Net::cluster(10);
+    net.transmissions.clear();
+    for refutation in 0..1_000 {
+        let incarnation = Incarnation { start: 1, refutation };
+        let (subject, round) = (id(1), 1 << 32 | u64::from(refutation));
+        let grounds = Grounds::Deaf;
+        let accusation = Accusation { subject, incarnation, round, grounds };
+        send_rumors_to_1(&mut net, 2, vec![Rumor::Accusation(accusation)]);
+    }
+    net.run(SECOND / 1_000);
+    assert_eq!(net.node(1).incarnation(), Incarnation { start: 1, refutation: 1 });
+    let own = net.transmissions.iter().filter(|(from, ..)| *from == addr(1));
+    let others = own.filter(|(_, to, _)| *to != addr(2)).count();
+    assert!((1..=8).contains(&others), "{others}");
 }
 
 /// Method: a member asks node 1 for its table, and to probe others in its place, a thousand times
@@ -705,90 +636,82 @@ fn refutations_are_rate_limited() {
 /// vouch at most once for each subject, not for each question.
 #[test]
 fn a_flood_of_questions_gets_few_answers() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(10, nodes);
-        net.transmissions.clear();
-        for k in 0..1_000_u64 {
-            let subject = id(u16::try_from(3 + k % 8).expect("small"));
-            let relay = Message::Relay(Relay { incarnation: FIRST, subject });
-            let pull = Message::Pull(Pull { incarnation: FIRST, table: Digest::default() });
-            for message in [relay, pull] {
-                let bytes = from_member(&net, 2, message);
-                net.deliver(1, addr(2), &bytes);
-            }
+    let mut net = Net::cluster(10);
+    net.transmissions.clear();
+    for k in 0..1_000_u64 {
+        let subject = id(u16::try_from(3 + k % 8).expect("small"));
+        let relay = Message::Relay(Relay { incarnation: FIRST, subject });
+        let pull = Message::Pull(Pull { incarnation: FIRST, table: Digest::default() });
+        for message in [relay, pull] {
+            let bytes = from_member(&net, 2, message);
+            net.deliver(1, addr(2), &bytes);
         }
-        let pulls = net.transmissions.iter().filter(|(from, _, bytes)| {
-            let pull = |datagram: Datagram| matches!(datagram.message, Message::Pull(_));
-            *from == addr(1) && Datagram::decode(bytes).is_ok_and(pull)
-        });
-        assert!(pulls.count() <= 1, "at most one pull in 0.2 s");
-        net.run(SECOND);
-        let to_2 =
-            net.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(2)]);
-        let gossip = to_2.filter_map(|(_, _, bytes)| {
-            let message = Datagram::decode(bytes).map(|datagram| datagram.message);
-            if let Ok(Message::Gossip(gossip)) = message { Some(gossip.rumors) } else { None }
-        });
-        let rumors = gossip.flat_map(|rumors| rumors.as_slice().to_vec());
-        let vouches = rumors.filter(|rumor| matches!(rumor, Rumor::Vouch { .. })).count();
-        assert!(
-            (1..=8).contains(&vouches),
-            "one vouch for each subject, not for each question: {vouches}"
-        );
+    }
+    let pulls = net.transmissions.iter().filter(|(from, _, bytes)| {
+        let pull = |datagram: Datagram| matches!(datagram.message, Message::Pull(_));
+        *from == addr(1) && Datagram::decode(bytes).is_ok_and(pull)
     });
+    assert!(pulls.count() <= 1, "at most one pull in 0.2 s");
+    net.run(SECOND);
+    let to_2 = net.transmissions.iter().filter(|(from, to, _)| [*from, *to] == [addr(1), addr(2)]);
+    let gossip = to_2.filter_map(|(_, _, bytes)| {
+        let message = Datagram::decode(bytes).map(|datagram| datagram.message);
+        if let Ok(Message::Gossip(gossip)) = message { Some(gossip.rumors) } else { None }
+    });
+    let rumors = gossip.flat_map(|rumors| rumors.as_slice().to_vec());
+    let vouches = rumors.filter(|rumor| matches!(rumor, Rumor::Vouch { .. })).count();
+    assert!(
+        (1..=8).contains(&vouches),
+        "one vouch for each subject, not for each question: {vouches}"
+    );
 }
 
 /// Method: a process with another identity joins with the session of member 2. Node 1 must not
 /// accept it, and member 2 must stay up.
 #[test]
 fn a_session_cannot_be_stolen() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(3, nodes);
-        let stolen = session_of(&net, 2);
-        let thief = SocketAddr::from(([10, 0, 9, 9], 1));
-        let request = |net: &mut Net, message: Message| {
-            let pass = Pass::default();
-            let datagram = Datagram { session: stolen, sequence: 1 << 41, pass, message };
-            net.transmissions.clear();
-            net.deliver(1, thief, &datagram.encode().expect("fits"));
-            let answer = net.transmissions.iter().find(|(_, to, _)| *to == thief);
-            answer.map(|(_, _, bytes)| Datagram::decode(bytes).expect("legal").message)
-        };
-        let cluster: crate::ident::Name = "phi".parse().expect("a name");
-        let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
-        let Some(Message::Challenge(challenge)) = request(&mut net, hello) else {
-            panic!("a hello must be answered with a challenge")
-        };
-        let identity = config(9, 1).identity;
-        let (proof, pass) = (challenge.proof, Pass::default());
-        let join =
-            Join { proof, challenge: proof, pass, cluster, identity, runs_for: Span::default() };
-        request(&mut net, Message::Join(join));
-        assert_eq!(net.node(1).members().count(), 2);
-        net.run(10 * SECOND);
-        assert_eq!(net.holds(1, 2), Some(Liveness::Up));
-    });
+    let mut net = Net::cluster(3);
+    let stolen = session_of(&net, 2);
+    let thief = SocketAddr::from(([10, 0, 9, 9], 1));
+    let request = |net: &mut Net, message: Message| {
+        let pass = Pass::default();
+        let datagram = Datagram { session: stolen, sequence: 1 << 41, pass, message };
+        net.transmissions.clear();
+        net.deliver(1, thief, &datagram.encode().expect("fits"));
+        let answer = net.transmissions.iter().find(|(_, to, _)| *to == thief);
+        answer.map(|(_, _, bytes)| Datagram::decode(bytes).expect("legal").message)
+    };
+    let cluster: crate::ident::Name = "phi".parse().expect("a name");
+    let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
+    let Some(Message::Challenge(challenge)) = request(&mut net, hello) else {
+        panic!("a hello must be answered with a challenge")
+    };
+    let identity = config(9, 1).identity;
+    let (proof, pass) = (challenge.proof, Pass::default());
+    let join = Join { proof, challenge: proof, pass, cluster, identity, runs_for: Span::default() };
+    request(&mut net, Message::Join(join));
+    assert_eq!(net.node(1).members().count(), 2);
+    net.run(10 * SECOND);
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
 }
 
 /// Method: a member sends heartbeats with the smallest and largest possible numbers and times.
 #[test]
 fn extreme_heartbeats_are_harmless() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(2, nodes);
-        for number in [u64::MAX, 0, u64::MAX - 1] {
-            let message = Message::Heartbeat(heartbeat(FIRST, number));
-            let bytes = from_member(&net, 2, message);
-            net.deliver(1, addr(2), &bytes);
-        }
-        let member = net.node(1).members().next().expect("a member").clone();
-        let lost = member.watch.as_deref().map(|link| link.detector.lost());
-        assert!(lost >= Some(u32::MAX - 1), "{lost:?}");
-        assert!(member.phi(net.now).is_some_and(|phi| phi.value().is_finite()));
-        // Its real heartbeats count as late now. They are still signs of life, so it is never down.
-        net.run(30 * SECOND);
-        assert!(alarms(&net, 1).iter().all(|event| event.liveness == Liveness::Suspect));
-        assert_eq!(net.holds(1, 2), Some(Liveness::Up));
-    });
+    let mut net = Net::cluster(2);
+    for number in [u64::MAX, 0, u64::MAX - 1] {
+        let message = Message::Heartbeat(heartbeat(FIRST, number));
+        let bytes = from_member(&net, 2, message);
+        net.deliver(1, addr(2), &bytes);
+    }
+    let member = net.node(1).members().next().expect("a member").clone();
+    let lost = member.watch.as_deref().map(|link| link.detector.lost());
+    assert!(lost >= Some(u32::MAX - 1), "{lost:?}");
+    assert!(member.phi(net.now).is_some_and(|phi| phi.value().is_finite()));
+    // Its real heartbeats count as late now. They are still signs of life, so it is never down.
+    net.run(30 * SECOND);
+    assert!(alarms(&net, 1).iter().all(|event| event.liveness == Liveness::Suspect));
+    assert_eq!(net.holds(1, 2), Some(Liveness::Up));
 }
 
 /// Tells host 1 in the name of member `liar` of `count` members that do not exist.
@@ -804,35 +727,31 @@ fn invent_members(net: &mut Net, liar: u16, count: u32) {
 /// members, so that the owner of one host cannot outvote the others.
 #[test]
 fn one_address_has_few_members() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(3, nodes);
-        for number in 0..12_u16 {
-            let from = SocketAddr::new(ABSENT, 1_000 + number);
-            let (session, pass) = (SessionId::from_bits(number.into()), Pass::default());
-            let mut send = |message: Message| {
-                let datagram = Datagram { session, sequence: 1, pass, message };
-                net.deliver(1, from, &datagram.encode().expect("fits"));
-                let (_, _, answer) = net.transmissions.iter().rfind(|(_, to, _)| *to == from)?;
-                Some(Datagram::decode(answer).expect("legal").message)
-            };
-            let cluster: crate::ident::Name = "phi".parse().expect("a name");
-            let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
-            let Some(Message::Challenge(Challenge { proof })) = send(hello) else {
-                panic!("no proof")
-            };
-            let identity = config(100 + number, 1).identity;
-            let joiner = identity.id;
-            send(Message::Join(Join {
-                proof,
-                challenge: proof,
-                pass,
-                cluster,
-                identity,
-                runs_for: Span::default(),
-            }));
-            assert_eq!(net.node(1).member(joiner).is_some(), number < 8, "{number}");
-        }
-    });
+    let mut net = Net::cluster(3);
+    for number in 0..12_u16 {
+        let from = SocketAddr::new(ABSENT, 1_000 + number);
+        let (session, pass) = (SessionId::from_bits(number.into()), Pass::default());
+        let mut send = |message: Message| {
+            let datagram = Datagram { session, sequence: 1, pass, message };
+            net.deliver(1, from, &datagram.encode().expect("fits"));
+            let (_, _, answer) = net.transmissions.iter().rfind(|(_, to, _)| *to == from)?;
+            Some(Datagram::decode(answer).expect("legal").message)
+        };
+        let cluster: crate::ident::Name = "phi".parse().expect("a name");
+        let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
+        let Some(Message::Challenge(Challenge { proof })) = send(hello) else { panic!("no proof") };
+        let identity = config(100 + number, 1).identity;
+        let joiner = identity.id;
+        send(Message::Join(Join {
+            proof,
+            challenge: proof,
+            pass,
+            cluster,
+            identity,
+            runs_for: Span::default(),
+        }));
+        assert_eq!(net.node(1).member(joiner).is_some(), number < 8, "{number}");
+    }
 }
 
 /// Method: one member tells node 1 of hundreds of members that do not exist, again and again. No
@@ -841,34 +760,32 @@ fn one_address_has_few_members() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_invented_members_hide_no_death() {
-    both_ways(|nodes| {
-        for (real, invented) in [(8, 500), (8, 2_000), (32, 500), (32, 2_000)] {
-            let mut net = Net::cluster_of(real, nodes);
-            net.transmissions.clear();
-            for _ in 0..10 {
-                invent_members(&mut net, 2, invented);
-                net.run(SECOND);
-            }
-            net.start(real + 1, config(real + 1, 1), &[addr(1)]);
-            net.run(SECOND / 2);
-            assert_all_up(&net, &(1..=real + 1).collect::<Vec<_>>());
-            net.power_off(3);
-            net.run(5 * SECOND);
-            for observer in (1..=real + 1).filter(|index| *index != 3) {
-                assert_eq!(net.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
-                assert_eq!(net.node(observer).members().count(), usize::from(real));
-            }
-            if real == 8 {
-                net.run(60 * SECOND); // it must not go on slowly either
-            }
-            let mut silent: BTreeMap<(SocketAddr, SocketAddr), usize> = BTreeMap::new();
-            for (from, to, _) in net.transmissions.iter().filter(|(_, to, _)| to.ip() == ABSENT) {
-                *silent.entry((*from, *to)).or_default() += 1;
-            }
-            let most = silent.values().max().copied();
-            assert!((Some(1)..=Some(10)).contains(&most), "{most:?} datagrams to one address");
+    for (real, invented) in [(8, 500), (8, 2_000), (32, 500), (32, 2_000)] {
+        let mut net = Net::cluster(real);
+        net.transmissions.clear();
+        for _ in 0..10 {
+            invent_members(&mut net, 2, invented);
+            net.run(SECOND);
         }
-    });
+        net.start(real + 1, config(real + 1, 1), &[addr(1)]);
+        net.run(SECOND / 2);
+        assert_all_up(&net, &(1..=real + 1).collect::<Vec<_>>());
+        net.power_off(3);
+        net.run(5 * SECOND);
+        for observer in (1..=real + 1).filter(|index| *index != 3) {
+            assert_eq!(net.holds(observer, 3), Some(Liveness::Down), "3 as seen by {observer}");
+            assert_eq!(net.node(observer).members().count(), usize::from(real));
+        }
+        if real == 8 {
+            net.run(60 * SECOND); // it must not go on slowly either
+        }
+        let mut silent: BTreeMap<(SocketAddr, SocketAddr), usize> = BTreeMap::new();
+        for (from, to, _) in net.transmissions.iter().filter(|(_, to, _)| to.ip() == ABSENT) {
+            *silent.entry((*from, *to)).or_default() += 1;
+        }
+        let most = silent.values().max().copied();
+        assert!((Some(1)..=Some(10)).contains(&most), "{most:?} datagrams to one address");
+    }
 }
 
 /// Method: two members invent the same members at one address, again and again, so that they
@@ -876,29 +793,26 @@ fn long_invented_members_hide_no_death() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_two_liars_cannot_make_nodes_flood_an_address() {
-    both_ways(|nodes| {
-        let mut net = Net::cluster_of(8, nodes);
-        net.transmissions.clear();
-        let victim = SocketAddr::new(ABSENT, 53);
-        for round in 0..100 {
-            let invented = (0..8).map(|k| Presence { addr: victim, ..fake_member(round * 8 + k) });
-            let members = List::first_of(invented.collect::<Vec<_>>());
-            for (to, liar) in
-                (1..=8).flat_map(|to| [(to, 2), (to, 3)]).filter(|(to, liar)| to != liar)
-            {
-                let page = Message::Page(Page { incarnation: FIRST, members: members.clone() });
-                let bytes = datagram(&net, liar, to, page);
-                net.deliver(to, addr(liar), &bytes);
-            }
-            net.run(SECOND / 10);
+    let mut net = Net::cluster(8);
+    net.transmissions.clear();
+    let victim = SocketAddr::new(ABSENT, 53);
+    for round in 0..100 {
+        let invented = (0..8).map(|k| Presence { addr: victim, ..fake_member(round * 8 + k) });
+        let members = List::first_of(invented.collect::<Vec<_>>());
+        for (to, liar) in (1..=8).flat_map(|to| [(to, 2), (to, 3)]).filter(|(to, liar)| to != liar)
+        {
+            let page = Message::Page(Page { incarnation: FIRST, members: members.clone() });
+            let bytes = datagram(&net, liar, to, page);
+            net.deliver(to, addr(liar), &bytes);
         }
-        let mut sent: BTreeMap<SocketAddr, usize> = BTreeMap::new();
-        for (from, _, _) in net.transmissions.iter().filter(|(_, to, _)| *to == victim) {
-            *sent.entry(*from).or_default() += 1;
-        }
-        let most = sent.values().max().copied();
-        assert!((Some(1)..=Some(10)).contains(&most), "{most:?} datagrams in 10 s");
-    });
+        net.run(SECOND / 10);
+    }
+    let mut sent: BTreeMap<SocketAddr, usize> = BTreeMap::new();
+    for (from, _, _) in net.transmissions.iter().filter(|(_, to, _)| *to == victim) {
+        *sent.entry(*from).or_default() += 1;
+    }
+    let most = sent.values().max().copied();
+    assert!((Some(1)..=Some(10)).contains(&most), "{most:?} datagrams in 10 s");
 }
 
 fn any_rumor() -> impl Strategy<Value = Rumor> {
@@ -945,11 +859,10 @@ proptest! {
     #[test]
     #[ignore = "long: .ci/run"]
     fn long_random_bytes_from_a_member_are_harmless(
-        nodes in prop::sample::select(&BOTH[..]),
         bodies in prop::collection::vec(
             (1..15_u8, prop::collection::vec(any::<u8>(), 0..60), 0..2_000_u64), 1..60),
     ) {
-        let mut net = Net::cluster_of(3, nodes);
+        let mut net = Net::cluster(3);
         let leave = Leave { incarnation: FIRST, back_within: None, farewell: FORGED };
         let template = from_member(&net, 2, Message::Leave(leave));
         for (kind, body, wait_ms) in bodies {
@@ -971,11 +884,10 @@ proptest! {
     #[test]
     #[ignore = "long: .ci/run"]
     fn long_well_formed_lies_bring_no_other_member_down(
-        nodes in prop::sample::select(&BOTH[..]),
         lies in prop::collection::vec(
             (prop::collection::vec(any_rumor(), 1..8), 0..700_u64), 1..30),
     ) {
-        let mut net = Net::cluster_of(4, nodes);
+        let mut net = Net::cluster(4);
         for (rumors, wait_ms) in lies {
             send_rumors_to_1(&mut net, 2, rumors);
             net.run(Duration::from_millis(wait_ms));

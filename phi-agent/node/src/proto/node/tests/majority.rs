@@ -43,7 +43,7 @@ fn assert_holders_stay(net: &mut Net, expected: &[u16]) {
 #[ignore = "long: .ci/run"]
 fn long_hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf() {
     for (count, heard) in [(5, 3), (7, 4), (7, 5), (12, 7)] {
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         cut(&mut net, heard + 1..=count, &(1..=heard));
         net.run_ms(10_000);
         assert_holders_stay(&mut net, &(1..=heard).collect::<Vec<_>>());
@@ -58,7 +58,7 @@ fn long_hosts_whose_packets_are_dropped_lose_the_majority_and_know_who_is_deaf()
 /// Method: a member of the other side refutes a verdict, so its datagrams show it as up again.
 #[test]
 fn a_member_that_is_only_heard_again_brings_no_majority_back() {
-    let mut net = Net::agents(5, |_| true);
+    let mut net = Net::agents(5);
     cut(&mut net, 4..=5, &(1..=3));
     net.run_ms(20_000);
     let paused = net.nodes.remove(&1).unwrap();
@@ -74,11 +74,11 @@ fn a_member_that_is_only_heard_again_brings_no_majority_back() {
 
 #[test]
 fn a_node_that_boots_takes_no_majority_from_the_table_of_one_that_was_cut_off() {
-    let mut net = Net::agents(5, |_| true);
+    let mut net = Net::agents(5);
     net.nodes.remove(&5);
     partition(&mut net, 1..=3, 4..=5);
     net.run_ms(25_000);
-    net.start_agent(5, 2, true);
+    net.start_agent(5, 2);
     assert_holders_stay(&mut net, &[1, 2, 3]);
 }
 
@@ -89,12 +89,12 @@ fn a_node_that_boots_takes_no_majority_from_the_table_of_one_that_was_cut_off() 
 fn long_nodes_that_boot_into_a_new_partition_keep_counting_the_other_side() {
     for (count, side, is_source_lost) in [(5, 3, false), (7, 5, true), (7, 4, false), (9, 6, true)]
     {
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         let booting = (1..=side).filter(|number| *number != 2);
         net.nodes.retain(|number, _| *number == 2 || *number > side);
         net.run_ms(9_000);
         partition(&mut net, 1..=side, side + 1..=count);
-        booting.clone().for_each(|number| net.start_agent(number, 2, true));
+        booting.clone().for_each(|number| net.start_agent(number, 2));
         net.run_ms(1_500);
         net.nodes.retain(|number, _| !is_source_lost || *number != 2);
         for _ in 0..60 {
@@ -110,7 +110,7 @@ fn long_nodes_that_boot_into_a_new_partition_keep_counting_the_other_side() {
 #[test]
 fn a_node_that_resumes_counts_only_the_members_that_answer() {
     for (is_partitioned, expected) in [(true, &[1, 2, 3][..]), (false, &[1, 2, 3, 4, 5])] {
-        let mut net = Net::agents(5, |_| true);
+        let mut net = Net::agents(5);
         let mut frozen = net.nodes.remove(&5).unwrap();
         if is_partitioned {
             partition(&mut net, 1..=3, 4..=5);
@@ -127,9 +127,9 @@ fn a_node_that_resumes_counts_only_the_members_that_answer() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
-    let mut net = Net::agents(40, |_| true);
+    let mut net = Net::agents(40);
     let config = config(7, 2);
-    net.start_from_disk(config, &Ring::plaintext(), &[addr(2)], true);
+    net.start_from_disk(config, &Ring::plaintext(), &[addr(2)]);
     assert!(net.nodes[&7].majority().is_held());
 }
 
@@ -137,7 +137,7 @@ fn long_a_restart_in_a_healthy_cluster_gets_the_majority_with_its_handshakes() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_members_behind_broken_links_count_once_the_table_has_settled() {
-    let mut net = Net::agents(7, |_| true);
+    let mut net = Net::agents(7);
     partition(&mut net, 1..=2, 4..=7);
     net.run_ms(15_000);
     let frozen = net.nodes.remove(&1).unwrap();
@@ -198,7 +198,7 @@ fn a_welcome_is_no_answer_to_a_later_join() {
 #[ignore = "long: .ci/run"]
 fn long_a_refutation_that_only_one_node_has_heard_keeps_no_dead_member_up() {
     for reader in 2..=16 {
-        let mut net = Net::agents(16, |_| true);
+        let mut net = Net::agents(16);
         let rest: Vec<u16> = (2..=16).filter(|number| *number != reader).collect();
         net.partition(&[1, reader], &rest, true);
         net.run_ms(40_000);
@@ -217,7 +217,7 @@ fn long_the_majority_ends_with_the_lease_even_without_a_verdict() {
     for (count, dead, is_held) in
         [(5, 5..=5, true), (5, 3..=5, false), (12, 7..=12, false), (12, 8..=12, true)]
     {
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         net.nodes.retain(|number, _| !dead.contains(number));
         for number in 1..*dead.start() {
             let (_, _, transport) = net.parts(number);
@@ -237,7 +237,7 @@ fn long_the_majority_ends_with_the_lease_even_without_a_verdict() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_without_a_majority_all_members_count_that_a_node_reaches() {
-    let mut net = Net::agents(41, |_| true);
+    let mut net = Net::agents(41);
     net.nodes.retain(|number, _| *number <= 20);
     let mut assert_counts = |cut_off: bool, expected: [usize; 2]| {
         net.partition(&(1..=16).collect::<Vec<_>>(), &[17, 18, 19, 20], cut_off);
@@ -257,7 +257,7 @@ fn long_without_a_majority_all_members_count_that_a_node_reaches() {
 
 #[test]
 fn a_minority_that_resumes_counts_no_old_answer() {
-    let mut net = Net::agents(7, |_| true);
+    let mut net = Net::agents(7);
     net.nodes.retain(|number, _| *number <= 3);
     net.run_ms(20_000);
     assert_eq!(net.counted(1), (3, 7));
@@ -272,7 +272,7 @@ fn a_down_member_expires_only_with_a_proof_that_is_newer_than_its_verdict() {
     use crate::proto::membership::forget;
 
     for has_newer_proof in [true, false] {
-        let mut net = Net::agents(5, |_| true);
+        let mut net = Net::agents(5);
         net.run_ms(15_000);
         net.power_off(5);
         if !has_newer_proof {
@@ -301,7 +301,7 @@ fn long_a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
         let near: Vec<u16> = [1].into_iter().chain(3..2 + near).collect();
         let far: Vec<u16> =
             (0..far).map(|it| 2 + u16::try_from(near.len()).unwrap() + it).collect();
-        let mut net = Net::agents(*far.last().unwrap(), |_| true);
+        let mut net = Net::agents(*far.last().unwrap());
         net.partition(&near, &far, true);
         net.run_ms(rng.u64(10_000..15_000));
         let process = net.nodes.remove(&1).unwrap();
@@ -310,7 +310,7 @@ fn long_a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
         if round % 2 == 0 {
             net.nodes.insert(1, process);
         } else {
-            net.start_agent(1, 2, true);
+            net.start_agent(1, 2);
         }
         net.run_ms(5_000);
         for other in &far {
@@ -325,10 +325,10 @@ fn long_a_member_behind_one_hub_is_back_soon_after_a_stall_or_a_restart() {
 #[test]
 fn a_missing_member_behind_a_hub_is_back_unless_it_has_died() {
     for is_alive in [true, false] {
-        let mut net = Net::agents(5, |_| true);
+        let mut net = Net::agents(5);
         net.partition(&[1, 2], &[3, 4, 5], true);
-        net.start_agent(2, 2, true);
-        net.start_agent(1, 2, true);
+        net.start_agent(2, 2);
+        net.start_agent(1, 2);
         net.run_ms(15_000);
         assert_eq!(net.holds(1, 5), Some(Liveness::Away));
         net.nodes.retain(|number, _| is_alive || *number != 5);

@@ -24,11 +24,11 @@ fn start(net: &mut Net, number: u16, start: u64, settings: Settings) {
     let mut config = config(number, start);
     config.cluster = settings.cluster.parse().unwrap();
     let seeds = Vec::from_iter((number != settings.seed).then_some(addr(settings.seed)));
-    net.start_from_disk(config, &ring(&[settings.key]), &seeds, true);
+    net.start_from_disk(config, &ring(&[settings.key]), &seeds);
 }
 
 fn two_clusters(staging: u16, production: u16, settings: Settings) -> Net {
-    let mut net = Net::agents(0, |_| true);
+    let mut net = Net::agents(0);
     (1..=staging).for_each(|number| start(&mut net, number, 1, STAGING));
     (101..=100 + production).for_each(|number| start(&mut net, number, 1, settings));
     net.run_ms(15_000);

@@ -12,7 +12,7 @@ fn public(port: u16) -> SocketAddr {
 }
 
 fn network() -> Net {
-    let mut net = Net::agents(0, |_| true);
+    let mut net = Net::agents(0);
     net.tells_local_addr = true;
     net.detection = net.detection.with_roving_probes(true);
     net
@@ -25,12 +25,12 @@ fn long_hosts_whose_nats_choose_a_port_for_each_destination_list_each_other() {
         let mut net = network();
         let seeds: Vec<_> = (1..=servers).map(addr).collect();
         for server in 1..=servers {
-            net.start_from_disk(config(server, 1), &Ring::plaintext(), &seeds, true);
+            net.start_from_disk(config(server, 1), &Ring::plaintext(), &seeds);
         }
         net.cuts.extend([(20, 21), (21, 20)]);
         for host in [20, 21] {
             (1..=servers).for_each(|to| net.translate(to, public(100 * host + to), host));
-            net.start_from_disk(config(host, 1), &Ring::plaintext(), &seeds, true);
+            net.start_from_disk(config(host, 1), &Ring::plaintext(), &seeds);
         }
         net.run_ms(15_000);
         assert_eq!([net.holds(20, 21), net.holds(21, 20)], [Some(Liveness::Up); 2]);
@@ -55,13 +55,13 @@ fn long_hosts_whose_nats_choose_a_port_for_each_destination_list_each_other() {
 #[test]
 fn a_seed_at_which_others_reach_a_node_is_that_node() {
     let mut net = network();
-    net.start_from_disk(config(1, 1), &Ring::plaintext(), &[public(1), public(7)], true);
+    net.start_from_disk(config(1, 1), &Ring::plaintext(), &[public(1), public(7)]);
     net.run_ms(20_000);
     assert_eq!(net.process(1).seed(public(1)), Some(SeedState::Silent));
     net.translate(2, public(1), 1);
     // Only the mapped port leads there.
     net.mapped.insert((2, addr(1)), public(0));
-    net.start_from_disk(config(2, 1), &Ring::plaintext(), &[public(1)], true);
+    net.start_from_disk(config(2, 1), &Ring::plaintext(), &[public(1)]);
     net.run_ms(8_000);
     assert_eq!(net.nodes[&1].addr(), Some(public(1)));
     let seeds = [1, 7].map(|port| net.process(1).seed(public(port)).unwrap());
@@ -76,10 +76,10 @@ fn long_hosts_behind_one_router_meet_on_their_lan_and_outlast_the_seed() {
         [(4, &sealed, 0), (4, &Ring::plaintext(), 20_000), (9, &sealed, 700)]
     {
         let mut net = network();
-        net.start_from_disk(config(1, 1), keys, &[], true);
+        net.start_from_disk(config(1, 1), keys, &[]);
         for host in 2..=last {
             net.translate(1, public(host), host);
-            net.start_from_disk(config(host, 1), keys, &[addr(1)], true);
+            net.start_from_disk(config(host, 1), keys, &[addr(1)]);
             net.run_ms(pause_ms);
         }
         // Members that are no neighbours look for a path only after a random probe.

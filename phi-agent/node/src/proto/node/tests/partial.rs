@@ -17,7 +17,7 @@ fn is_lost(net: &Net, reader: u16, subject: u16) -> bool {
 /// Starts an agent whose seeds are the first hosts.
 fn start(net: &mut Net, number: u16, start: u64, hubs: u16) {
     let seeds: Vec<_> = (1..=hubs).filter(|hub| *hub != number).map(addr).collect();
-    net.start_from_disk(config(number, start), &Ring::plaintext(), &seeds, true);
+    net.start_from_disk(config(number, start), &Ring::plaintext(), &seeds);
 }
 
 fn add_service(net: &mut Net, host: u16) {
@@ -29,7 +29,7 @@ fn add_service(net: &mut Net, host: u16) {
 /// tie-breaker.
 fn assert_only_dead_hosts_are_lost(site: u16) {
     let last = 2 * site + 1;
-    let mut net = Net::agents(last, |_| true);
+    let mut net = Net::agents(last);
     let [near, far]: [Vec<u16>; 2] = [1..=site, site + 2..=last].map(Iterator::collect);
     for host in &near {
         add_service(&mut net, *host);
@@ -42,7 +42,7 @@ fn assert_only_dead_hosts_are_lost(site: u16) {
     for step in 0..600 {
         net.run_ms(50);
         if step == 400 {
-            net.start_agent(site + 1, 2, true); // its vouches must go on without a gap
+            net.start_agent(site + 1, 2); // its vouches must go on without a gap
         }
         let lost = near.iter().find(|host| is_lost(&net, last, **host));
         assert_eq!(lost, None, "sites of {site}, after {} ms", 50 * step);
@@ -114,7 +114,7 @@ fn long_the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
         let mut hosts: Vec<u16> = (1..=11).collect();
         rng.shuffle(&mut hosts);
         let (primary, near, tie_breaker, far) = (hosts[0], &hosts[..5], hosts[5], &hosts[6..]);
-        let mut net = Net::agents(11, |_| true);
+        let mut net = Net::agents(11);
         add_service(&mut net, primary);
         net.run_ms(5_000);
         net.partition(near, far, true);
@@ -135,7 +135,7 @@ fn long_the_other_site_loses_a_dead_host_whichever_host_is_the_tie_breaker() {
 #[ignore = "long: .ci/run"]
 fn long_only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
     for count in [14, 17] {
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         add_service(&mut net, 1);
         net.run_ms(5_000);
         net.nodes.remove(&1);
@@ -154,7 +154,7 @@ fn long_only_three_non_neighbours_check_a_dead_host_while_all_links_work() {
 fn long_a_host_in_a_small_cluster_is_lost_only_if_it_dies_with_its_agent() {
     for count in 9..=12 {
         for host_dies in [false, true] {
-            let mut net = Net::agents(count, |_| true);
+            let mut net = Net::agents(count);
             add_service(&mut net, 1);
             net.run_ms(5_000);
             net.nodes.remove(&1);
@@ -176,7 +176,7 @@ fn long_a_planned_stop_outranks_the_verdict_of_the_other_side_until_it_is_overdu
         let count = rng.u16(5..12);
         let side = rng.u16(2..count - 1);
         let [near, far]: [Vec<u16>; 2] = [1..=side, side + 1..=count].map(Iterator::collect);
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         net.partition(&near, &far, true);
         net.run_ms(rng.u64(15_000..20_000));
         assert_eq!(net.holds(count, 1), Some(Liveness::Down));
@@ -200,7 +200,7 @@ fn long_a_spoke_has_its_majority_back_within_3_s_unless_it_has_lost_the_hubs() {
     for (is_restart, has_hubs) in [(true, true), (false, true), (true, false), (false, false)] {
         for hubs in 1..=3 {
             let count = rng.u16(9..15);
-            let mut net = Net::agents(count, |_| true);
+            let mut net = Net::agents(count);
             let spokes: Vec<u16> = (hubs + 1..=count).collect();
             net.partition(&spokes, &spokes, true);
             net.run_ms(rng.u64(10_000..12_000));
@@ -225,7 +225,7 @@ fn long_a_spoke_has_its_majority_back_within_3_s_unless_it_has_lost_the_hubs() {
 fn long_a_recovery_reaches_all_members_across_a_bridge() {
     let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..4 {
-        let mut net = Net::agents(15, |_| true);
+        let mut net = Net::agents(15);
         net.report(1, ServiceReason::Killed);
         net.run_ms(1_000);
         let mut hosts: Vec<u16> = (1..=15).collect();
@@ -241,7 +241,7 @@ fn long_a_recovery_reaches_all_members_across_a_bridge() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_one_probe_of_a_hub_serves_all_observers_until_the_links_are_back() {
-    let mut net = Net::agents(16, |_| false);
+    let mut net = Net::agents(16);
     let spokes: Vec<u16> = (2..=16).collect();
     let sent_in_10_s = |net: &mut Net, kind| {
         net.run_ms(10_000);
@@ -265,7 +265,7 @@ fn long_one_probe_of_a_hub_serves_all_observers_until_the_links_are_back() {
 fn long_a_hub_passes_on_a_recovery_to_more_members_than_it_has_answers_in_a_second() {
     let others: Vec<u16> = (1..=50).collect();
     for (left, right) in [others.split_at(25), (&others[..], &others[..])] {
-        let mut net = Net::agents(51, |_| true);
+        let mut net = Net::agents(51);
         net.report(1, ServiceReason::Killed);
         net.run_ms(1_000);
         net.partition(left, right, true);
@@ -282,7 +282,7 @@ fn long_a_hub_passes_on_a_recovery_to_more_members_than_it_has_answers_in_a_seco
 fn long_a_failure_outlasts_a_refutation_unless_the_service_has_recovered_behind_a_bridge() {
     let mut rng = fastrand::Rng::with_seed(1);
     for recovers in [true, true, true, false].repeat(2) {
-        let mut net = Net::agents(15, |_| true);
+        let mut net = Net::agents(15);
         let mut hosts: Vec<u16> = (1..=15).collect();
         rng.shuffle(&mut hosts);
         let owner = hosts[0];
@@ -311,7 +311,7 @@ fn long_only_verified_addresses_are_tried_until_the_network_is_back() {
     let mut rng = fastrand::Rng::with_seed(1);
     for is_verified in [true, true, false] {
         let count = rng.u16(3..12);
-        let mut net = Net::agents(count, |_| true);
+        let mut net = Net::agents(count);
         let all: Vec<u16> = (1..=count).collect();
         net.partition(&all, &all, true);
         net.nodes.clear();
@@ -338,7 +338,7 @@ fn long_spokes_list_each_other_within_30_s_whenever_they_join() {
     let mut rng = fastrand::Rng::with_seed(1);
     for pause_ms in [1, 200, 3_000].repeat(2) {
         let (hubs, count) = (rng.u16(2..4), rng.u16(8..12));
-        let mut net = Net::agents(hubs, |_| true);
+        let mut net = Net::agents(hubs);
         let spokes: Vec<u16> = (hubs + 1..=count).collect();
         net.partition(&spokes, &spokes, true);
         for spoke in &spokes {
@@ -358,7 +358,7 @@ fn long_a_minority_finds_a_single_healed_link_within_10_s_and_the_majority_does_
     let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..3 {
         let (few, count) = (rng.u16(6..11), rng.u16(26..32));
-        let mut net = Net::agents(count, |_| false);
+        let mut net = Net::agents(count);
         let [minority, majority]: [Vec<u16>; 2] = [1..=few, few + 1..=count].map(Iterator::collect);
         net.partition(&minority, &majority, true);
         net.run_ms(rng.u64(25_000..30_000));
@@ -379,7 +379,7 @@ fn long_a_minority_finds_a_single_healed_link_within_10_s_and_the_majority_does_
 #[test]
 fn a_remembered_member_goes_missing_only_if_no_hub_reports_it_alive() {
     for is_alive in [true, false] {
-        let mut net = Net::agents(5, |_| true);
+        let mut net = Net::agents(5);
         // Host 5 reaches only the hubs 1 and 2. Host 4 reaches only the first of them.
         net.partition(&[5], &[3, 4], true);
         net.partition(&[4], &[2, 3], true);
@@ -397,7 +397,7 @@ fn a_remembered_member_goes_missing_only_if_no_hub_reports_it_alive() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_spoke_on_a_lossy_link_knows_that_its_hubs_hear_it_unless_they_do_not() {
-    let mut net = Net::agents(12, |_| false);
+    let mut net = Net::agents(12);
     let spokes: Vec<u16> = (3..=12).collect();
     net.partition(&spokes, &spokes, true);
     net.run_ms(10_000);
@@ -418,7 +418,7 @@ fn long_a_spoke_on_a_lossy_link_knows_that_its_hubs_hear_it_unless_they_do_not()
 fn long_a_member_that_restarts_at_a_new_address_is_listed_only_if_a_second_hub_knows_it() {
     let mut rng = fastrand::Rng::with_seed(1);
     for has_second_hub in [true, true, true, false].repeat(3) {
-        let mut net = Net::agents(16, |_| false);
+        let mut net = Net::agents(16);
         let mut hosts: Vec<u16> = (1..=16).collect();
         rng.shuffle(&mut hosts);
         let (near, far) = hosts.split_at(rng.usize(4..8));

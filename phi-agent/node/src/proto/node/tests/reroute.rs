@@ -9,16 +9,16 @@ use crate::seal::{Key, Ring};
 
 /// Starts members on the LAN. Only the last one joins member 1 over the VPN.
 fn cluster(count: u16, keys: &Ring) -> Net {
-    let mut net = Net::agents(0, |_| true);
+    let mut net = Net::agents(0);
     net.tells_local_addr = true;
     net.detection = net.detection.with_roving_probes(true);
     for number in 1..count {
-        net.start_from_disk(config(number, 1), keys, &[addr(1)], true);
+        net.start_from_disk(config(number, 1), keys, &[addr(1)]);
     }
     net.run_ms(3_000);
     // No other host has the VPN.
     net.mapped.extend((2..count).map(|number| ((number, vpn(count)), NOWHERE)));
-    net.start_from_disk(config(count, 1), keys, &[vpn(1)], true);
+    net.start_from_disk(config(count, 1), keys, &[vpn(1)]);
     net.run_ms(15_000);
     assert_eq!(paths(&net, count), [vpn(count), vpn(1)]);
     net.events.clear();
@@ -66,7 +66,7 @@ fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
     net.run_ms(30_000);
     assert!(!net.nodes[&1].member(id(3)).unwrap().is_present());
     let config = config(2, 2);
-    net.start_from_disk(config, &Ring::plaintext(), &[addr(1)], true);
+    net.start_from_disk(config, &Ring::plaintext(), &[addr(1)]);
     net.run_ms(30_000);
     assert_eq!(paths(&net, 3), [addr(3), addr(1)]);
     assert!(net.nodes.values().all(|node| node.majority().present == 3));
@@ -78,7 +78,7 @@ fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
 fn long_another_agent_or_a_refusal_at_the_other_address_changes_nothing() {
     for peer in [addr(50), addr(51)] {
         let mut net = cluster(3, &Ring::plaintext());
-        net.start_from_disk(config(50, 1), &Ring::plaintext(), &[], true);
+        net.start_from_disk(config(50, 1), &Ring::plaintext(), &[]);
         net.mapped.extend([((1, addr(3)), peer), ((3, addr(1)), peer)]);
         // The answer of the other agent seems to come from the address that was tried.
         net.seen_at.extend([((50, 1), addr(3)), ((50, 3), addr(1))]);

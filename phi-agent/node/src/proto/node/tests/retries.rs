@@ -11,13 +11,13 @@ use crate::wire::{Header, Kind};
 fn apart(seeds: &[SocketAddr], apart_ms: u64) -> Net {
     let mut net = Net::new();
     for host in 1..=3 {
-        net.start_from_disk(config(host, 1), &Ring::plaintext(), seeds, false);
+        net.start_from_disk(config(host, 1), &Ring::plaintext(), seeds);
     }
     net.run_ms(5_000);
     net.power_off(1);
     net.partition(&[2], &[3], true);
     for host in 2..=3 {
-        net.start_from_disk(config(host, 2), &Ring::plaintext(), seeds, false);
+        net.start_from_disk(config(host, 2), &Ring::plaintext(), seeds);
     }
     net.run_ms(apart_ms);
     net

@@ -65,7 +65,9 @@ fn long_a_rack_that_stops_during_a_short_cut_causes_no_failover() {
 fn shutdown_bytes(members: u32, time: Duration, hands_over: bool) -> u64 {
     let mut site = site(members as usize, 0, hands_over);
     site.pass(ms(10_000));
-    site.world.hosts.iter_mut().for_each(|host| host.sent_bytes = 0);
+    for host in &mut site.world.hosts {
+        host.sent_bytes = 0;
+    }
     for host in 0..members as usize {
         site.world.stop_agent(HostId::new(host), SIGTERM);
         site.pass(time / members);
