@@ -12,8 +12,3 @@ mod diagnosis;
 pub mod settings;
 mod system;
 mod views;
-
-use phi_node::ident;
-#[cfg(feature = "sim")]
-use phi_node::internal::sim;
-use phi_node::internal::{driver, proto, seal, services, wire};

@@ -18,8 +18,7 @@ use std::collections::BTreeMap;
 use arbitrary::{Arbitrary, Result, Unstructured};
 use phi_node::internal::wire::Kind;
 // The test network looks for these at the root of its crate.
-use phi_node::ident;
-use phi_node::internal::{proto, seal, wire};
+use phi_node::internal::{ident, proto, seal, wire};
 
 /// A target: the code that runs one input.
 pub type Target = fn(&[u8]);

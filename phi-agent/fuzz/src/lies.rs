@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
-use phi_node::ident::{Incarnation, Name, NodeId, SessionId};
+use phi_node::ident::{Incarnation, Name, NodeId};
+use phi_node::internal::ident::SessionId;
 use phi_node::internal::wire::{
     Accusation, Ack, Challenge, Digest, Echo, Farewell, Finding, Gossip, Grounds, Heartbeat, Hello,
     Identity, Interval, Join, Labels, Leave, LeaveAck, List, Message, Page, Pass, Presence, Probe,

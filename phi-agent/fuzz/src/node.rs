@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
-use phi_node::ident::SessionId;
+use phi_node::internal::ident::SessionId;
 use phi_node::internal::proto::{Config, MembersMax, Memory};
 use phi_node::internal::wire::{Datagram, Envelope, Kind, Message, Pass, Proof, VERSION};
 

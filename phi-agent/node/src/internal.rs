@@ -1,7 +1,8 @@
 //! What the `phi` program, its benchmarks and its fuzz targets need of this crate.
 //!
 //! **This module promises nothing.** Anything in it can change or go in any release, so do not use
-//! it in another program.
+//! it in another program. The same holds for the fields, methods and variants of other modules that
+//! are marked `#[doc(hidden)]`.
 
 pub mod bucket {
     pub use crate::bucket::*;
@@ -22,6 +23,11 @@ pub mod driver {
 
 pub mod findings {
     pub use crate::findings::*;
+}
+
+pub mod ident {
+    pub use crate::ident::header::*;
+    pub use crate::ident::*;
 }
 
 pub mod proto {

@@ -13,14 +13,14 @@
 use axum::response::Response;
 use futures_util::stream;
 use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, Name};
+use phi_node::internal::driver::MemberObservation;
+use phi_node::internal::proto::Heard;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
 use super::json::{self, line};
 use super::value::MonoNs;
-use crate::driver::MemberObservation;
-use crate::ident::{Incarnation, Name};
-use crate::proto::Heard;
 
 /// One line of the stream.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

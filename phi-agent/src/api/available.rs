@@ -7,15 +7,15 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{self, MethodRouter};
+use feeds::Feeds;
 use futures_util::stream;
+use phi_node::internal::driver::Control;
+use query::AvailableQuery;
 
 use super::json::{self, Json};
 use super::peer::Peer;
 use super::problem::Problem;
-use crate::driver::Control;
 use crate::views::available::StaleView;
-use feeds::Feeds;
-use query::AvailableQuery;
 
 pub(super) fn route() -> MethodRouter<Control> {
     routing::get(get).layer(Extension(Feeds::default()))

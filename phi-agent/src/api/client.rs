@@ -16,6 +16,8 @@ use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
+use phi_node::internal::proto::{Liveness, MembersMax};
 use serde::de::DeserializeOwned;
 use tokio::net::UnixStream;
 
@@ -27,8 +29,6 @@ use super::own::SelfView;
 use super::past::PastView;
 use super::problem::{ProblemDocument, WAITING_FOR_ADDRESS};
 use super::view::{MemberView, MembersView};
-use crate::driver::clock;
-use crate::proto::{Liveness, MembersMax};
 
 /// The longest response, and the longest line of a stream (bytes). A member takes 700, and a
 /// service 500.

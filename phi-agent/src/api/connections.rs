@@ -17,11 +17,10 @@ use hyper::service::{Service, service_fn};
 use hyper_util::rt::TokioIo;
 use hyper_util::service::{TowerToHyperService, TowerToHyperServiceFuture};
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
 use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, yield_now};
 use tokio::time::{sleep, timeout};
-
-use crate::driver::clock;
 
 /// How long a TCP connection keeps its place in any case: while it is idle, and after its request.
 /// So a burst of real requests waits, and loses nothing.

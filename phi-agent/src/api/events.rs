@@ -15,6 +15,8 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::response::Response;
 use futures_util::Stream;
+use phi_node::internal::driver::{Control, News};
+use phi_node::internal::proto::{Change, Event};
 use serde::Deserialize;
 use tokio::sync::broadcast;
 
@@ -24,8 +26,6 @@ use super::line::SnapshotView;
 use super::peer::Peer;
 use super::problem::Problem;
 use super::view::MembersView;
-use crate::driver::{Control, News};
-use crate::proto::{Change, Event};
 use crate::views::filter::{Filter, Label, States};
 
 #[derive(Debug, Default, Deserialize)]

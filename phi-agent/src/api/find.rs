@@ -1,10 +1,11 @@
 //! Finds the member that a request names.
 
+use phi_node::ident::{Name, NodeId};
+use phi_node::internal::driver::{MemberObservation, SelfObservation};
+use phi_node::internal::proto::Liveness;
+
 use super::problem::Problem;
 use super::value::is_id;
-use crate::driver::{MemberObservation, SelfObservation};
-use crate::ident::{Name, NodeId};
-use crate::proto::Liveness;
 
 /// Returns a test for all members that this module could find or suggest for `name_or_id`. The
 /// agent then need not copy the others.

@@ -5,6 +5,7 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::response::Response;
 use axum::routing::get;
+use phi_node::internal::driver::Control;
 use phi_node::internal::findings::FindingEvent;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
@@ -13,7 +14,6 @@ use super::json::{self, Json, Subscribed, line};
 use super::peer::Peer;
 use super::problem::Problem;
 use super::services::ListQuery;
-use crate::driver::Control;
 use crate::views::findings::{FindingEventView, FindingsView, LinksView, is_own_inbound_loss};
 
 #[derive(Debug, Serialize)]

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use phi_node::internal::proto::{AWAY_MAX, Confirmation};
 use serde::{Deserialize, Serialize};
-
-use crate::proto::{AWAY_MAX, Confirmation};
 
 /// The request body. An empty body means the same as an empty object: leave for good.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]

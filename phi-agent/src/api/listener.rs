@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 
 use nix::sys::stat::{Mode, fchmod};
 use nix::unistd::{Gid, Group, Uid, User, geteuid};
+use phi_node::internal::driver::private;
 use socket2::{Domain, SockAddr, Socket, Type};
 use thiserror::Error;
 
 use super::unit;
-use crate::driver::private;
 
 /// The owner and the group may use the socket.
 const MODE: u32 = 0o660;

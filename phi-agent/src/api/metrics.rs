@@ -9,15 +9,15 @@ use std::fmt;
 use std::time::Duration;
 
 use axum::response::{IntoResponse, Response};
+use phi_node::internal::driver::{Figures, MemberObservation, finite};
+use phi_node::internal::proto::{DropReason, Liveness, Standing};
+use phi_node::internal::services::{ServiceObservation, ServiceState};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::exposition::Format;
-use crate::driver::{Figures, MemberObservation, finite};
-use crate::proto::{DropReason, Liveness, Standing};
-use crate::services::{ServiceObservation, ServiceState};
 
 /// The most members that are down with a series of their own.
 const DOWN_MAX: usize = 256;

@@ -9,13 +9,13 @@ use axum::Router;
 use axum::extract::State;
 use axum::routing::get;
 use hyper::server::conn::http1;
+use phi_node::internal::driver::Control;
 use tokio::net::TcpListener;
 
 use super::connections::{Limits, serve_tcp};
 use super::problem::Problem;
 use super::server::metrics;
 use super::targets;
-use crate::driver::Control;
 
 const LIMITS: Limits = Limits { connections: 64, time: Duration::from_secs(5) };
 
@@ -43,9 +43,10 @@ async fn readiness(State(agent): State<Control>) -> Result<&'static str, Problem
 
 #[cfg(test)]
 mod tests {
+    use phi_node::internal::driver::{Agent, Options};
+    use phi_node::internal::proto::Leave;
+
     use super::*;
-    use crate::driver::{Agent, Options};
-    use crate::proto::Leave;
 
     #[tokio::test]
     async fn readiness_ends_with_the_graceful_leave_and_health_with_the_loop() {

@@ -4,15 +4,15 @@ use std::net::SocketAddr;
 
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use phi_node::ident::Name;
+use phi_node::internal::proto::ForgetError;
+use phi_node::internal::services::{SelectorError, ServiceError};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::json::text;
 use super::value::short_id;
 use super::visible::quoted;
-use crate::ident::Name;
-use crate::proto::ForgetError;
-use crate::services::{SelectorError, ServiceError};
 
 /// Why a request failed. The text is the `detail` of the document.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

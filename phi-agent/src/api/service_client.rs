@@ -2,13 +2,13 @@
 
 use hyper::Request;
 use hyper::http::request::Builder;
+use phi_node::ident::Name;
+use phi_node::internal::services::TakenAs;
+use phi_node::internal::services::verdict::{Question, Who};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::ask_error::AskError;
 use super::client::{ApiClient, Lines};
-use crate::ident::Name;
-use crate::services::TakenAs;
-use crate::services::verdict::{Question, Who};
 use crate::views::available::AvailableView;
 use crate::views::findings::{FindingsView, LinksView};
 use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView};

@@ -3,15 +3,15 @@
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::response::Response;
+use phi_node::ident::Name;
+use phi_node::internal::driver::{Control, News, ServiceSnapshot};
+use phi_node::internal::services::OneService;
+use phi_node::internal::services::ServiceEvent;
 use serde::{Deserialize, Serialize};
 
 use super::json::{self, Subscribed, line};
 use super::peer::Peer;
 use super::problem::Problem;
-use crate::driver::{Control, News, ServiceSnapshot};
-use crate::ident::Name;
-use crate::services::OneService;
-use crate::services::ServiceEvent;
 use crate::views::services::{ServiceEventView, ServicesView};
 
 /// Unknown parameters are ignored, as they always were on this route.

@@ -9,19 +9,19 @@ use axum::body::Bytes;
 use axum::extract::rejection::{BytesRejection, PathRejection, QueryRejection};
 use axum::extract::{Extension, Path, Query, State};
 use axum::routing::{get, put};
+use phi_node::ident::Name;
+use phi_node::internal::driver::Control;
+use phi_node::internal::services::OneService;
+use phi_node::internal::services::verdict::Question;
+use phi_node::internal::services::{
+    Beat, ProgramEnd, Reporter, ServiceError, ServiceReason, Source, TIME_MAX, TakenAs,
+};
 use serde::{Deserialize, Serialize};
 
 use super::json::Json;
 use super::peer::Peer;
 use super::problem::Problem;
 use super::service_events;
-use crate::driver::Control;
-use crate::ident::Name;
-use crate::services::OneService;
-use crate::services::verdict::Question;
-use crate::services::{
-    Beat, ProgramEnd, Reporter, ServiceError, ServiceReason, Source, TIME_MAX, TakenAs,
-};
 use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView};
 
 #[derive(Debug, Default, Deserialize)]

@@ -6,16 +6,16 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Extension, Query, State};
 use axum::routing::{MethodRouter, get};
+use phi_node::ident::Name;
+use phi_node::internal::driver::{Control, Observation};
+use phi_node::internal::proto::Liveness;
+use phi_node::internal::services::OneService;
 use serde::{Deserialize, Serialize};
 
 use super::connections::AskedAt;
 use super::json::Json;
 use super::problem::Problem;
 use super::view::{MemberView, MembersView};
-use crate::driver::{Control, Observation};
-use crate::ident::Name;
-use crate::proto::Liveness;
-use crate::services::OneService;
 use crate::views::filter::Filter;
 
 #[derive(Debug, Deserialize)]

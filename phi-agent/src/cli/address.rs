@@ -4,6 +4,7 @@ use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
+use phi_node::internal::driver::{Control, local_addrs};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -13,7 +14,6 @@ use super::signal::Signals;
 use super::sources::in_thread;
 use super::systemd;
 use crate::api::server;
-use crate::driver::{Control, local_addrs};
 use crate::settings::{Bind, Layer, Settings, Sources, Surroundings};
 
 /// Between two looks at the addresses of this host.

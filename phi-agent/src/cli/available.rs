@@ -6,7 +6,10 @@ mod reasons;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use changes::ChangeLog;
 use comfy_table::{Table, presets};
+use phi_node::internal::driver::clock;
+use phi_node::internal::services::Selector;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::sync::watch;
@@ -19,10 +22,7 @@ use super::terminal::Screen;
 use super::{SocketArg, connect, limited, members};
 use crate::api::ask_error::AskError;
 use crate::api::client::{ApiClient, escape};
-use crate::driver::clock;
-use crate::services::Selector;
 use crate::views::available::{AvailableView, StaleView};
-use changes::ChangeLog;
 
 /// A handler that has failed runs again after this time. No later list may come to repair it.
 const RETRY: Duration = Duration::from_secs(2);

@@ -4,6 +4,8 @@ mod socket_group;
 
 use std::path::PathBuf;
 
+use phi_node::internal::wire::Interval;
+
 use super::exit::{self, Exit};
 use super::path_or_nothing;
 use super::sources::{ignored_variables, sources};
@@ -11,7 +13,6 @@ use crate::api::listener::ApiListener;
 use crate::settings::{
     Bind, HumanDuration, Key, Layer, ModelName, Settings, Sources, Surroundings, keys,
 };
-use crate::wire::Interval;
 
 /// The column of the origins, for lines that are not longer.
 const ORIGIN_COLUMN: usize = 40;

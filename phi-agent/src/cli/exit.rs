@@ -3,12 +3,12 @@
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+use phi_node::internal::driver::{StartError, StateError};
 use serde::Serialize;
 
 use crate::api::ask_error::AskError;
 use crate::api::listener::BindSocketError;
 use crate::api::visible::visible;
-use crate::driver::{StartError, StateError};
 use crate::settings::{EnvError, ReadError, SettingsError, SourcedError};
 
 /// Follows the error for anything that another agent may hold. The start ends at the first of them.

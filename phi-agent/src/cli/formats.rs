@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use phi_node::internal::proto::Liveness;
+
 use crate::api::view::MemberView;
-use crate::proto::Liveness;
 use crate::views::services::ServiceView;
 
 /// Any user can name a service. This ending keeps the name apart from all real ones.

@@ -6,6 +6,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
+use phi_node::ident::Name;
+use phi_node::internal::driver::new_key;
+use phi_node::internal::proto::Liveness;
 use serde_json::json;
 
 use super::exit::{self, Exit};
@@ -13,9 +16,6 @@ use super::{SocketArg, connect, named, path_or_nothing};
 use crate::api::keys::{KeyView, UnknownKeyView};
 use crate::api::own::SelfView;
 use crate::diagnosis::words::few;
-use crate::driver::new_key;
-use crate::ident::Name;
-use crate::proto::Liveness;
 use crate::settings::{HumanDuration, KEYS_DEFAULT, add_key};
 
 #[derive(Debug, clap::Args)]

@@ -1,9 +1,10 @@
 //! `phi leave`: stops the local agent, for good or for a while.
 
+use phi_node::internal::proto::AWAY_MAX;
+
 use super::exit::{self, Exit};
 use super::{SocketArg, connect};
 use crate::api::leave::LeaveOutcome;
-use crate::proto::AWAY_MAX;
 use crate::settings::HumanDuration;
 use crate::views::own::SelfView;
 

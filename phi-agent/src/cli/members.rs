@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal};
 
 use comfy_table::{CellAlignment, Table, presets};
+use phi_node::ident::Name;
+use phi_node::internal::proto::Liveness;
 
 use super::exit::{self, Exit};
 use super::terminal::{length, level};
@@ -12,8 +14,6 @@ use crate::api::view::{MemberView, MembersView};
 use crate::api::visible::quoted;
 use crate::diagnosis::Bearing;
 use crate::diagnosis::words::{self, address, coarse, is_missing, name, warning};
-use crate::ident::Name;
-use crate::proto::Liveness;
 use crate::views::terms::Standing;
 
 /// The width of a terminal that states none.
@@ -271,8 +271,9 @@ pub(super) fn labels(labels: &BTreeMap<Name, String>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phi_node::internal::driver::{Agent, Options};
+
     use super::*;
-    use crate::driver::{Agent, Options};
     use crate::views::filter::Filter;
     use crate::views::findings::FindingsView;
 

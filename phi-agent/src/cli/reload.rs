@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
+use phi_node::internal::driver::{Control, Options};
+
 use super::exit::Exit;
 use super::logging::Logging;
 use super::sources::{in_thread, sources};
-use crate::driver::{Control, Options};
 use crate::settings::{Layer, Settings, Surroundings, changed_keys};
 
 /// Settings that take effect at once. All others need a restart.

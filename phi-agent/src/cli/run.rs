@@ -7,6 +7,8 @@ use std::time::Duration;
 use futures_util::{Stream, StreamExt};
 use nix::sys::signal::Signal;
 use phi_core::Timestamp;
+use phi_node::internal::driver::{Agent, Broken, Control, clock};
+use phi_node::internal::proto::Leave;
 use tokio::io::{AsyncWriteExt, stdout};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -20,8 +22,6 @@ use super::signal::Signals;
 use super::sources::{ignored_variables, in_thread, sources};
 use super::{address, path_or_nothing, secret, systemd};
 use crate::api::events::changes;
-use crate::driver::{Agent, Broken, Control, clock};
-use crate::proto::Leave;
 use crate::settings::{Layer, Settings};
 use crate::views::filter::Filter;
 

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
+use phi_node::internal::seal::Key;
 use tokio::sync::mpsc;
 
-use crate::seal::Key;
 use crate::settings::{is_secret_volume, read_keys};
 
 /// The time between two looks. The kubelet itself needs up to a minute to deliver a change.

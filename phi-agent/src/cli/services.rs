@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use comfy_table::{Table, presets};
+use phi_node::internal::services::verdict::Who;
+use phi_node::internal::services::{ServiceReason, ServiceState};
 
 use super::exit::{self, Exit};
 use super::{SocketArg, available, connect, formats};
@@ -12,8 +14,6 @@ use crate::diagnosis::services::{
     advice, incomplete, last_success, maintenance_end, notes, unchecked,
 };
 use crate::diagnosis::words::{coarse, date, exact_time, level, time};
-use crate::services::verdict::Who;
-use crate::services::{ServiceReason, ServiceState};
 use crate::views::services::{ServiceView, ServicesView};
 
 /// The most events that are shown for one service.

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
 
+use phi_node::internal::driver::Control;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
@@ -16,7 +17,6 @@ use super::exit::Exit;
 use crate::api::clients::Clients;
 use crate::api::listener::ApiListener;
 use crate::api::{metrics_port, server};
-use crate::driver::Control;
 use crate::settings::{Settings, create_private_dir};
 
 /// The file descriptors that must be left after the start: two for the timer, and one each for a

@@ -10,13 +10,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use phi_core::Timestamp;
+use phi_node::ident::Incarnation;
 
 use super::exit::Exit;
 use super::signal::Signals;
 use super::{SocketArg, connect};
 use crate::api::arrivals::ArrivalView;
 use crate::api::client::ApiClient;
-use crate::ident::Incarnation;
 use crate::settings::HumanDuration;
 
 #[derive(Debug, clap::Args)]

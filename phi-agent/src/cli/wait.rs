@@ -4,14 +4,14 @@ use std::mem;
 use std::time::Duration;
 
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
+use phi_node::internal::services::ServiceState;
+use phi_node::internal::services::verdict::{Question, Who};
 
 use super::exit::{Exit, warn};
 use super::{SocketArg, connect};
 use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
-use crate::driver::clock;
-use crate::services::ServiceState;
-use crate::services::verdict::{Question, Who};
 use crate::settings::HumanDuration;
 use crate::views::services::VerdictView;
 

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use phi_node::internal::proto::Liveness;
+
 use super::exit::Exit;
 use super::members::{sort, suspicion};
 use super::terminal::{Screen, length, level, suspicion_bar};
@@ -10,7 +12,6 @@ use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::view::{MemberView, MembersView};
 use crate::diagnosis::words::{self, name, warning};
-use crate::proto::Liveness;
 use crate::settings::HumanDuration;
 
 #[derive(Debug, clap::Args)]

@@ -1,10 +1,11 @@
 //! Findings as problems, each with the problems that it explains beneath it, and what findings say
 //! about a single member.
 
+use phi_node::internal::proto::Liveness;
+
 use super::problem::{Kind, Problem};
 use super::status::Status;
 use super::words::{FEW, time};
-use crate::proto::Liveness;
 use crate::views::findings::{FindingView, FindingsView};
 use crate::views::view::{MemberView, MembersView};
 

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use phi_node::internal::proto::Liveness;
+
 use super::problem::{Kind, Problem};
 use super::split::{far_side, silent_members};
 use super::words::{JUST_CONNECTED_S, address, few, just_connected};
-use crate::proto::Liveness;
 use crate::views::own::SelfView;
 use crate::views::terms::{Reason, SeedFault, Standing};
 use crate::views::view::{MemberView, MembersView};

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use phi_node::internal::proto::Liveness;
+
 use super::problem::{Kind, Problem};
 use super::words::{address, argument, few};
-use crate::proto::Liveness;
 use crate::views::change::WhyView;
 use crate::views::keys::UnknownKeyView;
 use crate::views::own::SelfView;

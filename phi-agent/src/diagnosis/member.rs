@@ -1,5 +1,6 @@
 //! The diagnosis of one member.
 
+use phi_node::internal::proto::Liveness;
 use serde::Serialize;
 
 use super::findings::Bearing;
@@ -9,7 +10,6 @@ use super::words::{
     self, accusers, address, advice, coarse, length, level, name, since, state_of, time,
 };
 use super::{services, setup};
-use crate::proto::Liveness;
 use crate::views::change::EventView;
 use crate::views::own::SelfView;
 use crate::views::services::ServiceView;

@@ -9,9 +9,9 @@ use std::net::IpAddr;
 
 use nix::ifaddrs::getifaddrs;
 use nix::sys::socket::SockaddrStorage;
+use phi_node::internal::proto::Liveness;
 
 use super::status::Status;
-use crate::proto::Liveness;
 use crate::views::view::MembersView;
 
 impl Status {

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::net::SocketAddr;
 
+use phi_node::ident::Name;
+use phi_node::internal::proto::Liveness;
+
 use super::problem::{Kind, Problem};
 use super::split::silent_members;
 use super::status::Status;
-use crate::ident::Name;
-use crate::proto::Liveness;
 use crate::views::change::WhyView;
 use crate::views::own::SelfView;
 use crate::views::terms::Reason;

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
+use phi_node::ident::Name;
 use serde::Serialize;
 
 use super::words::few;
-use crate::ident::Name;
 use crate::views::findings::FindingView;
 use crate::views::value::with_id;
 

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use phi_node::internal::proto::Liveness;
+use phi_node::internal::wire::Refusal;
+
 use super::host::{majority, not_met_yet, standing};
 use super::problem::{Kind, Problem};
 use super::words::{
     FEW, MISSING, accusers, address, advice, bearer, coarse, doubt, few, later, reason, time,
 };
 use super::{keys, seeds, setup, size};
-use crate::proto::Liveness;
 use crate::views::change::{EventName, EventView, WhyView};
 use crate::views::own::{RefusalView, SelfView};
 use crate::views::terms::{EventKind, LinkFault};
 use crate::views::value::short_id;
 use crate::views::view::{MemberView, MembersView};
-use crate::wire::Refusal;
 
 /// Returns all problems that this host knows about. `past` are the events that it has kept.
 pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec<Problem> {
@@ -236,11 +237,11 @@ fn is_silent(member: &MemberView) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use phi_node::internal::driver::explain_refusal;
     use serde_json::{from_value, json};
 
     use super::*;
     use crate::diagnosis::size::tests::cluster;
-    use crate::driver::explain_refusal;
 
     /// Returns the problems of an agent that is cut off, lists `others`, and was refused.
     async fn problems_after(refusal: Refusal, others: usize) -> Vec<Problem> {

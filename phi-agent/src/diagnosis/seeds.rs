@@ -1,9 +1,10 @@
 //! Seeds that do not answer, as problems.
 
+use phi_node::ident::Name;
+
 use super::problem::{Kind, Problem};
 use super::words::{address, bearer, is_new};
 use super::{keys, setup};
-use crate::ident::Name;
 use crate::views::change::EventView;
 use crate::views::own::{SeedView, SelfView};
 use crate::views::terms::{EventKind, SeedFault};

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use phi_node::internal::services::{ServiceReason, ServiceState};
+
 use super::problem::{Kind, Problem};
 use super::status::Status;
 use super::words::{date, few, time};
-use crate::services::{ServiceReason, ServiceState};
 use crate::views::check_hint::CheckHint;
 use crate::views::own::{MajorityView, SelfView};
 use crate::views::services::{ServiceView, ServicesView};

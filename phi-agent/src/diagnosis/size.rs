@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use phi_node::internal::proto::{Liveness, MembersMax};
+
 use super::problem::{Kind, Problem};
-use crate::proto::{Liveness, MembersMax};
 use crate::views::change::WhyView;
 use crate::views::own::SelfView;
 use crate::views::terms::Reason;
@@ -75,8 +76,9 @@ fn full(view: &MembersView, own: &SelfView) -> Option<(String, &'static str)> {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use phi_node::internal::driver::{Agent, Options};
+
     use super::*;
-    use crate::driver::{Agent, Options};
     use crate::views::filter::Filter;
 
     /// Returns the documents of a real agent, with so many copies of itself as other members.
@@ -131,7 +133,10 @@ pub(super) mod tests {
         assert_eq!((own.members_max, said(&view, &own)), (10_000, (false, 0)));
         own.members_max = 3;
         assert_eq!(said(&view, &own), (true, 0));
-        let dropped = std::collections::BTreeMap::from([(crate::proto::DropReason::TableFull, 1)]);
+        let dropped = std::collections::BTreeMap::from([(
+            phi_node::internal::proto::DropReason::TableFull,
+            1,
+        )]);
         own.stats["dropped"] = serde_json::to_value(dropped).unwrap();
         assert_eq!(said(&view, &own), (false, 1));
         view.members[1].state = Liveness::Down;

@@ -1,12 +1,12 @@
 //! The silent hosts that a host without a majority misses. It cannot tell whether they have died,
 //! or still run on the far side of a split.
 
+use phi_node::ident::Name;
 use phi_node::internal::findings::is_place;
+use phi_node::internal::proto::Liveness;
 
 use super::keys::wrong_key;
 use super::words::{bearer, few, name};
-use crate::ident::Name;
-use crate::proto::Liveness;
 use crate::views::change::WhyView;
 use crate::views::own::SelfView;
 use crate::views::terms::Reason;

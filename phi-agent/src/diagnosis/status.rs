@@ -1,13 +1,13 @@
 //! Whether all is well: `phi status --json` and `GET /v1/status`.
 
+use phi_node::ident::Name;
+use phi_node::internal::driver::PORT_DEFAULT;
+use phi_node::internal::proto::Liveness;
 use serde::Serialize;
 
 use super::problem::Problem;
 use super::words::{address, due, is_missing, is_new, just_connected, since};
 use super::{keys, problems, setup, size, versions};
-use crate::driver::PORT_DEFAULT;
-use crate::ident::Name;
-use crate::proto::Liveness;
 use crate::views::change::EventView;
 use crate::views::own::{MajorityView, SelfView};
 use crate::views::view::MembersView;

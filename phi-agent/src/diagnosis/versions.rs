@@ -2,8 +2,9 @@
 //!
 //! The agent does not refuse them, because they would then look dead, and cause failovers.
 
+use phi_node::internal::proto::Liveness;
+
 use super::words::few;
-use crate::proto::Liveness;
 use crate::views::view::{MemberView, MembersView};
 
 /// The major and the minor number of the oldest version that is supported.

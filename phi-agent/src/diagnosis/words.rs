@@ -2,10 +2,10 @@
 
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
+use phi_node::ident::{Name, NodeId};
+use phi_node::internal::driver::PORT_DEFAULT;
+use phi_node::internal::proto::Liveness;
 
-use crate::driver::PORT_DEFAULT;
-use crate::ident::{Name, NodeId};
-use crate::proto::Liveness;
 use crate::views::change::{EventName, EventView, WhyView};
 use crate::views::own::SelfView;
 use crate::views::terms::{EventKind, Reason, Standing};

@@ -6,10 +6,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 
 use nix::net::if_::if_nametoindex;
+use phi_node::internal::driver::{LocalAddr, PORT_DEFAULT};
 use serde::{Deserialize, Serialize};
 
 use super::ParseValueError;
-use crate::driver::{LocalAddr, PORT_DEFAULT};
 
 /// The longest name of an interface (bytes).
 ///

@@ -5,12 +5,12 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use phi_node::internal::services::SERVICES_MAX;
 use thiserror::Error;
 use toml::de::DeTable;
 
 use super::services::{self, slips};
 use super::{Layer, Services, file_bytes, keys, services_dir, suggest};
-use crate::services::SERVICES_MAX;
 
 /// The maximum length of a config file (bytes).
 const FILE_BYTES_MAX: u64 = 1 << 20;

@@ -4,13 +4,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use phi_node::internal::driver::{Options, Seed, reaches};
+use phi_node::internal::proto::{CONFIRMATION_WAIT, Profile, SEEDS_MAX};
+use phi_node::internal::services::{Declared, DeclaredJob};
+use phi_node::internal::wire::Interval;
+
 use super::{
     HumanDuration, Layer, LogFormat, LogLevels, ModelName, Services, SettingsError, Surroundings,
 };
-use crate::driver::{Options, Seed, reaches};
-use crate::proto::{CONFIRMATION_WAIT, Profile, SEEDS_MAX};
-use crate::services::{Declared, DeclaredJob};
-use crate::wire::Interval;
 
 /// Settings that an agent can run with.
 #[derive(Clone, Debug)]
@@ -159,9 +160,10 @@ fn problem_of(ip: IpAddr) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use phi_node::internal::driver::LocalAddr;
+
     use super::super::config_file::parse;
     use super::*;
-    use crate::driver::LocalAddr;
 
     fn surroundings() -> Surroundings {
         Surroundings {

@@ -2,13 +2,13 @@
 
 use std::net::SocketAddr;
 
+use phi_node::internal::driver::StartError;
+use phi_node::internal::proto::{NodeConfigError, SEEDS_MAX};
+use phi_node::internal::wire::{INTERVAL_MAX, INTERVAL_MIN, LabelsError};
 use thiserror::Error;
 
 use super::labels::CollectLabelsError;
 use super::{Bind, HumanDuration, KeyFolderError};
-use crate::driver::StartError;
-use crate::proto::{NodeConfigError, SEEDS_MAX};
-use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, LabelsError};
 
 /// Settings that no agent can run with. Each text starts with the keys that must change.
 #[derive(Debug, Error)]

@@ -8,11 +8,10 @@ use std::path::{Path, PathBuf};
 use nix::fcntl::OFlag;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::unistd::Group;
+use phi_node::internal::seal::{Key, ParseKeyError, Ring, RingError};
 use tempfile::NamedTempFile;
 use thiserror::Error;
 use zeroize::Zeroizing;
-
-use crate::seal::{Key, ParseKeyError, Ring, RingError};
 
 /// The default directory.
 pub const KEYS_DEFAULT: &str = "/etc/phi/keys.d";

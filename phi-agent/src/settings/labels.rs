@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use phi_node::ident::Name;
+use phi_node::internal::wire::{Labels, LabelsError};
 use thiserror::Error;
 
 use crate::api::visible::quoted;
-use crate::ident::Name;
-use crate::wire::{Labels, LabelsError};
 
 /// One label of this agent, such as `rack=a`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,10 +64,10 @@ pub(super) fn collect(labels: Vec<Label>) -> Result<Labels, CollectLabelsError> 
 pub(super) mod as_table {
     use std::collections::BTreeMap;
 
+    use phi_node::ident::Name;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     use super::Label;
-    use crate::ident::Name;
 
     pub(in super::super) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,

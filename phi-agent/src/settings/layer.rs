@@ -4,6 +4,11 @@ use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use phi_node::ident::Name;
+use phi_node::internal::driver::{Options, PORT_DEFAULT, Seed};
+use phi_node::internal::proto::{
+    AWAY_MAX, CLUSTER_DEFAULT, Detection, MembersMax, NodeConfigError, Observers, Profile,
+};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::key_dir::read_keys;
@@ -11,11 +16,6 @@ use super::labels::{self, Label};
 use super::{
     Advertise, Bind, HumanDuration, Level, LogFormat, LogLevels, Loss, ModelName, ProfileName,
     Services, SettingsError, Surroundings,
-};
-use crate::driver::{Options, PORT_DEFAULT, Seed};
-use crate::ident::Name;
-use crate::proto::{
-    AWAY_MAX, CLUSTER_DEFAULT, Detection, MembersMax, NodeConfigError, Observers, Profile,
 };
 
 /// How long an agent may be away after SIGTERM, unless the operator sets another time. A host that

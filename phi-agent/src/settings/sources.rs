@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use phi_node::internal::proto::Profile;
 use thiserror::Error;
 
 use super::config_file::{self, Places};
 use super::{
     EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment, keys, warnings,
 };
-use crate::proto::Profile;
 
 /// The config file of a host. It is read if no other one is named.
 pub const FILE_DEFAULT: &str = "/etc/phi/phi.toml";

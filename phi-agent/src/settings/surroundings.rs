@@ -4,10 +4,10 @@ use std::env;
 use std::path::PathBuf;
 
 use nix::unistd::{Uid, User, geteuid, gethostname};
+use phi_node::ident::Name;
+use phi_node::internal::driver::{LocalAddr, local_addrs};
 
 use super::{KEYS_DEFAULT, socket_path};
-use crate::driver::{LocalAddr, local_addrs};
-use crate::ident::Name;
 
 /// The state directory of the agent that belongs to the host, and not to a user.
 pub(crate) const HOST_STATE_DIR: &str = "/var/lib/phi";

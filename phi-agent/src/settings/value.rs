@@ -6,10 +6,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use phi_core::{ConfigError, Threshold};
+use phi_node::internal::proto::{ModelKind, Profile};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
-
-use crate::proto::{ModelKind, Profile};
 
 /// The length of the unit `M`: 30.44 days.
 pub(super) const MONTH: Duration = Duration::from_secs(2_630_016);

@@ -71,7 +71,8 @@ fn labels(set: &Layer) -> impl Iterator<Item = Warning> {
 mod tests {
     use std::fs;
 
-    use crate::driver::LocalAddr;
+    use phi_node::internal::driver::LocalAddr;
+
     use crate::settings::{Sources, Surroundings};
 
     fn warnings(text: &str) -> Vec<String> {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
+use phi_node::ident::Name;
+use phi_node::internal::driver::{Stale, Target};
 use serde::{Deserialize, Serialize};
 
 use super::own::MajorityView;
 use super::value::label_table;
-use crate::driver::{Stale, Target};
-use crate::ident::Name;
 
 /// The whole list. It has no times and no levels, so that it is equal as long as it is the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use phi_node::ident::{Incarnation, Name};
+use phi_node::internal::driver::finite;
+use phi_node::internal::proto::{Change, Event, Liveness};
+use phi_node::internal::wire::{self, Cause};
 use serde::{Deserialize, Serialize};
 
 use super::own::MajorityView;
 use super::terms::{EventKind, Reason};
 use super::value::{MonoNs, label_table, seconds, wall};
-use crate::driver::finite;
-use crate::ident::{Incarnation, Name};
-use crate::proto::{Change, Event, Liveness};
-use crate::wire::{self, Cause};
 
 /// News that is older did not just spread from member to member.
 const LATE: Duration = Duration::from_secs(1);

@@ -5,7 +5,7 @@
 
 use std::net::IpAddr;
 
-use crate::services::{CANNOT_CHECK, LISTENS_AT};
+use phi_node::internal::services::{CANNOT_CHECK, LISTENS_AT};
 
 /// A sign that the check is at fault, and not the service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

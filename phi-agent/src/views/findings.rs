@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use phi_core::Timestamp;
+use phi_node::ident::Name;
+use phi_node::internal::driver::FindingSnapshot;
 use phi_node::internal::findings::{Cell, Finding, FindingEvent, Group, Kind, Matrix, Subject};
 use serde::{Deserialize, Serialize};
 
@@ -10,8 +12,6 @@ use super::finding_words;
 pub(crate) use super::finding_words::is_own_inbound_loss;
 use super::value::{MonoNs, seconds, wall, wall_before};
 use super::view::MemberView;
-use crate::driver::FindingSnapshot;
-use crate::ident::Name;
 
 /// A fault that goes on is reported at least every 20 s. This leaves room for light loss.
 const QUIET_SHOWN_S: u64 = 40;
@@ -279,10 +279,10 @@ fn median<T: Ord + Copy>(mut all: Vec<T>) -> Option<T> {
 
 #[cfg(test)]
 mod tests {
+    use phi_node::ident::NodeId;
     use phi_node::internal::findings::{Direction, Hint, Who};
 
     use super::*;
-    use crate::ident::NodeId;
 
     fn finding(kind: Kind, subject: Subject, hint: Option<Hint>) -> Finding {
         Finding {

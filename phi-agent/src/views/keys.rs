@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 
 use phi_core::Timestamp;
+use phi_node::ident::Name;
+use phi_node::internal::driver::KeyObservation;
+use phi_node::internal::proto::UnknownKey;
 use serde::{Deserialize, Serialize};
 
 use super::value::seconds;
-use crate::driver::KeyObservation;
-use crate::ident::Name;
-use crate::proto::UnknownKey;
 
 /// A key that an agent accepts.
 #[derive(Clone, Debug, Serialize, Deserialize)]

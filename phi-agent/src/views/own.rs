@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, Name};
+use phi_node::internal::driver::{Lateness, Observation, SeedObservation, explain_refusal};
+use phi_node::internal::proto::Majority;
 use serde::{Deserialize, Serialize};
 
 use super::keys::{KeyView, UnknownKeyView};
 use super::terms::{SeedFault, Standing};
 use super::value::{MonoNs, label_table, seconds, wall};
-use crate::driver::{Lateness, Observation, SeedObservation, explain_refusal};
-use crate::ident::{Incarnation, Name};
-use crate::proto::Majority;
 
 /// An agent: its identity, settings and counters.
 #[derive(Clone, Debug, Serialize, Deserialize)]

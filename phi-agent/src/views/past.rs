@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use phi_node::internal::driver::Recent;
 use serde::{Deserialize, Serialize};
 
 use super::change::EventView;
 use super::value::{MonoNs, seconds, wall};
-use crate::driver::Recent;
 
 /// The query of the request: `?since=1h`.
 #[derive(Clone, Debug, Default, Deserialize)]

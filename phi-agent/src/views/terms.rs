@@ -3,9 +3,9 @@
 //! The public fields are text, so that a client can read a newer agent. Code that decides uses
 //! these enums instead. A new name then fails to compile until each `match` handles it.
 
-use crate::driver::SeedProblem;
-use crate::proto::{self, Change, Fault};
-use crate::wire::{self, Cause, Staller};
+use phi_node::internal::driver::SeedProblem;
+use phi_node::internal::proto::{self, Change, Fault};
+use phi_node::internal::wire::{self, Cause, Staller};
 
 /// Declares an enum with the name of each variant, and the variant `Unknown`.
 macro_rules! terms {

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use phi_node::ident::Name;
+use phi_node::internal::driver::{MemberObservation, finite};
+use phi_node::internal::proto::Extension;
+use phi_node::internal::wire::{Level, Sight, Stall};
 use serde::{Deserialize, Serialize};
 
 use super::terms::PatienceReason;
 use super::value::seconds;
-use crate::driver::{MemberObservation, finite};
-use crate::ident::Name;
-use crate::proto::Extension;
-use crate::wire::{Level, Sight, Stall};
 
 /// How long a member may be silent before that counts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

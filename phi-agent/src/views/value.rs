@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use phi_core::Timestamp;
+use phi_node::ident::Name;
+use phi_node::internal::driver::clock;
+use phi_node::internal::wire::Labels;
 use serde::{Deserialize, Serialize};
-
-use crate::driver::clock;
-use crate::ident::Name;
-use crate::wire::Labels;
 
 /// The fewest digits of an id that may stand for all 32. They distinguish a few members.
 const ID_DIGITS_MIN: usize = 8;

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use phi_core::Timestamp;
+use phi_node::ident::{Incarnation, Name, NodeId};
+use phi_node::internal::driver::{MemberObservation, Observation, Testimony, finite};
+use phi_node::internal::proto::Liveness;
 use serde::{Deserialize, Serialize};
 
 use super::change::WhyView;
@@ -12,9 +15,6 @@ use super::own::MajorityView;
 use super::terms::{LinkFault, Standing};
 use super::testimony::{PatienceView, TestimonyView};
 use super::value::{MonoNs, label_table, seconds, wall, wall_after, wall_before};
-use crate::driver::{MemberObservation, Observation, Testimony, finite};
-use crate::ident::{Incarnation, Name, NodeId};
-use crate::proto::Liveness;
 
 /// `GET /v1/members`.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -181,8 +181,6 @@ async fn only_evidence_about_the_instance_that_was_up_last_is_a_failure() {
         (0, "wait /pg failed --timeout 0s", 1),
     ])
     .await;
-    let (host, pg) = ("b".parse().expect("a name"), "pg".parse().expect("a name"));
-    assert_eq!(Control::of(&a).has_failed(Some(&host), Some(&pg)).await, Ok(Some(true)));
     let listed = ask(&served[0].0, "GET", "/v1/services", 1).await;
     assert_eq!(listed[0]["services"][0]["failed"], true);
 }
@@ -254,22 +252,24 @@ async fn services_and_handlers_survive_a_restart_of_the_agent() {
 }
 
 #[tokio::test]
-async fn the_live_members_show_new_labels_and_a_panic_is_down() {
+async fn the_members_show_new_labels_and_a_panic_is_down() {
     let db = start("db", None);
     let web = start("web", Some(db.handle().local_addr()));
-    let mut live = Control::of(&db).watch().await.expect("it runs");
-    until_up(&Control::of(&web), 1).await;
+    until_up(&Control::of(&db), 1).await;
     let labels = Labels::new([("a".parse().expect("a name"), "b".into())].into()).expect("legal");
-    Control::of(&web).set_labels(labels.clone()).await.expect("it runs");
-    let relabelled = live.wait_for(|all| all.len() == 2 && all[1].labels == labels);
-    timeout(LIMIT, relabelled).await.expect("in time").expect("it runs");
+    web.handle().set_labels(labels.clone()).await.expect("it runs");
+    let relabelled = async {
+        while db.handle().observe().await.expect("it runs").members[0].labels != labels {
+            sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(LIMIT, relabelled).await.expect("in time");
     let owner = tokio::spawn(async move {
         let _web = web;
         panic!("as planned");
     });
     assert!(owner.await.is_err());
     until(&Control::of(&db), "web", Liveness::Down).await;
-    assert_eq!(live.borrow().len(), 1);
 }
 
 #[tokio::test]

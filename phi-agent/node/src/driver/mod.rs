@@ -16,10 +16,10 @@
 //!     options.keys = vec![std::fs::read_to_string("shop.key")?.parse()?];
 //!     options.seeds = vec!["web1.example.com:16180".parse()?];
 //!     let agent = Agent::start(options)?;
-//!     let mut live = agent.handle().watch().await?;
+//!     let mut events = agent.handle().subscribe().await?.events;
 //!     loop {
-//!         println!("{:?}", live.borrow_and_update().iter().map(|m| &m.name).collect::<Vec<_>>());
-//!         live.changed().await?;
+//!         let event = events.recv().await?;
+//!         println!("{} is {}", event.name, event.liveness.as_str());
 //!     }
 //! }
 //! ```
@@ -45,26 +45,19 @@ mod state;
 mod system;
 mod thread;
 
-pub use crate::engine::Stale;
-pub use crate::services::{
-    JobTimes, LastSuccess, ServiceError, ServiceObservation, ServiceReason, ServiceState,
-};
+pub use crate::services::{ServiceError, ServiceObservation, ServiceReason, ServiceState};
 pub use agent::{Agent, Broken, Handle, Stopped, Subscription};
 pub use clients::departure::Departure;
-pub use clients::keys::KeyObservation;
-pub use clients::lateness::Lateness;
 pub use clients::news::MemberEvents;
 pub use clients::observation::{MemberObservation, Observation, SelfObservation};
-pub use clients::services::LiveMember;
 pub use network::socket::BindError;
 pub use options::{Options, StartError};
-pub use seeds::seed::{PORT_DEFAULT, ParseSeedError, Seed};
-pub use seeds::watch::{SeedObservation, SeedProblem};
+pub use seeds::seed::{ParseSeedError, Seed};
 pub use state::error::StateError;
 
 pub(crate) use entropy::new_key;
 #[cfg(feature = "testing")]
-pub(crate) use seeds::join_problem::join_problem;
+pub(crate) use seeds::{join_problem::join_problem, seed::PORT_DEFAULT, watch::SeedProblem};
 #[cfg(feature = "testing")]
 pub(crate) use thread::reworded;
 pub(crate) use thread::start_thread;
@@ -75,6 +68,8 @@ pub(crate) mod internal {
     pub use super::clients::findings::{FindingEvents, FindingSnapshot};
     pub use super::clients::history::Recent;
     pub use super::clients::inquiries::Testimony;
+    pub use super::clients::keys::KeyObservation;
+    pub use super::clients::lateness::Lateness;
     pub use super::clients::listeners::ListenError;
     pub use super::clients::news::News;
     pub use super::clients::services::ServiceSnapshot;
@@ -84,7 +79,9 @@ pub(crate) mod internal {
     pub use super::journal::finite;
     pub use super::network::interfaces::{LocalAddr, local_addrs};
     pub use super::outputs::explain_refusal;
-    pub use super::seeds::seed::reaches;
+    pub use super::seeds::seed::{PORT_DEFAULT, reaches};
+    pub use super::seeds::watch::{SeedObservation, SeedProblem};
     pub use super::state::dir::{LEFT_FILE, STATE_FILE};
-    pub use crate::engine::{LeftOut, Relabelled, Route, Target};
+    pub use crate::engine::{LeftOut, Relabelled, Route, Stale, Target};
+    pub use crate::services::{JobTimes, LastSuccess};
 }

@@ -98,6 +98,7 @@ impl Options {
     ///
     /// [`StartError::PlaintextBeyondLoopback`] when other hosts could reach the agent, but
     /// [`insecure_plaintext`](Self::insecure_plaintext) is false.
+    #[doc(hidden)]
     pub const fn check_reach(&self) -> Result<(), StartError> {
         if self.bind.ip().is_loopback() || self.insecure_plaintext || !self.keys.is_empty() {
             return Ok(());
@@ -110,6 +111,7 @@ impl Options {
     /// # Errors
     ///
     /// [`StartError`] when there are too many keys, or when others could forge datagrams.
+    #[doc(hidden)]
     pub fn ring(&self) -> Result<Ring, StartError> {
         self.check_reach()?;
         let accepts_plaintext = self.insecure_plaintext || self.keys.is_empty();

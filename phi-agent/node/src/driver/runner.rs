@@ -16,7 +16,7 @@ use super::clients::keys::KeyObservation;
 use super::clients::lateness::Lateness;
 use super::clients::listeners::ListenError;
 use super::clients::observation::{MemberObservation, Observation, SelfObservation};
-use super::clients::services::{LiveMember, LiveMembers, ServiceSnapshot};
+use super::clients::services::ServiceSnapshot;
 use super::network::interfaces;
 use super::network::socket::{Inbox, Socket};
 use super::outputs::Outputs;
@@ -57,7 +57,6 @@ pub(super) struct Runner {
     pub(super) followers: Followers,
     /// Says at the end what has become of the graceful leave.
     pub(super) departure: watch::Sender<Departure>,
-    live: LiveMembers,
     inbox: Inbox,
     sources: Sources,
     alarm: Alarm,
@@ -83,7 +82,6 @@ impl Runner {
             engine,
             outputs,
             followers: Followers::default(),
-            live: LiveMembers::default(),
             reload_error: None,
             needs_restart: Vec::new(),
             damaged: None,
@@ -135,7 +133,6 @@ impl Runner {
             }
             let read_until = unread_since.unwrap_or(now);
             self.tell(Input::Proceed { read_until, unix: clock::wall() });
-            self.live.update(self.engine.node(), self.local_addr());
             self.followers.update(&self.engine);
             self.outputs.news.update(&self.engine);
             self.report_to_mailbox();
@@ -282,10 +279,6 @@ impl Runner {
 
     pub(super) fn local_addr(&self) -> SocketAddr {
         self.inbox.socket().local_addr()
-    }
-
-    pub(super) fn watch(&mut self) -> watch::Receiver<Vec<LiveMember>> {
-        self.live.subscribe(self.engine.node(), self.local_addr())
     }
 
     pub(super) fn services(&mut self) -> ServiceSnapshot {

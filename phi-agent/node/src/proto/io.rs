@@ -43,6 +43,7 @@ pub enum Input<'a> {
         quoted: &'a [u8],
     },
     /// The host at the address of an [`Output::CheckHost`] answers.
+    #[doc(hidden)]
     HostAnswers(SocketAddr),
     /// The time of the last [`Output::Timeout`] has come. An early call does no harm.
     Timer {
@@ -60,19 +61,24 @@ pub enum Input<'a> {
     },
     /// Remove this member, here and everywhere. Ask [`Node::may_forget`](super::Node::may_forget)
     /// before. A member that is there stays, unless this node is cut off.
+    #[doc(hidden)]
     Forget(NodeId),
     /// Ask the observers of this member. An [`Output::Report`] follows for each answer.
+    #[doc(hidden)]
     Ask(NodeId),
     /// Report the heartbeats of these members, and of no others, with [`Output::Heard`]. At most
     /// [`LISTENED_MAX`] members are reported.
+    #[doc(hidden)]
     Listen(&'a [NodeId]),
     /// Accept these keys from now on, and no others. Seal with the last one. Without this input, a
     /// node sends and accepts plaintext.
     Keys(&'a Ring),
     /// Use what an earlier process of this node knew. The node looks for these members for half a
     /// minute, and misses those that do not return.
+    #[doc(hidden)]
     Remembered(&'a Memory),
     /// Forget the members of this name that were known before the last start and never met since.
+    #[doc(hidden)]
     ForgetMissing(&'a str),
 }
 
@@ -90,12 +96,15 @@ pub enum Output {
     /// Find out whether the host at this address still answers. The driver tries one TCP connect to
     /// the same port. Only if the host refuses it, [`Input::HostAnswers`] follows. It is a hint for
     /// people, so a driver may ignore this.
+    #[doc(hidden)]
     CheckHost(SocketAddr),
     /// Report a change to the users of the agent.
     Event(Box<Event>),
     /// A new heartbeat arrived from a member that was named in [`Input::Listen`].
+    #[doc(hidden)]
     Heard(Heard),
     /// An observer answered an [`Input::Ask`].
+    #[doc(hidden)]
     Report {
         /// The observer.
         by: NodeId,
@@ -103,6 +112,7 @@ pub enum Output {
         report: Report,
     },
     /// Keep this for [`Input::Remembered`] after the next start.
+    #[doc(hidden)]
     Remember(Memory),
     /// Write this to disk, in place of the current state. The cluster remembered a later start than
     /// the state directory did, or another process has the identity in there.
@@ -113,6 +123,7 @@ pub enum Output {
         start: u64,
     },
     /// Another member refuses this node, or has no key in common with it.
+    #[doc(hidden)]
     Refused {
         /// Its address.
         by: SocketAddr,
@@ -120,6 +131,7 @@ pub enum Output {
         reason: Refusal,
     },
     /// A seed answers, or does not answer any more. It is for people.
+    #[doc(hidden)]
     Seed {
         /// Its address.
         addr: SocketAddr,
@@ -196,12 +208,14 @@ pub struct Event {
     /// How long the member had been gone before the node learned of it.
     pub before: Duration,
     /// How long its process had been running, if it is there and the node knows.
+    #[doc(hidden)]
     pub runs_for: Option<Duration>,
     /// Why it is down or suspect, if it is and this node knows.
     pub cause: Option<Cause>,
     /// How much longer it may be away, if it is.
     pub back_within: Option<Duration>,
     /// Whether it is down but no other member could confirm it.
+    #[doc(hidden)]
     pub unconfirmed: bool,
 }
 

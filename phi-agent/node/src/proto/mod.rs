@@ -119,33 +119,25 @@ mod watch;
 
 pub use crate::seal::{Key, ParseKeyError, Ring, RingError};
 pub use crate::wire::{
-    Cause, Farewell, Finding, Identity, Interval, Labels, LabelsError, Level, List, Presence,
-    Reason, Refusal, Report, Sight, Span, Stall, Staller, Values,
+    Cause, Identity, Interval, Labels, LabelsError, Reason, Stall, Staller, Values,
 };
-pub use config::{
-    Arrivals, Config, Detection, MembersMax, ModelKind, NodeConfigError, Observers, Places,
-    Profile, Safeguards,
-};
+pub use config::{Config, Detection, MembersMax, ModelKind, NodeConfigError, Observers, Profile};
 pub use context::{Extension, Patience};
-pub use io::{
-    Change, Event, Fault, ForgetError, Heard, Input, Majority, Memory, NotDrained, Output,
-    SeedState, Standing,
-};
+pub use io::{Change, Event, Input, Majority, NotDrained, Output, Standing};
 pub use node::{Confirmation, Leave, Node};
-pub use send::UnknownKey;
 pub use state::{Liveness, State};
 pub use stats::{DropReason, Stats};
 pub use table::Member;
-pub use warnings::{RecentWarnings, Suspicion};
+pub use warnings::Suspicion;
 
 pub(crate) use absent::Absent;
-pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
+pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard, Safeguards};
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
 pub(crate) use hosts::reach;
 pub(crate) use hosts::recheck_spacing;
 pub(crate) use hosts::results::{CheckResults, is_uncheckable};
-pub(crate) use io::{LISTENED_MAX, SEEDS_MAX};
+pub(crate) use io::{Fault, ForgetError, Heard, LISTENED_MAX, Memory, SEEDS_MAX, SeedState};
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;
 pub(crate) use membership::{FORGET_EPHEMERAL, Setup};
@@ -157,21 +149,29 @@ pub(crate) use node::{LeaveStep, NodeControl};
 pub(crate) use records::Reading;
 #[cfg(any(feature = "sim", feature = "testing"))]
 pub(crate) use rng::Rng;
+pub(crate) use send::UnknownKey;
 #[cfg(feature = "sim")]
 pub(crate) use table::rings::Rings;
 #[cfg(feature = "sim")]
 pub(crate) use wait::{Step, WaitReason};
+pub(crate) use warnings::RecentWarnings;
 #[cfg(feature = "sim")]
 pub(crate) use watch::Gauge;
 pub(crate) use watch::Watch;
 
 /// The part of [`crate::internal`] that is defined here.
 pub(crate) mod internal {
-    pub use super::config::{CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
-    pub use super::io::{LISTENED_MAX, REMEMBERED_MAX, SEEDS_MAX};
+    pub use super::config::{
+        Arrivals, CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Places, Safeguard, Safeguards,
+    };
+    pub use super::io::{
+        Fault, ForgetError, Heard, LISTENED_MAX, Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
+    };
     pub use super::membership::Setup;
     #[cfg(feature = "sim")]
     pub use super::mocks::{Mocks, Transmit};
     pub use super::node::{CONFIRMATION_WAIT, NodeControl};
+    pub use super::send::UnknownKey;
     pub use super::state::AWAY_MAX;
+    pub use super::warnings::RecentWarnings;
 }

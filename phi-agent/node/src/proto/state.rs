@@ -52,6 +52,7 @@ impl Liveness {
 
     /// Returns whether observers accuse a member in this state, or have declared it down.
     #[must_use]
+    #[doc(hidden)]
     pub const fn is_accused(self) -> bool {
         matches!(self, Self::Suspect | Self::Down)
     }
@@ -79,6 +80,7 @@ pub struct State {
     /// When it should be back at the latest, if it is away.
     pub back_by: Option<Timestamp>,
     /// The leave token that it revealed when it left. Before, it is zero.
+    #[doc(hidden)]
     pub farewell: Farewell,
 }
 
@@ -134,6 +136,7 @@ impl State {
     ///
     /// Source: \[SWIM02\] section 4.2. Leaving is added as the last word.
     #[must_use]
+    #[doc(hidden)]
     pub const fn yields_to(self, claim: Self) -> bool {
         let (held, new) = (self.incarnation, claim.incarnation);
         if new.start != held.start {

@@ -64,6 +64,7 @@ pub enum DropReason {
 
 impl DropReason {
     /// All reasons, so that each counter can start at zero.
+    #[doc(hidden)]
     pub const ALL: &[Self] = &[
         Self::Short,
         Self::Oversize,

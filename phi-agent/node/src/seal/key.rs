@@ -40,6 +40,7 @@ impl Key {
 
     /// Returns its id.
     #[must_use]
+    #[doc(hidden)]
     pub const fn id(&self) -> KeyId {
         self.id
     }

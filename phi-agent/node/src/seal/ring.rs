@@ -45,6 +45,7 @@ impl Ring {
     }
 
     /// Returns the ids of all keys. The last one seals.
+    #[doc(hidden)]
     pub fn ids(&self) -> impl Iterator<Item = KeyId> {
         let plaintext = self.accepts_plaintext.then_some(KeyId::PLAINTEXT);
         plaintext.into_iter().chain(self.keys.iter().map(Key::id))
@@ -52,20 +53,21 @@ impl Ring {
 
     /// Returns the id of the key that seals.
     #[must_use]
+    #[doc(hidden)]
     pub fn sealing(&self) -> KeyId {
         self.keys.last().map_or(KeyId::PLAINTEXT, Key::id)
     }
 
     /// Returns whether datagrams under this key are accepted.
     #[must_use]
-    pub fn holds(&self, id: KeyId) -> bool {
+    pub(crate) fn holds(&self, id: KeyId) -> bool {
         self.ids().any(|held| held == id)
     }
 
     /// Returns the key for the try with this number. The keys take turns, and the one that seals
     /// goes first.
     #[must_use]
-    pub fn turn(&self, number: u32) -> KeyId {
+    pub(crate) fn turn(&self, number: u32) -> KeyId {
         let mut ids: Vec<KeyId> = self.ids().collect();
         ids.reverse();
         let place = usize::try_from(number).unwrap_or(0) % ids.len().max(1);

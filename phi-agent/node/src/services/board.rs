@@ -43,32 +43,42 @@ pub struct ServiceObservation {
     /// When the local agent learned of this state.
     pub since: Timestamp,
     /// False if most neighbours cannot check the host. Its death may leave the service unknown.
+    #[doc(hidden)]
     pub host_check: bool,
     /// The raw φ of its heartbeats, if it runs on this host.
+    #[doc(hidden)]
     pub phi: Option<Phi>,
     /// When its next heartbeat is overdue, if it is a job on this host.
+    #[doc(hidden)]
     pub due_at: Option<Timestamp>,
     /// Its level of suspicion, on any host.
+    #[doc(hidden)]
     pub suspicion: Suspicion,
     /// Whether there is evidence that the service itself has failed. It is not fenced.
     pub failed: bool,
     /// Whether it or its host is in maintenance. There is no alarm then, even if it is down.
     pub maintenance: bool,
     /// When that maintenance ends at the latest. Only its own host knows the exact time.
+    #[doc(hidden)]
     pub back_by: Option<Timestamp>,
     /// What it or its check said last, as one line of plain text, if it is down.
     pub message: Option<String>,
     /// Its TCP port, if it has named one.
     pub port: Option<u16>,
     /// Whether it listens only on loopback, so that no other host can use it.
+    #[doc(hidden)]
     pub local_only: bool,
     /// Whether the settings of its agent declare it.
+    #[doc(hidden)]
     pub is_declared: bool,
     /// Whether the server has refused its check. It runs then, and the check may be wrong.
+    #[doc(hidden)]
     pub refuses_check: bool,
     /// Whether it runs in the process of its member, which is a `Cluster`.
+    #[doc(hidden)]
     pub is_embedded: bool,
     /// Its last success and its deadline, if it is a declared job on this host.
+    #[doc(hidden)]
     pub job_times: Option<JobTimes>,
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
@@ -284,6 +294,7 @@ impl ServiceObservation {
     /// Returns the address at which it listens. That is its member's if the host is known under a
     /// translated address, or if the service is [local only](Self::local_only).
     #[must_use]
+    #[doc(hidden)]
     pub fn ip(&self) -> IpAddr {
         self.ip_on(self.addr)
     }
@@ -295,12 +306,14 @@ impl ServiceObservation {
 
     /// Returns whether the settings of its agent declare it as a job.
     #[must_use]
+    #[doc(hidden)]
     pub const fn is_job(&self) -> bool {
         self.is_declared && self.port.is_none()
     }
 
     /// Returns whether it is down because the process of its embedded member has ended.
     #[must_use]
+    #[doc(hidden)]
     pub fn has_process_ended(&self) -> bool {
         self.is_embedded && self.reason == ServiceReason::PortClosed
     }
@@ -313,12 +326,14 @@ impl ServiceObservation {
 
     /// Returns whether it has gone down so often that a list may leave it out.
     #[must_use]
+    #[doc(hidden)]
     pub const fn flaps(&self) -> bool {
         self.usability.facts.flaps
     }
 
     /// Returns whether its program runs, while its port refuses connections.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_port_closed(&self) -> bool {
         self.state == ServiceState::Up && self.usability.is_port_closed
     }

@@ -135,6 +135,7 @@ impl Labels {
     /// # Errors
     ///
     /// [`LabelsError`] if there is no room for one more label.
+    #[doc(hidden)]
     pub fn ephemeral(self) -> Result<Self, LabelsError> {
         let (mut labels, (key, value)) = (BTreeMap::from_iter(self.0.to_vec()), EPHEMERAL);
         labels.extend(key.parse().map(|key| (key, value.to_owned())));

@@ -353,6 +353,7 @@ pub struct Identity {
     /// The labels that its operator gave it.
     pub labels: Labels,
     /// The incarnation in which it came to its address.
+    #[doc(hidden)]
     pub placed: Incarnation,
 }
 

@@ -74,6 +74,7 @@ impl Query {
 impl Stall {
     /// Returns a stall of this length.
     #[must_use]
+    #[doc(hidden)]
     pub fn new(of: Staller, length: Duration) -> Self {
         Self { of, length: Span::of(length) }
     }

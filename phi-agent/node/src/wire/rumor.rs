@@ -76,8 +76,10 @@ pub enum Rumor {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Cause {
     /// The member.
+    #[doc(hidden)]
     pub subject: NodeId,
     /// Its incarnation.
+    #[doc(hidden)]
     pub incarnation: Incarnation,
     /// What most accusers say.
     pub reason: Reason,
@@ -88,13 +90,14 @@ pub struct Cause {
     /// Whether its host answered while the member was silent. If so, its agent hangs.
     pub host_answers: bool,
     /// How long it had been silent, if the sender knows.
+    #[doc(hidden)]
     pub silent: Option<Span>,
 }
 
 impl Cause {
     /// Returns the cause of a member that is not back in time. No other member accuses it.
     #[must_use]
-    pub fn did_not_return(subject: NodeId, incarnation: Incarnation) -> Self {
+    pub(crate) fn did_not_return(subject: NodeId, incarnation: Incarnation) -> Self {
         let (reason, accusers) = (Reason::DidNotReturn, List::default());
         let (observers, host_answers, silent) = (0, false, None);
         Self { subject, incarnation, reason, accusers, observers, host_answers, silent }
@@ -103,6 +106,7 @@ impl Cause {
     /// Returns whether the member is missed, although it did not say that it would be away. After a
     /// power cut, others have started again, but not this one.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_missing(&self) -> bool {
         self.reason == Reason::DidNotReturn && self.silent.is_some()
     }

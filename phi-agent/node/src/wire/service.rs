@@ -225,6 +225,7 @@ impl ServiceState {
 impl ServiceReason {
     /// Returns the reason in words. `code` is its exit status or signal.
     #[must_use]
+    #[doc(hidden)]
     pub fn why(self, code: Option<u8>) -> String {
         let text = match self {
             Self::Alive => "it is healthy",
@@ -314,6 +315,7 @@ impl ServiceReason {
 
     /// Returns whether a service can say this about itself.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_reportable(self) -> bool {
         self == Self::Detached
             || Self::NUMBERED.contains(&self)

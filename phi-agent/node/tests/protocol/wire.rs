@@ -6,7 +6,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use phi_core::Phi;
-use phi_node::ident::{Incarnation, NodeId, SessionId};
+use phi_node::ident::{Incarnation, NodeId};
+use phi_node::internal::ident::SessionId;
 use phi_node::internal::wire::{
     Accusation, Ack, Cause, Challenge, DATAGRAM_BYTES_MAX, Datagram, DecodeError, Digest, Echo,
     Farewell, Finding, Gossip, Grounds, HEADER_LEN, Heartbeat, Hello, Identity, Interval, Join,

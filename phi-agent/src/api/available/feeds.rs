@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::body::Bytes;
+use phi_node::internal::driver::{Control, Stopped};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
 use super::query::{Answer, AvailableQuery};
 use crate::api::json::{KEEP_ALIVE_INTERVAL, line};
 use crate::api::places::STREAMS_MAX;
-use crate::driver::{Control, Stopped};
 use crate::views::available::StaleView;
 
 /// The least time between two looks of one feed. Changes that come together make one list.
@@ -125,10 +125,10 @@ async fn run(
 
 #[cfg(test)]
 mod tests {
+    use phi_node::internal::driver::{Agent, Options};
     use serde_json::json;
 
     use super::*;
-    use crate::driver::{Agent, Options};
 
     #[tokio::test]
     async fn equal_queries_share_one_fresh_line_until_their_last_follower_leaves() {

@@ -2,11 +2,11 @@
 
 use std::mem;
 
+use phi_node::internal::driver::{Availability, Control, LeftOut, Route, Stale, Stopped, Target};
+use phi_node::internal::proto::Majority;
+use phi_node::internal::services::{Query, Selector};
 use serde::Deserialize;
 
-use crate::driver::{Availability, Control, LeftOut, Route, Stale, Stopped, Target};
-use crate::proto::Majority;
-use crate::services::{Query, Selector};
 use crate::views::available::{AvailableView, TargetView, entry_key};
 use crate::views::filter::Label;
 

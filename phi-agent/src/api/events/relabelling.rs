@@ -6,6 +6,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::Stream;
+use phi_node::ident::Name;
+use phi_node::internal::driver::{Control, News, Relabelled, Stopped};
+use phi_node::internal::proto::{Change, Liveness};
 use serde::Serialize;
 
 use super::event_line;
@@ -13,9 +16,6 @@ use crate::api::json::{self, Subscribed, line};
 use crate::api::line::SnapshotView;
 use crate::api::value::label_table;
 use crate::api::view::MembersView;
-use crate::driver::{Control, News, Relabelled, Stopped};
-use crate::ident::Name;
-use crate::proto::{Change, Liveness};
 use crate::views::filter::Filter;
 
 #[derive(Debug, Serialize)]

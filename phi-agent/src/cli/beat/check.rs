@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use phi_node::internal::driver::clock;
+use phi_node::internal::services::{ServiceReason, ServiceState};
 use tokio::process::Command;
 use tokio::signal::unix::{self, SignalKind};
 use tokio::time::{Interval, sleep};
@@ -19,8 +21,6 @@ use crate::cli::exit::Exit;
 use crate::cli::limited::{self, Group};
 use crate::cli::signal::Signals;
 use crate::cli::stderr::warn;
-use crate::driver::clock;
-use crate::services::{ServiceReason, ServiceState};
 
 /// The time between two looks for the processes of a killed check.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);

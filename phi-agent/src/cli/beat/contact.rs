@@ -4,10 +4,10 @@
 //! missing agent is no news until the result is lost. But only the agent knows what is a job.
 
 use phi_core::Timestamp;
+use phi_node::ident::Name;
+use phi_node::internal::services::TakenAs;
 
 use super::link::{Cause, Failure, PATIENCE};
-use crate::ident::Name;
-use crate::services::TakenAs;
 
 /// What has become of the reports so far.
 #[derive(Debug)]

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use nix::libc::{SIGINT, SIGKILL, SIGQUIT, SIGTERM};
 use phi_core::Timestamp;
+use phi_node::internal::services::ServiceReason;
 
 use super::report::Report;
-use crate::services::ServiceReason;
 
 /// For so long after SIGTERM, the program is stopping. systemd waits as long by default.
 pub(super) const AFTER_TERM: Duration = Duration::from_secs(90);

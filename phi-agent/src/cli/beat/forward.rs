@@ -8,11 +8,11 @@ use nix::libc::{SIGCONT, SIGINT, SIGQUIT, SIGTERM, SIGTSTP, SIGTTIN, SIGTTOU, SI
 use nix::sys::signal::{SigSet, Signal, raise};
 use nix::unistd::{Pid, getpid};
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
 
 use super::sentinel::Sentinel;
 use super::system::{self, Received, SignalReader};
 use super::tree::{Tree, is_in_own_group};
-use crate::driver::clock;
 
 /// How long a signal waits for its copy at the sentinel. systemd signals one process after another.
 const DELAY: Duration = Duration::from_millis(100);

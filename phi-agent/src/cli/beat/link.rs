@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use phi_node::ident::Name;
+use phi_node::internal::driver::clock;
+use phi_node::internal::services::TakenAs;
+
 use super::BeatArgs;
 use crate::api::ask_error::AskError;
 use crate::cli::exit::Exit;
 use crate::cli::{SocketArg, connect};
-use crate::driver::clock;
-use crate::ident::Name;
-use crate::services::TakenAs;
 use crate::views::services::BeatRequest;
 
 /// Between two attempts to reach the agent.

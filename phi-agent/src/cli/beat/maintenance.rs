@@ -1,10 +1,11 @@
 //! `phi beat --back-within`: warns if it is not safe to stop the service now.
 
+use phi_node::ident::Name;
+use phi_node::internal::services::{ServiceReason, ServiceState};
+
 use crate::api::client::ApiClient;
 use crate::api::own::SelfView;
 use crate::diagnosis::words::few;
-use crate::ident::Name;
-use crate::services::{ServiceReason, ServiceState};
 
 /// Returns a warning if the others cannot hear of the maintenance, or if it takes out the last
 /// instance of `service`.

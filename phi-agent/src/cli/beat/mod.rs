@@ -25,16 +25,17 @@ mod tree;
 use std::ffi::OsString;
 use std::time::Duration;
 
-use super::exit::Exit;
-use super::{SocketArg, connect, limited, stderr};
-use crate::ident::Name;
-use crate::services::{EVERY, ServiceError, TakenAs};
-use crate::services::{OneService, SelectorError};
-use crate::settings::HumanDuration;
-use crate::views::services::BeatRequest;
 use launch::ChildArgs;
 use link::Link;
+use phi_node::ident::Name;
+use phi_node::internal::services::{EVERY, ServiceError, TakenAs};
+use phi_node::internal::services::{OneService, SelectorError};
 use reporter::Reporter;
+
+use super::exit::Exit;
+use super::{SocketArg, connect, limited, stderr};
+use crate::settings::HumanDuration;
+use crate::views::services::BeatRequest;
 
 /// The longest wait for standard error at the end.
 const FLUSH_MAX: Duration = Duration::from_secs(1);

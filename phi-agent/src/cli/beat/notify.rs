@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use nix::sys::socket::{UnixAddr, bind};
 use nix::unistd::{Pid, geteuid};
+use phi_node::internal::driver::random_bits;
 use tempfile::TempDir;
 
 use super::arrival::Arrival;
@@ -24,7 +25,6 @@ use super::launch::names_this_process;
 use super::pulse::Notice;
 use super::system::{self, Datagram};
 use super::tree::Tree;
-use crate::driver::random_bits;
 
 /// The most datagrams in one go. Under systemd, the queue of a socket holds as many.
 const BATCH_MAX: usize = 512;

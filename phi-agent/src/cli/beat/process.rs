@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use nix::libc::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
+use phi_node::internal::services::{ServiceReason, TakenAs};
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::Receiver;
 use tokio::signal::unix::{self, SignalKind};
@@ -24,8 +26,6 @@ use super::tree::{Change, Tree};
 use super::{BeatArgs, FLUSH_MAX, system};
 use crate::cli::exit::{Exit, warn};
 use crate::cli::stderr;
-use crate::driver::clock;
-use crate::services::{ServiceReason, TakenAs};
 
 /// Between two looks at the program. In a longer gap, this process did not run.
 const LOOK: Duration = Duration::from_millis(250);

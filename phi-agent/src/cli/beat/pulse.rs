@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use phi_node::internal::services::ServiceReason;
+
 use super::ending::AFTER_TERM;
 use super::report::Report;
-use crate::services::ServiceReason;
 
 /// The shortest silence that is evidence. A busy host delays processes by almost as much.
 const SILENCE_MIN: Duration = Duration::from_secs(1);

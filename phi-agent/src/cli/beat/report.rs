@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use phi_core::Timestamp;
-
-use crate::services::ServiceReason;
+use phi_node::internal::services::ServiceReason;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Report {

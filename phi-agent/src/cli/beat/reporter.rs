@@ -4,6 +4,8 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use phi_node::internal::driver::{clock, random_bits};
+use phi_node::internal::services::{EVERY, ServiceReason, TakenAs};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Interval, MissedTickBehavior, sleep, timeout};
@@ -13,8 +15,6 @@ use super::contact::Contact;
 use super::link::{Cause, Link, RETRY};
 use super::report::Report;
 use crate::cli::stderr::warn;
-use crate::driver::{clock, random_bits};
-use crate::services::{EVERY, ServiceReason, TakenAs};
 use crate::views::services::BeatRequest;
 
 /// The longest message (bytes).

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use phi_node::internal::services::{FailedChecks, ServiceReason};
+
 use super::report::Report;
-use crate::services::{FailedChecks, ServiceReason};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {

@@ -11,6 +11,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
 use tempfile::TempDir;
 use thiserror::Error;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -20,7 +21,6 @@ use tokio::sync::mpsc;
 use super::reactions::{Seen, name};
 use super::{SERVICE, SERVICE_HOST, SERVICE_NAME};
 use crate::api::client::ApiClient;
-use crate::driver::clock;
 use crate::settings::HumanDuration;
 
 /// The maximum number of events in the queue.

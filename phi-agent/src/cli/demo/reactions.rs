@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 
 use phi_core::Timestamp;
+use phi_node::internal::proto::Liveness;
 use serde::Serialize;
 
 use super::{AGENTS, FROZEN, KILLED, PAUSED, SERVICE, SERVICE_HOST, SERVICE_NAME};
 use crate::api::change::EventView;
-use crate::proto::Liveness;
 
 /// An event, and the agent that reported it.
 #[derive(Clone, Debug)]

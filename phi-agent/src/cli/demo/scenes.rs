@@ -5,15 +5,15 @@
 use std::time::Duration;
 
 use phi_core::Timestamp;
+use phi_node::internal::driver::clock;
+use phi_node::internal::proto::Liveness::{self, Down, Up};
+use phi_node::internal::services::ServiceState;
 
 use super::cluster::{Stage, StageError};
 use super::reactions::{self, Marks, Outage, Reports, name};
 use super::story::{Reading, Story};
 use super::{AGENTS, FROZEN, KILLED, PAUSED, SERVICE};
 use crate::cli::terminal::length;
-use crate::driver::clock;
-use crate::proto::Liveness::{self, Down, Up};
-use crate::services::ServiceState;
 
 /// The limit for each wait, far above its usual length.
 const WAIT_MAX: Duration = Duration::from_secs(12);

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use hyper::Request;
+use phi_node::internal::services::verdict::Who;
 use serde_json::{Value, json};
 
 use crate::api::ask_error::AskError;
 use crate::api::client::{ApiClient, Lines};
 use crate::api::past::PastView;
 use crate::api::value::{MonoNs, is_id};
-use crate::services::verdict::Who;
 use crate::views::findings::FindingsView;
 use crate::views::services::ServicesView;
 

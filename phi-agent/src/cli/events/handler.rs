@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use phi_node::internal::driver::clock;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -11,7 +12,6 @@ use crate::api::value::MonoNs;
 use crate::cli::exit::Exit;
 use crate::cli::handler::{Call, Handler, open, reopen};
 use crate::cli::stderr::warn;
-use crate::driver::clock;
 
 /// An event of this age causes a warning. The next warning comes at twice its age.
 const LATE: Duration = Duration::from_secs(5);

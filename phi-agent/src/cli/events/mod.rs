@@ -7,19 +7,19 @@ mod story;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use feed::{Feed, Past, Wish};
+use phi_node::ident::Name;
+use phi_node::internal::services::verdict::Who;
 use serde::Deserialize;
 use serde_json::Value;
+use story::Story;
 
 use super::exit::Exit;
 use super::terminal::Screen;
 use super::{SocketArg, connect, limited};
 use crate::api::ask_error::AskError;
 use crate::api::change::EventView;
-use crate::ident::Name;
-use crate::services::verdict::Who;
 use crate::settings::HumanDuration;
-use feed::{Feed, Past, Wish};
-use story::Story;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

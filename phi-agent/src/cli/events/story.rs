@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use phi_node::ident::Name;
+use phi_node::internal::services::{ServiceReason, ServiceState};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -12,8 +14,6 @@ use crate::api::change::EventView;
 use crate::api::value::is_id;
 use crate::cli::services;
 use crate::diagnosis::words::{self, address, coarse, time};
-use crate::ident::Name;
-use crate::services::{ServiceReason, ServiceState};
 use crate::views::findings::FindingView;
 use crate::views::services::ServiceView;
 use crate::views::view::MemberView;

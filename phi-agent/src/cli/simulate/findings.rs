@@ -4,9 +4,10 @@ use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use phi_node::internal::sim::{GRAY_CASES, Grade, GrayCase, HOSTS_MAX};
+
 use super::{SimulateArgs, report, sweep, worlds};
 use crate::cli::exit::Exit;
-use crate::sim::{GRAY_CASES, Grade, GrayCase, HOSTS_MAX};
 
 /// The members and the seeds, unless the command names others.
 const SIZES: [(usize, u64); 2] = [(12, 40), (200, 2)];

@@ -12,10 +12,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
+use phi_node::internal::proto::Profile;
+use phi_node::internal::sim::{NAMED, Outcome, Scenario};
+
 use super::exit::{self, Exit};
-use crate::proto::Profile;
 use crate::settings::{HumanDuration, ProfileName, read_text};
-use crate::sim::{NAMED, Outcome, Scenario};
 
 /// The default number of members in random scenarios.
 const NODES: usize = 5;
@@ -146,7 +147,8 @@ fn try_run(args: &SimulateArgs, out: &mut impl Write) -> std::io::Result<Exit> {
     }
     if args.story {
         let scenario = scenario.narrated(&args.member);
-        let (outcome, story) = crate::sim::run_with_story(&scenario, args.seed.unwrap_or(0));
+        let (outcome, story) =
+            phi_node::internal::sim::run_with_story(&scenario, args.seed.unwrap_or(0));
         let story = report::story(&story);
         out.write_all(story.as_bytes())?;
         // Some scenarios add members as they go, so only the run shows which ones exist.

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-use crate::cli::terminal::length;
-use crate::sim::{
+use phi_node::internal::sim::{
     Finding, Moment, NAMED, Outcome, Scenario, faults, random_faults, safeguard_names,
 };
+
+use crate::cli::terminal::length;
 
 /// The most runs whose findings are printed.
 const SHOWN_MAX: usize = 5;

@@ -10,9 +10,8 @@ use std::thread;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-
-use crate::driver::clock;
-use crate::sim::{Outcome, ParseScenarioError, Scenario, check_determinism};
+use phi_node::internal::driver::clock;
+use phi_node::internal::sim::{Outcome, ParseScenarioError, Scenario, check_determinism};
 
 /// Each seed that is a multiple of this runs twice, and both runs must be equal.
 const TWICE_EVERY: u64 = 50;
@@ -114,9 +113,9 @@ fn receive<T>(
 
 /// Runs a seed. Some seeds run twice, to check determinism.
 fn checked(scenario: &Scenario, seed: u64) -> Outcome {
-    let mut outcome = crate::sim::run(scenario, seed);
+    let mut outcome = phi_node::internal::sim::run(scenario, seed);
     if seed.is_multiple_of(TWICE_EVERY) {
-        check_determinism(&mut outcome, &crate::sim::run(scenario, seed));
+        check_determinism(&mut outcome, &phi_node::internal::sim::run(scenario, seed));
     }
     outcome
 }

@@ -5,10 +5,11 @@ use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::time::Duration;
 
+use phi_node::internal::driver::clock;
+use phi_node::internal::sim::{Goal, Row, Summary, rows};
+
 use super::{SimulateArgs, report, sweep};
 use crate::cli::exit::Exit;
-use crate::driver::clock;
-use crate::sim::{Goal, Row, Summary, rows};
 
 pub(super) fn run(
     args: &SimulateArgs,

@@ -3,8 +3,9 @@
 use std::io::{self, Write};
 use std::num::NonZeroUsize;
 
+use phi_node::internal::sim::{CALM_HOSTS, Trouble, WorldGrade, false_findings};
+
 use super::{SimulateArgs, sweep};
-use crate::sim::{CALM_HOSTS, Trouble, WorldGrade, false_findings};
 
 /// The names for `--row`. The first one stands for all others.
 pub(super) const ROWS: [&str; 5] =

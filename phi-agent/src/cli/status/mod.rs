@@ -4,6 +4,8 @@ mod member;
 
 use std::time::SystemTime;
 
+use phi_node::internal::driver::{LEFT_FILE, STATE_FILE};
+
 use super::exit::{self, Exit};
 use super::{SocketArg, connect};
 use crate::api::ask_error::AskError;
@@ -12,7 +14,6 @@ use crate::api::own::SelfView;
 use crate::api::view::MembersView;
 use crate::diagnosis::words::{address, coarse, time};
 use crate::diagnosis::{Problem, Status};
-use crate::driver::{LEFT_FILE, STATE_FILE};
 use crate::settings::Surroundings;
 
 /// The most problems that are printed in full.
@@ -193,11 +194,11 @@ fn paragraph(problem: &Problem) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phi_node::internal::proto::Liveness;
     use serde_json::{from_value, json};
 
     use super::*;
     use crate::diagnosis::cluster;
-    use crate::proto::Liveness;
     use crate::views::services::{ServiceView, ServicesView};
 
     /// Method: db1 is down with three services, and db2 is up with one that is down.

@@ -4,9 +4,8 @@ use std::io;
 
 use axum::http::HeaderMap;
 use axum::http::header::{HOST, ORIGIN};
+use phi_node::internal::driver::random_bits;
 use sha2::{Digest, Sha256};
-
-use crate::driver::random_bits;
 
 /// The secret at the start of each path. A cookie would also go to all other ports of the host.
 pub(super) struct Token(String);

@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use phi_node::ident::Name;
+use phi_node::internal::proto::Liveness;
+use phi_node::internal::services::{ServiceReason, ServiceState};
 use serde::Serialize;
 
 use super::series::Sample;
@@ -13,9 +16,6 @@ use crate::api::value::MonoNs;
 use crate::api::view::{MemberView, MembersView};
 use crate::diagnosis::services::{IN_MAINTENANCE, incomplete, last_success, maintenance_end};
 use crate::diagnosis::{Bearing, MemberReport, Problem, Status, is_about, words};
-use crate::ident::Name;
-use crate::proto::Liveness;
-use crate::services::{ServiceReason, ServiceState};
 use crate::views::findings::{FindingEventView, FindingsView, LinksView};
 use crate::views::services::{ServiceEventView, ServiceView, ServicesView};
 use crate::views::terms::EventKind;

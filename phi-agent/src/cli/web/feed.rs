@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Request;
+use phi_node::ident::Incarnation;
+use phi_node::internal::driver::clock;
 use serde::de::IgnoredAny;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -16,8 +18,6 @@ use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::past::PastView;
 use crate::api::value::MonoNs;
-use crate::driver::clock;
-use crate::ident::Incarnation;
 use crate::views::findings::LinksView;
 use crate::views::services::ServicesView;
 

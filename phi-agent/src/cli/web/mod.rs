@@ -16,6 +16,10 @@ use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
+use access::Token;
+use controls::Controls;
+use model::Model;
+use server::Site;
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, watch};
 
@@ -23,10 +27,6 @@ use super::exit::{self, Exit};
 use super::signal::Signals;
 use super::{SocketArg, connect};
 use crate::api::client::ApiClient;
-use access::Token;
-use controls::Controls;
-use model::Model;
-use server::Site;
 
 /// Any free port that only this host can reach.
 pub(super) const LOCAL: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
@@ -76,7 +76,7 @@ pub(super) async fn serve(
 ) -> Result<Infallible, Exit> {
     crate::system::raise_file_limit();
     let first = feed::snapshot(&client, None).await?;
-    let model = watch::Sender::new(Model::new(first, crate::driver::clock::now()));
+    let model = watch::Sender::new(Model::new(first, phi_node::internal::driver::clock::now()));
     let token = Token::new().map_err(|error| Exit::Failed(format!("no random bytes: {error}")))?;
     let unbound = |error| Exit::Failed(format!("cannot listen on {bind}: {error}"));
     let listener = TcpListener::bind(bind).await.map_err(unbound)?;

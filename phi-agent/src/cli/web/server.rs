@@ -12,6 +12,7 @@ use axum::response::Response;
 use futures_util::stream;
 use hyper::server::conn::http1;
 use hyper_util::rt::TokioTimer;
+use phi_node::internal::driver::clock;
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, watch};
 
@@ -22,7 +23,6 @@ use super::feed;
 use super::model::{Model, Part};
 use crate::api::client::ApiClient;
 use crate::api::connections::{Limits, serve_tcp};
-use crate::driver::clock;
 
 /// A stream lasts as long as its page is open.
 const LIMITS: Limits = Limits { connections: 256, time: Duration::MAX };

@@ -9,10 +9,9 @@ use std::ops::RangeInclusive;
 
 use hyper::Uri;
 use hyper::header::HeaderName;
+use phi_node::internal::services::{HttpHeader, HttpServer};
 use serde::{Deserialize, Serialize, Serializer};
 use toml::Value;
-
-use crate::services::{HttpHeader, HttpServer};
 
 /// The longest path or URL (bytes).
 const TARGET_MAX: usize = 1_000;

@@ -10,18 +10,18 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::{Headers, Statuses, Target};
+use phi_node::ident::Name;
+use phi_node::internal::driver::LocalAddr;
+use phi_node::internal::services::{
+    Declared, DeclaredJob, EVERY, HttpCheck, JOB_EVERY_MIN, SERVICES_MAX, TIME_MAX,
+};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
+use user::User;
 
 use super::HumanDuration;
 use super::value::MONTH;
-use crate::driver::LocalAddr;
-use crate::ident::Name;
-use crate::services::{
-    Declared, DeclaredJob, EVERY, HttpCheck, JOB_EVERY_MIN, SERVICES_MAX, TIME_MAX,
-};
-use http::{Headers, Statuses, Target};
-use user::User;
 
 /// The servers that the agent checks itself, and the jobs whose runs it waits for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -24,9 +24,8 @@ use super::state::writer::StateWriter;
 use super::system::DropCounter;
 use super::{clock, entropy};
 use crate::engine::{Engine, Input, Launch};
-use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, ForgetError, Leave, SEEDS_MAX};
+use crate::proto::{self, Leave, SEEDS_MAX};
 use crate::seal::Ring;
 use crate::services::Calendar;
 
@@ -211,15 +210,6 @@ impl Handle {
         Ok(Subscription { snapshot: snapshot.sorted(), events: MemberEvents::new(news) })
     }
 
-    /// Looks for members at `seeds` from now on, and at no other seeds.
-    ///
-    /// # Errors
-    ///
-    /// [`Stopped`] when the agent has ended.
-    pub async fn set_seeds(&self, seeds: Vec<Seed>) -> Result<(), Stopped> {
-        self.order(|it| it.set_seeds(seeds)).await
-    }
-
     /// Accepts these keys from now on, and seals with the last one.
     ///
     /// # Errors
@@ -227,24 +217,6 @@ impl Handle {
     /// [`Stopped`] when the agent has ended.
     pub async fn set_keys(&self, keys: Ring) -> Result<(), Stopped> {
         self.order(move |it| it.tell_node(proto::Input::Keys(&keys))).await
-    }
-
-    /// Makes all members forget `id`, which is away, down or left.
-    ///
-    /// # Errors
-    ///
-    /// [`Stopped`] when the agent has ended, and [`ForgetError`] when the member cannot be
-    /// forgotten.
-    pub async fn forget(
-        &self,
-        id: NodeId,
-        without_majority: bool,
-    ) -> Result<Result<(), ForgetError>, Stopped> {
-        self.ask(move |it| {
-            let checked = it.engine.node().may_forget(id, without_majority);
-            checked.map(|()| it.tell_node(proto::Input::Forget(id)))
-        })
-        .await
     }
 
     /// Announces the leave to the other members and ends the agent. Returns when it has ended. That
@@ -314,7 +286,9 @@ mod tests {
         let options = Options::new(legal(name), legal("test"));
         let bind = "127.0.0.1:0".parse().expect("an address");
         let interval = Duration::from_millis(50);
-        Agent::start(Options { bind, seeds, interval, ..options }).expect("it starts")
+        // A busy machine may stall the test. That is still far less than a step of the clock.
+        let detection = options.detection.with_tolerated_pause(Duration::from_secs(20));
+        Agent::start(Options { bind, seeds, interval, detection, ..options }).expect("it starts")
     }
 
     async fn ten_of(mut heard: mpsc::Receiver<Heard>) {

@@ -42,40 +42,54 @@ pub struct SelfObservation {
     /// The address where others reach it, once one of them has said so.
     pub addr: Option<SocketAddr>,
     /// When its process started.
-    pub started: Timestamp,
+    pub(crate) started: Timestamp,
     /// The size of the receive buffer that the kernel granted (bytes).
+    #[doc(hidden)]
     pub receive_buffer_bytes: usize,
     /// Datagrams that could not be sent.
+    #[doc(hidden)]
     pub unsent: u64,
     /// Why it cannot save its state now, with the directory.
+    #[doc(hidden)]
     pub unsaved: Option<String>,
     /// Why the last reload of its settings has failed.
+    #[doc(hidden)]
     pub reload_error: Option<String>,
     /// The settings that a reload has found changed, and that take effect only at the next start.
+    #[doc(hidden)]
     pub needs_restart: Vec<String>,
     /// Whether no member reaches it at its advertised address, although all reach it at another.
+    #[doc(hidden)]
     pub advertises_wrong_address: bool,
     /// How late its timers ran.
+    #[doc(hidden)]
     pub timers_late: Lateness,
     /// Whether it can reach the others. If not, it accuses no member.
     pub standing: Standing,
     /// When this standing began.
+    #[doc(hidden)]
     pub standing_since: Timestamp,
     /// Why its levels of suspicion may be wrong, if that is so.
+    #[doc(hidden)]
     pub stale: Option<Stale>,
     /// How many members it sees.
     pub majority: Majority,
     /// The members from before its start that it has not met since, each with its address.
+    #[doc(hidden)]
     pub not_met: Vec<(Name, SocketAddr)>,
     /// Its counters.
     pub stats: Stats,
     /// The agents that refuse this one, each with its reason.
+    #[doc(hidden)]
     pub refusals: Vec<(SocketAddr, Refusal)>,
     /// The seeds from its settings.
+    #[doc(hidden)]
     pub seeds: Vec<SeedObservation>,
     /// Its keys, in order. The last one seals.
+    #[doc(hidden)]
     pub keys: Vec<KeyObservation>,
     /// The last keys that it lacks and that others used.
+    #[doc(hidden)]
     pub unknown_keys: Vec<UnknownKey>,
 }
 
@@ -95,6 +109,7 @@ pub struct MemberObservation {
     /// What its program publishes, once the record of its current start has arrived.
     pub values: Values,
     /// Whether it is a `Cluster` in some program, as far as its last record shows.
+    #[doc(hidden)]
     pub is_embedded: bool,
     /// The version of its agent, once its record has arrived.
     pub version: Option<Name>,
@@ -105,9 +120,11 @@ pub struct MemberObservation {
     /// How long it has been in this state, as far as this node has heard.
     pub lasted: Duration,
     /// How long its process has been running, if it is there and this node knows.
+    #[doc(hidden)]
     pub runs_for: Option<Duration>,
     /// Whether this node alone decided that the member is `down`, because no other member could
     /// confirm it.
+    #[doc(hidden)]
     pub unconfirmed: bool,
     /// Why it is down or suspect, as far as this node knows.
     pub cause: Option<Cause>,
@@ -116,44 +133,58 @@ pub struct MemberObservation {
     /// Its level of suspicion at this instant. Every member has one.
     pub suspicion: Suspicion,
     /// The recent warnings that it was silent, if there were any.
+    #[doc(hidden)]
     pub warnings: Option<RecentWarnings>,
     /// Whether this node is one of its observers. If not, the fields below are empty, or date from
     /// the time when it was.
+    #[doc(hidden)]
     pub observed: bool,
     /// The raw φ of the link to it at this instant.
     pub phi: Option<Phi>,
     /// How long it may be silent now before that counts.
     pub patience: Option<Patience>,
     /// How long that is without stalls and lapses, also if this node does not observe it.
+    #[doc(hidden)]
     pub usual_patience: Duration,
     /// The fault of the link to this member while the member is alive.
+    #[doc(hidden)]
     pub fault: Option<Fault>,
     /// When φ reaches the threshold if no heartbeat arrives.
+    #[doc(hidden)]
     pub deadline: Option<Timestamp>,
     /// When its last heartbeat arrived.
     pub last_heartbeat: Option<Timestamp>,
     /// The mean time between its heartbeats.
+    #[doc(hidden)]
     pub mean: Duration,
     /// The spread of that time that the model assumes. It is no measurement of the jitter.
+    #[doc(hidden)]
     pub std_dev: Duration,
     /// The number of intervals that both are computed from.
+    #[doc(hidden)]
     pub samples: usize,
     /// Heartbeats that did not arrive while the member was there.
+    #[doc(hidden)]
     pub lost: u64,
     /// Heartbeats that arrived after a newer one.
+    #[doc(hidden)]
     pub late: u64,
     /// Heartbeats that arrived twice.
+    #[doc(hidden)]
     pub duplicates: u64,
     /// Heartbeats that arrived in order, and those that were missing then. Neither ever falls.
+    #[doc(hidden)]
     pub heartbeats: (u64, u64),
     /// The round-trip time of the last heartbeat or probe that the member answered. It is `None`
     /// once the member has not answered for four intervals.
+    #[doc(hidden)]
     pub rtt: Option<Duration>,
 }
 
 impl SelfObservation {
     /// Returns the node as the others see it at `now`.
     #[must_use]
+    #[doc(hidden)]
     pub fn as_member(&self, now: Timestamp) -> MemberObservation {
         let identity = &self.config.identity;
         MemberObservation {
@@ -197,7 +228,7 @@ impl MemberObservation {
     ///
     /// The loop of an agent does this for each request, so it must be fast.
     #[must_use]
-    pub fn all(node: &Node, now: Timestamp) -> Vec<Self> {
+    pub(crate) fn all(node: &Node, now: Timestamp) -> Vec<Self> {
         node.members().map(|member| Self::of(member, node, now)).collect()
     }
 

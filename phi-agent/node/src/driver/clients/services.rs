@@ -1,4 +1,4 @@
-//! What a [`Handle`](crate::driver::Handle) gets of the services and of the live members.
+//! What a [`Handle`](crate::driver::Handle) gets of the services.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -6,29 +6,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
-use tokio::sync::watch;
 
 use crate::driver::clock;
 use crate::driver::network::interfaces;
 use crate::engine::{Engine, Stale};
 use crate::ident::{Name, NodeId};
-use crate::proto::Node;
 use crate::services::{JobTimes, Listing, ServiceEvent, ServiceObservation};
-use crate::wire::Labels;
-
-/// A member that is up or suspect. The local agent is one, too.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct LiveMember {
-    /// Its name.
-    pub name: Name,
-    /// Its id.
-    pub id: NodeId,
-    /// The address of its agent.
-    pub addr: SocketAddr,
-    /// Its current labels.
-    pub labels: Labels,
-}
 
 /// All services at one instant.
 #[derive(Debug)]
@@ -88,45 +71,5 @@ impl ServiceSnapshot {
         }
         all.sort_by(|a, b| a.member.cmp(&b.member));
         all
-    }
-}
-
-/// The list that [`Handle::watch`](crate::driver::Handle::watch) keeps current.
-#[derive(Debug, Default)]
-pub(crate) struct LiveMembers {
-    list: watch::Sender<Vec<LiveMember>>,
-    /// The generation of the records that the list shows.
-    generation: Option<u64>,
-}
-
-impl LiveMembers {
-    pub(crate) fn subscribe(
-        &mut self,
-        node: &Node,
-        bound: SocketAddr,
-    ) -> watch::Receiver<Vec<LiveMember>> {
-        let (mut list, _outdated) = (self.list.subscribe(), self.generation.take());
-        self.update(node, bound);
-        list.mark_unchanged();
-        list
-    }
-
-    pub(crate) fn update(&mut self, node: &Node, bound: SocketAddr) {
-        // A list that no task watches is not worth a walk through the table.
-        let generation = (!self.list.is_closed()).then(|| node.records().generation());
-        if std::mem::replace(&mut self.generation, generation) == generation || generation.is_none()
-        {
-            return;
-        }
-        let (own, addr) = (&node.config().identity, interfaces::own_addr(node, bound));
-        let present = node.members().filter(|it| it.state.liveness.is_present());
-        let mut live: Vec<_> = present
-            .map(|it| (&it.name, it.id, it.addr, &it.labels))
-            .chain([(&own.name, own.id, addr.unwrap_or(bound), &own.labels)])
-            .map(|(name, id, addr, labels)| (name.clone(), id, addr, labels.clone()))
-            .map(|(name, id, addr, labels)| LiveMember { name, id, addr, labels })
-            .collect();
-        live.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
-        self.list.send_if_modified(|known| std::mem::replace(known, live) != *known);
     }
 }

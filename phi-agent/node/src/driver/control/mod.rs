@@ -20,10 +20,11 @@ use super::clients::listeners::ListenError;
 use super::clients::observation::{MemberObservation, Observation};
 use super::clock;
 use super::network::socket::{BindError, Socket};
+use super::seeds::seed::Seed;
 use crate::engine::Input;
 use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
-use crate::proto::{self, Heard};
+use crate::proto::{self, ForgetError, Heard};
 use crate::services::{JobTimes, Listing};
 
 /// The longest wait for the observers of a member. Most answer within a round trip.
@@ -73,6 +74,24 @@ impl Control {
             }
         });
         figures.await.map(|figures| Figures { seen: figures.seen.sorted(), ..figures })
+    }
+
+    /// Looks for members at `seeds` from now on, and at no other seeds.
+    pub async fn set_seeds(&self, seeds: Vec<Seed>) -> Result<(), Stopped> {
+        self.order(|it| it.set_seeds(seeds)).await
+    }
+
+    /// Makes all members forget `id`, which is away, down or left.
+    pub async fn forget(
+        &self,
+        id: NodeId,
+        without_majority: bool,
+    ) -> Result<Result<(), ForgetError>, Stopped> {
+        self.ask(move |it| {
+            let checked = it.engine.node().may_forget(id, without_majority);
+            checked.map(|()| it.tell_node(proto::Input::Forget(id)))
+        })
+        .await
     }
 
     /// Ends the wait for a confirmation, if the agent is leaving.

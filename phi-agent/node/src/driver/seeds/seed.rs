@@ -75,6 +75,7 @@ pub struct ParseSeedError;
 impl Seed {
     /// Returns the address, or `None` for a host name.
     #[must_use]
+    #[doc(hidden)]
     pub const fn addr(&self) -> Option<SocketAddr> {
         match &self.0 {
             Place::Addr(addr) => Some(*addr),

@@ -226,6 +226,7 @@ impl Detection {
 
     /// Returns the loss of a link that is no finding, in millionths.
     #[must_use]
+    #[doc(hidden)]
     pub const fn normal_loss_ppm(&self) -> u32 {
         self.normal_loss_ppm
     }
@@ -253,12 +254,14 @@ impl Detection {
 
     /// Returns the model.
     #[must_use]
+    #[doc(hidden)]
     pub const fn model(&self) -> ModelKind {
         self.model
     }
 
     /// Returns the φ at which the silence of a member with this interval counts.
     #[must_use]
+    #[doc(hidden)]
     pub fn threshold(&self, interval: Interval) -> Threshold {
         match self.alarms {
             Alarms::Default => self.default_threshold(),
@@ -271,6 +274,7 @@ impl Detection {
 
     /// Returns the silence that counts however low φ is, for a member that promises `interval`.
     #[must_use]
+    #[doc(hidden)]
     pub fn silence_max(&self, interval: Interval) -> Duration {
         self.patience(interval).max(timing::PHI_WAIT.of(interval.get()))
     }
@@ -282,6 +286,7 @@ impl Detection {
     /// P = tolerated pause + 1.25 intervals
     /// ```
     #[must_use]
+    #[doc(hidden)]
     pub fn patience(&self, interval: Interval) -> Duration {
         let interval = interval.get();
         // A fixed length is the same for all members, a number of intervals follows each of them.
@@ -294,6 +299,7 @@ impl Detection {
 
     /// Returns how long an observer remembers the lapses of a member that promises `interval`.
     #[must_use]
+    #[doc(hidden)]
     pub fn lapse_memory(interval: Duration) -> Duration {
         timing::LAPSE_MEMORY.of(interval)
     }

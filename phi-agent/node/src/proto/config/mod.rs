@@ -117,6 +117,7 @@ pub struct Config {
     /// How many observers each member has.
     pub observers: Observers,
     /// The protocol rules that are on. Only the simulator switches any off.
+    #[doc(hidden)]
     pub safeguards: Safeguards,
     /// The most members that it knows. If the table is full, the member that has been gone for
     /// longest makes room. If none is gone, joining nodes are refused.

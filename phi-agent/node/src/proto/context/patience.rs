@@ -76,6 +76,7 @@ impl Patience {
 
     /// Returns the stall that makes it longer than usual, if one does.
     #[must_use]
+    #[doc(hidden)]
     pub const fn stall(self) -> Option<Stall> {
         match self.extension {
             Some(Extension::Stall(stall)) => Some(stall),

@@ -64,7 +64,7 @@ impl Member {
 
     /// Returns why the member is not there, as far as this node knows.
     #[must_use]
-    pub fn known_cause(&self) -> Option<&Cause> {
+    pub(crate) fn known_cause(&self) -> Option<&Cause> {
         let is_shown = |cause: &&Cause| match self.state.liveness {
             Liveness::Suspect | Liveness::Down => true,
             // It did not say that it would be away.

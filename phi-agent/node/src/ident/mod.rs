@@ -1,4 +1,6 @@
-//! What identifies a member: its id, its name, its session, its incarnation and its key.
+//! What identifies a member: its id, its name and its incarnation.
+
+pub(crate) mod header;
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,6 +8,8 @@ use std::str::FromStr;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+
+pub(crate) use self::header::{KeyId, SessionId};
 
 /// The longest name of a member or a cluster (bytes).
 pub const NAME_BYTES_MAX: usize = 64;
@@ -67,71 +71,6 @@ impl FromStr for NodeId {
 #[error("an id has 32 hexadecimal digits")]
 pub struct ParseNodeIdError;
 
-/// One process of a member, from its start to its end: 128 random bits that are made at each start.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub struct SessionId(u128);
-
-impl SessionId {
-    /// Returns the session with these bits.
-    #[must_use]
-    pub const fn from_bits(bits: u128) -> Self {
-        Self(bits)
-    }
-
-    /// Returns its bits.
-    #[must_use]
-    pub const fn to_bits(self) -> u128 {
-        self.0
-    }
-}
-
-impl fmt::Debug for SessionId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "SessionId({:032x})", self.0)
-    }
-}
-
-/// Names a key: the first four bytes of a hash of it. It tells nothing else about the key.
-///
-/// It is written as eight hexadecimal digits.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct KeyId(u32);
-
-impl KeyId {
-    /// Stands for no key at all: the datagram is not sealed.
-    pub const PLAINTEXT: Self = Self(0);
-
-    /// Returns the id with these bits.
-    #[must_use]
-    pub const fn from_bits(bits: u32) -> Self {
-        Self(bits)
-    }
-
-    /// Returns its bits.
-    #[must_use]
-    pub const fn to_bits(self) -> u32 {
-        self.0
-    }
-
-    /// Returns whether it names a key, and not the lack of one.
-    #[must_use]
-    pub const fn is_key(self) -> bool {
-        self.0 != Self::PLAINTEXT.0
-    }
-}
-
-impl fmt::Display for KeyId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:08x}", self.0)
-    }
-}
-
-impl fmt::Debug for KeyId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "KeyId({self})")
-    }
-}
-
 /// The version of a member's state. Of two statements about one member, the one with the higher
 /// incarnation is newer.
 ///
@@ -171,6 +110,7 @@ impl Incarnation {
 
     /// Returns the incarnation that refutes this one, or `None` if the counter is used up.
     #[must_use]
+    #[doc(hidden)]
     pub fn next_refutation(self) -> Option<Self> {
         let refutation = self.refutation.checked_add(1)?;
         Some(Self { refutation, ..self })
@@ -196,6 +136,7 @@ impl Name {
     /// # Errors
     ///
     /// [`ParseNameError`] if it is empty, is longer, or has illegal characters.
+    #[doc(hidden)]
     pub fn of_host(host: &str) -> Result<Self, ParseNameError> {
         if !(NAME_BYTES_MAX + 1..=HOST_BYTES_MAX).contains(&host.len()) || !is_legal(host) {
             return host.parse();
@@ -206,12 +147,14 @@ impl Name {
 
     /// Returns whether `text` is this name, or the host name that it is the short form of.
     #[must_use]
+    #[doc(hidden)]
     pub fn is(&self, text: &str) -> bool {
         self.0 == text || self.is_short_form() && Self::of_host(text).as_ref() == Ok(self)
     }
 
     /// Returns whether it is the short form of a host name that is too long.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_short_form(&self) -> bool {
         let hash = self.0.get(KEPT_BYTES..).and_then(|rest| rest.strip_prefix("--"));
         self.0.len() == NAME_BYTES_MAX && hash.is_some_and(|it| u64::from_str_radix(it, 16).is_ok())
@@ -226,6 +169,7 @@ impl Name {
     /// Returns false if other programs would read the name as an option, an address or their own
     /// host. Members choose their names, so such a name must not enter a command or `/etc/hosts`.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_host_name(&self) -> bool {
         let name = self.0.to_ascii_lowercase();
         let is_number = |part: &str| match part.strip_prefix("0x") {
