@@ -96,7 +96,7 @@
 //!
 //! let mut peers = Peers::responsive(Duration::from_secs(60));
 //! // Some systems have no instant before their boot.
-//! if let Some(last_seen) = Instant::now().checked_sub(Duration::from_secs(7_200)) {
+//! if let Some(last_seen) = Instant::now().checked_sub(Duration::from_hours(2)) {
 //!     peers.heartbeat_at("sensor", None, last_seen);
 //!     assert_eq!(peers.poll(Instant::now()), None); // neither up nor down yet
 //!     peers.heartbeat("sensor");
@@ -244,7 +244,7 @@
 //! # use tokio::time::{Instant, sleep, timeout};
 //! # #[tokio::main(flavor = "current_thread", start_paused = true)]
 //! # async fn main() {
-//! let hour = Duration::from_secs(3_600);
+//! let hour = Duration::from_hours(1);
 //! let mut peers = Peers::responsive(Duration::from_secs(1));
 //! peers.expect("db-1");
 //!

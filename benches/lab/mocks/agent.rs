@@ -107,8 +107,7 @@ impl Agent {
         let run = |_| {
             let began = Instant::now();
             let output = self.command(subcommand).output()?;
-            let said =
-                String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+            let said = String::from_utf8_lossy_owned([output.stderr, output.stdout].concat());
             ensure!(output.status.code() == Some(code), "phi {subcommand}: {said:.600}");
             Ok(began.elapsed().as_secs_f64())
         };

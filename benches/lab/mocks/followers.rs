@@ -17,7 +17,7 @@ use crate::network::Network;
 const MANY: usize = 24;
 /// The warnings for each number of followers. The two are interleaved, and the mean counts.
 const ROUNDS: usize = 5;
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_mins(1);
 
 pub(crate) fn measure(agent: &Agent, network: &Network) -> Result<Followers> {
     let (mut one_cpu_ms, mut many_cpu_ms) = (0.0, 0.0);

@@ -82,7 +82,7 @@ pub(super) async fn run(args: Args) -> Result<()> {
     rejoin.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         let next = agent.timers.peek().map(|Reverse((at, _))| *at);
-        let far = Instant::now() + Duration::from_secs(3_600);
+        let far = Instant::now() + Duration::from_hours(1);
         let timer_due = sleep_until(next.unwrap_or(far));
         tokio::select! {
             received = agent.socket.recv_from(&mut bytes) => {

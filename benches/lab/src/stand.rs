@@ -23,7 +23,7 @@ use crate::requirements::Interrupt;
 const CHECK_EVERY: Duration = Duration::from_millis(20);
 
 /// The longest time for agents to find each other.
-const MEET_MAX: Duration = Duration::from_secs(120);
+const MEET_MAX: Duration = Duration::from_mins(2);
 
 /// The longest time for agents to end after a request.
 const STOP_MAX: Duration = Duration::from_secs(5);

@@ -1,39 +1,33 @@
 //! The system calls that only Linux has. On other systems they fail, so that the workspace builds
 //! there.
 
-pub(crate) use kernel::{cpu_time, enter_new_network};
+use std::time::Duration;
 
-#[cfg(target_os = "linux")]
-mod kernel {
-    use std::time::Duration;
+use anyhow::Result;
 
-    use anyhow::Result;
-    use nix::sched::{CloneFlags, unshare};
-    use nix::time::clock_getcpuclockid;
-    use nix::unistd::Pid;
+cfg_select! {
+    target_os = "linux" => {
+        use nix::sched::{CloneFlags, unshare};
+        use nix::time::clock_getcpuclockid;
+        use nix::unistd::Pid;
 
-    /// Moves this process into a new network namespace.
-    pub(crate) fn enter_new_network() -> Result<()> {
-        Ok(unshare(CloneFlags::CLONE_NEWNET)?)
+        /// Moves this process into a new network namespace.
+        pub(crate) fn enter_new_network() -> Result<()> {
+            Ok(unshare(CloneFlags::CLONE_NEWNET)?)
+        }
+
+        /// Returns the processor time of a process to the nanosecond, with threads that have ended.
+        pub(crate) fn cpu_time(pid: u32) -> Result<Duration> {
+            Ok(clock_getcpuclockid(Pid::from_raw(pid.cast_signed()))?.now()?.into())
+        }
     }
+    _ => {
+        pub(crate) fn enter_new_network() -> Result<()> {
+            anyhow::bail!("the laboratory needs Linux")
+        }
 
-    /// Returns the processor time of a process to the nanosecond, with threads that have ended.
-    pub(crate) fn cpu_time(pid: u32) -> Result<Duration> {
-        Ok(clock_getcpuclockid(Pid::from_raw(pid.cast_signed()))?.now()?.into())
-    }
-}
-
-#[cfg(not(target_os = "linux"))]
-mod kernel {
-    use std::time::Duration;
-
-    use anyhow::{Result, bail};
-
-    pub(crate) fn enter_new_network() -> Result<()> {
-        bail!("the laboratory needs Linux")
-    }
-
-    pub(crate) fn cpu_time(_pid: u32) -> Result<Duration> {
-        bail!("the laboratory needs Linux")
+        pub(crate) fn cpu_time(_pid: u32) -> Result<Duration> {
+            anyhow::bail!("the laboratory needs Linux")
+        }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn run(program: &str, arguments: &[&str], input: &str) -> Result<Stri
     let message = String::from_utf8_lossy(&output.stderr);
     let first = message.trim().lines().next().unwrap_or("no reason given");
     ensure!(output.status.success(), "{program} {}: {first}", arguments.join(" "));
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 /// Returns a command whose process the kernel ends together with the thread that starts it, even if

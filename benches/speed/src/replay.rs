@@ -149,8 +149,8 @@ mod tests {
     fn heartbeats_have_the_documented_intervals() {
         let beats: Vec<Beat> = beats(1).take(100_001).collect();
         let intervals: Vec<f64> = beats
-            .windows(2)
-            .map(|pair| pair[1].at.saturating_since(pair[0].at).get() as f64 / 1e9)
+            .array_windows()
+            .map(|[beat, next]| next.at.saturating_since(beat.at).get() as f64 / 1e9)
             .collect();
         let mean = intervals.iter().sum::<f64>() / intervals.len() as f64;
         let variance = intervals.iter().map(|x| (x - mean) * (x - mean)).sum::<f64>() / 1e5;

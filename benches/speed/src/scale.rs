@@ -215,7 +215,7 @@ fn median(runs: &[Figures], figure: usize) -> f64 {
 
 fn measure<K: Key, W: Watcher<K>>(peers: u32) -> Result<Figures> {
     // `Peers` is created later, and all times must be after that.
-    let clock = Clock::from_origin(Instant::now() + Duration::from_secs(3_600));
+    let clock = Clock::from_origin(Instant::now() + Duration::from_hours(1));
     let mut order: Vec<u32> = (0..peers).collect();
     let joins: Vec<Beat<K>> = first_round(&order, &clock);
     // Peers do not speak in the order in which they joined. That would suit the caches.

@@ -113,7 +113,7 @@ mod tests {
         let rows = histogram.rows(12);
         assert!(rows.len() <= 12 && rows.len() > 6, "{rows:?}");
         assert_eq!(rows.iter().map(|row| row.count).sum::<u64>(), 6);
-        assert!(rows.windows(2).all(|pair| pair[0].high == pair[1].low));
+        assert!(rows.array_windows().all(|[row, next]| row.high == next.low));
         assert!(rows[0].low <= 0.9 && rows[rows.len() - 1].high > 250.0);
         assert!(Histogram::new().rows(5).is_empty());
     }

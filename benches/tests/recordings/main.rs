@@ -20,6 +20,7 @@ mod scripts;
 mod tables;
 mod warnings;
 
+use std::assert_matches;
 use std::path::Path;
 use std::process::{Command, Output};
 use std::{fs, io};
@@ -43,7 +44,7 @@ fn run_on(input: impl AsRef<[u8]>, command: &str) -> (bool, String, String) {
     fs::write(folder.path().join("in"), &input).expect("writable");
     let arguments: Vec<&str> = command.split_whitespace().collect();
     let output = phi_bench(folder.path(), &arguments).expect("runs");
-    assert!(matches!(output.status.code(), Some(0 | 1)), "{output:?}");
+    assert_matches!(output.status.code(), Some(0 | 1), "{output:?}");
     assert!(fs::read(folder.path().join("in")).expect("still there") == input.as_ref());
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
     let out = fs::read_to_string(folder.path().join("out")).unwrap_or_default();

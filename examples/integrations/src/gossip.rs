@@ -41,6 +41,7 @@ pub async fn watch(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::net::SocketAddr;
 
     use chitchat::transport::ChannelTransport;
@@ -59,7 +60,7 @@ mod tests {
             listen_addr: address,
             seed_nodes: vec!["127.0.0.1:1".to_owned()],
             failure_detector_config: FailureDetectorConfig::default(),
-            marked_for_deletion_grace_period: Duration::from_secs(3_600),
+            marked_for_deletion_grace_period: Duration::from_hours(1),
             catchup_callback: None,
             extra_liveness_predicate: None,
             protocol_version: ProtocolVersion::V0,
@@ -76,9 +77,9 @@ mod tests {
         let (sender, mut changes) = tokio::sync::mpsc::channel(8);
         tokio::spawn(async move { watch(&first, INTERVAL, sender).await });
         for _ in 0..2 {
-            assert!(matches!(changes.recv().await, Some(Change::Up(_))));
+            assert_matches!(changes.recv().await, Some(Change::Up(_)));
         }
-        tokio::time::sleep(Duration::from_secs(300)).await;
+        tokio::time::sleep(Duration::from_mins(5)).await;
         assert!(changes.try_recv().is_err(), "no false alarm in five minutes");
         let gone = second.chitchat_id().clone();
         second.shutdown().await.expect("ended");

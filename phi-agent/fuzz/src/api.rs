@@ -63,7 +63,7 @@ const BODIES: [&str; 6] = [
 const PATIENCE: Duration = Duration::from_millis(2);
 
 /// The longest wait for anything. None comes near it.
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_mins(1);
 
 #[derive(Arbitrary, Debug)]
 pub(crate) enum Input {

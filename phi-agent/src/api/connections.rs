@@ -2,7 +2,6 @@
 //!
 //! A connection is idle until its client has sent the head of a request.
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -135,7 +134,7 @@ impl<T> Connection<T> {
 
 impl Service<Request<Incoming>> for Routes {
     type Response = Response;
-    type Error = Infallible;
+    type Error = !;
     type Future = TowerToHyperServiceFuture<Router, Request<Incoming>>;
 
     fn call(&self, request: Request<Incoming>) -> Self::Future {
@@ -163,7 +162,7 @@ pub(crate) async fn serve_tcp(
     routes: Router,
     mut http: http1::Builder,
     limits: Limits,
-) -> Infallible {
+) -> ! {
     http.keep_alive(false);
     let mut connections = Connections::new(routes);
     loop {

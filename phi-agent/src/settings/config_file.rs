@@ -294,6 +294,7 @@ fn position(text: &str, offset: usize) -> (usize, usize) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
 
     use super::*;
@@ -373,7 +374,7 @@ mod tests {
 
     #[test]
     fn huge_files_are_refused() {
-        assert!(matches!(read(Path::new("/dev/zero")), Err(ReadError::TooLong { .. })));
+        assert_matches!(read(Path::new("/dev/zero")), Err(ReadError::TooLong { .. }));
         let many: Vec<String> = (1..=90_000).map(|n| format!("k{n}=1")).collect();
         assert!(error_of(many.join("\n")).starts_with(":1:1: unknown setting `k1`"));
     }
@@ -401,6 +402,6 @@ mod tests {
         }
         let (_, places) = read(&etc.path().join("phi.toml")).expect("legal");
         let warnings: Vec<_> = places.warnings().collect();
-        assert!(matches!(&warnings[..], [one] if one.contains("web.conf: this is skipped")));
+        assert_matches!(&warnings[..], [one] if one.contains("web.conf: this is skipped"));
     }
 }

@@ -20,7 +20,7 @@ use super::{
 
 /// How long an agent may be away after SIGTERM, unless the operator sets another time. A host that
 /// reboots takes less.
-const AWAY_ON_STOP: Duration = Duration::from_secs(300);
+const AWAY_ON_STOP: Duration = Duration::from_mins(5);
 
 // The headings of the help say on which hosts a setting belongs.
 const THIS_HOST: &str = "Settings for this host";

@@ -13,7 +13,7 @@ use phi_node::internal::proto::{Change, Liveness};
 use tokio::sync::oneshot;
 
 /// The time limit of every wait. No test comes near it.
-pub(crate) const LIMIT: Duration = Duration::from_secs(60);
+pub(crate) const LIMIT: Duration = Duration::from_mins(1);
 
 pub(crate) fn options(name: &str, seed: Option<SocketAddr>) -> Options {
     let legal = |name: &str| name.parse().expect("a name");

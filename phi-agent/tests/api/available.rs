@@ -55,7 +55,7 @@ fn ports(list: &Value) -> Option<Value> {
 
 async fn report(agent: &Control, name: &str, port: u16, reason: ServiceReason) {
     let mut beat = Beat::own(name.parse().expect("a name"), 0, reason);
-    (beat.every, beat.port) = (Some(Duration::from_secs(600)), NonZeroU16::new(port));
+    (beat.every, beat.port) = (Some(Duration::from_mins(10)), NonZeroU16::new(port));
     agent.report_service(beat).await.expect("it is legal");
 }
 
@@ -86,7 +86,7 @@ async fn the_list_follows_ports_and_failures_but_not_an_absent_agent() {
     report(&Control::of(&b), "web", 91, ServiceReason::Alive).await;
     lists.until_ports(&[91, 82]).await;
 
-    c.handle().leave(Leave::Restart(Duration::from_secs(300))).await.expect("it runs");
+    c.handle().leave(Leave::Restart(Duration::from_mins(5))).await.expect("it runs");
     until(&Control::of(&a), "c", Liveness::Away).await;
     report(&Control::of(&b), "web", 91, ServiceReason::Failed).await;
     lists.until_ports(&[82]).await;
@@ -110,7 +110,7 @@ async fn the_list_follows_ports_and_failures_but_not_an_absent_agent() {
 async fn report_check(agent: &Agent, port: u16, reason: ServiceReason) {
     let beat = Beat {
         source: Source::Reporter(Reporter { token: 1, pid: None }),
-        every: Some(Duration::from_secs(600)),
+        every: Some(Duration::from_mins(10)),
         port: NonZeroU16::new(port),
         ..Beat::own("web".parse().expect("a name"), 0, reason)
     };
@@ -144,7 +144,7 @@ async fn below_its_floor_the_list_has_all_candidates_and_says_so() {
     report_check(&b, all[1], ServiceReason::CheckTimeout).await;
     lists("floor=50", &all, true).await;
     lists("floor=0", &all[..1], false).await;
-    c.handle().leave(Leave::Restart(Duration::from_secs(300))).await.expect("it runs");
+    c.handle().leave(Leave::Restart(Duration::from_mins(5))).await.expect("it runs");
     until(&Control::of(&a), "c", Liveness::Away).await;
     lists("floor=50&below=2", &all, true).await;
 
@@ -248,7 +248,7 @@ async fn a_stream_of_one_service_has_its_new_port_and_says_whether_it_is_current
         assert_eq!(event["service"], "web");
     }
     for agent in [b, c] {
-        agent.handle().leave(Leave::Restart(Duration::from_secs(300))).await.expect("it runs");
+        agent.handle().leave(Leave::Restart(Duration::from_mins(5))).await.expect("it runs");
     }
     check("ServiceCurrent", &events.until(|it| it["current"] == false).await);
 }

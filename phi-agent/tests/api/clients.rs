@@ -1,14 +1,13 @@
 //! Goal: the local API of running agents answers as documented.
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
+use std::assert_matches;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use super::agents::{LIMIT, options, serve, start, until_up};
-use crate::needs::Need;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
 use phi_agent::api::listener::{ApiListener, BindSocketError};
@@ -18,6 +17,9 @@ use phi_node::internal::proto::{Change, Liveness};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::UnixStream;
 use tokio::process::Command;
+
+use super::agents::{LIMIT, options, serve, start, until_up};
+use crate::needs::Need;
 
 /// Sends `request` as it is. Returns the status line, and the lines after it as they come.
 async fn raw_head(path: &Path, request: &str) -> (String, Lines<BufReader<UnixStream>>) {
@@ -225,7 +227,7 @@ async fn bad_requests_get_a_problem_document() {
     }
     assert!(one.handle().observe().await.is_ok(), "no request made the agent leave");
     let error = ApiClient::new(path).member("two words").await.expect_err("unknown");
-    assert!(matches!(error, AskError::Refused { status: 404, .. }), "{error}");
+    assert_matches!(error, AskError::Refused { status: 404, .. }, "{error}");
 }
 
 /// Method: close the sending side after the request, as `nc -N` does.
@@ -403,15 +405,13 @@ async fn stale_sockets_are_replaced_and_live_ones_are_not() {
     let _served = std::os::unix::net::UnixListener::bind(&path).expect("free");
     let error = ApiListener::bind(&path).expect_err("served by something else");
     let has_pid = cfg!(all(target_os = "linux", not(phi_portable)));
-    assert!(
-        matches!(&error, BindSocketError::InUse { pid, .. } if pid.is_some() == has_pid),
-        "{error}"
-    );
+    assert_matches!(&error, BindSocketError::InUse { pid, .. } if pid.is_some() == has_pid,
+        "{error}");
 
     fs::remove_file(&path).expect("removable");
     fs::write(&path, "precious").expect("writable");
     let error = ApiListener::bind(&path).expect_err("not a socket");
-    assert!(matches!(error, BindSocketError::NoSocket { .. }), "{error}");
+    assert_matches!(error, BindSocketError::NoSocket { .. }, "{error}");
     assert_eq!(fs::read_to_string(&path).expect("there"), "precious");
 }
 
@@ -436,7 +436,7 @@ async fn illegal_options_are_rejected() {
     let error = Agent::start(taken).expect_err("in use");
     assert!(error.to_string().contains("another process has this port"), "{error}");
     let never = Options { interval: Duration::ZERO, ..options("x", None) };
-    assert!(matches!(Agent::start(never), Err(StartError::Config(_))));
+    assert_matches!(Agent::start(never), Err(StartError::Config(_)));
 }
 
 /// Method: start agents on IPv6. The seeds include one that never answers, and one without an

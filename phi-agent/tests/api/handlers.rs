@@ -76,7 +76,7 @@ impl Host {
     }
 
     async fn beat(&self, name: &str) {
-        let (name, hour) = (name.parse().expect("a name"), Duration::from_secs(3_600));
+        let (name, hour) = (name.parse().expect("a name"), Duration::from_hours(1));
         Control::of(&self.agent).beat(&name, hour).await.expect("accepted");
     }
 }
@@ -138,7 +138,7 @@ async fn a_handler_learns_where_a_service_listens() {
     let mut follower = host.follow("/web");
     assert_eq!(follower.next().await, "service-snapshot::0");
     let other = start("other", Some(host.agent.handle().local_addr()));
-    let (name, hour) = ("web".parse().expect("a name"), Duration::from_secs(3_600));
+    let (name, hour) = ("web".parse().expect("a name"), Duration::from_hours(1));
     Control::of(&other).beat(&name, hour).await.expect("accepted");
     assert_eq!(follower.next().await, "service-up:127.0.0.1:0");
 }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
+use std::assert_matches;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
@@ -25,7 +26,7 @@ use super::agents::{LIMIT, options, serve, start, until_up};
 use super::openapi::{ask, check, until};
 use crate::launcher;
 
-const HOUR: Duration = Duration::from_secs(3_600);
+const HOUR: Duration = Duration::from_hours(1);
 
 fn phi(socket: &Path, words: &str) -> Command {
     let mut command = Command::from(launcher::program(&[]));
@@ -328,7 +329,7 @@ async fn a_stream_notices_a_frozen_agent() {
     let client = ApiClient::new(dir.path().join("s"));
     let (_open, events) = tokio::join!(begin, client.events());
     let end = timeout(LIMIT, events.expect("a stream").next()).await.expect("in time");
-    assert!(matches!(end, Err(AskError::TimedOut { .. })), "{end:?}");
+    assert_matches!(end, Err(AskError::TimedOut { .. }));
 }
 
 #[tokio::test]

@@ -1,13 +1,16 @@
 //! Goal: the heartbeats of a member can be recorded at its observers, and only there.
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
-use super::agents::{LIMIT, serve, start, until_up};
-use crate::launcher;
+use std::assert_matches;
+
 use phi_agent::api::arrivals::ArrivalView;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
 use phi_node::internal::driver::{Agent, Control};
 use tokio::process::Command;
+
+use super::agents::{LIMIT, serve, start, until_up};
+use crate::launcher;
 
 /// Method: start two agents, and record one at the other with the program. Then read the file.
 #[tokio::test]
@@ -77,13 +80,13 @@ async fn only_observers_can_record_a_member() {
     let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
     assert!(members.len() >= 2, "{members:?}");
     let unknown = client.arrivals("unknown").await.expect_err("unknown");
-    assert!(matches!(unknown, AskError::Refused { status: 404, .. }), "{unknown}");
+    assert_matches!(unknown, AskError::Refused { status: 404, .. }, "{unknown}");
 
     let members = client.members().await.expect("an answer").members;
     let watched = members.iter().find(|member| member.observed).expect("some are");
     let mut arrivals = client.arrivals(watched.name.as_str()).await.expect("it is watched");
     let line = arrivals.next().await.expect("a line").expect("not the end");
-    assert!(matches!(line, ArrivalView::Listening { id, .. } if id == watched.id));
+    assert_matches!(line, ArrivalView::Listening { id, .. } if id == watched.id);
     let line = tokio::time::timeout(LIMIT, arrivals.next()).await.expect("in time");
     assert!(line.expect("a line").expect("not the end").arrived().is_some());
 }

@@ -1,5 +1,6 @@
 //! Goal: an agent that is short of files or connections answers, or ends with an error.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -68,7 +69,7 @@ fn with_any_limit_on_files_an_agent_works_or_fails_and_keeps_its_state() {
             assert!(last.contains("Too many open files"), "{limit}: {last}");
             // With the lowest limits, it cannot even read its settings.
             let code = one.child.wait().expect("it ends").code();
-            assert!(matches!(code, Some(1 | 78)), "{limit}: {code:?}");
+            assert_matches!(code, Some(1 | 78), "{limit}: {code:?}");
             let services = fs::read_to_string(one.dir.path().join(STATE[1].0));
             assert_eq!(services.expect("kept"), STATE[1].1);
             systemd.set_nonblocking(true).expect("legal");

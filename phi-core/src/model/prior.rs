@@ -55,10 +55,10 @@ mod tests {
         ];
         for (edge, tabled) in (0_u16..).zip(PRIOR) {
             let u = (f64::from(edge) / 4.0 - 6.0).exp2();
-            let found = points.windows(2).find(|pair| u >= pair[0].0 && u <= pair[1].0);
-            let tail = found.map_or(0.5 - 2.0 * u, |pair| {
-                let slope = (pair[1].1 / pair[0].1).ln() / (pair[1].0 / pair[0].0).ln();
-                pair[0].1 * (u / pair[0].0).powf(slope)
+            let found = points.array_windows().find(|[low, high]| u >= low.0 && u <= high.0);
+            let tail = found.map_or(0.5 - 2.0 * u, |[low, high]| {
+                let slope = (high.1 / low.1).ln() / (high.0 / low.0).ln();
+                low.1 * (u / low.0).powf(slope)
             });
             assert!((tabled / (100.0 * tail) - 1.0).abs() < 1e-9, "{edge}: {tabled} {tail}");
         }

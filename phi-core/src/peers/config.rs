@@ -124,7 +124,7 @@ impl Config {
     /// # use std::time::Duration;
     /// # use phi_core::Config;
     /// let config = Config::for_interval(Duration::from_secs(1))?;
-    /// let (hour, week) = (Duration::from_secs(3_600), Duration::from_secs(7 * 86_400));
+    /// let (hour, week) = (Duration::from_hours(1), Duration::from_hours(7 * 24));
     /// let once_an_hour = config.with_one_false_alarm_in(hour, 10)?;
     /// assert!((once_an_hour.threshold().value() - 4.556).abs() < 1e-3);
     /// // Once a week among 50 peers is one in 30 million heartbeats.

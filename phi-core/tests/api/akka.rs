@@ -5,6 +5,7 @@
 #![cfg(feature = "tokio")]
 #![expect(clippy::cast_precision_loss, reason = "the numbers are small")]
 
+use std::assert_matches;
 use std::time::Duration;
 
 use phi_core::{AkkaDetector, ConfigError};
@@ -122,7 +123,7 @@ async fn the_examples_print_what_they_say() {
 fn settings_out_of_range_are_errors() {
     let peer = || AkkaDetector::new(SECOND);
     for threshold in [0.0, -1.0, f64::NAN, f64::INFINITY] {
-        assert!(matches!(peer().with_threshold(threshold), Err(ConfigError::LogisticLevel { .. })));
+        assert_matches!(peer().with_threshold(threshold), Err(ConfigError::LogisticLevel { .. }));
     }
     for capacity in [0, 8_193, usize::MAX] {
         let error = peer().with_max_sample_size(capacity).err();

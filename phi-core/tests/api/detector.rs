@@ -1,6 +1,7 @@
 //! Goal: the detector keeps its promises, even with unusual sequences of heartbeats.
 #![expect(clippy::expect_used, reason = "parameters of the tests are legal")]
 
+use core::assert_matches;
 use core::time::Duration;
 use std::collections::BTreeSet;
 
@@ -68,7 +69,7 @@ fn time_that_goes_backwards_is_reported_and_not_stored() {
 fn an_absence_is_not_learnt_after_a_resume() {
     let (mut subject, now) = after(&[1_000_000_000; 20], config(Duration::from_secs(1)));
     let (mean, samples) = (subject.mean(), subject.samples());
-    let back = now.saturating_add(Duration::from_secs(3_600));
+    let back = now.saturating_add(Duration::from_hours(1));
     subject.resume(back);
     assert_eq!(subject.phi(back), Phi::ZERO.max(subject.phi(now)));
     let next = back.saturating_add(Duration::from_millis(300));
@@ -215,7 +216,7 @@ fn heartbeats_that_waited_during_a_pause_do_no_harm() {
     let mut read = stamped.clone();
     let since = |s: u64| now.saturating_add(Nanos::new(second(s).as_nanos()));
     for beat in 1..=3 {
-        assert!(matches!(stamped.heartbeat(since(beat)), Heartbeat::Recorded { .. }));
+        assert_matches!(stamped.heartbeat(since(beat)), Heartbeat::Recorded { .. });
         read.resume(since(3));
         assert_eq!(read.heartbeat(since(3)), Heartbeat::First);
     }
@@ -228,7 +229,7 @@ fn heartbeats_that_waited_during_a_pause_do_no_harm() {
     // A pause that is credited too early makes the waiting heartbeats older than the last one.
     let mut credited = read;
     credited.pause(Duration::from_secs(2), since(7));
-    assert!(matches!(credited.heartbeat(since(5)), Heartbeat::Backwards));
+    assert_matches!(credited.heartbeat(since(5)), Heartbeat::Backwards);
 }
 
 /// Method: an outage of one hour, with and without a limit for what is trusted.
@@ -240,7 +241,7 @@ fn what_is_learnt_from_an_outage_is_a_choice() {
     let trusted = config(Duration::from_secs(1)).with_trusted_below(threshold);
     let (mut trusted, _) = after(&[1_000_000_000; 20], trusted);
     let before = trusted.mean();
-    let back = now.saturating_add(Duration::from_secs(3_600));
+    let back = now.saturating_add(Duration::from_hours(1));
     let _ = (all.heartbeat(back), trusted.heartbeat(back));
     assert!(all.mean() > before * 100);
     assert_eq!(trusted.mean(), before);

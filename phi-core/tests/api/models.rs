@@ -6,6 +6,7 @@
     reason = "parameters of the tests are legal; tests are small"
 )]
 
+use core::assert_matches;
 use core::f64::consts::LN_10;
 use core::time::Duration;
 
@@ -64,7 +65,7 @@ fn calibrated_and_robust_report_the_same_rhythm() {
 /// Goal: the first mean is the requested one, even close to the longest interval.
 #[test]
 fn the_first_mean_is_the_one_asked_for() {
-    let [hour, most] = [Duration::from_secs(3_600), Duration::from_nanos(1 << 50)];
+    let [hour, most] = [Duration::from_hours(1), Duration::from_nanos(1 << 50)];
     for interval in [Duration::from_micros(1), Duration::from_secs(1), hour] {
         let config = NormalConfig::for_interval(interval).expect("legal");
         assert_eq!(Normal::new([0_u32; 4], config).expect("legal").mean(), interval.into());
@@ -311,7 +312,7 @@ fn parameters_out_of_range_are_rejected() {
     let refused = |interval| Calibrated::new(interval).expect_err("out of range");
     let value = Duration::ZERO;
     assert_eq!(refused(value), ConfigError::PromisedInterval { value });
-    assert!(matches!(refused(Duration::MAX), ConfigError::PromisedInterval { .. }));
+    assert_matches!(refused(Duration::MAX), ConfigError::PromisedInterval { .. });
     let model = Calibrated::new(second).expect("legal");
     let value = Duration::from_nanos(999_999_999);
     let error = model.with_longest_silence(value).expect_err("shorter than the interval");

@@ -3,6 +3,7 @@
 //! Method: tokio's time is paused. Twenty peers take turns, and each sends once a second.
 #![cfg(feature = "tokio")]
 
+use std::assert_matches;
 use std::time::Duration;
 
 use phi_core::{Change, Peers, Threshold};
@@ -114,7 +115,7 @@ async fn slow_handling_of_joins_hides_no_crash() {
             advance(times[usize::from(is_join)]).await;
             program.poll_all();
         }
-        assert!(matches!(program.downs[..], [(0, at)] if at - crash <= SECOND * 35));
+        assert_matches!(program.downs[..], [(0, at)] if at - crash <= SECOND * 35);
     }
 }
 

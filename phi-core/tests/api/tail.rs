@@ -47,7 +47,7 @@ fn phi_is_within_4_ulp_of_the_oracle() {
 #[test]
 fn phi_never_decreases_at_the_joins_or_on_the_table() {
     let points: Vec<f64> = oracle().map(|(z, _)| normal_phi(z)).collect();
-    assert!(points.windows(2).all(|pair| pair[0] <= pair[1]));
+    assert!(points.is_sorted());
     for join in [-38.5_f64, -1.0, 0.0, 1.125, 2.0, 6.0, 30.0, 60.0, 62.0] {
         for step in [1e-9, 1e-6, 1e-3] {
             let at = |k: i32| normal_phi(join + f64::from(k) * step);

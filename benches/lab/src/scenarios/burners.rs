@@ -15,7 +15,7 @@ use crate::results::{Metric, Trial};
 use crate::stand::Stand;
 
 const BURNERS: usize = 16;
-const TIME: Duration = Duration::from_secs(60);
+const TIME: Duration = Duration::from_mins(1);
 const AFTERWARDS: Duration = Duration::from_secs(10);
 
 pub(super) fn play(stand: &mut Stand<'_>, trial: &mut Trial) -> Result<()> {

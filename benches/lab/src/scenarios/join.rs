@@ -11,8 +11,8 @@ use crate::names::SEEDS;
 use crate::results::{Metric, Trial};
 use crate::stand::Stand;
 
-const SEEDS_MEET_MAX: Duration = Duration::from_secs(60);
-const JOIN_MAX: Duration = Duration::from_secs(120);
+const SEEDS_MEET_MAX: Duration = Duration::from_mins(1);
+const JOIN_MAX: Duration = Duration::from_mins(2);
 const AFTERWARDS: Duration = Duration::from_secs(5);
 
 pub(super) fn play(stand: &mut Stand<'_>, trial: &mut Trial) -> Result<()> {

@@ -12,7 +12,7 @@ use crate::judge::pairs;
 use crate::results::{Metric, Trial};
 use crate::stand::Stand;
 
-const TIME: Duration = Duration::from_secs(120);
+const TIME: Duration = Duration::from_mins(2);
 
 /// The duration in a short run.
 const TIME_SHORT: Duration = Duration::from_secs(20);

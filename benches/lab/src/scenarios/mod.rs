@@ -29,7 +29,7 @@ use crate::results::{Blame, Metric, ScenarioName, Trial};
 use crate::stand::Stand;
 
 /// The longest wait until agents see each other again after a fault.
-const RECOVERY_MAX: Duration = Duration::from_secs(120);
+const RECOVERY_MAX: Duration = Duration::from_mins(2);
 
 /// The highest number of false `down` reports that are stored for each trial.
 const BLAMES_MAX: usize = 2_000;

@@ -13,7 +13,7 @@ use crate::measure::traffic::{Sent, sent};
 use crate::results::{Metric, Trial};
 use crate::stand::Stand;
 
-const TIME: Duration = Duration::from_secs(60);
+const TIME: Duration = Duration::from_mins(1);
 
 pub(super) fn play(stand: &mut Stand<'_>, trial: &mut Trial) -> Result<()> {
     let usages = |agents: &[Agent]| -> Result<Vec<Usage>> {

@@ -116,7 +116,7 @@ pub(super) fn run(work: Work, name: &str, count: usize) -> Result<()> {
     let found = contenders(work).into_iter().find(|(other, _)| *other == name);
     let (_, run) = found.with_context(|| format!("row `{row}` has no detector `{name}`"))?;
     // `Peers` is created later, and all times must be after that.
-    let clock = Clock::from_origin(Instant::now() + Duration::from_secs(3_600));
+    let clock = Clock::from_origin(Instant::now() + Duration::from_hours(1));
     let beat = |number: u64| {
         // No two times are equal. `Peers` would convert only one of them.
         let jitter_ns = (number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32).pow(2) % 120_000_007;

@@ -21,7 +21,7 @@ const MARGIN: u64 = CAUSE / 10 * 8;
 /// The time in which the link reports that several members write at once reach all others.
 const SPREAD: Duration = Duration::from_secs(8);
 /// The longest wait of a single link for signs on other links of its ends.
-const LINK_WAIT_MAX: Duration = Duration::from_secs(180);
+const LINK_WAIT_MAX: Duration = Duration::from_mins(3);
 
 /// Some bad links, and what they have in common.
 #[derive(Clone, Debug)]

@@ -18,7 +18,7 @@ use crate::wire::{Cause, Reason};
 
 /// So many failures in this time are flapping.
 const FLAPS: usize = 3;
-pub(super) const WINDOW: Duration = Duration::from_secs(600);
+pub(super) const WINDOW: Duration = Duration::from_mins(10);
 /// So are this many outages of a service, however short. An unannounced deploy causes one.
 const OUTAGES: usize = 10;
 /// The most failures that are counted for one subject.

@@ -21,7 +21,7 @@ const ADDRESSES_MAX: usize = 32;
 /// The most refusing addresses that go to the disk. All services must fit into 64 KiB there.
 const SAVED_MAX: usize = 4;
 /// The time between two looks at all addresses of the host.
-const SURVEY_PAUSE: Duration = Duration::from_secs(60);
+const SURVEY_PAUSE: Duration = Duration::from_mins(1);
 
 /// The addresses of this host, as they are just before a check.
 #[derive(Clone, Debug, Default)]

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
     use crate::services::{Beat, ServiceReason};
 
-    const MINUTE: Duration = Duration::from_secs(60);
+    const MINUTE: Duration = Duration::from_mins(1);
     const TICK: Duration = Duration::from_millis(250);
 
     /// Jobs that send their heartbeats at random phases, and each a little late.

@@ -8,7 +8,7 @@ use crate::wire::service::Service;
 use crate::wire::service::ServiceReason::{Alive, CheckFailed, CheckTimeout, Exited, Killed};
 
 /// An instance flaps after three outages within this time, …
-const OUTAGES_WITHIN: Duration = Duration::from_secs(60);
+const OUTAGES_WITHIN: Duration = Duration::from_mins(1);
 /// … until it has been up for so long.
 const STEADY_FOR: Duration = Duration::from_secs(30);
 

@@ -23,7 +23,7 @@ const LOOK: Duration = Duration::from_millis(250);
 /// After a stall, services get three times its length as extra time, up to this, …
 const STRETCH_MAX: Duration = Duration::from_secs(6);
 /// … and for so long.
-const STALL_MEMORY: Duration = Duration::from_secs(60);
+const STALL_MEMORY: Duration = Duration::from_mins(1);
 /// Messages that change alone are published this rarely, so that they cannot flood the cluster, or
 /// use up the records that an alarm needs.
 const MESSAGE_PAUSE: Duration = Duration::from_secs(10);

@@ -10,10 +10,10 @@ use super::rng::SimRng;
 /// The chance of each trouble, for each process.
 const TROUBLE: f64 = 0.25;
 /// The largest error of the wall clock, and the longest time until it is corrected.
-const ERROR_MAX: Duration = Duration::from_secs(7_200);
-const WRONG_MAX: Duration = Duration::from_secs(60);
+const ERROR_MAX: Duration = Duration::from_hours(2);
+const WRONG_MAX: Duration = Duration::from_mins(1);
 /// A disk that fills up does so within this time.
-const FULL_WITHIN: Duration = Duration::from_secs(120);
+const FULL_WITHIN: Duration = Duration::from_mins(2);
 
 /// All times are on the monotonic clock of the host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

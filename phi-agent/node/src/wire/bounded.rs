@@ -18,7 +18,7 @@ use crate::ident::{NAME_BYTES_MAX, Name};
 pub const INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 /// The longest interval between heartbeats: one hour.
-pub const INTERVAL_MAX: Duration = Duration::from_secs(3_600);
+pub const INTERVAL_MAX: Duration = Duration::from_hours(1);
 
 /// A list of at most `N` elements.
 #[derive(Clone, Debug, PartialEq, Eq)]

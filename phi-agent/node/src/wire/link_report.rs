@@ -10,7 +10,7 @@ pub(crate) const LINK_REPORTS_MAX: usize = 16;
 pub(crate) const ROUND_TRIPS_MAX: usize = 8;
 
 /// A fault counts as present for so long after it was last seen.
-pub(crate) const CURRENT: Duration = Duration::from_secs(60);
+pub(crate) const CURRENT: Duration = Duration::from_mins(1);
 /// Link reports that were last seen further apart than this are not about the same fault.
 pub(crate) const TOGETHER: Duration = Duration::from_secs(75);
 /// While so many members report faults, further ones keep quiet. So traffic is bounded at any size.

@@ -1,6 +1,7 @@
 //! Goal: the wire format does not change by accident, and any received bytes are safe to decode.
 #![expect(clippy::expect_used, reason = "the sample bytes are well-formed")]
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -431,9 +432,9 @@ fn each_invalid_datagram_has_its_own_error() {
     assert_eq!(Datagram::decode(&sealed), Err(DecodeError::Sealed));
     assert_eq!(Datagram::decode(&[0; DATAGRAM_BYTES_MAX + 1]), Err(DecodeError::Oversize));
     let longer = [&good[..], &[0]].concat();
-    assert!(matches!(Datagram::decode(&longer), Err(DecodeError::Body(_))), "trailing bytes");
+    assert_matches!(Datagram::decode(&longer), Err(DecodeError::Body(_)), "trailing bytes");
     let cut = Datagram::decode(&good[..good.len() - 1]);
-    assert!(matches!(cut, Err(DecodeError::Body(_))), "cut short");
+    assert_matches!(cut, Err(DecodeError::Body(_)), "cut short");
     let short = Err(DecodeError::Header(ParseHeaderError::Short));
     assert_eq!(Datagram::decode(&good[..31]), short, "no room for a pass");
 }

@@ -141,7 +141,7 @@ mod tests {
         };
         let mut first = follow("web").await;
         let empty = first.newest_line();
-        Control::of(&agent).beat(&"web".parse().unwrap(), Duration::from_secs(600)).await.unwrap();
+        Control::of(&agent).beat(&"web".parse().unwrap(), Duration::from_mins(10)).await.unwrap();
         while !first.next_line().await.unwrap().starts_with(b"{\"available\":[{") {}
         let mut second = follow("web").await;
         assert_ne!(second.newest_line(), empty);

@@ -49,7 +49,7 @@ fn read(pid: Pid, file: &str) -> Option<String> {
     let own = fs::read_link("/proc/self").ok()?;
     let is_ours = own.to_str()?.parse() == Ok(getpid().as_raw());
     let bytes = is_ours.then(|| fs::read(format!("/proc/{pid}/{file}")))?.ok()?;
-    Some(String::from_utf8_lossy(&bytes).into_owned())
+    Some(String::from_utf8_lossy_owned(bytes))
 }
 
 /// Returns the first number of a line such as `Uid: 0 0 0 0`.

@@ -24,7 +24,7 @@ const RETRY_REFUSED: Duration = Duration::from_secs(1);
 /// How long the last report waits for an agent that restarts.
 const LAST_MAX: Duration = Duration::from_secs(3);
 /// The same for the result of a job, which nothing else would tell the agent.
-const RESULT_MAX: Duration = Duration::from_secs(60);
+const RESULT_MAX: Duration = Duration::from_mins(1);
 /// How long a decision waits for the agent's first answer.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
 

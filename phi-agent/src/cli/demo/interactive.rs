@@ -1,7 +1,5 @@
 //! `phi demo --web`: the buttons of a page decide what fails.
 
-use std::convert::Infallible;
-
 use tokio::sync::{mpsc, watch};
 
 use super::SERVICE;
@@ -15,7 +13,7 @@ use crate::cli::web::controls::{Action, Controls, Process, State};
 const ORDERS_MAX: usize = 16;
 
 /// Starts all processes, and serves the page of the first agent.
-pub(super) async fn run(stage: &mut Stage) -> Result<Infallible, Exit> {
+pub(super) async fn run(stage: &mut Stage) -> Result<!, Exit> {
     let failed = |error: StageError| Exit::Failed(error.to_string());
     stage.ignore_events();
     let mut all = Vec::new();

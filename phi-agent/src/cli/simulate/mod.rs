@@ -22,7 +22,7 @@ use crate::settings::{HumanDuration, ProfileName, read_text};
 const NODES: usize = 5;
 
 /// The default length of random scenarios.
-const DURATION: Duration = Duration::from_secs(600);
+const DURATION: Duration = Duration::from_mins(10);
 
 #[derive(Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]

@@ -1,7 +1,6 @@
 //! Keeps the model current for browsers: asks the agent after each event, and on a timer for φ.
 
 use std::cell::Cell;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,11 +37,7 @@ const HANGS: &str = "the agent does not respond: its process hangs or is overloa
                      again: systemctl restart phi";
 
 /// Follows the agent while a browser follows the model. Each new browser signals `news`.
-pub(super) async fn run(
-    client: &ApiClient,
-    model: &watch::Sender<Model>,
-    news: &Notify,
-) -> Infallible {
+pub(super) async fn run(client: &ApiClient, model: &watch::Sender<Model>, news: &Notify) -> ! {
     loop {
         while model.is_closed() {
             news.notified().await;
@@ -55,7 +50,7 @@ pub(super) async fn run(
 }
 
 /// Follows the agent, also over its restarts.
-async fn follow(client: &ApiClient, model: &watch::Sender<Model>, news: &Notify) -> Infallible {
+async fn follow(client: &ApiClient, model: &watch::Sender<Model>, news: &Notify) -> ! {
     let has_service_news = Cell::new(false);
     let on_member = || news.notify_one();
     let on_service = || {
@@ -79,7 +74,7 @@ async fn follow(client: &ApiClient, model: &watch::Sender<Model>, news: &Notify)
 }
 
 /// Signals each line of an event stream, and its end.
-async fn listen(client: &ApiClient, path: &str, signal: &dyn Fn()) -> Infallible {
+async fn listen(client: &ApiClient, path: &str, signal: &dyn Fn()) -> ! {
     loop {
         if let Ok(mut lines) = client.lines::<IgnoredAny>(Request::get(path)).await {
             while let Ok(Some(_)) = lines.next().await {

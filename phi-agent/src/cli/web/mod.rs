@@ -12,7 +12,6 @@ mod model;
 mod series;
 mod server;
 
-use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
@@ -73,7 +72,7 @@ pub(super) async fn serve(
     client: ApiClient,
     bind: SocketAddr,
     controls: Option<Controls>,
-) -> Result<Infallible, Exit> {
+) -> Result<!, Exit> {
     crate::system::raise_file_limit();
     let first = feed::snapshot(&client, None).await?;
     let model = watch::Sender::new(Model::new(first, phi_node::internal::driver::clock::now()));

@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::api::view::MemberView;
 
 /// How far back the charts reach.
-pub(super) const WINDOW: Duration = Duration::from_secs(60);
+pub(super) const WINDOW: Duration = Duration::from_mins(1);
 
 /// Loss is the mean over this time, and over at least ten heartbeats.
 const LOSS_WINDOW: Duration = Duration::from_secs(30);
@@ -56,9 +56,7 @@ impl Series {
             let lost = u32::try_from(lost.saturating_sub(before)).unwrap_or(u32::MAX);
             (f64::from(lost) / expected.max(10.0)).min(1.0)
         });
-        while samples.front().is_some_and(|(at, _)| *at < now - WINDOW) {
-            samples.pop_front();
-        }
+        while samples.pop_front_if(|(at, _)| *at < now - WINDOW).is_some() {}
         samples.push_back((now, sample));
     }
 

@@ -1,6 +1,5 @@
 //! The HTTP server of the page. Its routes are private: programs use the local socket.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,7 +60,7 @@ pub(super) struct Site {
     pub(super) controls: Option<Controls>,
 }
 
-pub(super) async fn serve(listener: TcpListener, site: Site) -> Infallible {
+pub(super) async fn serve(listener: TcpListener, site: Site) -> ! {
     let site = Arc::new(site);
     let routes =
         Router::new().fallback(move |request: Request| std::future::ready(site.respond(&request)));
@@ -127,7 +126,7 @@ impl Site {
             let new = parts.iter().filter(|part| !sent.contains(part));
             let new: Vec<String> = new.map(|(name, json)| format!("\"{name}\":{json}")).collect();
             let event = format!("data: {{{}}}\n\n", new.join(","));
-            Some((Ok::<_, Infallible>(event), (model, demo, parts)))
+            Some((Ok::<_, !>(event), (model, demo, parts)))
         }))
     }
 }

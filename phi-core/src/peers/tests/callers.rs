@@ -1,5 +1,7 @@
 //! Goal: a slow caller sees no living peer go down, and still finds the dead ones.
 
+use core::assert_matches;
+
 use super::*;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -149,7 +151,7 @@ fn a_caller_that_reads_in_rounds_finds_a_crash_in_three() {
             caller.crash += 60_000 + case % 5 * 1_000;
             caller.rounds(if case % 2 == 0 { 5_000 } else { 200 }, HOUR_MS);
             caller.rounds(5_000, HOUR_MS + 200_000);
-            assert!(matches!(caller.downs[..], [(0, ..=15_000)]), "{case}: {:?}", caller.downs);
+            assert_matches!(caller.downs[..], [(0, ..=15_000)], "{case}: {:?}", caller.downs);
         }
     }
 }

@@ -5,6 +5,7 @@ mod guarantee;
 mod lives;
 mod outages;
 
+use core::assert_matches;
 use core::time::Duration;
 use std::vec::Vec;
 
@@ -80,7 +81,7 @@ impl Program {
         let from = self.now;
         self.changes_until(from);
         self.run_until(from.saturating_add(SECOND * 2_000));
-        assert!(matches!(self.changes[0].1, Change::Down(_)));
+        assert_matches!(self.changes[0].1, Change::Down(_));
         self.changes[0].0.saturating_since(from).get().div_ceil(1_000_000)
     }
 

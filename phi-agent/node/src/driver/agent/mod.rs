@@ -279,7 +279,7 @@ mod tests {
     use crate::proto::Heard;
 
     /// The time limit of every wait. No test comes near it.
-    const LIMIT: Duration = Duration::from_secs(60);
+    const LIMIT: Duration = Duration::from_mins(1);
 
     fn start(name: &str, seeds: Vec<Seed>) -> Agent {
         let legal = |name: &str| name.parse().expect("a name");
@@ -308,7 +308,7 @@ mod tests {
         let _two = start("two", vec![seed]);
         let mut news = one.handle().subscribe().await.expect("it runs").events;
         let up = timeout(LIMIT, news.recv()).await.expect("in time").expect("an event");
-        let (hour, right) = (Duration::from_secs(3_600), Duration::ZERO);
+        let (hour, right) = (Duration::from_hours(1), Duration::ZERO);
         for step in [(right, hour), (hour, right), (right, right)] {
             clock::WRONG_BY.set(step);
             let heard = Control::of(&one).listen(up.id).await.expect("it runs").expect("observed");

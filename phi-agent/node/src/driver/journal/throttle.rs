@@ -139,8 +139,10 @@ mod tests {
             assert!(lines.len() <= 30 + 62, "{}", lines.len());
             assert_eq!(lines.last().unwrap().line.1, total);
             assert_eq!(lines.iter().map(|due| 1 + due.skipped).sum::<u64>(), total);
-            for pair in lines.windows(2).filter(|pair| role_of(pair[0].line.1) == Role::Alarm) {
-                assert_eq!((pair[1].line.1, pair[1].delay), (pair[0].line.1 + 1, Duration::ZERO));
+            for [due, next] in lines.array_windows() {
+                if role_of(due.line.1) == Role::Alarm {
+                    assert_eq!((next.line.1, next.delay), (due.line.1 + 1, Duration::ZERO));
+                }
             }
         }
         assert!(throttle.take_due(at(7_200)).is_empty() && throttle.subjects.is_empty());

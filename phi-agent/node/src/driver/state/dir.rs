@@ -345,6 +345,8 @@ fn check(id: NodeId, start: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn dir() -> tempfile::TempDir {
@@ -405,7 +407,7 @@ mod tests {
         let names: Vec<_> = members.iter().map(|member| member.name.as_str()).collect();
         assert_eq!(names, ["up", "up2", "up3", "down", "away", "left"]);
         let findings: Vec<_> = members.iter().map(|member| member.finding).collect();
-        assert!(matches!(findings[..], [Alive, Alive, Alive, Down, Away { .. }, Left { .. }]));
+        assert_matches!(findings[..], [Alive, Alive, Alive, Down, Away { .. }, Left { .. }]);
         assert_eq!(forgotten.len(), 1);
     }
 
@@ -425,7 +427,7 @@ mod tests {
     fn a_directory_in_use_is_refused() {
         let dir = dir();
         let _held = State::open(dir.path()).expect("new");
-        assert!(matches!(State::open(dir.path()), Err(StateError::InUse { .. })));
+        assert_matches!(State::open(dir.path()), Err(StateError::InUse { .. }));
     }
 
     /// Goal: after any kind of damage, the old file is kept and the agent gets a new identity.
@@ -462,7 +464,7 @@ mod tests {
         let newer = "{\"version\":2,\"id\":\"7\",\"key\":\"new\"}";
         fs::write(&path, newer).expect("writable");
         let error = State::open(dir.path()).expect_err("another version");
-        assert!(matches!(error, StateError::OtherVersion { version: 2, .. }), "{error}");
+        assert_matches!(error, StateError::OtherVersion { version: 2, .. }, "{error}");
         assert_eq!(fs::read_to_string(&path).expect("there"), newer);
     }
 
@@ -509,7 +511,7 @@ mod tests {
             let state = State::open(dir.path()).expect("the host lives");
             assert_eq!((state.id, state.incarnation), (id, Incarnation::of_start(2)));
             assert!(!state.is_saved);
-            assert!(matches!(State::open(dir.path()), Err(StateError::InUse { .. })));
+            assert_matches!(State::open(dir.path()), Err(StateError::InUse { .. }));
         }
     }
 

@@ -25,7 +25,7 @@ const FINISH_MAX: Duration = Duration::from_millis(500);
 const SERVICES_MAX: Duration = Duration::from_secs(4);
 
 /// The time between two attempts to write to a disk that fails.
-const RETRY: Duration = Duration::from_secs(60);
+const RETRY: Duration = Duration::from_mins(1);
 
 /// The pause between two writes of the members file, for each member in it. So the cost per second
 /// does not grow with the table. With 1,000 members, a power cut can lose 5 s of news.
@@ -248,7 +248,7 @@ mod tests {
     use crate::ident::Incarnation;
 
     /// The maximum wait for a busy disk.
-    const LIMIT: Duration = Duration::from_secs(60);
+    const LIMIT: Duration = Duration::from_mins(1);
 
     /// Goal: after the end, the newest state is on disk and the directory is unlocked.
     #[tokio::test]

@@ -205,7 +205,7 @@ fn a_pair_flaps_only_if_the_absences_were_not_announced() {
         pair.net.events.clear();
         for start in 2..6 {
             if is_announced {
-                pair.net.restart(2, Duration::from_secs(300));
+                pair.net.restart(2, Duration::from_mins(5));
                 pair.follow(1);
             }
             pair.net.power_off(2);

@@ -41,7 +41,7 @@ pub(crate) use target::recheck_spacing;
 use witness::{Round, Witness};
 
 /// For so long after a question about an absent host without services, the witnesses check it.
-const ASKED_FOR: Duration = Duration::from_secs(60);
+const ASKED_FOR: Duration = Duration::from_mins(1);
 
 /// The state of this layer.
 #[derive(Debug, Default)]

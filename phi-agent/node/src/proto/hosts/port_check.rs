@@ -103,7 +103,8 @@ mod tests {
     fn while_another_witness_gets_answers_retries_keep_to_the_budget_and_prove_nothing() {
         let (check, connects) = after_two_minutes(true);
         assert!(connects.len() > 12);
-        assert!(connects.windows(6).all(|six| six[5] - six[0] > Duration::from_secs(30)));
+        let mut spans = connects.array_windows::<6>().map(|[first, .., last]| *last - *first);
+        assert!(spans.all(|span| span > Duration::from_secs(30)));
         assert!(check.is_held_back(*connects.last().unwrap()));
         assert!(!check.is_held_back(check.rested_at()));
         assert_ne!(check.series.outcome(false), Outcome::Lost);

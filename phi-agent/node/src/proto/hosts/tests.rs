@@ -100,7 +100,7 @@ fn without_services_no_round_runs_between_two_checks() {
     assert_eq!(checks.idle_until(records, members, &transport.cx), None);
     assert!(checks.witness.on_answer(addr(2)) && checks.witness.on_answer(addr(3)));
     let due = checks.proceed(records, members, transport);
-    assert_eq!(due, transport.cx.now + Duration::from_secs(300));
+    assert_eq!(due, transport.cx.now + Duration::from_mins(5));
     assert_eq!(checks.idle_until(records, members, &transport.cx), Some(due));
     checks.witness.on_change(id(2), members);
     assert_eq!(checks.idle_until(records, members, &transport.cx), None);

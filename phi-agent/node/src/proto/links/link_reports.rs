@@ -34,7 +34,7 @@ const SILENT: [u32; 2] = [8, 24];
 /// A sign of life or an answer is recent for so many intervals.
 const RECENT: u32 = 4;
 /// So many stalls in this time are a fault.
-const STALLS: (usize, Duration) = (3, Duration::from_secs(120));
+const STALLS: (usize, Duration) = (3, Duration::from_mins(2));
 /// The most members that have answered, next to those that have not.
 const ANSWERED_MAX: usize = 4;
 

@@ -144,7 +144,7 @@ mod tests {
         learn::learn(from(1), &presence(8), &mut members, &mut net).unwrap();
         net.cx.now = NOW + Duration::from_secs(10);
         assert!(!learn::awaits_reported(&members, &net));
-        net.cx.now = NOW + Duration::from_secs(600);
+        net.cx.now = NOW + Duration::from_mins(10);
         learn::on_beat(&mut members, &mut net);
         assert_eq!(members.sources().len(), 0);
     }

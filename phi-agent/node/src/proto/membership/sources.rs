@@ -19,7 +19,7 @@ use crate::wire::{Finding, Presence, Span};
 const TOLD_MAX: usize = MembersMax::MAX;
 
 /// How long a report waits for its second source. The largest table takes five minutes to send.
-const KEPT_FOR: Duration = Duration::from_secs(600);
+const KEPT_FOR: Duration = Duration::from_mins(10);
 
 /// The first source of each process.
 #[derive(Debug, Default)]

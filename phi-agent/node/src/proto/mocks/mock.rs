@@ -20,7 +20,7 @@ pub(super) const INCARNATION: Incarnation = Incarnation::of_start(1);
 const FIRST: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
 
 /// How long all mocks have been running at the origin of time.
-const AGE: Duration = Duration::from_secs(3_600);
+const AGE: Duration = Duration::from_hours(1);
 
 #[derive(Debug)]
 pub(super) struct Mock {

@@ -46,7 +46,7 @@ const HELLOS_SEVERAL: u32 = 3;
 const INTRODUCED_FOR: Duration = Duration::from_secs(20);
 
 /// How long a silent address is remembered, so that it gets no more hellos.
-const SILENT_FOR: Duration = Duration::from_secs(3_600);
+const SILENT_FOR: Duration = Duration::from_hours(1);
 
 /// Why an address is tried, in rising order of importance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn a_slow_sync_lasts_as_long_as_it_finds_members_that_were_running() {
-        assert_eq!(stops_growing_at(Duration::from_secs(3_600)), Some(24));
+        assert_eq!(stops_growing_at(Duration::from_hours(1)), Some(24));
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::ident::KeyId;
 const KEYS_MAX: usize = 8;
 
 /// A key that no datagram has had for so long is out of use. If it returns, its time begins again.
-const UNUSED: Duration = Duration::from_secs(600);
+const UNUSED: Duration = Duration::from_mins(10);
 
 /// A key that this node lacks. Anyone can send any id, so it shows no more than that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

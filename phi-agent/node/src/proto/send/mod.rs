@@ -31,6 +31,8 @@ pub(crate) use transport::Transport;
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::proto::fixture::*;
     use crate::wire::{Digest, Kind, Message, Pull};
@@ -43,7 +45,7 @@ mod tests {
         assert_eq!(drain(&mut net).0.len(), 8);
         repair::proceed(&members, &mut net);
         messages::send_probe(id(1), &members, &mut net);
-        assert!(matches!(drain(&mut net).0[..], [Message::Probe(_)]));
+        assert_matches!(drain(&mut net).0[..], [Message::Probe(_)]);
     }
 
     #[test]

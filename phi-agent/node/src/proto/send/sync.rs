@@ -168,6 +168,8 @@ pub(crate) fn on_welcome(id: NodeId, is_seed: bool, net: &mut Transport) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::proto::fixture::*;
     use crate::wire::{Finding, Presence};
@@ -231,7 +233,7 @@ mod tests {
         while net.budget.take_datagram(true, net.cx.now) {}
         let equal = Pull { incarnation: FIRST, table: members.digest(FIRST) };
         assert_eq!(on_pull(from(1), &equal, &members, &mut net), Ok(()));
-        assert!(matches!(drain(&mut net).0[..], [Message::Page(_)]));
+        assert_matches!(drain(&mut net).0[..], [Message::Page(_)]);
         let different = Pull { table: Digest::default(), ..equal };
         assert_eq!(on_pull(from(2), &different, &members, &mut net), Err(DropReason::Busy));
     }

@@ -17,7 +17,7 @@ use crate::proto::leave_token::{first_half, keyed};
 use crate::wire::{Farewell, Pass, Proof};
 
 /// The length of a time slot. A cookie is valid for one to two of them.
-const SLOT: Duration = Duration::from_secs(60);
+const SLOT: Duration = Duration::from_mins(1);
 
 /// A secret that only this process knows.
 #[derive(Clone)]

@@ -17,6 +17,8 @@ pub(crate) use sessions::Sessions;
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::proto::fixture::*;
     use crate::proto::send::{hello, repair};
@@ -44,6 +46,6 @@ mod tests {
             handshake::on_challenge(from, challenge, &mut sessions, &mut members, &mut net).is_ok()
         };
         assert_eq!([answer(), answer()], [true, false]);
-        assert!(matches!(drain(&mut net).0[..], [Message::Hello(_), Message::Join(_)]));
+        assert_matches!(drain(&mut net).0[..], [Message::Hello(_), Message::Join(_)]);
     }
 }

@@ -34,7 +34,7 @@ use crate::wire::{Envelope, Header, Kind, Message, Pass, Proof, Refusal, Refused
 const TRIED_AT_ONCE: usize = 8;
 
 /// Between two new sessions of one process. A broken link in one direction looks the same.
-const RENEW_SPACING: Duration = Duration::from_secs(60);
+const RENEW_SPACING: Duration = Duration::from_mins(1);
 
 /// A datagram that this node may believe, as far as its sender goes.
 #[derive(Debug)]

@@ -17,9 +17,9 @@ use crate::proto::watch::Silence;
 /// How long a warning is recent: long enough to ask about last night.
 const RECENT: Duration = Duration::from_hours(24);
 /// Warnings within this time share one counter, which bounds the memory for each member.
-const BUCKET: Duration = Duration::from_secs(3_600);
+const BUCKET: Duration = Duration::from_hours(1);
 /// The time between two looks for what has expired.
-const PRUNE_SPACING: Duration = Duration::from_secs(60);
+const PRUNE_SPACING: Duration = Duration::from_mins(1);
 
 /// The warnings about one member in about the last 24 hours, as this node has held them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

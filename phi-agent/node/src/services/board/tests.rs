@@ -1,5 +1,7 @@
 //! Which changes of a service become events.
 
+use std::assert_matches;
+
 use super::ServiceReason::*;
 use super::*;
 use crate::proto::test_network::{Net, id};
@@ -55,14 +57,14 @@ fn shutdown(last: ServiceReason, is_busy: bool) -> Vec<(ServiceReason, Suspicion
 #[test]
 fn an_end_is_reported_once_even_if_it_arrives_with_the_leave_of_its_agent() {
     let events = shutdown(Ended, true);
-    assert!(matches!(events[..], [(Ended, _), (AgentAbsent, _)]), "{events:?}");
+    assert_matches!(events[..], [(Ended, _), (AgentAbsent, _)], "{events:?}");
     assert_eq!(events, shutdown(Ended, false));
 }
 
 #[test]
 fn the_leave_of_an_agent_ends_no_service_that_runs_or_is_down() {
     for last in [Alive, Killed] {
-        assert!(matches!(shutdown(last, true)[..], [(AgentAbsent, _)]), "{last:?}");
+        assert_matches!(shutdown(last, true)[..], [(AgentAbsent, _)], "{last:?}");
     }
 }
 

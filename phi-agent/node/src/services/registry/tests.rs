@@ -44,7 +44,7 @@ fn reported(token: u32, reason: ServiceReason) -> Beat {
 }
 
 fn daily(beat: Beat) -> Beat {
-    Beat { every: Some(Duration::from_secs(DAY)), grace: Some(Duration::from_secs(3_600)), ..beat }
+    Beat { every: Some(Duration::from_secs(DAY)), grace: Some(Duration::from_hours(1)), ..beat }
 }
 
 fn declared(every: u64, grace: Option<u64>) -> Declared {
@@ -375,7 +375,7 @@ fn a_port_never_overrules_a_check() {
 
 #[test]
 fn failed_checks_count_from_the_first_success_or_the_end_of_the_grace_period() {
-    let alive = Beat { grace: Some(Duration::from_secs(300)), ..reported(1, Alive) };
+    let alive = Beat { grace: Some(Duration::from_mins(5)), ..reported(1, Alive) };
     let failed = Beat { reason: CheckFailed, is_evidence: true, ..alive.clone() };
     Host::default()
         .repeat(&failed, 25)

@@ -19,7 +19,7 @@ const QUICK: Duration = Duration::from_millis(250);
 /// … and otherwise while it is needed.
 const STEADY: Duration = Duration::from_secs(1);
 /// Until the first connect has worked, the pause doubles up to this.
-const RARE: Duration = Duration::from_secs(60);
+const RARE: Duration = Duration::from_mins(1);
 /// Between two connects to a service that is not at the member's address, and so may move.
 const ELSEWHERE: Duration = Duration::from_secs(10);
 

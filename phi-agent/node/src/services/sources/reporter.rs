@@ -15,7 +15,7 @@ use crate::services::saved::{Calendar, PortState, Saved};
 use crate::wire::service::ServiceReason::{self, Alive, Ended, Silent, Unreported};
 
 /// The longest that a silent reporter keeps its name if the agent cannot see its process.
-const HOLD_UNSEEN_MAX: Duration = Duration::from_secs(60);
+const HOLD_UNSEEN_MAX: Duration = Duration::from_mins(1);
 
 #[derive(Debug)]
 pub(in crate::services) struct ByReporter {

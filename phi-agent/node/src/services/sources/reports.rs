@@ -26,7 +26,7 @@ const SILENCE_MIN: Duration = Duration::from_secs(1);
 /// The longest interval whose rhythm is learnt.
 const LEARNT_MAX: Duration = Duration::from_hours(13 * 24);
 /// The most by which a crash of the agent may delay the alarm for an overdue job.
-const CRASH_DELAY_MAX: Duration = Duration::from_secs(60);
+const CRASH_DELAY_MAX: Duration = Duration::from_mins(1);
 /// How long a port may take to accept.
 const PORT_WAIT: Duration = Duration::from_secs(3);
 

@@ -62,7 +62,7 @@ mod tests {
             .collect();
         let bad = moments.iter().filter(|bad| **bad).count();
         assert!((36_000..44_000).contains(&bad), "{bad}");
-        let changes = moments.windows(2).filter(|pair| pair[0] != pair[1]).count();
+        let changes = moments.array_windows().filter(|[before, after]| before != after).count();
         assert!((3_000..5_000).contains(&changes), "two for each ten seconds: {changes}");
     }
 }

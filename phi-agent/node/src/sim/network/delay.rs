@@ -19,7 +19,7 @@ pub(in crate::sim) enum Delay {
 const SPIKE: [Duration; 2] = [Duration::from_millis(10), Duration::from_millis(300)];
 
 /// The longest delay. It makes sure that a run ends.
-const DELAY_MAX: Duration = Duration::from_secs(60);
+const DELAY_MAX: Duration = Duration::from_mins(1);
 
 impl Default for Delay {
     /// Returns the delays of a local network.

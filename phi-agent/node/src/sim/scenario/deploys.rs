@@ -278,7 +278,7 @@ mod tests {
 
     #[test]
     fn each_pod_starts_and_stops_once_and_every_kind_of_deploy_occurs() {
-        let (mut kinds, duration) = (BTreeSet::new(), Duration::from_secs(300));
+        let (mut kinds, duration) = (BTreeSet::new(), Duration::from_mins(5));
         let mut legacies = BTreeSet::new();
         let mut start = |running: &mut BTreeSet<HostId>, pod, legacy: Legacy| {
             legacies.insert((legacy.name.is_some(), legacy.address.is_some()));

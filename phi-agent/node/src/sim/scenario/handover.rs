@@ -96,7 +96,7 @@ mod tests {
         let end = |fault: &Fault| fault.at + fault.lasts.expect("it ends");
         let mut seen = Vec::new();
         for seed in 0..20 {
-            let faults = draw(40, Duration::from_secs(600), &mut SimRng::new(seed, 1));
+            let faults = draw(40, Duration::from_mins(10), &mut SimRng::new(seed, 1));
             assert!(faults.len() >= 16, "{faults:?}");
             for round in faults.chunks(2) {
                 assert!((round[1].at..end(&round[1])).contains(&end(&round[0])), "{round:?}");

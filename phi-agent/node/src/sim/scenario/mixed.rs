@@ -11,7 +11,7 @@ const START: Duration = Duration::from_secs(15);
 
 /// The time at the end without faults, so that tables can agree. In short runs it is a quarter of
 /// the run.
-const CALM_LAST: Duration = Duration::from_secs(60);
+const CALM_LAST: Duration = Duration::from_mins(1);
 
 /// The shortest and the longest time from one fault to the next.
 const GAP: [Duration; 2] = [Duration::from_secs(3), Duration::from_secs(15)];
@@ -84,12 +84,12 @@ mod tests {
     /// Goal: all faults end before the calm at the end, and a few seeds contain every kind.
     #[test]
     fn random_faults_end_in_time_and_cover_every_kind() {
-        let duration = Duration::from_secs(600);
+        let duration = Duration::from_mins(10);
         let mut seen: Vec<&str> = Vec::new();
         for seed in 0..20 {
             for fault in draw(5, duration, &mut SimRng::new(seed, 1)) {
                 let end = fault.at + fault.lasts.unwrap_or_default();
-                assert!(end <= Duration::from_secs(540), "{fault:?}");
+                assert!(end <= Duration::from_mins(9), "{fault:?}");
                 assert!(fault.at >= START || end <= START, "{fault:?}");
                 seen.push(fault.kind.name);
             }

@@ -43,7 +43,7 @@ pub(super) const SEEDS: usize = 3;
 const DURATION_MAX: Duration = Duration::from_hours(366 * 24);
 
 /// In a shorter run, random faults begin before the members have met, so it gets no prelude.
-const PRELUDE_FROM: Duration = Duration::from_secs(60);
+const PRELUDE_FROM: Duration = Duration::from_mins(1);
 
 /// A scenario. Every value of this type can run.
 #[derive(Clone, Debug)]

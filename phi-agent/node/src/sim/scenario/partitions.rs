@@ -272,7 +272,7 @@ mod tests {
             let rng = &mut SimRng::new(seed, 1);
             let nodes = draw_size(16, rng);
             sizes.insert(nodes);
-            for fault in draw(nodes, Duration::from_secs(180), Duration::from_secs(2), 0.5, rng) {
+            for fault in draw(nodes, Duration::from_mins(3), Duration::from_secs(2), 0.5, rng) {
                 assert!(fault.at + fault.lasts.unwrap() <= Duration::from_secs(145), "{fault:?}");
                 names.insert(fault.kind.name);
             }

@@ -5,8 +5,11 @@
 mod several;
 mod trial;
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::time::Duration;
+
+use trial::{History, Run, SLOW_HOST, USUAL, seeds, slow_down};
 
 use crate::findings::{Hint, Kind};
 use crate::proto::{Profile, Standing};
@@ -14,7 +17,6 @@ use crate::sim::history::State;
 use crate::sim::scenario::{Prelude, Scenario};
 use crate::sim::world::{START, World};
 use crate::wire::Interval;
-use trial::{History, Run, SLOW_HOST, USUAL, seeds, slow_down};
 
 const BAD: usize = 0;
 const CLEAN: usize = 1;
@@ -38,7 +40,7 @@ fn two_blackouts_teach_a_longer_wait_for_that_host_alone() {
     assert_eq!((run.verdicts(), run.learnt()), (2, [BAD].into()));
     let waits = run.node(CLEAN).members().map(|member| run.node(CLEAN).patience(member).unwrap());
     let longer: Vec<_> = waits.filter(|patience| patience.length > USUAL).collect();
-    assert!(matches!(longer[..], [only] if only.stall().is_none()), "{longer:?}");
+    assert_matches!(longer[..], [only] if only.stall().is_none(), "{longer:?}");
     assert!((8.2..9.5).contains(&run.time_until_down(BAD)));
 }
 

@@ -20,7 +20,7 @@ use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 
 /// The default of `away-on-stop`.
-pub(super) const AWAY_ON_STOP: Duration = Duration::from_secs(300);
+pub(super) const AWAY_ON_STOP: Duration = Duration::from_mins(5);
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
 /// The general checkers that apply to a script. The others need a time without faults, or the facts

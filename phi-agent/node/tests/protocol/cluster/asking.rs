@@ -1,5 +1,6 @@
 //! What a program can ask, await and change while its member runs.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -10,7 +11,7 @@ use tokio::time::timeout;
 
 use super::{find, join, member, names, pass, start, unread};
 
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_mins(1);
 
 #[tokio::test(start_paused = true)]
 #[ignore = "long: .ci/run"]
@@ -36,7 +37,7 @@ async fn long_a_member_that_is_cut_off_can_await_the_loss_and_the_return_of_the_
     cluster.leave().await.unwrap();
     let last = cluster.majority_changed(seen).now_or_never().unwrap().unwrap();
     assert!(!last.is_held());
-    assert!(matches!(cluster.majority_changed(last).now_or_never(), Some(Err(Error::Ended))));
+    assert_matches!(cluster.majority_changed(last).now_or_never(), Some(Err(Error::Ended)));
 }
 
 /// Method: `advance` moves the clock before it lets any other task run, so the members are frozen.
@@ -151,7 +152,7 @@ async fn long_no_member_sees_half_of_an_update() {
         pass(rng.u64(..700)).await;
     }
     let error = all[0].update([("step", Some("x")), ("more", Some(&"x".repeat(600)))]).unwrap_err();
-    assert!(matches!(&error, Error::NoRoom(text) if text.contains("`Cluster::update`")), "{error}");
+    assert_matches!(&error, Error::NoRoom(text) if text.contains("`Cluster::update`"), "{error}");
     pass(10_000).await;
     for (cluster, events) in all.iter().zip(readers.iter_mut().map(unread)) {
         let changes = events.iter().filter(|it| matches!(it, Event::Changed(_)));

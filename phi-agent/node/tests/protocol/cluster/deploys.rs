@@ -1,5 +1,6 @@
 //! Deploys: what they do to the majority, and the means that a program has against that.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use phi_node::testing::Network;
@@ -106,7 +107,7 @@ async fn only_absent_members_are_forgotten_and_a_living_one_returns() {
     let all = start(&network, 4).await;
     for up in all[0].members() {
         let error = all[0].forget(up.id()).unwrap_err();
-        assert!(matches!(&error, Error::Invalid(text) if text.contains("is up")), "{error}");
+        assert_matches!(&error, Error::Invalid(text) if text.contains("is up"), "{error}");
     }
     all[0].forget(NodeId::from_bits(7)).unwrap();
     all[3].leave().await.unwrap();
@@ -120,7 +121,7 @@ async fn only_absent_members_are_forgotten_and_a_living_one_returns() {
     network.heal();
     pass(20_000).await;
     assert!(all[..3].iter().all(|it| counts(it) == (3, 3)));
-    assert!(matches!(all[3].forget(NodeId::from_bits(7)), Err(Error::Ended)));
+    assert_matches!(all[3].forget(NodeId::from_bits(7)), Err(Error::Ended));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,5 +1,6 @@
 //! Events and snapshots: for slow readers, after the end, and in repeated runs.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use phi_node::testing::Network;
@@ -70,14 +71,14 @@ async fn a_handle_after_the_end_is_empty_and_does_not_panic() {
     let mut readers = [0, 1, 2].map(|it| all[it].events());
     assert!(readers.iter_mut().all(|it| unread(it).len() == 5));
     let clone = all[1].clone();
-    assert!(matches!(tokio::join!(all[1].leave(), clone.leave()), (Ok(()), Ok(()))));
-    assert!(matches!(unread(&mut readers[1])[..], [Event::Left(ref it)] if it.is_self()));
+    assert_matches!(tokio::join!(all[1].leave(), clone.leave()), (Ok(()), Ok(())));
+    assert_matches!(unread(&mut readers[1])[..], [Event::Left(ref it)] if it.is_self());
     network.crash(&all[2]);
     assert!(all[1].leave().await.is_ok() && all[2].leave().await.is_err());
     for ended in &all[1..3] {
         assert!(ended.members().is_empty() && !ended.has_majority());
-        assert!(matches!(ended.set("a", "b"), Err(Error::Ended)));
-        assert!(matches!(ended.joined().await, Err(Error::Ended)));
+        assert_matches!(ended.set("a", "b"), Err(Error::Ended));
+        assert_matches!(ended.joined().await, Err(Error::Ended));
         assert_eq!(ended.events().next().await, None);
     }
     pass(5_000).await;

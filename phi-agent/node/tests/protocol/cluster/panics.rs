@@ -1,5 +1,6 @@
 //! Whether a member leaves gracefully when its program has panicked.
 
+use std::assert_matches;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use futures_util::FutureExt;
@@ -24,7 +25,7 @@ async fn is_seen_leaving(end: impl AsyncFnOnce(Cluster)) -> bool {
     end(all.pop().unwrap()).await;
     pass(10_000).await;
     let last = unread(&mut events).pop().unwrap();
-    assert!(matches!(last, Event::Left(_) | Event::Down(_)), "{last:?}");
+    assert_matches!(last, Event::Left(_) | Event::Down(_));
     matches!(last, Event::Left(_))
 }
 

@@ -1,5 +1,6 @@
 //! When a member loses its place, and what it reports when it is back.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -91,8 +92,8 @@ async fn a_tenure_ends_before_the_others_learn_of_a_leave() {
     let all = start(&network, 3).await;
     let lost = async { (all[2].tenure_changed(all[2].tenure()).await, find(&all[0], "m2")) };
     let (lost, left) = tokio::join!(lost, all[2].leave());
-    assert!(matches!((lost, left), ((Ok(None), Some(_)), Ok(()))));
-    assert!(matches!(all[2].tenure_changed(None).await, Err(Error::Ended)));
+    assert_matches!((lost, left), ((Ok(None), Some(_)), Ok(())));
+    assert_matches!(all[2].tenure_changed(None).await, Err(Error::Ended));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,5 +1,6 @@
 //! `Cluster` on loopback: its own thread, and the errors of its start.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use phi_node::internal::driver::{Agent, Options};
@@ -10,7 +11,7 @@ use super::log::Lines;
 use super::{names, unread};
 
 /// The time limit of every wait. No test comes near it.
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_mins(1);
 
 fn member(name: &str) -> Builder {
     Cluster::builder("test", name)
@@ -83,7 +84,7 @@ async fn only_a_panic_with_the_last_clone_ends_the_member() {
     two.set("still", "here").unwrap();
     assert_eq!(next(&mut events).await.member().get("still"), Some("here"));
     panic_with(two);
-    assert!(matches!(next(&mut events).await, Event::Down(_)));
+    assert_matches!(next(&mut events).await, Event::Down(_));
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! Values and services: their limits, and their order with the graceful leave.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use phi_node::testing::Network;
@@ -19,10 +20,8 @@ async fn shards_and_facts_reach_all_up_to_the_limits() {
     (0..64).for_each(|it| all[2].set(format!("{it:02}"), "x".repeat(30)).unwrap());
     for (key, value) in [("new", String::new()), ("00", "x".repeat(31))] {
         let error = all[2].set(key, value).unwrap_err();
-        assert!(
-            matches!(&error, Error::NoRoom(text) if text.contains("`Cluster::set`")),
-            "{error}"
-        );
+        assert_matches!(&error, Error::NoRoom(text) if text.contains("`Cluster::set`"),
+            "{error}");
     }
     all[2].remove("63").unwrap();
     all[2].set("new", "1").unwrap();
@@ -42,8 +41,8 @@ async fn values_and_services_share_one_record() {
     let all = start(&network, 3).await;
     let (name, hour) = (|number: usize| format!("{number:064}"), 3_600 * SECOND);
     (0..64).for_each(|it| all[1].beat(name(it), hour).unwrap());
-    assert!(matches!(all[1].beat("more", hour), Err(Error::NoRoom(_))));
-    assert!(matches!(all[1].set("a", "b"), Err(Error::NoRoom(_))));
+    assert_matches!(all[1].beat("more", hour), Err(Error::NoRoom(_)));
+    assert_matches!(all[1].set("a", "b"), Err(Error::NoRoom(_)));
     all[2].set("k", "x".repeat(2_047)).unwrap();
     let fitting = (0..64).take_while(|it| all[2].beat(name(*it), hour).is_ok()).count();
     assert!((30..64).contains(&fitting), "{fitting}");

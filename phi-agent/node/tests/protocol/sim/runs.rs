@@ -15,7 +15,7 @@ use super::{is_small, sweep};
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_the_same_seed_gives_the_same_run() {
-    let scenario = Scenario::mixed(5, Duration::from_secs(120));
+    let scenario = Scenario::mixed(5, Duration::from_mins(2));
     let mut first = run(&scenario, 11);
     assert_eq!(first, run(&scenario, 11));
     assert_eq!(first, run_with_story(&scenario, 11).0);
@@ -73,7 +73,7 @@ fn assert_shipped_scenarios_run(is_chosen: fn(&Scenario) -> bool) {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_random_scenarios_cover_most_faults() {
-    let scenario = Scenario::mixed(4, Duration::from_secs(600));
+    let scenario = Scenario::mixed(4, Duration::from_mins(10));
     let outcomes: Vec<_> = (0..8).map(|seed| run(&scenario, seed)).collect();
     let seen: BTreeSet<_> = outcomes.iter().flat_map(|outcome| outcome.occurred.keys()).collect();
     let missing: Vec<_> = faults().map(|kind| kind.name).filter(|n| !seen.contains(n)).collect();
@@ -168,7 +168,7 @@ fn long_keys_change_without_a_suspicion() {
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_sealed_members_keep_all_promises() {
-    let scenario = Scenario::mixed(5, Duration::from_secs(360)).sealed();
+    let scenario = Scenario::mixed(5, Duration::from_mins(6)).sealed();
     for seed in sweep(20) {
         let outcome = run(&scenario, seed);
         assert_eq!(outcome.findings, [], "seed {seed}");

@@ -1,6 +1,7 @@
 //! Checks against real sockets on loopback.
 #![expect(clippy::excessive_nesting, reason = "each test has its server inside")]
 
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
 use std::sync::Arc;
@@ -15,7 +16,7 @@ const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// It stands for the member's address. Only Linux has more than one address of 127.0.0.0/8.
 #[cfg(target_os = "linux")]
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
-const LONG: Duration = Duration::from_secs(60);
+const LONG: Duration = Duration::from_mins(1);
 
 fn listen(ip: IpAddr) -> (TcpListener, NonZeroU16) {
     let listener = TcpListener::bind((ip, 0)).unwrap();
@@ -173,7 +174,7 @@ async fn a_close_or_a_reset_is_no_reply() {
         let (listener, port) = listen(LOOPBACK);
         serve(listener, move |client, _| socket2::SockRef::from(&client).set_linger(linger));
         let result = first_check(LOOPBACK, port, Some(get("/")), LONG).await.0.result;
-        assert!(matches!(result, CheckResult::NoReply(_)), "{result:?}");
+        assert_matches!(result, CheckResult::NoReply(_));
     }
 }
 
@@ -312,6 +313,6 @@ mod with_tls {
             client.read_to_end(&mut Vec::new())
         });
         let result = first_check(LOOPBACK, port, Some(url(true, "a", port)), LONG).await.0.result;
-        assert!(matches!(&result, CheckResult::Misfit(why) if why.contains("TLS")), "{result:?}");
+        assert_matches!(&result, CheckResult::Misfit(why) if why.contains("TLS"));
     }
 }

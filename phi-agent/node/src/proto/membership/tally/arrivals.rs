@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 
 /// An older proof counts as if it had always been there. So no verdict waits longer than this, even
 /// for a host with a longer interval.
-const KEPT_FOR: Duration = Duration::from_secs(60);
+const KEPT_FOR: Duration = Duration::from_mins(1);
 
 /// Proofs that come closer together share an entry. A node that collects gets one with each answer.
 const RESOLUTION: Duration = Duration::from_millis(20);

@@ -11,7 +11,7 @@ use crate::proto::{Change, Config, ForgetError, Input, Liveness, Standing};
 use crate::wire::{Header, Kind, Reason};
 
 const SECOND: Duration = Duration::from_secs(1);
-const MINUTE: Duration = Duration::from_secs(60);
+const MINUTE: Duration = Duration::from_mins(1);
 
 /// Restarts these members one after the other, as an upgrade does.
 fn upgrade(net: &mut Net, indices: &[u16]) {

@@ -183,7 +183,7 @@ fn long_a_host_with_a_wrong_key_gets_no_majority_by_forgetting() {
 #[test]
 fn a_minority_that_knows_the_old_members_is_no_other_cluster() {
     let mut net = two_clusters(6, 0, STAGING);
-    stop(&mut net, 6, Some(Duration::from_secs(600)));
+    stop(&mut net, 6, Some(Duration::from_mins(10)));
     for number in [101, 102] {
         start(&mut net, number, 1, STAGING);
     }

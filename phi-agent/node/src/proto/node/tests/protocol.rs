@@ -846,7 +846,7 @@ fn each_heartbeat_is_reported_once_to_a_listener() {
     let heard = std::mem::take(&mut net.process_mut(1).heard);
     let numbers: Vec<u64> = heard.iter().map(|heard| heard.number).collect();
     assert!((9..=11).contains(&numbers.len()), "it must report one per second: {numbers:?}");
-    assert!(numbers.windows(2).all(|pair| pair[1] == pair[0] + 1), "{numbers:?}");
+    assert!(numbers.array_windows().all(|[number, next]| *next == number + 1), "{numbers:?}");
     assert!(heard.iter().all(|heard| heard.id == id(2) && heard.interval.get() == SECOND));
     net.listen(1, &[]);
     net.run(5 * SECOND);

@@ -59,7 +59,7 @@ fn long_a_pair_moves_to_the_path_that_others_use() {
 #[test]
 fn a_pair_that_has_declared_each_other_down_is_reunited_by_a_third_member() {
     let mut net = cluster(3, &Ring::plaintext());
-    net.handle(2, Input::Leave { back_within: Some(Duration::from_secs(600)) });
+    net.handle(2, Input::Leave { back_within: Some(Duration::from_mins(10)) });
     net.run_ms(1_000);
     net.nodes.remove(&2);
     net.dead_addresses.insert(vpn(1));

@@ -118,7 +118,7 @@ fn the_neighbours_replace_a_lost_write_and_a_clock_that_is_ahead() {
         let pg = [declared(1, None)];
         let mut host = Host::in_2020();
         let old = host.port(true).declare(&pg).wait(5).disk();
-        let back_within = Some(Duration::from_secs(600));
+        let back_within = Some(Duration::from_mins(10));
         let record = LastRecord { back_within, ..host.leave(600).record() };
         let disk = if is_lost { old } else { host.disk() };
         host.port(false).boot_from(disk.clone(), 100, ahead);
@@ -135,7 +135,7 @@ fn the_neighbours_replace_a_lost_write_and_a_clock_that_is_ahead() {
 fn a_late_reminder_hides_no_failure_of_a_service_that_was_back() {
     let pg = [declared(1, None)];
     let mut host = Host::in_2020();
-    let back_within = Some(Duration::from_secs(600));
+    let back_within = Some(Duration::from_mins(10));
     let record = LastRecord { back_within, ..host.port(true).declare(&pg).wait(5).record() };
     host.reboot(60).declare(&pg).wait(2).port(false).wait(4).remind(&record, 66);
     host.is(CheckFailed, true);

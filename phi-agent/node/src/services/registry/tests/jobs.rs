@@ -1,5 +1,6 @@
 //! Jobs that the settings declare, and the deadline of one that they do not.
 
+use std::assert_matches;
 use std::num::NonZeroU8;
 
 use super::*;
@@ -336,7 +337,7 @@ impl Host {
 fn the_last_success_and_the_deadline_are_shown_in_each_state_and_after_a_restart() {
     let mut host = Host::in_2020();
     host.wait(1).job(60, 5).shows(None, Some(66)).wait(70).reboot(0).shows(None, Some(66));
-    assert!(matches!(host.last_success(), LastSuccess::Never { .. }));
+    assert_matches!(host.last_success(), LastSuccess::Never { .. });
     host.beat(own("a", 1, Alive)).shows(Some(71), Some(136));
     host.wait(9).beat(own("a", 1, Failed)).shows(Some(71), Some(136));
     host.reboot(999).job(60, 5).maintain(30).shows(Some(71), Some(136));

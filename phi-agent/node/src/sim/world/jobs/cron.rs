@@ -19,7 +19,7 @@ const HANG_MAX: Duration = Duration::from_secs(200);
 /// How long the result of a run waits for an agent, …
 const RESULT_WAIT: Duration = Duration::from_secs(3);
 /// … and how long if an agent has called it a job, and it has got no signal.
-const KNOWN_RESULT_WAIT: Duration = Duration::from_secs(60);
+const KNOWN_RESULT_WAIT: Duration = Duration::from_mins(1);
 const SIGTERM: NonZeroU8 = NonZeroU8::new(15).expect("it is not 0");
 
 #[derive(Debug)]

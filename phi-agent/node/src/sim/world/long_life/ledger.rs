@@ -12,7 +12,7 @@ use crate::sim::place::HostId;
 pub(super) const MEMBERS_MIN: usize = 3;
 
 /// How long a host shows as away that is missing after a power cut.
-const MISSING_FOR: Duration = Duration::from_secs(300);
+const MISSING_FOR: Duration = Duration::from_mins(5);
 
 #[derive(Debug, Default)]
 pub(super) struct Ledger {

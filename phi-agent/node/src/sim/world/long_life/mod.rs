@@ -24,7 +24,7 @@ use ledger::{Ledger, MEMBERS_MIN};
 /// The hosts for workers and for the dead. Each new member gets one with a new disk and address.
 const SPARE_HOSTS: usize = 48;
 /// Members go on reporting a light loss for so long after it, which is no idle traffic.
-const LINK_REPORTS_END: Duration = Duration::from_secs(180);
+const LINK_REPORTS_END: Duration = Duration::from_mins(3);
 
 /// A world, and its history so far.
 #[derive(Debug)]

@@ -21,7 +21,7 @@ use crate::wire::Labels;
 /// How soon an operator looks again when a step has to wait.
 const RETRY: Duration = Duration::from_millis(100);
 /// No step has a reason to wait longer than the longest absence of a host.
-const WAIT_MAX: Duration = Duration::from_secs(600);
+const WAIT_MAX: Duration = Duration::from_mins(10);
 const PROGRAMS_MAX: usize = 3;
 
 impl Days {

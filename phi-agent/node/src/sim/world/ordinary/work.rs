@@ -13,9 +13,9 @@ use crate::sim::place::HostId;
 use crate::sim::workload::{Program, Watch};
 
 /// The default of `away-on-stop`.
-const AWAY_ON_STOP: Duration = Duration::from_secs(300);
+const AWAY_ON_STOP: Duration = Duration::from_mins(5);
 /// The longest start of a service that has no grace period.
-pub(super) const START_MAX: Duration = Duration::from_secs(60);
+pub(super) const START_MAX: Duration = Duration::from_mins(1);
 /// Operators announce at least so much more time than they need, and so long a grace period.
 pub(super) const MARGIN: Duration = Duration::from_secs(3);
 
@@ -164,7 +164,7 @@ impl Days {
         let off_s = if self.rng.chance(0.03) { 400 } else { 60 };
         let [stop_s, shutdown_s, boot_s] = [10, 10, 3];
         let needed = Duration::from_secs(stop_s + shutdown_s + off_s + boot_s) + START_MAX + MARGIN;
-        let back_within = self.pick(&[needed, Duration::from_secs(7_200)]);
+        let back_within = self.pick(&[needed, Duration::from_hours(2)]);
         vec![
             Step::StopAgent(back_within.map_or(Leave::Permanent, Leave::Maintenance)),
             Step::AwaitExit,

@@ -1,5 +1,6 @@
 //! Goal: the wait for a confirmation costs nothing when it is not needed, and ends in time.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use super::site::{MAINTENANCE, SIGTERM, Site};
@@ -22,7 +23,7 @@ const fn ms(millis: u64) -> Duration {
 
 /// Returns a cluster in which each host has a server.
 fn site(members: usize, seed: u64) -> Site {
-    let scenario = Scenario::quiet("stops", members, Duration::from_secs(600));
+    let scenario = Scenario::quiet("stops", members, Duration::from_mins(10));
     let servers: Vec<_> = (0..members).map(|host| (HostId::new(host), Watch::Settings)).collect();
     Site::new(&scenario, seed, &servers)
 }
@@ -179,7 +180,7 @@ fn a_process_that_has_lost_its_start_counter_gets_a_confirmation() {
     site.world.stop_agent(HOST, MAINTENANCE);
     site.pass(ms(3_000));
     site.cut_off_from(Hosts::all(3), false);
-    assert!(matches!(site.timed_stop(HOST).1, Confirmation::By(_)));
+    assert_matches!(site.timed_stop(HOST).1, Confirmation::By(_));
     site.pass(ms(3_000));
     site.assert_all_know_of_maintenance(9);
 }
@@ -254,7 +255,7 @@ fn long_the_other_side_learns_of_a_maintenance_as_soon_as_a_partition_heals() {
         let mut site = site(members, seed);
         site.world.switch_cut(0, &ways, true);
         site.pass(ms([0, 0, 6_000][rng.below(3)]));
-        assert!(matches!(site.timed_stop(HOST).1, Confirmation::By(_)), "seed {seed}");
+        assert_matches!(site.timed_stop(HOST).1, Confirmation::By(_), "seed {seed}");
         site.world.kill(HOST, Phase::Dead, "host-death");
         let longest = ms([3_000, 60_000][rng.below(2)]);
         site.pass(rng.between(ms(1_000), longest));

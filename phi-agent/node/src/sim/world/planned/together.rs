@@ -17,7 +17,7 @@ const fn ms(millis: u64) -> Duration {
 
 /// Returns a cluster in which each host has a server.
 fn site(members: usize, seed: u64, hands_over: bool) -> Site {
-    let mut scenario = Scenario::quiet("stops", members, Duration::from_secs(600));
+    let mut scenario = Scenario::quiet("stops", members, Duration::from_mins(10));
     if !hands_over {
         scenario = scenario.without("handover").unwrap();
     }
