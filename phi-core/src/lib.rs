@@ -166,6 +166,8 @@
 //!   recordings. The models were designed on a set of 73 recordings, which included 27 of these.
 #![no_std]
 #![cfg_attr(docsrs, feature(doc_cfg))]
+// The pages describe all features. A link to one that is off becomes plain text.
+#![cfg_attr(not(all(feature = "tokio", feature = "serde")), allow(rustdoc::broken_intra_doc_links))]
 #![cfg_attr(
     not(test),
     warn(clippy::std_instead_of_core, clippy::std_instead_of_alloc, clippy::alloc_instead_of_core)

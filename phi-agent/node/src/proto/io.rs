@@ -59,8 +59,8 @@ pub enum Input<'a> {
         /// means that it leaves for good.
         back_within: Option<Duration>,
     },
-    /// Remove this member, here and everywhere. Ask [`Node::may_forget`](super::Node::may_forget)
-    /// before. A member that is there stays, unless this node is cut off.
+    /// Remove this member, here and everywhere. Ask `Node::may_forget` first. A member that is
+    /// there stays, unless this node is cut off.
     #[doc(hidden)]
     Forget(NodeId),
     /// Ask the observers of this member. An [`Output::Report`] follows for each answer.
