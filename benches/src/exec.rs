@@ -29,6 +29,9 @@ use crate::recording::{Arrival, Trace};
 /// The most thresholds of a program.
 const THRESHOLDS_MAX: usize = 1_000;
 
+/// The source of each detector that is such a program.
+pub(crate) const SOURCE: &str = "--exec";
+
 /// What a program printed for a recording.
 struct Printed {
     thresholds: Vec<f64>,
@@ -46,7 +49,7 @@ pub(crate) fn entry(program: &Path) -> Result<Entry> {
     Ok(Entry {
         name: name.clone(),
         title: format!("the program {}", program.display()),
-        source: "--exec".to_owned(),
+        source: SOURCE.to_owned(),
         known_as: Some(name),
         shipped: None,
         learns_from_verdicts: false,
@@ -70,11 +73,18 @@ fn read(program: &Path, trace: &Trace) -> Result<Printed> {
 
 fn run(program: &Path, header: &str, arrivals: &[Arrival]) -> Result<Printed> {
     let shown = || program.display().to_string();
+    // Like a shell, the system looks for a name without a directory only in PATH.
+    let is_bare_name = program.components().count() == 1 && program.is_file();
+    let hint = if is_bare_name {
+        format!(": `./` is missing, write ./{}", shown())
+    } else {
+        String::new()
+    };
     let mut child = Command::new(program)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
-        .with_context(|| format!("cannot start {}", shown()))?;
+        .with_context(|| format!("cannot start {}{hint}", shown()))?;
     let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
     let (stdin, stdout) = stdin.zip(stdout).context("the program has no input or output")?;
     let printed = thread::scope(|scope| {

@@ -15,6 +15,7 @@ mod recording;
 mod replay;
 mod report;
 mod schedule;
+mod sieve;
 mod sweep;
 mod traces;
 mod whatif;

@@ -124,7 +124,11 @@ fn a_program_takes_part_in_the_comparison() {
     };
     let output = run("./mine");
     assert!(output.status.success(), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stdout).contains("| mine | "), "{output:?}");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.starts_with("mine ") && text.contains("| mine | "), "{text}");
+    assert!(text.contains("as long as phi. phi was not tuned on this recording."), "{text}");
+    let message = String::from_utf8_lossy_owned(run("mine").stderr);
+    assert!(message.contains("`./` is missing, write ./mine"), "{message}");
     let output = run("./broken");
     let message = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1));
@@ -132,6 +136,26 @@ fn a_program_takes_part_in_the_comparison() {
         message.contains("./broken: it printed silences for 0 of 1460 heartbeats"),
         "{message}"
     );
+}
+
+#[test]
+fn a_silence_at_the_end_of_a_trace_is_reported() {
+    let folder = tempfile::tempdir().expect("a folder for the test");
+    let advice = |rest: &str| -> serde_json::Value {
+        let beats: Vec<_> = (0..70_u64).map(|seq| format!("{seq} {seq}000000000\n")).collect();
+        let text = format!("# name: n0\n# period_ns: 1000000000\n{}{rest}", beats.concat());
+        fs::write(folder.path().join("n0.txt"), text).expect("writable");
+        let output = phi_bench(folder.path(), &["whatif", "n0.txt", "--json"]).expect("runs");
+        serde_json::from_slice(&output.stdout).expect("JSON")
+    };
+    let short = advice("# silence_at_end_ns: 7000000000\n");
+    assert_eq!(short["longest_silence_s"], 7.0);
+    assert!(short["doubts"][0].as_str().expect("a doubt").contains("ends in a silence of 7.0 s"));
+    let long = advice("# silence_at_end_ns: 25000000000\n");
+    assert_eq!(long["outages"][0]["length_s"], 25.0);
+    assert!(long["doubts"][0].is_null(), "{long}");
+    let continued = advice("# silence_at_end_ns: 25000000000\n70 70000000000\n");
+    assert_eq!(continued["longest_silence_s"], 1.0);
 }
 
 /// Goal: the error for an unknown detector lists the known ones.

@@ -48,6 +48,8 @@ pub(crate) struct Log {
     pub(super) waits: bool,
     /// The period that the file states or implies.
     pub(super) period: Option<Nanos>,
+    /// How long the recording went on after its last arrival, if the file says so.
+    pub(super) silence_at_end_ns: u64,
     pub(super) warnings: Warnings,
     /// Why the file may be misread. The lines after the first name the flags that settle it.
     pub(super) doubts: Vec<String>,

@@ -75,6 +75,7 @@ impl<'a> Native<'a> {
                 log.warnings.cut(line);
                 break;
             }
+            log.silence_at_end_ns = 0; // another recording may follow in the same file
             let checked = parsed.and_then(|beat| beat.map(|beat| self.check(beat)).transpose());
             return checked.with_context(|| self.lines.place());
         }
@@ -100,6 +101,10 @@ impl<'a> Native<'a> {
         let header = &mut self.header;
         match key {
             "losses" => header.losses_unknown |= value == "unknown",
+            "silence_at_end_ns" => {
+                let wrong = || format!("silence_at_end_ns `{value}` is not a whole number");
+                log.silence_at_end_ns = value.parse().with_context(wrong)?;
+            }
             "period_ns" if self.last.is_some() => {
                 ensure!(
                     period(&value)?.get().abs_diff(header.period.get()) <= header.period.get() / 20,

@@ -135,7 +135,8 @@ impl<'a> Reader<'a> {
     pub(crate) fn silence_at_end(&self) -> Nanos {
         let lost = self.counts.map_or(0, |counts| counts.lost_at_end);
         let waited_ns = self.log.runs.last().map_or(0, |run| run.waited_ns);
-        Nanos::new(self.header.period.get().saturating_mul(lost).saturating_add(waited_ns))
+        let unanswered_ns = self.header.period.get().saturating_mul(lost).saturating_add(waited_ns);
+        Nanos::new(unanswered_ns.max(self.log.silence_at_end_ns))
     }
 
     /// Says in one line how the file was read.

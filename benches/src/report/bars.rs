@@ -66,7 +66,7 @@ struct Bar {
     /// 0 if there is no figure.
     width: f64,
     text: String,
-    /// Whether this is phi, and it is clearly the fastest.
+    /// Whether this is the subject, and it is clearly the fastest.
     is_ahead: bool,
 }
 

@@ -1,4 +1,5 @@
-//! The answer of a comparison: how phi does against a fixed timeout, on each kind of network.
+//! The answer of a comparison: how phi or the user's own detector does against a fixed timeout, on
+//! each kind of network.
 //!
 //! A mean over kinds depends on which kinds are in it, so someone with other networks cannot repeat
 //! it. The headline therefore takes each kind alone, with the best thresholds for it.
@@ -6,15 +7,19 @@
 use phi_bench::results::{At, Detector, RATES, Recording, Results};
 use serde::{Deserialize, Serialize};
 
-use super::Findings;
 use super::table::{Table, one_in};
+use super::{Findings, tuning};
 use crate::course::WARM_UP_BEATS;
 use crate::detectors::family;
+use crate::exec;
 use crate::networks::ALARMS_MIN;
 
 /// A detector is faster than another if it needs less than this share of its time. Smaller
 /// differences come and go with the choice of recordings.
 pub(super) const LEAD: f64 = 0.9;
+
+/// The name of phi's detector.
+pub(super) const PHI: &str = "calibrated";
 
 /// The name of the last row in the table, which is not in the picture.
 const SHARED: &str = "all, with one threshold";
@@ -23,8 +28,11 @@ const SHARED: &str = "all, with one threshold";
 pub(super) struct Headline<'a> {
     /// The detectors that people know. The first one is the fixed timeout.
     pub(super) detectors: Vec<&'a Detector>,
-    /// The place of phi among them. If it is not compared, the first rival takes its role.
+    /// The place of the detector that the answer is about: the user's own, or else phi, or else the
+    /// first rival.
     pub(super) subject: usize,
+    /// The place of phi, if it is compared.
+    pub(super) phi: Option<usize>,
     pub(super) kinds: Vec<KindTimes>,
     pub(super) recordings: &'a [Recording],
     pub(super) is_elsewhere: bool,
@@ -81,8 +89,11 @@ impl<'a> Headline<'a> {
             let times = own.map(|own| own.iter().map(|it| (it.wanted, it.periods)).collect());
             KindTimes { name: kind.name.clone(), times: times.collect() }
         });
+        let own = detectors.iter().position(|detector| detector.source == exec::SOURCE);
+        let phi = detectors.iter().position(|detector| detector.name == PHI);
         let mut headline = Self {
-            subject: detectors.iter().position(|it| it.name == "calibrated").unwrap_or(1),
+            subject: own.or(phi).unwrap_or(1),
+            phi,
             detectors,
             kinds: kinds.collect(),
             recordings,
@@ -170,7 +181,7 @@ impl<'a> Headline<'a> {
         Some([format!("{} {verb} a tuned timeout", self.name()), scope.to_owned()])
     }
 
-    /// Returns the answer in one sentence, and then the detectors that beat phi.
+    /// Returns the answer in one sentence, and then the detectors that beat its subject.
     pub(super) fn answer(&self) -> String {
         let Some([what, scope]) = self.verdict() else {
             if self.detectors.len() < 2 {
@@ -179,19 +190,31 @@ impl<'a> Headline<'a> {
             let needed = ALARMS_MIN / RATES[0] + WARM_UP_BEATS as f64;
             return format!("To compare detectors, record at least {needed} heartbeats.");
         };
-        let ratios = self.figures().concat();
-        let [low, high] = [f64::min, f64::max]
-            .map(|pick| format!("{:.2}", ratios.iter().copied().reduce(pick).unwrap_or_default()));
-        let range = if low == high { low } else { format!("{low} to {high}") };
         format!(
-            "{what} {scope}: with as many false alarms, it needs {range} times as long to notice \
-             a crash.{}",
+            "{what} {scope}: with as many false alarms, it needs {} times as long to notice a \
+             crash.{}{}",
+            range(&self.figures().concat()).unwrap_or_default(),
+            self.against_phi().unwrap_or_default(),
             self.winners().unwrap_or_default()
         )
     }
 
-    /// Names the detectors that clearly beat phi, and the greatest lead. The fixed timeout is
-    /// already in the verdict.
+    /// Compares the user's own detector with phi, and says whether phi had an advantage.
+    fn against_phi(&self) -> Option<String> {
+        let phi = self.phi.filter(|phi| *phi != self.subject)?;
+        let cells = self.kinds.iter().flat_map(|kind| RATES.map(|rate| (kind, rate)));
+        let ratios = cells.filter_map(|(kind, rate)| {
+            Some(kind.periods(self.subject, rate)? / kind.periods(phi, rate)?)
+        });
+        let range = range(&ratios.collect::<Vec<_>>())?;
+        Some(format!(
+            " It needs {range} times as long as phi. {}",
+            tuning::in_words(self.recordings)
+        ))
+    }
+
+    /// Names the detectors that clearly beat the subject, and the greatest lead. The fixed timeout
+    /// is already in the verdict.
     fn winners(&self) -> Option<String> {
         let rivals = self.detectors.iter().chain(&self.others).enumerate().skip(1);
         let leads = rivals.filter_map(|(place, it)| self.lead(place, it.short_name()));
@@ -212,7 +235,7 @@ impl<'a> Headline<'a> {
         ))
     }
 
-    /// Returns where the detector at `place` does best against phi.
+    /// Returns where the detector at `place` does best against the subject.
     fn lead<'b>(&'b self, place: usize, detector: &'b str) -> Option<Lead<'b>> {
         let cells = self.kinds.iter().flat_map(|kind| RATES.map(|rate| (kind, rate)));
         let leads = cells.filter_map(|(kind, rate)| {
@@ -255,6 +278,13 @@ impl<'a> Headline<'a> {
             rows: with.iter().zip(without).filter(|_| !rates.is_empty()).map(row).collect(),
         }
     }
+}
+
+/// Writes the lowest and the highest of these ratios.
+fn range(ratios: &[f64]) -> Option<String> {
+    let low = format!("{:.2}", ratios.iter().copied().reduce(f64::min)?);
+    let high = format!("{:.2}", ratios.iter().copied().reduce(f64::max)?);
+    Some(if low == high { low } else { format!("{low} to {high}") })
 }
 
 fn at(figures: &[(f64, f64)], rate: f64) -> Option<f64> {
@@ -307,6 +337,28 @@ mod tests {
             assert!(answer(rival, 0.91).ends_with("a crash."));
         }
         assert!(answer("bertier", 0.5).ends_with("a crash."), "some recordings drift");
+    }
+
+    /// Method: the user's detector takes half as long as all others.
+    #[test]
+    fn the_answer_is_about_the_detector_of_the_user() {
+        let mut findings = super::super::committed().expect("valid");
+        findings.kinds.clear();
+        let results = &mut findings.report.results;
+        results.elsewhere.clear();
+        for detector in &mut results.detectors {
+            let is_own = detector.name == "chitchat";
+            detector.known.iter_mut().for_each(|at| at.periods = if is_own { 1.0 } else { 2.0 });
+            if is_own {
+                (detector.source, detector.known_as) = (exec::SOURCE.into(), Some("mine".into()));
+            }
+        }
+        assert_eq!(
+            Headline::of(&findings).answer(),
+            "mine beats a tuned timeout at each rate that was measured: with as many false alarms, \
+             it needs 0.50 times as long to notice a crash. It needs 0.50 times as long as phi. \
+             phi was tuned on these 27 recordings."
+        );
     }
 
     /// Method: with its pause of three intervals, Akka could never need fewer.

@@ -33,7 +33,7 @@ use anyhow::{Context as _, Result, bail};
 use phi_bench::results::{Recording, Report, Results};
 use serde::{Deserialize, Serialize};
 
-use self::headline::{Headline, Ratios};
+use self::headline::{Headline, PHI, Ratios};
 use self::scheduled::Scheduled;
 use crate::compare::{Comparison, Judged, compare, promises};
 use crate::course::Course;
@@ -200,14 +200,7 @@ fn committed() -> Result<Findings> {
 
 /// Compares the detectors on the given recordings, or else on the included ones.
 fn measured(args: &Args) -> Result<(Findings, Words)> {
-    let mut entries = chosen(&args.detector)?;
-    for program in &args.exec {
-        let entry = exec::entry(program)?;
-        if entries.iter().any(|other| other.name == entry.name) {
-            bail!("--exec {}: there is a detector `{}`", program.display(), entry.name);
-        }
-        entries.insert(entries.len().min(2), entry); // next to phi in the pictures
-    }
+    let mut entries = entries(args)?;
     let outage = args.outage;
     let set = |inputs: &[Input]| -> Result<Vec<Course>> {
         inputs.iter().map(|input| Course::of(input, outage)).collect()
@@ -274,6 +267,24 @@ impl Findings {
             is_own: false,
         })
     }
+}
+
+/// Returns the detectors to compare. The user's own ones come after the fixed timeout and phi, so
+/// that the pictures show them.
+fn entries(args: &Args) -> Result<Vec<Entry>> {
+    let mut names = args.detector.clone();
+    if !names.is_empty() && !args.exec.is_empty() {
+        names.push(PHI.to_owned());
+    }
+    let mut entries = chosen(&names)?;
+    for (place, program) in (2..).zip(&args.exec) {
+        let entry = exec::entry(program)?;
+        if entries.iter().any(|other| other.name == entry.name) {
+            bail!("--exec {}: there is a detector `{}`", program.display(), entry.name);
+        }
+        entries.insert(place.min(entries.len()), entry);
+    }
+    Ok(entries)
 }
 
 /// Returns the detectors with these names, or all if there are no names. The fixed timeout always
