@@ -48,6 +48,59 @@
 //! | down | It stays down. |
 //! | new | It is up at its first recent heartbeat, and down if it falls silent before that. |
 //!
+//! # Servers with connections
+//!
+//! A server that closes the connection of a silent client pays for each false alarm. Three choices
+//! let it learn which clients stall:
+//!
+//! - **Use the preset of [`new`](Peers::new), with a [longest silence](Config::with_silence).**
+//!   [`responsive`](Peers::responsive) does not learn rare stalls.
+//! - **Key by client, not by connection.** A client that reconnects has another port.
+//! - **[`remove`](Peers::remove) a client only when it says that it leaves.** After `Down`, keep
+//!   its history for its next connection. If it never returns, it is forgotten by itself.
+//!
+#![cfg_attr(feature = "tokio", doc = "```")]
+#![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
+//! # use std::time::Duration;
+//! # use phi_core::{Change, Config, Peers};
+//! # use tokio::{sync::mpsc, time::sleep};
+//! # #[tokio::main(flavor = "current_thread", start_paused = true)]
+//! # async fn main() -> Result<(), phi_core::ConfigError> {
+//! enum Message { Ping, Leave }
+//!
+//! let seconds = Duration::from_secs;
+//! let config = Config::for_interval(seconds(1))?.with_silence(seconds(3), seconds(15))?;
+//! let mut clients = Peers::with_config(config);
+//!
+//! // The task of each connection sends its client's name with each message.
+//! let (sender, mut messages) = mpsc::channel(1_024);
+//! # // For two hours, this client stalls for 6 s every three minutes.
+//! # tokio::spawn(async move {
+//! #     for beat in 1..=7_200 {
+//! #         sender.send(("worker-1", Message::Ping)).await.unwrap();
+//! #         sleep(seconds(if beat % 180 == 0 { 6 } else { 1 })).await;
+//! #     }
+//! #     sender.send(("worker-1", Message::Leave)).await.unwrap();
+//! # });
+//! # let mut closed = 0;
+//! # let mut close_connection = |_| closed += 1;
+//! loop {
+//!     tokio::select! {
+//!         message = messages.recv() => match message {
+//!             Some((client, Message::Ping)) => clients.heartbeat(client),
+//!             Some((client, Message::Leave)) => _ = clients.remove(&client),
+//!             None => break,
+//!         },
+//!         change = clients.changed() => if let Change::Down(client) = change {
+//!             close_connection(client); // and do not remove it
+//!         },
+//!     }
+//! }
+//! # assert_eq!((closed, clients.keys().count()), (0, 0));
+//! # Ok(())
+//! # }
+//! ```
+//!
 //! # Last-seen times from a database
 //!
 //! A monitor can read the last-seen times of its peers from Redis or a table. Pass on the rows that

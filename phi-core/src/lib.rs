@@ -1,5 +1,6 @@
 //! A φ accrual failure detector that tells you which of your peers are up. It detects a crash
-//! within 4.4 heartbeat intervals on a steady link, and waits longer if heartbeats are often late.
+//! within 4.4 heartbeat intervals on a steady link, and waits longer if they are [often
+//! late](#presets).
 //!
 //! **Start with [`Peers`].** It watches any number of peers, takes any message as a heartbeat, and
 //! does not blame them for a pause of your program. If you came for the detector of [Hayashibara's
@@ -81,6 +82,11 @@
 //! These false positive rates are means over 74 recordings that were not used for tuning. They give
 //! equal weight to three types of network: 5G in a moving car, a LAN, and the internet. On 5G
 //! alone, the presets have 12 and 4.2. A fixed timeout of 5 intervals has 8.3, and 25 on 5G.
+//!
+//! For `responsive`, a stall of n intervals counts as repeated if it recurs within 750 / n
+//! heartbeats. At one heartbeat a second, it learns a stall of 6 s every two minutes, but reports
+//! one every three minutes each time. `new` learns that one too, so it suits [servers with
+//! connections](guide#servers-with-connections).
 //!
 //! Use [`Config`] to adjust either preset. To get the responsive preset in a [`Detector`], use the
 //! [`Responsive`] model.

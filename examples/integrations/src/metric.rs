@@ -10,18 +10,15 @@ use prometheus_client::metrics::gauge::Gauge;
 /// φ by the name of the peer.
 pub type Phi = Family<[(&'static str, String); 1], Gauge<f64, AtomicU64>>;
 
-/// Updates the metric. Call this before each scrape. `names` are the peers to export, up or down.
-pub fn update<'a>(
-    metric: &Phi,
-    peers: &Peers<String>,
-    names: impl IntoIterator<Item = &'a String>,
-) {
-    for name in names {
-        let label = [("peer", name.clone())];
-        match peers.phi(name) {
-            Some(phi) => drop(metric.get_or_create(&label).set(phi.value())),
-            None => drop(metric.remove(&label)), // it was forgotten
-        }
+/// The highest φ to export. That of a dead peer is about 1.8e308, which would flatten any graph.
+const PHI_MAX: f64 = 10.0;
+
+/// Updates the metric for all peers, up or down. Call this before each scrape.
+pub fn update(metric: &Phi, peers: &Peers<String>) {
+    metric.clear(); // peers may have been forgotten
+    for name in peers.keys() {
+        let phi = peers.phi(name).map_or(0.0, |phi| phi.value().min(PHI_MAX));
+        metric.get_or_create(&[("peer", name.clone())]).set(phi);
     }
 }
 
@@ -34,16 +31,15 @@ mod tests {
 
     use super::*;
 
-    /// Goal: φ of a silent peer rises in the exported text.
+    /// Goal: φ of a silent peer rises in the exported text, up to its cap.
     #[tokio::test(start_paused = true)]
     async fn phi_is_exported() {
         let (metric, mut registry) = (Phi::default(), Registry::default());
         registry.register("phi", "Suspicion that a peer is down", metric.clone());
         let mut peers = Peers::new(Duration::from_secs(1));
         peers.heartbeat("db-1".to_owned());
-        let names = ["db-1".to_owned(), "db-2".to_owned()];
         let exported = || {
-            update(&metric, &peers, &names);
+            update(&metric, &peers);
             let mut text = String::new();
             encode(&mut text, &registry).expect("written");
             let line = text.lines().find(|line| line.starts_with("phi{")).expect("a peer");
@@ -55,5 +51,7 @@ mod tests {
         let before = exported();
         tokio::time::advance(Duration::from_secs(10)).await;
         assert!(exported() > before + 1.0);
+        tokio::time::advance(Duration::from_mins(5)).await;
+        assert!((exported() - PHI_MAX).abs() < 1e-9);
     }
 }

@@ -91,8 +91,9 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Watches peers that should send a heartbeat every `interval`. A silent peer is down after 3
     /// to 4.4 intervals, unless it was late repeatedly. Start with this [preset](crate#presets).
     ///
-    /// After repeated lateness, it can wait up to 30 intervals, and so miss a shorter outage.
-    /// [`Config::with_silence`] lowers that limit.
+    /// It learns a stall of n intervals only if that recurs within 750 / n heartbeats, so rarer
+    /// stalls are reported each time. After repeated lateness, it can wait up to 30 intervals, and
+    /// so miss a shorter outage. [`Config::with_silence`] lowers that limit.
     ///
     /// An interval of 0 counts as 1 ns, and one above 13 days as 13 days. [`Config::responsive`]
     /// returns an error instead.
@@ -347,6 +348,11 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         Some(Status { question: self.table.question(key, now)?, clock: &self.clock })
     }
 
+    /// Returns all peers that are known, up or not, in any order.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.table.keys()
+    }
+
     /// Returns the peers that are up now, in any order. This looks at every peer.
     ///
     /// After a [pause](crate::guide#questions-during-a-pause), these are the peers from before it.
@@ -403,9 +409,11 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.phi(key, self.now())
     }
 
-    /// Forgets a peer, for example because it has disconnected. Returns whether it was known.
+    /// Forgets a peer that has left, with all that was learnt about it. Returns whether it was
+    /// known.
     ///
-    /// There is no [`Change`] for this. If the peer speaks again, it is a new peer.
+    /// There is no [`Change`] for this. If the peer speaks again, it is a new peer. So keep one
+    /// that may reconnect: see [servers with connections](crate::guide#servers-with-connections).
     pub fn remove(&mut self, key: &K) -> bool {
         #[cfg(feature = "tokio")]
         if let Some(live) = &self.live {

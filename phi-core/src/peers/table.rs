@@ -420,6 +420,10 @@ impl<K: Clone + Eq + Hash> Table<K> {
         self.set_pace();
     }
 
+    pub(super) fn keys(&self) -> impl Iterator<Item = &K> {
+        self.peers.iter().map(|(key, _)| key)
+    }
+
     pub(super) fn len(&self) -> usize {
         self.peers.len()
     }

@@ -14,5 +14,6 @@ mod released;
 mod rivals;
 mod snapshot;
 mod stale;
+mod stalls;
 mod status;
 mod tail;

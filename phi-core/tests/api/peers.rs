@@ -228,3 +228,17 @@ async fn a_punctual_hour_lowers_the_timeout_to_the_shortest_silence() {
         assert!((waited_s / timeout_s - 1.0).abs() < 0.02, "{waited_s} s, not {timeout_s} s");
     }
 }
+
+#[test]
+fn keys_has_the_peers_of_each_state() {
+    let mut peers = Peers::new(Duration::from_secs(1));
+    for key in ["up", "down", "removed"] {
+        peers.heartbeat(key);
+    }
+    peers.expect("expected");
+    peers.mark_down("down");
+    peers.remove(&"removed");
+    let mut keys: Vec<_> = peers.keys().copied().collect();
+    keys.sort_unstable();
+    assert_eq!(keys, ["down", "expected", "up"]);
+}
