@@ -8,7 +8,8 @@
 //!
 //! Each document is on one line. A heartbeat that arrived twice appears once. Heartbeats appear in
 //! the order of their arrival, which may differ from the order of sending. The stream ends when the
-//! agent ends, when the agent stops watching the member, or when the client reads too slowly.
+//! agent ends, when the member stops gracefully or gets other observers, or when the client reads
+//! too slowly. It stays open while the member is down.
 
 use axum::response::Response;
 use futures_util::stream;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 use phi_node::ident::Incarnation;
+use phi_node::internal::driver::clock;
 
 use super::exit::Exit;
 use super::signal::Signals;
@@ -58,22 +59,31 @@ async fn try_run(args: &TraceArgs) -> Result<(), Exit> {
     let time_limit = tokio::time::sleep(args.length.map_or(Duration::MAX, |length| length.0));
     tokio::pin!(time_limit);
     let mut recording = Recording::create(args)?;
-    let why = loop {
+    let end = loop {
         if args.count.is_some_and(|count| recording.kept >= count) {
-            break "all that were requested";
+            break End::Ordered("all that were requested");
         }
         let view = tokio::select! {
             view = arrivals.next() => view?,
-            signal = signals.next() => break signal.as_str(),
-            () = &mut time_limit => break "the time is up",
+            signal = signals.next() => break End::Ordered(signal.as_str()),
+            () = &mut time_limit => break End::Ordered("the time is up"),
         };
         match view {
-            None => break end_of_stream(&client, &args.name).await,
-            Some(view) if !recording.record(&view)? => break "the member restarted",
+            None => break End::Early(end_of_stream(&client, &args.name).await),
+            Some(view) if !recording.record(&view)? => break End::Early("the member restarted"),
             Some(_) => {}
         }
     };
-    recording.finish(why)
+    recording.finish(end)
+}
+
+/// Why a recording has ended.
+#[derive(Clone, Copy)]
+enum End {
+    /// The user wanted that. The agent has listened until now.
+    Ordered(&'static str),
+    /// No more heartbeats can be recorded.
+    Early(&'static str),
 }
 
 /// Returns why the agent has stopped to report arrivals.
@@ -90,6 +100,7 @@ struct Recording<'a> {
     args: &'a TraceArgs,
     file: BufWriter<File>,
     first: Option<First>,
+    last_written: Timestamp,
     kept: u64,
 }
 
@@ -98,6 +109,7 @@ struct Recording<'a> {
 struct First {
     number: u64,
     start: u64,
+    interval: Duration,
     arrived: Timestamp,
 }
 
@@ -105,18 +117,34 @@ impl<'a> Recording<'a> {
     /// Creates the file, so that a bad path is an error before the recording starts.
     fn create(args: &'a TraceArgs) -> Result<Self, Exit> {
         let file = File::create_new(&args.out).map_err(|error| failed(&args.out, &error))?;
-        Ok(Self { args, file: BufWriter::new(file), first: None, kept: 0 })
+        Ok(Self {
+            args,
+            file: BufWriter::new(file),
+            first: None,
+            last_written: clock::now(),
+            kept: 0,
+        })
     }
 
-    /// Prints the result. Fewer heartbeats than requested are an error. Without any heartbeat, the
-    /// file is removed.
-    fn finish(self, why: &str) -> Result<(), Exit> {
-        let Self { args: TraceArgs { name, out, count, .. }, kept, .. } = self;
+    /// Prints the result. Fewer heartbeats or less time than requested are an error. Without any
+    /// heartbeat, the file is removed.
+    fn finish(mut self, end: End) -> Result<(), Exit> {
+        let Self { args: TraceArgs { name, out, count, length, .. }, kept, .. } = self;
+        let (End::Ordered(why) | End::Early(why)) = end;
         if kept == 0 {
             let _file_is_empty = fs::remove_file(out);
             return Err(Exit::Failed(format!("no heartbeat of {name} arrived ({why})")));
         }
+        let silence = clock::now() - self.last_written;
+        let is_overdue = self.first.is_some_and(|first| silence > 2 * first.interval);
+        if is_overdue && matches!(end, End::Ordered(_)) {
+            self.write(&format!("# silence_at_end_ns: {}\n", silence.as_nanos()))?;
+        }
         let out = out.display();
+        if length.is_some() && matches!(end, End::Early(_)) {
+            let reason = format!("{out}: {kept} heartbeats, but less time than requested ({why})");
+            return Err(Exit::Failed(reason));
+        }
         if let Some(count) = count.filter(|count| kept < *count) {
             let reason = format!("{out}: {kept} heartbeats instead of {count} ({why})");
             return Err(Exit::Failed(reason));
@@ -136,7 +164,8 @@ impl<'a> Recording<'a> {
         if self.first.is_none() {
             self.write_header(*interval_ns)?;
         }
-        let first = *self.first.get_or_insert(First { number: *number, start, arrived });
+        let interval = Duration::from_nanos(*interval_ns);
+        let first = *self.first.get_or_insert(First { number: *number, start, interval, arrived });
         if first.start != start {
             return Ok(false);
         }
@@ -145,6 +174,7 @@ impl<'a> Recording<'a> {
         let since = arrived.saturating_since(first.arrived).get();
         self.write(&format!("{sequence} {since}\n"))?;
         self.kept += 1;
+        self.last_written = clock::now();
         Ok(true)
     }
 

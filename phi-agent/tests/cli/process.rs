@@ -247,3 +247,53 @@ fn a_full_standard_error_does_not_block_the_agent() {
     assert!(mute.wait().expect("it ends").success());
     drop(reader);
 }
+
+/// Method: freeze a member until it is down, resume it, and freeze it again before the end.
+#[test]
+fn a_trace_goes_on_through_a_false_verdict_and_keeps_the_silence_at_its_end() {
+    let one = Running::start("one", &[]);
+    let two = Running::start("two", &["--seed", &one.addr()]);
+    assert_eq!(one.next_event()["event"], "up");
+    let out = one.dir.path().join("trace");
+    let mut trace = program(&["trace", "two", "--for", "1h", "--socket", &one.socket(), "--out"]);
+    let mut trace = trace.arg(&out).spawn().expect("it runs");
+    let text = || fs::read_to_string(&out).unwrap_or_default();
+    let beats = || text().lines().filter(|line| !line.starts_with('#')).count();
+    for _ in 0..2 {
+        let before = beats();
+        let has_grown = (0..600).any(|_| {
+            thread::sleep(Duration::from_millis(100));
+            beats() >= before + 3
+        });
+        assert!(has_grown, "{}", text());
+        send(&two.child, Signal::SIGSTOP);
+        one.until("down", "node");
+        if before == 0 {
+            send(&two.child, Signal::SIGCONT);
+        }
+    }
+    send(&trace, Signal::SIGINT);
+    assert!(trace.wait().expect("it ends").success());
+    send(&two.child, Signal::SIGCONT);
+    let text = text();
+    let last = text.lines().last().expect("a line");
+    assert!(last.starts_with("# silence_at_end_ns: "), "{text}");
+}
+
+#[test]
+fn a_trace_that_ends_before_its_time_is_an_error() {
+    let one = Running::start("one", &[]);
+    let two = Running::start("two", &["--seed", &one.addr()]);
+    assert_eq!(one.next_event()["event"], "up");
+    let out = one.dir.path().join("trace");
+    let mut trace = program(&["trace", "two", "--for", "1h", "--socket", &one.socket(), "--out"]);
+    let mut trace = trace.arg(&out).spawn().expect("it runs");
+    let has_begun = (0..600).any(|_| {
+        thread::sleep(Duration::from_millis(100));
+        fs::read_to_string(&out).is_ok_and(|text| text.contains("\n0 0\n"))
+    });
+    assert!(has_begun);
+    send(&two.child, Signal::SIGTERM);
+    assert_eq!(trace.wait().expect("it ends").code(), Some(1));
+    assert!(!fs::read_to_string(&out).expect("it is kept").contains("silence_at_end"));
+}

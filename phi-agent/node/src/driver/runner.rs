@@ -27,7 +27,7 @@ use super::{clock, system};
 use crate::engine::{Answer, Engine, Input};
 use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, Heard, Member};
+use crate::proto::{self, Heard, Liveness, Member};
 use crate::seal::Ring;
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, Reporter, ServiceError, TakenAs};
@@ -267,11 +267,18 @@ impl Runner {
         (others, answers)
     }
 
-    /// Ends recordings of members that this node no longer watches. Tells the node whose
+    /// Ends recordings of members that this node will not hear again. Tells the node whose
     /// heartbeats to report from now on.
     fn update_listeners(&mut self) {
-        let watched = |id| self.engine.node().member(id).is_some_and(Member::is_observed);
-        self.outputs.listeners.retain(watched);
+        let node = self.engine.node();
+        self.outputs.listeners.retain(|id| {
+            let Some(member) = node.member(id) else { return false };
+            // The verdict may be false, and such a silence is what a recording is for.
+            let is_down = member.state.liveness == Liveness::Down;
+            // After its return, a neighbour is not watched until the next handshake.
+            let is_neighbour = || node.observers(node.config().identity.id).contains(&id);
+            member.is_observed() || is_down || is_neighbour()
+        });
         if let Some(ids) = self.outputs.listeners.take_change() {
             self.tell_node(proto::Input::Listen(&ids));
         }

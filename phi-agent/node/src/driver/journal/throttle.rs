@@ -139,10 +139,9 @@ mod tests {
             assert!(lines.len() <= 30 + 62, "{}", lines.len());
             assert_eq!(lines.last().unwrap().line.1, total);
             assert_eq!(lines.iter().map(|due| 1 + due.skipped).sum::<u64>(), total);
-            for [due, next] in lines.array_windows() {
-                if role_of(due.line.1) == Role::Alarm {
-                    assert_eq!((next.line.1, next.delay), (due.line.1 + 1, Duration::ZERO));
-                }
+            let is_alarm = |change| role_of(change) == Role::Alarm;
+            for [alarm, next] in lines.array_windows().filter(|[due, _]| is_alarm(due.line.1)) {
+                assert_eq!((next.line.1, next.delay), (alarm.line.1 + 1, Duration::ZERO));
             }
         }
         assert!(throttle.take_due(at(7_200)).is_empty() && throttle.subjects.is_empty());
