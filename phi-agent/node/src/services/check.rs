@@ -70,6 +70,8 @@ pub(crate) struct Checked {
     pub(crate) agent: Option<AgentAddress>,
     /// The sockets at the port before a bare connect.
     pub(crate) listeners: Listeners,
+    /// Whether a UDP socket has the port, if a bare connect has failed.
+    pub(crate) has_udp_socket: bool,
 }
 
 /// What a result says about the service.
@@ -201,6 +203,7 @@ impl OwnCheck {
             sighting,
             agent: host.agent,
             listeners,
+            has_udp_socket: false,
         }
     }
 }

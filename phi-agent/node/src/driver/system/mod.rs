@@ -16,5 +16,5 @@ pub(super) use family::{
 };
 pub(super) use kernel::{
     DropCounter, INTEREST, PortSharing, SLOTS, Timer, ask_for_refusals, boot_id, connect_and_close,
-    force_receive_buffer, read_refusals, stamp, tcp_listeners,
+    force_receive_buffer, has_udp_socket, read_refusals, stamp, tcp_listeners,
 };

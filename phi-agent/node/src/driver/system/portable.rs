@@ -47,6 +47,10 @@ pub(in crate::driver) fn tcp_listeners(_port: NonZeroU16) -> io::Result<Vec<IpAd
     Err(io::ErrorKind::Unsupported.into())
 }
 
+pub(in crate::driver) fn has_udp_socket(_port: NonZeroU16) -> io::Result<bool> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
 /// macOS reports no refusals to an unconnected socket. Windows does not say which datagram was
 /// refused, so anyone could forge a refusal.
 pub(in crate::driver) const fn ask_for_refusals(_: &UdpSocket, _is_ipv6: bool) -> io::Result<()> {

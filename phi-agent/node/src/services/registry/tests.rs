@@ -27,6 +27,7 @@ struct Host {
     is_port_open: bool,
     /// Whether another server has the port on loopback.
     has_proxy: bool,
+    has_udp_socket: bool,
     /// Whether the agent does not know its address yet.
     is_alone: bool,
     /// The result of all checks, in place of what the port says.
@@ -104,7 +105,8 @@ impl Host {
         let checked = check.answer(&addresses, |ip| {
             if is_open(ip) { ConnectProbe::Accepted } else { ConnectProbe::Refused }
         });
-        Checked { result: self.result.clone().unwrap_or_else(|| checked.result.clone()), ..checked }
+        let result = self.result.clone().unwrap_or_else(|| checked.result.clone());
+        Checked { result, has_udp_socket: self.has_udp_socket, ..checked }
     }
 
     fn port(&mut self, is_open: bool) -> &mut Self {

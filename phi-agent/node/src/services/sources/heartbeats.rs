@@ -50,6 +50,7 @@ impl ByHeartbeats {
             grace: beat.grace.or_else(|| self.reports.grace()),
             port: beat.port.or_else(|| self.reports.port_number()),
             is_new_port: is_new_sender && beat.port.is_some(),
+            awaits_port: false,
             // Each such report is the end of another run of the job.
             is_new_end: beat.reason == Ended,
             may_warm_up: false,

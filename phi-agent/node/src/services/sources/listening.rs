@@ -18,39 +18,79 @@ use crate::services::saved::PortState;
 /// Between two looks at the port.
 const LOOK: Duration = Duration::from_secs(1);
 
+/// The longest wait for a port that has never accepted. It may be out of the agent's reach, or for
+/// UDP behind a NAT rule.
+const FIRST_WAIT_MAX: Duration = Duration::from_secs(30);
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Listening {
-    /// `None` until the port has accepted for the first time. It may be for UDP, or out of the
-    /// agent's reach, so its refusals mean nothing.
-    state: Option<PortState>,
+    state: State,
     /// The sockets at the last connect.
     listeners: Listeners,
     look_at: Timestamp,
 }
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    /// The port has never accepted, and its refusals mean nothing.
+    #[default]
+    Ignored,
+    /// It has never accepted, but its program has only just started.
+    Awaited { until: Timestamp },
+    /// It has accepted at some time.
+    Known(PortState),
+}
+
 impl Listening {
-    /// Continues with the `state` that an earlier process of the agent has saved.
-    pub(super) fn restore(state: Option<PortState>) -> Self {
+    fn of(state: State) -> Self {
         Self { state, ..Self::default() }
     }
 
-    /// Returns what holds for the next run of the program, which has yet to open the port.
-    pub(super) fn for_next_run(&self) -> Self {
-        Self::restore(self.state.map(|_| PortState::Closed))
+    pub(super) fn awaited(now: Timestamp) -> Self {
+        Self::of(State::Awaited { until: now + FIRST_WAIT_MAX })
     }
 
+    /// Continues with the `state` that an earlier process of the agent has saved. A port that has
+    /// never accepted is not awaited, because its server may be listed already.
+    pub(super) fn restore(state: Option<PortState>) -> Self {
+        Self::of(state.map_or(State::Ignored, State::Known))
+    }
+
+    /// Returns what holds for the next run of the program, which has yet to open the port.
+    pub(super) fn for_next_run(&self, now: Timestamp) -> Self {
+        match self.state {
+            State::Ignored => Self::default(),
+            State::Awaited { .. } => Self::awaited(now),
+            State::Known(_) => Self::of(State::Known(PortState::Closed)),
+        }
+    }
+
+    /// Returns `None` if the port has never accepted.
     pub(super) const fn state(&self) -> Option<PortState> {
-        self.state
+        if let State::Known(state) = self.state { Some(state) } else { None }
+    }
+
+    pub(super) const fn is_closed(&self) -> bool {
+        matches!(self.state, State::Awaited { .. } | State::Known(PortState::Closed))
+    }
+
+    pub(super) fn expire(&mut self, now: Timestamp) {
+        if matches!(self.state, State::Awaited { until } if now >= until) {
+            self.state = State::Ignored;
+        }
     }
 
     pub(super) fn on_result(&mut self, checked: &Checked) {
         self.listeners.clone_from(&checked.listeners);
-        // A timeout changes nothing: the queue of a busy server may only be full.
-        if checked.result == CheckResult::Passed {
-            self.state = Some(PortState::Open);
-        } else if checked.is_refused() && self.state == Some(PortState::Open) {
-            self.state = Some(PortState::Closed);
-        }
+        self.state = match self.state {
+            _ if checked.result == CheckResult::Passed => State::Known(PortState::Open),
+            State::Known(_) if checked.is_refused() => State::Known(PortState::Closed),
+            State::Awaited { .. } if checked.has_udp_socket || !checked.is_refused() => {
+                State::Ignored
+            }
+            // A timeout changes nothing that is known: the queue of a busy server may only be full.
+            state @ (State::Ignored | State::Awaited { .. } | State::Known(_)) => state,
+        };
     }
 
     /// Records that a connect begins for another reason. It takes the place of a look.
@@ -60,14 +100,14 @@ impl Listening {
 
     /// Returns the condition for a connect, if a look is due.
     pub(super) fn take_look(&mut self, now: Timestamp) -> Option<Trigger> {
-        let state = self.state?;
-        if now < self.look_at {
+        if self.state == State::Ignored || now < self.look_at {
             return None;
         }
         self.look_at = now + LOOK;
-        Some(match state {
-            PortState::Open => Trigger::OtherListeners(self.listeners.clone()),
-            PortState::Closed => Trigger::Always,
+        Some(if self.is_closed() {
+            Trigger::Always
+        } else {
+            Trigger::OtherListeners(self.listeners.clone())
         })
     }
 }

@@ -64,12 +64,9 @@ impl Watch {
         }
         let reports = Reports::restore(saved, calendar)?;
         Some(match saved.reporter {
-            Some(who) => Self::Reporter(Box::new(ByReporter::restore(
-                reports,
-                who,
-                saved.has_served(),
-                calendar.now,
-            ))),
+            Some(who) => {
+                Self::Reporter(Box::new(ByReporter::restore(reports, who, saved, calendar.now)))
+            }
             None => Self::Heartbeats(Box::new(ByHeartbeats::new(reports))),
         })
     }
@@ -248,7 +245,7 @@ impl Watch {
         }
     }
 
-    /// Returns whether a program under `phi beat` has closed its port, or has yet to open it again.
+    /// Returns whether a program under `phi beat` has closed its port, or has yet to open it.
     pub(super) fn is_port_closed(&self) -> bool {
         matches!(self, Self::Reporter(source) if source.is_port_closed())
     }

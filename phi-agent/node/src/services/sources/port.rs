@@ -71,10 +71,15 @@ impl Port {
         Self { unanswered: u8::MAX, ..Self::new(number) }
     }
 
+    /// Returns a port that a program is about to open for the first time.
+    pub(super) fn awaited(number: NonZeroU16, now: Timestamp) -> Self {
+        Self { listening: Listening::awaited(now), ..Self::new(number) }
+    }
+
     /// Returns the same port for a new run of the program. That it has worked is no evidence about
     /// that run, but shows that clients must wait for it.
-    pub(super) fn for_next_run(&self) -> Self {
-        Self { listening: self.listening.for_next_run(), ..Self::new(self.number) }
+    pub(super) fn for_next_run(&self, now: Timestamp) -> Self {
+        Self { listening: self.listening.for_next_run(now), ..Self::new(self.number) }
     }
 
     /// Records the result of a connect. After a crash, `is_gone` says whether no process is left.

@@ -11,7 +11,7 @@ use super::restored::RECONNECT;
 use crate::services::check::{CheckId, OwnCheck};
 use crate::services::failure::{self, Evidence};
 use crate::services::report::{Beat, Reporter, ServiceError};
-use crate::services::saved::{Calendar, PortState, Saved};
+use crate::services::saved::{Calendar, Saved};
 use crate::wire::service::ServiceReason::{self, Alive, Ended, Silent, Unreported};
 
 /// The longest that a silent reporter keeps its name if the agent cannot see its process.
@@ -53,14 +53,10 @@ impl ByReporter {
     }
 
     /// Waits for a reporter of the agent's last process to find this one.
-    pub(super) fn restore(
-        reports: Reports,
-        who: Reporter,
-        has_been_up: bool,
-        now: Timestamp,
-    ) -> Self {
-        let held_until = Some(now + RECONNECT);
-        Self { reports, who, contact: Contact::Alive, held_until, has_been_up }
+    pub(super) fn restore(reports: Reports, who: Reporter, saved: &Saved, now: Timestamp) -> Self {
+        // No reporter outlives a boot, and another process may have its pid.
+        let held_until = (!saved.has_rebooted).then(|| now + RECONNECT);
+        Self { reports, who, contact: Contact::Alive, held_until, has_been_up: saved.has_served() }
     }
 
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
@@ -94,6 +90,7 @@ impl ByReporter {
             grace: beat.grace,
             port: beat.port,
             is_new_port: is_new,
+            awaits_port: true,
             // The same reporter only repeats itself.
             is_new_end: beat.reason == Ended && is_new,
             // A new `phi beat` may have been started together with a service that needs its time.
@@ -203,10 +200,11 @@ impl ByReporter {
         self.has_been_up = false;
     }
 
-    /// Returns whether a port that has accepted before is closed, or has yet to open in this run.
+    /// Returns whether the port is closed, or has yet to open in this run.
     pub(super) fn is_port_closed(&self) -> bool {
         // After a last report, the agent makes no more connects, so nothing could end this.
-        self.is_followed() && self.reports.port_state() == Some(PortState::Closed)
+        self.is_followed()
+            && self.reports.port.as_ref().is_some_and(|port| port.listening.is_closed())
     }
 
     pub(super) fn is_fallback(&self) -> bool {

@@ -73,6 +73,8 @@ pub(super) struct Terms {
     pub(super) port: Option<NonZeroU16>,
     /// That the port has worked counts only for the same run of the program.
     pub(super) is_new_port: bool,
+    /// Whether the program may report before it opens its port.
+    pub(super) awaits_port: bool,
     /// Whether it reports the end of another run than the last report did.
     pub(super) is_new_end: bool,
     /// Whether the grace period of a slow start begins with it.
@@ -267,9 +269,11 @@ impl Reports {
             self.schedule.warms_up = None;
         }
         if terms.port != self.port_number() {
-            self.port = terms.port.map(Port::new);
+            let awaited = terms.port.filter(|_| terms.awaits_port);
+            let awaited = awaited.map(|number| Port::awaited(number, now));
+            self.port = awaited.or_else(|| terms.port.map(Port::new));
         } else if terms.is_new_port {
-            self.port = self.port.as_ref().map(Port::for_next_run);
+            self.port = self.port.as_ref().map(|port| port.for_next_run(now));
         }
         self.heard = now;
         // A program that hangs sends no heartbeat.
@@ -338,6 +342,9 @@ impl Reports {
     /// Draws the conclusions from all silence until `then`. A silence below `limit` never counts.
     pub(super) fn judge(&mut self, limit: Duration, then: Timestamp, now: Timestamp) {
         self.schedule.warms_up.take_if(|at| now >= *at);
+        if let Some(port) = &mut self.port {
+            port.listening.expire(now);
+        }
         if self.has_extra_time(then) {
             return;
         }

@@ -54,6 +54,7 @@ pub(super) async fn check(check: &OwnCheck, host: &HostAddresses) -> (Checked, O
         None => attempt.connect().await,
         Some(http) => attempt.request(http).await,
     };
+    let has_bare_connect_failed = check.http.is_none() && outcome.is_err();
     let checked = Checked {
         id: check.id.clone(),
         port: check.port,
@@ -61,6 +62,8 @@ pub(super) async fn check(check: &OwnCheck, host: &HostAddresses) -> (Checked, O
         sighting: attempt.sighting,
         agent: host.agent,
         listeners: attempt.listeners,
+        has_udp_socket: has_bare_connect_failed
+            && system::has_udp_socket(check.port).unwrap_or(false),
     };
     (checked, attempt.rest)
 }

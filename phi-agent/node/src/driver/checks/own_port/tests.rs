@@ -265,7 +265,8 @@ async fn a_url_directs_the_check_but_not_the_address_of_the_service() {
 
 #[cfg(feature = "tls")]
 mod with_tls {
-    use tokio_rustls::rustls::crypto::ring;
+    use tokio_rustls::rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+    use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
     use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
     use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
     use tokio_rustls::rustls::version::{TLS12, TLS13};
@@ -276,13 +277,19 @@ mod with_tls {
     /// An Ed25519 key in PKCS #8 is this, and then 32 bytes.
     const KEY_START: [u8; 16] = [48, 46, 2, 1, 0, 48, 5, 6, 3, 43, 101, 112, 4, 34, 4, 32];
 
+    /// Goal: the check also takes the cheapest key exchange that the server has.
     #[tokio::test]
     async fn https_sends_the_name_and_verifies_no_certificate() {
-        for version in [&TLS12, &TLS13] {
+        let servers = [&[SECP384R1, SECP256R1, X25519][..], &[SECP256R1], &[SECP384R1]];
+        for (version, groups) in
+            [&TLS12, &TLS13].into_iter().flat_map(|it| servers.map(|groups| (it, groups)))
+        {
+            let provider =
+                CryptoProvider { kx_groups: groups.to_vec(), ..(*tls::provider()).clone() };
             let key = PrivatePkcs8KeyDer::from([&KEY_START[..], &[7; 32]].concat());
             let key = ring::sign::any_eddsa_type(&key).unwrap();
             let certified = CertifiedKey::new(vec![b"no certificate".to_vec().into()], key);
-            let config = ServerConfig::builder_with_provider(tls::provider())
+            let config = ServerConfig::builder_with_provider(Arc::new(provider))
                 .with_protocol_versions(&[version])
                 .unwrap()
                 .with_no_client_auth()
@@ -294,13 +301,17 @@ mod with_tls {
                 read_request(&mut client);
                 client.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").unwrap();
                 assert_eq!(client.read(&mut [0]).expect("a clean end"), 0);
-                client.conn.server_name().unwrap().to_owned()
+                let group = client.conn.negotiated_key_exchange_group().unwrap().name();
+                (client.conn.server_name().unwrap().to_owned(), group)
             });
             let http = url(true, "shop.example", port);
             let (checked, rest) = first_check(LOOPBACK, port, Some(http), LONG).await;
             assert_eq!(checked.result, CheckResult::Passed);
             rest.unwrap().await;
-            assert_eq!(server.join().unwrap(), "shop.example");
+            assert_eq!(
+                server.join().unwrap(),
+                ("shop.example".to_owned(), groups.last().unwrap().name())
+            );
         }
     }
 

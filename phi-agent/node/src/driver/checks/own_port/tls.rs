@@ -12,7 +12,8 @@ use tokio_rustls::rustls::client::Resumption;
 use tokio_rustls::rustls::client::danger::{
     HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
 };
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::crypto::CryptoProvider;
+use tokio_rustls::rustls::crypto::ring::{self, kx_group};
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
@@ -34,7 +35,10 @@ pub(super) fn client() -> Result<&'static TlsConnector, &'static Error> {
 /// The other provider of rustls, aws-lc, would add much C to the build and to the program.
 #[expect(deprecated, reason = "ring has no post-quantum keys, but a check never leaves its host")]
 pub(super) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    // The first group is used if the server has it. The default, P-384, costs both sides several
+    // times as much.
+    let kx_groups = vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1];
+    Arc::new(CryptoProvider { kx_groups, ..ring::default_provider() })
 }
 
 /// Returns the name for SNI. An address, or a name that TLS cannot carry, is not sent.

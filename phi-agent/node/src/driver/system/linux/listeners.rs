@@ -1,4 +1,4 @@
-//! Asks the kernel which sockets listen at a TCP port. Any user may; see `sock_diag(7)`.
+//! Asks the kernel which sockets listen at a port. Any user may; see `sock_diag(7)`.
 //!
 //! `/proc/net/tcp6` does not say whether a socket takes IPv4 too, and lists all connections.
 
@@ -13,6 +13,9 @@ use socket2::{Socket, Type};
 const AF_INET: u8 = 2;
 const AF_INET6: u8 = 10;
 const IPPROTO_TCP: u8 = 6;
+const IPPROTO_UDP: u8 = 17;
+/// The state of a UDP socket that is not connected.
+const TCPF_CLOSE: u32 = 1 << 7;
 const TCPF_LISTEN: u32 = 1 << 10;
 const NLMSG_DONE: u16 = 3;
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
@@ -34,46 +37,67 @@ const DATAGRAM_MAX: usize = 8 << 10;
 /// Returns the addresses that the listeners at `port` are bound to. A dual-stack socket counts as
 /// both wildcards.
 pub(in crate::driver) fn tcp_listeners(port: NonZeroU16) -> io::Result<Vec<IpAddr>> {
-    // The kernel writes its answer during our own calls, so there is nothing to wait for.
-    let kind = Type::DGRAM.nonblocking();
-    let mut socket = Socket::new(AF_NETLINK.into(), kind, Some(NETLINK_SOCK_DIAG.into()))?;
-    let mut buffer = [0; DATAGRAM_MAX];
     let mut found = Vec::new();
-    for family in [AF_INET, AF_INET6] {
-        socket.send(&request(family, port))?;
-        let mut is_done = false;
-        while !is_done {
-            let len = socket.read(&mut buffer)?;
-            let read = buffer.get(..len).and_then(|datagram| read_messages(datagram, &mut found));
-            is_done = read.ok_or(io::ErrorKind::Unsupported)?;
-        }
-    }
+    for_each_socket(IPPROTO_TCP, TCPF_LISTEN, port, |message| read_socket(message, &mut found))?;
     // With `SO_REUSEPORT`, each worker has its own socket.
     found.sort_unstable();
     found.dedup();
     Ok(found)
 }
 
-fn request(family: u8, port: NonZeroU16) -> Vec<u8> {
+/// Returns whether a UDP server has `port`, at any address.
+pub(in crate::driver) fn has_udp_socket(port: NonZeroU16) -> io::Result<bool> {
+    let mut is_found = false;
+    for_each_socket(IPPROTO_UDP, TCPF_CLOSE, port, |_| {
+        is_found = true;
+        Some(())
+    })?;
+    Ok(is_found)
+}
+
+/// Passes the message about each socket to `read`, which returns `None` for a damaged one.
+fn for_each_socket(
+    protocol: u8,
+    states: u32,
+    port: NonZeroU16,
+    mut read: impl FnMut(&[u8]) -> Option<()>,
+) -> io::Result<()> {
+    // The kernel writes its answer during our own calls, so there is nothing to wait for.
+    let kind = Type::DGRAM.nonblocking();
+    let mut socket = Socket::new(AF_NETLINK.into(), kind, Some(NETLINK_SOCK_DIAG.into()))?;
+    let mut buffer = [0; DATAGRAM_MAX];
+    for family in [AF_INET, AF_INET6] {
+        socket.send(&request(family, protocol, states, port))?;
+        let mut is_done = false;
+        while !is_done {
+            let len = socket.read(&mut buffer)?;
+            let end = buffer.get(..len).and_then(|datagram| read_messages(datagram, &mut read));
+            is_done = end.ok_or(io::ErrorKind::Unsupported)?;
+        }
+    }
+    Ok(())
+}
+
+fn request(family: u8, protocol: u8, states: u32, port: NonZeroU16) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(REQUEST_LEN.into());
     bytes.extend(u32::from(REQUEST_LEN).to_ne_bytes());
     bytes.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
     bytes.extend(DUMP.to_ne_bytes());
     bytes.resize(HEADER_LEN, 0);
-    bytes.extend([family, IPPROTO_TCP, 0, 0]);
-    bytes.extend(TCPF_LISTEN.to_ne_bytes());
+    bytes.extend([family, protocol, 0, 0]);
+    bytes.extend(states.to_ne_bytes());
     bytes.extend(port.get().to_be_bytes());
     bytes.resize(REQUEST_LEN.into(), 0);
     bytes
 }
 
 /// Returns whether the list is complete, or `None` if the kernel has refused.
-fn read_messages(mut datagram: &[u8], found: &mut Vec<IpAddr>) -> Option<bool> {
+fn read_messages(mut datagram: &[u8], read: &mut impl FnMut(&[u8]) -> Option<()>) -> Option<bool> {
     loop {
         let len = usize::try_from(u32::from_ne_bytes(field(datagram, 0)?)).ok()?;
         let body = datagram.get(HEADER_LEN..len)?;
         match u16::from_ne_bytes(field(datagram, 4)?) {
-            SOCK_DIAG_BY_FAMILY => read_socket(body, found)?,
+            SOCK_DIAG_BY_FAMILY => read(body)?,
             // Its body is the number of an error.
             NLMSG_DONE if field(body, 0) == Some([0; 4]) => return Some(true),
             _ => return None,
@@ -131,6 +155,18 @@ mod tests {
         socket.bind(&addr.into())?;
         socket.listen(1)?;
         Ok(socket)
+    }
+
+    /// Method: the port is below those that the kernel hands out, so no other test has it.
+    #[test]
+    fn a_udp_server_is_found_only_at_its_own_port() {
+        let bind = |port| std::net::UdpSocket::bind(("127.0.0.1", port)).ok();
+        let (socket, port) = (21_000..22_000).find_map(|port| Some((bind(port)?, port))).unwrap();
+        let port = port.try_into().unwrap();
+        assert!(has_udp_socket(port).unwrap());
+        drop(socket);
+        let _at_another_port = bind(0);
+        assert!(!has_udp_socket(port).unwrap());
     }
 
     #[test]

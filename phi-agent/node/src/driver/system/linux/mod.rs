@@ -20,7 +20,7 @@ use crate::services::BootId;
 pub(in crate::driver) use connect::connect_and_close;
 pub(in crate::driver) use drops::DropCounter;
 pub(in crate::driver) use errors::{ask_for_refusals, read_refusals};
-pub(in crate::driver) use listeners::tcp_listeners;
+pub(in crate::driver) use listeners::{has_udp_socket, tcp_listeners};
 pub(in crate::driver) use timer::Timer;
 
 /// How many slots are read with one system call. More would only take memory during a flood.

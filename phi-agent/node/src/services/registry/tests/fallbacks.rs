@@ -9,7 +9,7 @@ impl Host {
         self
     }
 
-    fn start_in_boot(&mut self, last: u32, current: u32) -> &mut Self {
+    pub(super) fn start_in_boot(&mut self, last: u32, current: u32) -> &mut Self {
         self.registry.boot = Some(BootId(last));
         let file = Saved::encode_all(&self.registry.save(self.calendar())).unwrap();
         let saved: Vec<Saved> = serde_json::from_slice(&file).unwrap();

@@ -86,7 +86,8 @@ fn a_port_without_a_visible_socket_is_found_within_a_second() {
 #[test]
 fn a_port_that_has_never_accepted_gets_ever_fewer_connects() {
     let (mut host, alive) = (Host::default(), run(1, Alive));
-    assert_eq!(host.repeat(&alive, 60).checks, 7);
+    assert_eq!(host.repeat(&alive, 29).checks, 29, "it is awaited at first");
+    host.repeat(&alive, 31);
     host.checks = 0;
     assert_eq!(host.repeat(&alive, 600).checks, 10);
 }
@@ -104,18 +105,61 @@ fn a_timeout_neither_removes_a_server_nor_lists_one() {
 }
 
 #[test]
-fn a_port_that_has_never_accepted_keeps_no_server_out() {
-    // It may be for UDP.
-    let mut host = Host::default();
-    host.repeat(&run(1, Alive), 30).is_port_closed(false).beat(run(1, Ended)).reboot(1);
-    host.repeat(&run(2, Alive), 30).is_port_closed(false);
-
+fn a_first_start_waits_for_its_port() {
+    for start_s in 0..29 {
+        let (mut host, alive) = (Host::default(), run(1, Alive));
+        host.beat(alive.clone()).is_port_closed(true).repeat(&alive, start_s).is_port_closed(true);
+        host.port(true).repeat(&alive, 1).is_port_closed(false);
+    }
     let other_port = Beat { port: NonZeroU16::new(81), ..run(2, Alive) };
-    Host::after_first_run().repeat(&other_port, 30).is_port_closed(false);
+    Host::after_first_run().repeat(&other_port, 5).is_port_closed(true);
 
-    let mut host = Host::after_first_run();
-    host.registry.remove(&"a".parse().unwrap(), 1).unwrap();
-    host.repeat(&run(2, Alive), 30).is_port_closed(false);
+    let mut host = Host::default();
+    host.repeat(&run(1, Alive), 20).beat(run(1, Ended));
+    host.repeat(&run(2, Alive), 20).is_port_closed(true);
+}
+
+#[test]
+fn a_port_that_never_accepts_is_awaited_once_and_for_at_most_30_seconds() {
+    let mut host = Host::default();
+    host.repeat(&run(1, Alive), 29).is_port_closed(true);
+    host.repeat(&run(1, Alive), 2).is_port_closed(false).beat(run(1, Ended));
+    host.beat(run(2, Alive)).is_port_closed(false).beat(run(2, Ended)).reboot(1);
+    host.beat(run(3, Alive)).is_port_closed(false);
+}
+
+#[test]
+fn a_udp_socket_or_a_timeout_ends_the_first_wait() {
+    for (has_udp_socket, result) in [(true, None), (false, Some(CheckResult::TimedOut))] {
+        let (mut host, alive) = (Host::default(), run(1, Alive));
+        host.repeat(&alive, 5).is_port_closed(true);
+        (host.has_udp_socket, host.result) = (has_udp_socket, result);
+        host.repeat(&alive, 1).is_port_closed(false);
+    }
+}
+
+/// Method: the port never accepts, and the agent sees no socket. Its next process has the service
+/// from its disk, or else from its neighbours.
+#[test]
+fn a_restart_of_the_agent_begins_no_first_wait() {
+    for has_disk in [true, false] {
+        let (mut host, alive) = (Host::default(), run(1, Alive));
+        let record = host.repeat(&alive, 40).record();
+        let disk = if has_disk { host.disk() } else { Vec::new() };
+        host.boot_from(disk, 1, 0).remind(&record, 1);
+        for _ in 0..40 {
+            host.repeat(&alive, 1).is_port_closed(false);
+        }
+    }
+}
+
+#[test]
+fn no_pid_holds_a_name_across_a_boot() {
+    for (boot, expected) in [(1, Err(ServiceError::Reported)), (2, Ok(()))] {
+        let mut host = Host::default();
+        host.beat(run(1, Alive)).start_in_boot(1, boot);
+        assert_eq!(host.try_beat(run(2, Alive)), expected);
+    }
 }
 
 #[test]
