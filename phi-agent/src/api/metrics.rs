@@ -163,13 +163,14 @@ impl Metrics {
     }
 
     fn write_findings(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let series = self.figures.findings.iter().filter(|it| !it.is_over).map(|it| {
+        let alarms = self.figures.findings.iter().filter(|it| !it.is_over && !it.in_maintenance);
+        let series = alarms.map(|it| {
             let subject = it.subject.to_string();
             ([("kind", it.kind.as_str().to_owned()), ("subject", subject)], 1.0)
         });
         out.gauges(
             "finding",
-            "Hosts, links and labels with a fault, until it is over",
+            "Hosts, links and labels with a fault, until it is over, except in maintenance",
             None,
             series,
         )

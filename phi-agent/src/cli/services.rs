@@ -13,7 +13,7 @@ use crate::api::own::SelfView;
 use crate::diagnosis::services::{
     advice, incomplete, last_success, maintenance_end, notes, unchecked,
 };
-use crate::diagnosis::words::{coarse, date, exact_time, level, time};
+use crate::diagnosis::words::{coarse, date, exact_time, level, time_and_age};
 use crate::views::services::{ServiceView, ServicesView};
 
 /// The most events that are shown for one service.
@@ -194,10 +194,10 @@ fn table(mut all: Vec<ServiceView>) -> String {
 }
 
 fn paragraph(it: &ServiceView, view: &ServicesView) -> String {
-    let (since, age) = (time(&it.since, it.state_age_s), coarse(it.state_age_s));
+    let since = time_and_age(&it.since, it.state_age_s, it.since_is_bound);
     let phi = it.phi.map_or_default(|phi| format!(" (φ {})", level(phi)));
     let mut lines = vec![
-        format!("{}  {} since {since} ({age})\n", it.title(), state(it)),
+        format!("{}  {} since {since}\n", it.title(), state(it)),
         format!("Why   {}{phi}", it.story()),
     ];
     lines.extend(last_success(it).map(|last| format!("Last  success: {last}")));

@@ -5,12 +5,12 @@ use phi_node::internal::proto::Liveness;
 
 use super::problem::{Kind, Problem};
 use super::status::Status;
-use super::words::{FEW, time};
+use super::words::{FEW, coarse, time};
 use crate::views::findings::{FindingView, FindingsView};
 use crate::views::view::{MemberView, MembersView};
 
 impl Status {
-    /// Adds the findings as problems, and those that are over as notes.
+    /// Adds the findings as problems, and those that are over or in maintenance as notes.
     pub(crate) fn with_findings(mut self, view: &FindingsView, members: &MembersView) -> Self {
         let (mut found, mut quiet) = (Vec::new(), Vec::new());
         for finding in view.current() {
@@ -32,6 +32,10 @@ impl Status {
         let place = self.problems.iter().take_while(is_own).count();
         self.problems.splice(place..place, found);
         self.problems.extend(quiet);
+        let excused = view.findings.iter().filter(|it| it.maintenance && !it.over);
+        self.notes.extend(excused.take(FEW).map(|it| {
+            format!("In maintenance, without an alarm: {} {}; {}", it.subject, it.title, what(it))
+        }));
         self.notes.extend(view.findings.iter().filter(|it| it.over).take(FEW).map(note));
         self.review();
         self
@@ -75,7 +79,16 @@ fn problem(finding: &FindingView, beneath: Vec<Problem>, all: &MembersView) -> P
         age_s: Some(finding.age_s),
         finding: Some(Box::new(finding.clone())),
         beneath,
-        ..Problem::new(kind, finding.what.clone(), &finding.advice)
+        ..Problem::new(kind, what(finding), &finding.advice)
+    }
+}
+
+/// Returns the evidence. If the fault may have been repaired, this also says when the finding ends.
+fn what(finding: &FindingView) -> String {
+    let may_be_repaired = finding.kind == "flapping" || finding.is_quiet();
+    match finding.ends_in_s.filter(|_| may_be_repaired) {
+        Some(left) => format!("{}; this ends in {} unless it recurs", finding.what, coarse(left)),
+        None => finding.what.clone(),
     }
 }
 

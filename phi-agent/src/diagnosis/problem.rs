@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use phi_node::ident::Name;
 use serde::Serialize;
 
-use super::words::few;
+use super::words::{self, few};
 use crate::views::findings::FindingView;
 use crate::views::value::with_id;
 
@@ -27,6 +27,9 @@ pub(crate) struct Problem {
     pub(crate) since: Option<String>,
     /// How long it has been so (s).
     pub(crate) age_s: Option<f64>,
+    /// Whether it may be much older than that.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) since_is_bound: bool,
     /// What is wrong.
     pub(crate) what: String,
     /// What to do.
@@ -43,7 +46,20 @@ impl Problem {
     pub(crate) fn new(kind: Kind, what: String, advice: impl Into<String>) -> Self {
         let (name, id, addr, since, age_s) = (None, None, None, None, None);
         let (advice, finding, beneath) = (advice.into(), None, Vec::new());
-        Self { kind, name, service: None, id, addr, since, age_s, what, advice, finding, beneath }
+        Self {
+            kind,
+            name,
+            service: None,
+            id,
+            addr,
+            since,
+            age_s,
+            since_is_bound: false,
+            what,
+            advice,
+            finding,
+            beneath,
+        }
     }
 
     /// Returns what it is about, for people.
@@ -51,6 +67,11 @@ impl Problem {
         let of_finding = self.finding.as_ref().map(|it| it.subject.as_str());
         let name = of_finding.or_else(|| self.name.as_ref().map(Name::as_str))?;
         Some(with_id(name, self.id.as_deref()))
+    }
+
+    /// Returns since when it is so, for people.
+    pub(crate) fn since_in_words(&self) -> Option<String> {
+        Some(words::time_and_age(self.since.as_ref()?, self.age_s?, self.since_is_bound))
     }
 
     pub(crate) fn title(&self) -> &str {

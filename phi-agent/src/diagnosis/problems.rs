@@ -105,6 +105,7 @@ fn missed(
         Liveness::Up | Liveness::Suspect | Liveness::Left => (Kind::Suspect, what),
     };
     Some(Problem {
+        since_is_bound: false,
         service: None,
         kind,
         name: Some(member.name.clone()),

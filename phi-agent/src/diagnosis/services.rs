@@ -63,7 +63,10 @@ pub(crate) fn incomplete(view: &ServicesView, own: &SelfView) -> Option<String> 
 
 /// Returns the time by which the maintenance of a service ends.
 pub(crate) fn maintenance_end(service: &ServiceView) -> Option<String> {
-    Some(time(service.back_by.as_ref()?, service.back_within_s?))
+    let end = time(service.back_by.as_ref()?, service.back_within_s?);
+    // A record has the time that was left when it was written, which may be hours ago.
+    let is_bound = service.since_is_bound && service.reason == ServiceReason::Maintenance;
+    Some(if is_bound { format!("{end}, perhaps much earlier") } else { end })
 }
 
 /// Returns when a declared job on this host last succeeded, in words.
@@ -86,6 +89,7 @@ pub(super) fn problem(it: &ServiceView) -> Option<Problem> {
         addr: Some(it.addr),
         since: Some(it.since.clone()),
         age_s: Some(it.state_age_s),
+        since_is_bound: it.since_is_bound,
         ..Problem::new(kind, format!("{}: {}", it.path(), it.story()), advice(it))
     })
 }

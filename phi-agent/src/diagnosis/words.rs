@@ -92,6 +92,12 @@ pub(crate) fn argument(member: &MemberView) -> Option<&str> {
     (is_unique && member.name.is_host_name()).then_some(name)
 }
 
+/// Returns a time with its age. If it `is_bound`, this host has only learnt of something then.
+pub(crate) fn time_and_age(at: &str, age_s: f64, is_bound: bool) -> String {
+    let (at, age) = (time(at, age_s), coarse(age_s));
+    if is_bound { format!("{at} or earlier (at least {age})") } else { format!("{at} ({age})") }
+}
+
 /// Returns what to do about a member that is down or suspect.
 pub(crate) fn advice(member: &MemberView) -> String {
     let (ip, port) = (member.addr.ip(), member.addr.port());

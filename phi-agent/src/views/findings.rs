@@ -51,6 +51,12 @@ pub(crate) struct FindingView {
     pub(crate) age_s: f64,
     pub(crate) last_seen: String,
     pub(crate) over: bool,
+    /// The time until it ends, unless its fault shows again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ends_in_s: Option<f64>,
+    /// Whether its subject is in maintenance, so that it is no alarm.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) maintenance: bool,
     pub(crate) title: String,
     pub(crate) what: String,
     pub(crate) advice: String,
@@ -107,9 +113,9 @@ struct CellView {
 }
 
 impl FindingsView {
-    /// Returns the findings that are not over.
+    /// Returns the findings that are alarms: neither over nor in maintenance.
     pub(crate) fn current(&self) -> impl Iterator<Item = &FindingView> {
-        self.findings.iter().filter(|it| !it.over)
+        self.findings.iter().filter(|it| !it.over && !it.maintenance)
     }
 
     /// `drops` are the datagrams that did not fit into the receive buffer, if that is known.
@@ -171,6 +177,8 @@ impl FindingView {
             age_s: seconds(it.lasted.saturating_add(now - it.seen)),
             last_seen: wall(it.seen),
             over: it.is_over,
+            ends_in_s: it.ends_at.map(|end| seconds(end - now)),
+            maintenance: it.in_maintenance,
             title: finding_words::title(it).to_owned(),
             what: finding_words::what(it) + &quiet.unwrap_or_default(),
             advice: finding_words::advice(it),
@@ -297,6 +305,8 @@ mod tests {
             seen: Timestamp::ORIGIN,
             lasted: Duration::ZERO,
             is_over: false,
+            ends_at: None,
+            in_maintenance: false,
         }
     }
 

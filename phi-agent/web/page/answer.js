@@ -1,5 +1,6 @@
 // The top of the page: all is well, or what is wrong, since when, and what to do.
 
+import { adviceFor } from "./demo.js";
 import { h, symbol } from "./dom.js";
 import { link } from "./route.js";
 
@@ -27,9 +28,9 @@ export const facts = (rows) =>
     ),
   );
 
-/** @type {(finding: Finding) => View} */
-function finding({ subject, title, since, victims, problem }) {
-  const { name, id, what, advice, finding } = problem;
+/** @type {(finding: Finding, demo?: Process[]) => View} */
+function finding({ subject, title, since, victims, problem }, demo) {
+  const { name, id, service, what, advice, finding } = problem;
   const group = finding?.label ?? "";
   /** @type {Route} */
   const to = name
@@ -43,7 +44,7 @@ function finding({ subject, title, since, victims, problem }) {
     facts([
       ["Why", [what]],
       ["Down", victims],
-      ["Do", [advice]],
+      ["Do", adviceFor([advice], service ? `${name}/${service}` : name, demo)],
     ]),
   );
 }
@@ -71,7 +72,7 @@ export function headline({ summary, cut_off, problem_count: count }) {
 }
 
 /** @type {(state: State, isGone: boolean, isBrief: boolean) => View} */
-export function answerView({ answer }, isGone, isBrief) {
+export function answerView({ answer, demo }, isGone, isBrief) {
   const tone = isGone ? "idle" : answer.problem_count ? "bad" : "good";
   const title = h(
     "h1",
@@ -84,12 +85,13 @@ export function answerView({ answer }, isGone, isBrief) {
   if (isBrief) return h("section", props, title);
   const open = wide.matches ? OPEN_WIDE_MAX : OPEN_MAX;
   const notes = answer.notes.map((note) => h("p", {}, prose(note)));
+  const problems = answer.problems.map((it) => finding(it, demo));
   return h(
     "section",
     props,
     title,
     answer.setup && h("pre", {}, answer.setup),
-    fold(answer.problems.map(finding), open, answer.problem_count, "problem"),
+    fold(problems, open, answer.problem_count, "problem"),
     fold(notes, open, notes.length, "note"),
   );
 }

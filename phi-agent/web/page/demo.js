@@ -6,9 +6,13 @@ import { h } from "./dom.js";
 function controls({ name, state }, index) {
   /** @type {(action: string, disabled: boolean) => View} */
   const button = (action, disabled) => {
-    // If the demo has ended, the page says so already.
-    const onclick = () =>
+    /** @type {(event: Event) => void} */
+    const onclick = (event) => {
+      // The second click of a double click would undo the first.
+      if (event instanceof MouseEvent && event.detail > 1) return;
+      // If the demo has ended, the page says so already.
       fetch(`demo/${index}/${action.toLowerCase()}`, { method: "POST" }).catch(() => {});
+    };
     return h("button", { onclick, disabled, "aria-label": `${action} ${name}` }, action);
   };
   return h(
@@ -33,3 +37,19 @@ export const demoView = (processes) =>
     ),
     h("ul", {}, processes.map(controls)),
   );
+
+/**
+ * Returns what to do about an agent or a service. In the demo, a button replaces the usual advice.
+ * @type {(usual: string[], name: string | null, processes?: Process[]) => string[]}
+ */
+export function adviceFor(usual, name, processes) {
+  if (!processes) return usual;
+  const broken = processes.filter(
+    (it) => it.state !== "running" && `${it.name}/`.startsWith(`${name}/`),
+  );
+  const repairs = broken.map(
+    (it) => `press ${it.state === "paused" ? "Resume" : "Restart"} next to ${it.name}, above`,
+  );
+  // The agents of the demo have no hosts to log in to.
+  return repairs.length ? repairs : usual.filter((line) => !line.includes("ssh "));
+}

@@ -20,6 +20,8 @@ let state;
 /** @type {Detail | null} */
 let detail = null;
 let isLost = false;
+/** @type {string | null} */
+let outage = null;
 let isLoading = false;
 let route = current();
 
@@ -27,12 +29,12 @@ let route = current();
 const chosen = () =>
   state?.tiles.find(({ id, name }) => route.member === id || route.member === name);
 
-const isGone = () => isLost || !!state?.outage;
+const isGone = () => isLost || !!outage;
 
 /** @type {() => { title: string, text?: string } | undefined} */
 function whyOld() {
   if (isLost) return { title: "NO CONNECTION", text: LOST };
-  if (state?.outage) return { title: "NO AGENT", text: state.outage };
+  if (outage) return { title: "NO AGENT", text: outage };
   if (state?.answer.cut_off) return { title: "CUT OFF" };
 }
 
@@ -92,7 +94,11 @@ function render() {
         h(
           "div",
           { id: "old" },
-          h("b", { role: "alert" }, `${old.title}: all data on this page is old.`),
+          h(
+            "b",
+            { role: "alert" },
+            state ? `${old.title}: all data on this page is old.` : old.title,
+          ),
           old.text && h("p", {}, old.text),
         ),
       state && [
@@ -154,7 +160,7 @@ addEventListener("hashchange", () => {
   if (before.member !== route.member || before.view !== route.view) goToPlace(history.state);
 });
 document.addEventListener("visibilitychange", refresh);
-subscribe((next, lost) => {
-  [state, isLost] = [next, lost];
+subscribe((next, lost, why) => {
+  [state, isLost, outage] = [next, lost, why];
   refresh();
 });

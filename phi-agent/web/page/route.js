@@ -31,8 +31,12 @@ export const searchField = (route, placeholder) =>
 export function matches({ q }, texts) {
   if (!q) return true;
   const text = texts.join(" ").toLowerCase();
+  const words = text.split(/[\s,;()]+/);
+  // A label must match as a whole, so that `rack=r1` does not find `rack=r10`.
   return q
     .toLowerCase()
     .split(" ")
-    .every((word) => text.includes(word));
+    .every((word) =>
+      /^[^,;()]+=[^,;()]+$/.test(word) ? words.includes(word) : text.includes(word),
+    );
 }

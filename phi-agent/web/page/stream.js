@@ -7,8 +7,9 @@ const RETRY_MS = 1000;
 /** @typedef {Partial<State> & { lost?: boolean }} Message */
 
 /**
- * Calls `onChange` after each message. `lost` says that the server does not answer.
- * @type {(onChange: (state: State | undefined, lost: boolean) => void) => void}
+ * Calls `onChange` after each message. `lost` says that the server does not answer, and `outage` why
+ * its agent does not. Either can come before the first state.
+ * @type {(onChange: (state: State | undefined, lost: boolean, outage: string | null) => void) => void}
  */
 export function subscribe(onChange) {
   const tabs = new BroadcastChannel(location.pathname);
@@ -27,7 +28,7 @@ export function subscribe(onChange) {
       source && known.lost && source.readyState === source.CLOSED ? RETRY_MS : SILENCE_MAX_MS,
     );
     const isWhole = known.answer && known.tiles && known.timeline && known.links;
-    onChange(isWhole && /** @type {State} */ (known), known.lost ?? false);
+    onChange(isWhole && /** @type {State} */ (known), known.lost ?? false, known.outage ?? null);
   }
 
   /** @type {(message: Message) => void} */

@@ -34,6 +34,7 @@ interface Finding {
   problem: {
     name: string | null;
     id: string | null;
+    service?: string;
     what: string;
     advice: string;
     finding?: { kind: string; label: string | null; ids: string[] };

@@ -57,7 +57,8 @@ export async function firstLine(child) {
 
 export async function agent(t, name, bind, ...args) {
   const socket = `${dir}/${name}.sock`;
-  const usual = `run --config /dev/null --exit-with-parent --interval 250ms --name ${name}`;
+  const usual = `run --exit-with-parent --interval 250ms --name ${name}`;
+  if (!args.includes("--config")) args.push("--config", "/dev/null");
   const files = ["--keys", `${dir}/none`, "--state-dir", `${dir}/${name}`, "--socket", socket];
   const child = start(t, ...usual.split(" "), ...files, "--bind", bind, ...args);
   const { members } = await eventually(() =>

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { get, request } from "node:http";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import {
   agent,
@@ -42,8 +43,7 @@ test("five real agents", async (t) => {
         // A timeout names only the text that it waited for, and not what the page showed instead.
         for (const tab of context.pages()) {
           // If the browser is gone, that must not hide why the step failed.
-          const text = await tab.textContent("body").catch(String);
-          subtest.diagnostic(text);
+          subtest.diagnostic(await tab.textContent("body").catch(String));
         }
         throw error;
       }
@@ -313,6 +313,15 @@ test("what is wrong now comes first, and Back finds its place", async (t) => {
   await shows(page, "#answer > article:last-of-type", "host-7 FLAPS");
   assert.deepEqual(await page.locator("#latest li:has(.bad) a").allTextContents(), ["host-10"]);
 
+  for (const [q, count] of [
+    ["rack=r1", 40],
+    ["rack=r10", 40],
+    ["rack= host-99", 11],
+  ]) {
+    await page.fill("input", q);
+    await eventually(async () => assert.equal(await page.locator(".tile").count(), count, q));
+  }
+
   await page.click("#answer >> text=host-10");
   await shows(page, "#about-charts", "this host has no samples");
   await audit(page, "no-charts");
@@ -340,15 +349,88 @@ test("what is wrong now comes first, and Back finds its place", async (t) => {
   assert.deepEqual(errors, []);
 });
 
+test("a time is true or named as a bound, and a maintenance ends an alarm", async (t) => {
+  let a1 = await agent(t, "times-a1", ANY_PORT);
+  mkdirSync(`${dir}/jobs`);
+  writeFileSync(`${dir}/jobs/phi.toml`, '[services.dump]\nevery = "24h"\ngrace = "1h"\n');
+  const a2 = await agent(
+    t,
+    "times-a2",
+    ANY_PORT,
+    "--seed",
+    a1.addr,
+    "--config",
+    `${dir}/jobs/phi.toml`,
+  );
+  await agent(t, "times-a3", ANY_PORT, "--seed", a1.addr);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", a1.socket)));
+  const beat = (name, ...words) => start(t, "beat", name, "--socket", a2.socket, ...words);
+  await shows(page, "h1", "All is well: 3 up");
+
+  await beat("dump", "--", "true").ended;
+  await page.click("nav >> text=Services");
+  await shows(page, "#service-dump", "up: its last run succeeded; its times are on times-a2");
+  await audit(page, "job-elsewhere");
+  await page.click("nav >> text=Members");
+
+  for (let crashes = 0; crashes < 3; crashes++) {
+    const crash = beat("api", "--", "sh", "-c", "sleep 2; exit 1");
+    await shows(page, ".tile", "api up");
+    await crash.ended;
+    await shows(page, ".tile", "api down, failed");
+  }
+  await shows(page, "#answer article", /api FLAPS.*this ends in .* unless it recurs/);
+  await audit(page, "flaps");
+  const metrics = async () => {
+    const [response] = await once(get({ socketPath: a1.socket, path: "/metrics" }), "response");
+    return text(response);
+  };
+  assert.match(await metrics(), /^phi_finding\{kind="flapping"/m);
+  await beat("api", "--back-within", "1h").ended;
+  await shows(page, "#answer.good", "In maintenance, without an alarm: times-a2/api FLAPS");
+  assert.match(ask("--socket", a1.socket), /^All is well/);
+  assert.doesNotMatch(await metrics(), /^phi_finding\{/m);
+  await shows(page, "#answer", /api \(ends by [\d: -]+\)/);
+  await audit(page, "flaps-in-maintenance");
+
+  await beat("dump", "--", "false").ended;
+  await shows(page, "#answer article h2", /SERVICE DOWN since [\d:]+ \(/);
+  a1.kill("SIGSTOP");
+  await page.reload();
+  await page.locator("#old", { hasText: "NO AGENT" }).waitFor();
+  // The request to the agent has not timed out yet, so the page has no data to show.
+  assert.equal(await page.locator("#data").count(), 0);
+  await audit(page, "reload-without-agent");
+  a1.kill("SIGKILL");
+  await a1.ended;
+  a1 = await agent(t, "times-a1", a1.addr);
+  await shows(page, "#answer article h2", /SERVICE DOWN since [\d:]+ or earlier \(at least/);
+  await shows(page, "#answer", "perhaps much earlier");
+  await audit(page, "bounds");
+  await page.click(".tile:has-text('times-a2')");
+  await shows(page, "#services li", /or earlier.*dump/);
+  await audit(page, "bounds-member");
+  assert.deepEqual(errors, []);
+});
+
 test("the buttons of the demo work", async (t) => {
   const demo = start(t, "demo", "--web");
   const { page, errors } = await open(t, await firstLine(demo));
   const press = (name) => page.getByRole("button", { name, exact: true }).click();
   await shows(page, "h1", "All is well: 5 up");
-  await press("Kill agent-4");
+  // The button says Restart by the time of the second click.
+  const first = await page
+    .getByRole("button", { name: "Kill agent-4", exact: true })
+    .elementHandle();
+  await first.click();
+  await shows(page, "#demo li", "agent-4 killed");
+  await first.dispatchEvent("click", { detail: 2 });
   await shows(page, ".tile.bad", "agent-4");
+  await shows(page, "#answer dd", "press Restart next to agent-4");
   await press("Pause agent-3/web");
   await shows(page, ".tile.doubt", "web down");
+  await shows(page, "#answer dd", "press Resume next to agent-3/web");
+  await shows(page, "#demo li", "agent-4 killed");
   await audit(page, "demo");
   await press("Kill agent-3/web");
   await press("Restart agent-3/web");
@@ -358,6 +440,8 @@ test("the buttons of the demo work", async (t) => {
   await page.click(".tile:has-text('agent-2')");
   await press("Pause agent-2");
   await shows(page, "#member h2", "DOWN");
+  await shows(page, "#member dd", "press Resume next to agent-2");
+  assert.doesNotMatch(await page.textContent("main"), /ssh /);
   await shows(page, "figure.wide", /highest [1-9]/);
   const accusers = (await page.textContent("dt:text('Who') + dd")).match(/agent-\d/g);
   for (const name of accusers) await shows(page, "tbody th", `${name} accuses`);

@@ -13,7 +13,7 @@ use super::matrix::{self, Matrix};
 use super::signs::{NOTICE, Signs, quiet_time};
 use crate::event_log::{EventLog, Logged};
 use crate::proto::{Change, Event, Liveness, Node, Standing};
-use crate::services::ServiceObservation;
+use crate::services::{Listing, ServiceObservation};
 use crate::wire::link_report::{CURRENT, STARVED, Symptom};
 
 /// The most findings that are kept.
@@ -59,8 +59,14 @@ struct Entry {
 }
 
 impl Board {
-    pub(crate) fn findings(&self) -> Vec<Finding> {
-        self.entries.iter().map(|it| it.found.finding.clone()).collect()
+    pub(crate) fn findings(&self, node: &Node, services: &Listing) -> Vec<Finding> {
+        let finding = |entry: &Entry| {
+            let finding = entry.found.finding.clone();
+            let ends_at = (!finding.is_over).then(|| entry.ends_at());
+            let in_maintenance = is_in_maintenance(&finding.subject, node, services);
+            Finding { ends_at, in_maintenance, ..finding }
+        };
+        self.entries.iter().map(finding).collect()
     }
 
     pub(crate) fn on_event(&mut self, event: &Event, node: &Node) {
@@ -218,6 +224,20 @@ impl Board {
             }
         }
         ended
+    }
+}
+
+/// Returns whether people have announced work on `subject`, which is often its repair.
+fn is_in_maintenance(subject: &Subject, node: &Node, services: &Listing) -> bool {
+    match subject {
+        Subject::Service(host, name) => {
+            services.named(name).any(|service| service.id == host.id && service.maintenance)
+        }
+        Subject::Host(_) | Subject::Link(_) => {
+            subject.hosts().iter().any(|host| node.records().is_in_maintenance(host.id))
+        }
+        // The work on one host says nothing about the others.
+        Subject::Network | Subject::Label(..) | Subject::Pair(..) | Subject::Among(_) => false,
     }
 }
 

@@ -102,6 +102,8 @@ impl Found {
             seen: now - ages.seen,
             lasted,
             is_over: false,
+            ends_at: None,
+            in_maintenance: false,
         };
         let pause = lasted / amount.saturating_sub(1).max(1);
         let unlikely = if kind == Kind::Flapping { pause * PAUSES } else { Duration::ZERO };

@@ -13,6 +13,7 @@ pub(super) const PLACES: [&str; 4] = ["rack", "zone", "dc", "region"];
 const LISTED_MAX: usize = 4;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct Finding {
     pub kind: Kind,
     pub subject: Subject,
@@ -30,6 +31,10 @@ pub struct Finding {
     pub seen: Timestamp,
     pub lasted: Duration,
     pub is_over: bool,
+    /// When it ends unless its fault shows again. An event does not say that.
+    pub ends_at: Option<Timestamp>,
+    /// Whether its subject is in maintenance, so that it is no alarm. Nor does an event say that.
+    pub in_maintenance: bool,
 }
 
 /// The kinds, in the order in which they explain signs.

@@ -42,6 +42,9 @@ pub struct ServiceObservation {
     pub code: Option<u8>,
     /// When the local agent learned of this state.
     pub since: Timestamp,
+    /// Whether the state may be much older, because the local agent has not seen it begin.
+    #[doc(hidden)]
+    pub since_is_bound: bool,
     /// False if most neighbours cannot check the host. Its death may leave the service unknown.
     #[doc(hidden)]
     pub host_check: bool,
@@ -249,6 +252,7 @@ impl Board {
         }
         for old in before.iter().filter(|old| find(&after, &old.name).is_none()) {
             let mut gone = ServiceObservation { since: now, failed: false, ..old.clone() };
+            gone.since_is_bound = false;
             (gone.state, gone.reason) = (ServiceState::Unknown, ServiceReason::Removed);
             (gone.code, gone.message, gone.maintenance) = (None, None, false);
             (gone.back_by, gone.suspicion) = (None, Suspicion::ABSENT);
@@ -394,6 +398,14 @@ impl ServiceObservation {
         old.is_lost_to_witnesses() && self.is_lost_to_witnesses()
     }
 
+    /// Returns whether its state may have begun before the `old` one was seen.
+    fn may_predate(&self, old: &Self) -> bool {
+        // A doubt about either agent hides what the record says. A verdict is new all the same.
+        let was_hidden = old.state == ServiceState::Unknown
+            && !matches!(old.reason, ServiceReason::Starting | ServiceReason::Maintenance);
+        old.state == self.state || was_hidden && !self.is_lost_to_witnesses()
+    }
+
     /// Takes over the times from what was known before. Returns whether the change is an event.
     fn follow(&mut self, old: Option<&Self>, now: Timestamp) -> bool {
         let Some(old) = old else { return true };
@@ -410,9 +422,11 @@ impl ServiceObservation {
         let is_over = has_flapped && !self.is_late_record(old) || self.state.ends_outage();
         self.has_outage_failed = old.has_outage_failed && !is_over;
         if (old.state, old_count) != (self.state, count) {
+            self.since_is_bound = self.may_predate(old);
             return true;
         }
         self.since = old.since;
+        self.since_is_bound = old.since_is_bound;
         if old.failed == self.failed {
             self.failed_since = old.failed_since;
         }
@@ -460,6 +474,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         reason: it.reason,
         code: (it.code > 0).then_some(it.code),
         since,
+        since_is_bound: true,
         host_check,
         is_embedded: records.is_embedded(id),
         phi: None,

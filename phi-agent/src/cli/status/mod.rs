@@ -12,7 +12,7 @@ use crate::api::ask_error::AskError;
 use crate::api::client::ApiClient;
 use crate::api::own::SelfView;
 use crate::api::view::MembersView;
-use crate::diagnosis::words::{address, coarse, time};
+use crate::diagnosis::words::{address, time};
 use crate::diagnosis::{Problem, Status};
 use crate::settings::Surroundings;
 
@@ -182,9 +182,7 @@ fn text(status: &Status) -> String {
 fn paragraph(problem: &Problem) -> String {
     let about = problem.subject().map_or_default(|name| format!("{name}  "));
     let state = problem.title();
-    let since = problem.since.as_ref().zip(problem.age_s);
-    let since = since.map(|(since, age)| format!(" since {} ({})", time(since, age), coarse(age)));
-    let since = since.unwrap_or_default();
+    let since = problem.since_in_words().map_or_default(|since| format!(" since {since}"));
     let at = problem.addr.map_or_default(|addr| format!("   {}", address(addr)));
     let down =
         problem.victims().iter().map(|it| format!("  Down {it}\n")).collect::<Vec<_>>().concat();

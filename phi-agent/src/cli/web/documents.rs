@@ -182,7 +182,10 @@ impl Snapshot {
         let link =
             bearing.on_link(member).map(|it| it.map(|it| format!("{} {}", it.subject, it.title)));
         let entries = self.entries(Some(member));
-        let since = |it: &ServiceView| format!("since {}", words::time(&it.since, it.state_age_s));
+        let since = |it: &ServiceView| {
+            let or_earlier = if it.since_is_bound { " or earlier" } else { "" };
+            format!("since {}{or_earlier}", words::time(&it.since, it.state_age_s))
+        };
         let services = services.map(|it| service_entry(it, since(it))).collect();
         json(&Detail { member, report, link, services, charts, entries })
     }
@@ -312,6 +315,8 @@ fn why(service: &ServiceView) -> Option<String> {
         None
     } else if service.is_excused() {
         Some(service.why.clone()) // the remark would name the maintenance once more
+    } else if service.is_declared_job() {
+        Some(service.story()) // a plain `up` would look like a server that runs
     } else {
         service.remark()
     };
@@ -319,7 +324,9 @@ fn why(service: &ServiceView) -> Option<String> {
     let last = last_success(service).map(|last| format!("last success: {last}"));
     let due = service.due.as_ref().filter(|_| service.is_declared_job());
     let due = due.map(|due| format!("due by {}", words::date(due)));
-    let parts: Vec<String> = [end, reason, last, due].into_iter().flatten().collect();
+    let is_elsewhere = service.is_declared_job() && service.last_success_known.is_none();
+    let elsewhere = is_elsewhere.then(|| format!("its times are on {}", service.host()));
+    let parts: Vec<String> = [end, reason, last, due, elsewhere].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
@@ -330,13 +337,11 @@ fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
 }
 
 fn finding(problem: &Problem) -> Finding<'_> {
-    let since = problem.since.as_ref().zip(problem.age_s);
-    let since = since.map(|(at, age)| format!("{} ({})", words::time(at, age), words::coarse(age)));
     Finding {
         subject: problem.subject(),
         title: problem.title(),
         victims: problem.victims(),
-        since,
+        since: problem.since_in_words(),
         problem,
     }
 }

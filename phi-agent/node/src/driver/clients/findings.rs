@@ -5,7 +5,8 @@ use std::sync::Arc;
 use phi_core::Timestamp;
 use tokio::sync::broadcast;
 
-use crate::findings::{Board, Direction, Finding, FindingEvent, Kind};
+use crate::engine::Engine;
+use crate::findings::{Direction, Finding, FindingEvent, Kind};
 
 /// The findings that begin or end from now on.
 pub type FindingEvents = broadcast::Receiver<Arc<FindingEvent>>;
@@ -22,9 +23,9 @@ pub struct FindingSnapshot {
 }
 
 impl FindingSnapshot {
-    pub(crate) fn of(board: &Board, as_of: Timestamp) -> Self {
-        let history = board.log.events().iter().cloned().collect();
-        Self { as_of, findings: board.findings(), history }
+    pub(crate) fn of(engine: &Engine, as_of: Timestamp) -> Self {
+        let history = engine.findings().log.events().iter().cloned().collect();
+        Self { as_of, findings: engine.all_findings(), history }
     }
 }
 

@@ -69,7 +69,7 @@ impl Control {
             Figures {
                 services: engine.services().board.listing().rated(engine.node(), seen.as_of),
                 jobs: engine.services().registry.job_times(),
-                findings: engine.findings().findings(),
+                findings: engine.all_findings(),
                 seen,
             }
         });
@@ -130,8 +130,8 @@ impl Control {
 
     /// Returns the heartbeats of member `id` as they arrive from now on, without duplicates.
     ///
-    /// The channel closes when the receiver is too slow, or when the agent stops watching the
-    /// member.
+    /// The channel closes when the receiver is too slow, when the member stops gracefully, or when
+    /// it gets other observers. It stays open while the member is down.
     pub async fn listen(
         &self,
         id: NodeId,

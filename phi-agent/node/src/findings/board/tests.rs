@@ -55,7 +55,8 @@ impl Watched {
     }
 
     fn hints(&self) -> Vec<(Kind, Option<Hint>)> {
-        self.board.findings().into_iter().map(|finding| (finding.kind, finding.hint)).collect()
+        let findings = self.board.findings(self.net.node(1), &Listing::default());
+        findings.into_iter().map(|finding| (finding.kind, finding.hint)).collect()
     }
 
     /// Lets `links` lose one heartbeat in each `period` of seconds, so many times.

@@ -99,6 +99,8 @@ mod tests {
                 seen: Timestamp::ORIGIN,
                 lasted: Duration::ZERO,
                 is_over: false,
+                ends_at: None,
+                in_maintenance: false,
             },
         };
         let grade = |named: &[Named], has_ended| {

@@ -300,8 +300,7 @@ fn a_lapse_counts_once_even_if_it_ends_in_a_verdict_or_a_restart() {
     history.repeat(1, "fault = 'host-death', nodes = [0]", 5.0..6.0);
     let run = history.run();
     let process = run.world.hosts[CLEAN].process.as_ref().unwrap();
-    let amounts: Vec<u32> =
-        process.engine().findings().findings().iter().map(|it| it.amount).collect();
+    let amounts: Vec<u32> = process.engine().all_findings().iter().map(|it| it.amount).collect();
     assert_eq!(amounts, [6]);
 }
 

@@ -199,7 +199,7 @@ impl Run {
     /// Returns the findings of `host` that are not over.
     pub(super) fn findings(&self, host: usize) -> Vec<Finding> {
         let process = self.world.process(HostId::new(host)).unwrap();
-        let mut findings = process.engine().findings().findings();
+        let mut findings = process.engine().all_findings();
         findings.retain(|finding| !finding.is_over);
         findings
     }
