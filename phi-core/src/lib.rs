@@ -83,7 +83,7 @@
 //! equal weight to three types of network: 5G in a moving car, a LAN, and the internet. On 5G
 //! alone, the presets have 12 and 4.2. A fixed timeout of 5 intervals has 8.3, and 25 on 5G.
 //!
-//! For `responsive`, a stall of n intervals counts as repeated if it recurs within 750 / n
+//! For `responsive`, a stall of n intervals counts as repeated if it recurs within 700 / n
 //! heartbeats. At one heartbeat a second, it learns a stall of 6 s every two minutes, but reports
 //! one every three minutes each time. `new` learns that one too, so it suits [servers with
 //! connections](guide#servers-with-connections).

@@ -12,7 +12,7 @@
 //!    Its `help_heading` says on which hosts the setting belongs.
 //! 2. In the same file, pass the value on. `Layer::complete` fills the options of the agent, and
 //!    `Layer::detection` the parameters of the detector.
-//! 3. Use the value where it takes effect, such as in [`Detection`](phi_node::internal::proto::Detection).
+//! 3. Use the value where it takes effect, such as in [`Detection`](phi_node::proto::Detection).
 //!
 //! If the new setting can contradict another one, add a check to `effective.rs`.
 

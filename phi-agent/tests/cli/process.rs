@@ -267,7 +267,7 @@ fn a_trace_goes_on_through_a_false_verdict_and_keeps_the_silence_at_its_end() {
         });
         assert!(has_grown, "{}", text());
         send(&two.child, Signal::SIGSTOP);
-        one.until("down", "node");
+        one.until("down", "name");
         if before == 0 {
             send(&two.child, Signal::SIGCONT);
         }

@@ -91,7 +91,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Watches peers that should send a heartbeat every `interval`. A silent peer is down after 3
     /// to 4.4 intervals, unless it was late repeatedly. Start with this [preset](crate#presets).
     ///
-    /// It learns a stall of n intervals only if that recurs within 750 / n heartbeats, so rarer
+    /// It learns a stall of n intervals only if that recurs within 700 / n heartbeats, so rarer
     /// stalls are reported each time. After repeated lateness, it can wait up to 30 intervals, and
     /// so miss a shorter outage. [`Config::with_silence`] lowers that limit.
     ///

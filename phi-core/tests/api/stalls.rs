@@ -25,9 +25,9 @@ fn alarms(mut peers: Peers<u8>, length: u32, every: u32) -> usize {
 }
 
 #[test]
-fn responsive_learns_a_stall_of_n_intervals_within_750_by_n_heartbeats() {
+fn responsive_learns_a_stall_of_n_intervals_within_700_by_n_heartbeats() {
     for length in [5, 6, 8, 10] {
-        let (often, rarely) = (720 / length, 800 / length);
+        let (often, rarely) = (700 / length - 1, 750 / length);
         assert_eq!(alarms(Peers::responsive(SECOND), length, often), 2, "{length}");
         assert_eq!(alarms(Peers::responsive(SECOND), length, rarely), 20, "{length}");
     }

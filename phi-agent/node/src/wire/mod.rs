@@ -116,7 +116,7 @@
 //! no observer. Its padding makes it as long as the `Report`, so it cannot amplify a flood. The
 //! padding also carries extensions:
 //!
-//! - `records`, in a query about the receiver, offers records. The receiver answers with its digest.
+//! - `records`, in a query about the receiver, offers records. The answer is a digest.
 //! - `address`, in a query about id 0, starts a note about a member's address.
 //! - `greet`, in a query about id 2⁶⁴, introduces a joining node by its address. The node asks for
 //!   that with the word `newcomer` in the padding of its `Hello`.

@@ -268,24 +268,24 @@ mod with_tls {
     use tokio_rustls::rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
     use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
     use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
+    use tokio_rustls::rustls::server::Acceptor;
     use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
     use tokio_rustls::rustls::version::{TLS12, TLS13};
-    use tokio_rustls::rustls::{ServerConfig, ServerConnection, StreamOwned};
+    use tokio_rustls::rustls::{ServerConfig, StreamOwned};
 
     use super::*;
 
     /// An Ed25519 key in PKCS #8 is this, and then 32 bytes.
     const KEY_START: [u8; 16] = [48, 46, 2, 1, 0, 48, 5, 6, 3, 43, 101, 112, 4, 34, 4, 32];
 
-    /// Goal: the check also takes the cheapest key exchange that the server has.
+    /// Goal: the check also offers the cheapest key exchange first, and passes with each one.
     #[tokio::test]
     async fn https_sends_the_name_and_verifies_no_certificate() {
-        let servers = [&[SECP384R1, SECP256R1, X25519][..], &[SECP256R1], &[SECP384R1]];
-        for (version, groups) in
-            [&TLS12, &TLS13].into_iter().flat_map(|it| servers.map(|groups| (it, groups)))
+        let servers = [X25519, SECP256R1, SECP384R1];
+        for (version, group) in
+            [&TLS12, &TLS13].into_iter().flat_map(|it| servers.map(|group| (it, group)))
         {
-            let provider =
-                CryptoProvider { kx_groups: groups.to_vec(), ..(*tls::provider()).clone() };
+            let provider = CryptoProvider { kx_groups: vec![group], ..(*tls::provider()).clone() };
             let key = PrivatePkcs8KeyDer::from([&KEY_START[..], &[7; 32]].concat());
             let key = ring::sign::any_eddsa_type(&key).unwrap();
             let certified = CertifiedKey::new(vec![b"no certificate".to_vec().into()], key);
@@ -296,8 +296,16 @@ mod with_tls {
                 .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
             let (listener, port) = listen(LOOPBACK);
             let server = thread::spawn(move || {
-                let session = ServerConnection::new(Arc::new(config)).unwrap();
-                let mut client = StreamOwned::new(session, listener.accept().unwrap().0);
+                let (mut stream, mut acceptor) =
+                    (listener.accept().unwrap().0, Acceptor::default());
+                let mut read_hello = || {
+                    acceptor.read_tls(&mut stream).unwrap();
+                    acceptor.accept().unwrap()
+                };
+                let hello = (0..100).find_map(|_| read_hello()).unwrap();
+                assert_eq!(hello.client_hello().named_groups().unwrap()[0], X25519.name());
+                let session = hello.into_connection(Arc::new(config)).unwrap();
+                let mut client = StreamOwned::new(session, stream);
                 read_request(&mut client);
                 client.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").unwrap();
                 assert_eq!(client.read(&mut [0]).expect("a clean end"), 0);
@@ -308,10 +316,7 @@ mod with_tls {
             let (checked, rest) = first_check(LOOPBACK, port, Some(http), LONG).await;
             assert_eq!(checked.result, CheckResult::Passed);
             rest.unwrap().await;
-            assert_eq!(
-                server.join().unwrap(),
-                ("shop.example".to_owned(), groups.last().unwrap().name())
-            );
+            assert_eq!(server.join().unwrap(), ("shop.example".to_owned(), group.name()));
         }
     }
 
