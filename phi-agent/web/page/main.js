@@ -94,11 +94,9 @@ function render() {
         h(
           "div",
           { id: "old" },
-          h(
-            "b",
-            { role: "alert" },
-            state ? `${old.title}: all data on this page is old.` : old.title,
-          ),
+          state
+            ? h("b", { role: "alert" }, `${old.title}: all data on this page is old.`)
+            : h("h1", {}, h("span", { role: "alert" }, old.title)),
           old.text && h("p", {}, old.text),
         ),
       state && [

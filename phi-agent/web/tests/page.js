@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { get, request } from "node:http";
+import { userInfo } from "node:os";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import {
@@ -352,7 +353,10 @@ test("what is wrong now comes first, and Back finds its place", async (t) => {
 test("a time is true or named as a bound, and a maintenance ends an alarm", async (t) => {
   let a1 = await agent(t, "times-a1", ANY_PORT);
   mkdirSync(`${dir}/jobs`);
-  writeFileSync(`${dir}/jobs/phi.toml`, '[services.dump]\nevery = "24h"\ngrace = "1h"\n');
+  writeFileSync(
+    `${dir}/jobs/phi.toml`,
+    `[services.dump]\nuser = "${userInfo().username}"\nevery = "24h"\ngrace = "1h"\n`,
+  );
   const a2 = await agent(
     t,
     "times-a2",
