@@ -199,6 +199,37 @@ fn long_a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
     assert_eq!(it.run(60), ["+cut role=client"]);
 }
 
+/// Method: member 3 crashes three times, and then stops for a maintenance or only for a restart.
+#[test]
+fn a_host_that_flaps_is_no_alarm_while_its_maintenance_lasts() {
+    for is_maintenance in [true, false] {
+        let mut cluster = Watched::new(3, 3, &[]);
+        for start in 2..5 {
+            cluster.net.power_off(3);
+            cluster.follow(10);
+            cluster.net.start_agent(3, start);
+            cluster.follow(20);
+        }
+        let finding = |cluster: &Watched| {
+            cluster.board.findings(cluster.net.node(1), &Listing::default()).remove(0)
+        };
+        let ends_at = finding(&cluster).ends_at.unwrap();
+        assert!(!finding(&cluster).in_maintenance);
+
+        let now = cluster.net.now;
+        cluster.net.node_mut(3).edit_record(now).in_maintenance = is_maintenance;
+        cluster.follow(1);
+        cluster.net.restart(3, Duration::from_mins(10));
+        cluster.follow(2);
+        assert_eq!(finding(&cluster).in_maintenance, is_maintenance);
+
+        cluster.follow((ends_at - cluster.net.now).as_secs() - 1);
+        assert!(!finding(&cluster).is_over);
+        cluster.follow(3);
+        assert!(finding(&cluster).is_over, "it ends when it has said");
+    }
+}
+
 #[test]
 fn a_pair_flaps_only_if_the_absences_were_not_announced() {
     for is_announced in [true, false] {

@@ -69,6 +69,28 @@ fn the_leave_of_an_agent_ends_no_service_that_runs_or_is_down() {
 }
 
 #[test]
+fn the_time_of_a_state_is_a_bound_unless_the_reader_has_seen_it_begin() {
+    let (mut net, mut board) = (Net::agents(3), Board::default());
+    let mut read_after = |net: &mut Net, millis| {
+        net.run_ms(millis);
+        board.update(id(1), net.node(2), net.now);
+        let service = board.listing().iter().next().unwrap();
+        (service.state, service.since_is_bound)
+    };
+    net.report(1, Alive);
+    assert_eq!(read_after(&mut net, 2_000), (ServiceState::Up, true), "the first sight");
+    net.report(1, Ended);
+    assert_eq!(read_after(&mut net, 2_000), (ServiceState::Ended, false));
+    net.report(1, Alive);
+    assert_eq!(read_after(&mut net, 2_000), (ServiceState::Up, false));
+    net.partition(&[2], &[1, 3], true);
+    assert_eq!(read_after(&mut net, 20_000).0, ServiceState::Unknown);
+    net.report(1, Killed);
+    net.heal();
+    assert_eq!(read_after(&mut net, 20_000), (ServiceState::Down, true), "it was cut off");
+}
+
+#[test]
 fn only_the_first_failure_of_an_outage_is_new() {
     let (mut net, mut board) = (Net::agents(3), Board::default());
     let mut is_new = |(reason, failed)| {
