@@ -131,7 +131,9 @@ pub use table::Member;
 pub use warnings::Suspicion;
 
 pub(crate) use absent::Absent;
-pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard, Safeguards};
+#[cfg(feature = "sim")]
+pub(crate) use config::Safeguards;
+pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
 pub(crate) use hosts::reach;
