@@ -75,7 +75,7 @@ impl Evidence {
         )]);
         let mut hosts: Vec<_> =
             hosts.map(|(id, name, labels)| (Who { name: name.clone(), id }, labels)).collect();
-        hosts.sort_by_key(|(who, _)| who.id);
+        hosts.sort_unstable_by_key(|(who, _)| who.id);
         let (map, watched, speakers) = (Map::new(hosts), Vec::new(), Vec::new());
         let mut it = Self { map, link_reports: Vec::new(), watched, speakers };
 

@@ -67,7 +67,7 @@ impl PartialEq for List {
 impl List {
     pub(super) fn view(&self) -> AvailableView {
         let mut sorted: Vec<&Target> = self.route.targets.iter().collect();
-        sorted.sort_by_key(|target| (&target.name, target.id, &target.service));
+        sorted.sort_unstable_by_key(|target| (&target.name, target.id, &target.service));
         let reason = |LeftOut { id, service, why }: &LeftOut| {
             (entry_key(&id.to_string(), service.as_ref()), why.to_string())
         };

@@ -292,7 +292,7 @@ impl MemberObservation {
 impl Observation {
     /// Sorts the members by name. The loop leaves this to the task that asked.
     pub(crate) fn sorted(mut self) -> Self {
-        self.members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+        self.members.sort_unstable_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
         self
     }
 }
