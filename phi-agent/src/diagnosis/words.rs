@@ -92,10 +92,16 @@ pub(crate) fn argument(member: &MemberView) -> Option<&str> {
     (is_unique && member.name.is_host_name()).then_some(name)
 }
 
-/// Returns a time with its age. If it `is_bound`, this host has only learnt of something then.
+/// Returns the time of something. If it `is_bound`, this host has only learnt of it then.
+pub(crate) fn time_or_bound(at: &str, age_s: f64, is_bound: bool) -> String {
+    let at = time(at, age_s);
+    if is_bound { format!("{at} or earlier") } else { at }
+}
+
+/// Like [`time_or_bound`], with the age.
 pub(crate) fn time_and_age(at: &str, age_s: f64, is_bound: bool) -> String {
-    let (at, age) = (time(at, age_s), coarse(age_s));
-    if is_bound { format!("{at} or earlier (at least {age})") } else { format!("{at} ({age})") }
+    let at_least = if is_bound { "at least " } else { "" };
+    format!("{} ({at_least}{})", time_or_bound(at, age_s, is_bound), coarse(age_s))
 }
 
 /// Returns what to do about a member that is down or suspect.

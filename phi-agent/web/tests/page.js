@@ -375,11 +375,22 @@ test("a time is true or named as a bound, and a maintenance ends an alarm", asyn
   await page.click("nav >> text=Services");
   await shows(page, "#service-dump", "up: its last run succeeded; its times are on times-a2");
   await audit(page, "job-elsewhere");
+  await page.click("nav >> text=Timeline");
+  await shows(page, "#timeline li", /dump.*its last run succeeded$/);
   await page.click("nav >> text=Members");
 
   for (let crashes = 0; crashes < 3; crashes++) {
-    const crash = beat("api", "--", "sh", "-c", "sleep 2; exit 1");
+    const fault = `${dir}/fault-${crashes}`;
+    const crash = beat(
+      "api",
+      "--",
+      "sh",
+      "-c",
+      'until [ -e "$0" ]; do sleep 0.1; done; exit 1',
+      fault,
+    );
     await shows(page, ".tile", "api up");
+    writeFileSync(fault, "");
     await crash.ended;
     await shows(page, ".tile", "api down, failed");
   }

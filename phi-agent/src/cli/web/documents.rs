@@ -182,11 +182,11 @@ impl Snapshot {
         let link =
             bearing.on_link(member).map(|it| it.map(|it| format!("{} {}", it.subject, it.title)));
         let entries = self.entries(Some(member));
-        let since = |it: &ServiceView| {
-            let or_earlier = if it.since_is_bound { " or earlier" } else { "" };
-            format!("since {}{or_earlier}", words::time(&it.since, it.state_age_s))
-        };
-        let services = services.map(|it| service_entry(it, since(it))).collect();
+        let services = services.map(|it| {
+            let since = words::time_or_bound(&it.since, it.state_age_s, it.since_is_bound);
+            service_entry(it, Service::current(it), format!("since {since}"))
+        });
+        let services = services.collect();
         json(&Detail { member, report, link, services, charts, entries })
     }
 
@@ -232,7 +232,8 @@ impl Snapshot {
     }
 
     fn service_event<'a>(&self, event: &'a ServiceEventView) -> Entry<'a> {
-        service_entry(&event.service, words::exact_time(&event.time, self.age_s(event.mono_ns)))
+        let time = words::exact_time(&event.time, self.age_s(event.mono_ns));
+        service_entry(&event.service, Service::new(&event.service), time)
     }
 
     fn entry<'a>(&self, event: &'a EventView) -> Entry<'a> {
@@ -307,6 +308,16 @@ impl<'a> Service<'a> {
         };
         Self { name: &it.service, tone, state, why: why(it) }
     }
+
+    /// Also names the host that has the times of a job. Events have those times on no host.
+    fn current(it: &'a ServiceView) -> Self {
+        let mut service = Self::new(it);
+        if it.is_declared_job() && it.last_success_known.is_none() {
+            let before = service.why.map_or_default(|why| format!("{why}; "));
+            service.why = Some(format!("{before}its times are on {}", it.host()));
+        }
+        service
+    }
 }
 
 /// Returns what the page adds to the state of a service. Some reasons would only repeat that state.
@@ -324,14 +335,12 @@ fn why(service: &ServiceView) -> Option<String> {
     let last = last_success(service).map(|last| format!("last success: {last}"));
     let due = service.due.as_ref().filter(|_| service.is_declared_job());
     let due = due.map(|due| format!("due by {}", words::date(due)));
-    let is_elsewhere = service.is_declared_job() && service.last_success_known.is_none();
-    let elsewhere = is_elsewhere.then(|| format!("its times are on {}", service.host()));
-    let parts: Vec<String> = [end, reason, last, due, elsewhere].into_iter().flatten().collect();
+    let parts: Vec<String> = [end, reason, last, due].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
-fn service_entry(service: &ServiceView, time: String) -> Entry<'_> {
-    let Service { tone, state, why, .. } = Service::new(service);
+fn service_entry<'a>(service: &'a ServiceView, shown: Service<'_>, time: String) -> Entry<'a> {
+    let Service { tone, state, why, .. } = shown;
     let text = why.map_or_else(|| state.to_owned(), |why| format!("{state}: {why}"));
     Entry { time, id: &service.id, name: service.title(), tone, text }
 }
@@ -364,7 +373,7 @@ fn tile<'a>(
         state: crate::cli::members::state(member, bearing),
         labels: &member.labels,
         has_left: member.state == Liveness::Left,
-        services: services.iter().map(|it| Service::new(it)).collect(),
+        services: services.iter().map(|it| Service::current(it)).collect(),
     }
 }
 
