@@ -54,12 +54,11 @@ pub(super) struct Ratios {
     ratios: Vec<(f64, f64)>,
 }
 
-/// The share of phi's detection time that a rival needs, on one kind and at one rate.
-struct Lead<'a> {
-    detector: &'a str,
+/// The detection time of one detector divided by that of another, on one kind and at one rate.
+struct Share<'a> {
     kind: &'a str,
     rate: f64,
-    share: f64,
+    value: f64,
 }
 
 impl KindTimes {
@@ -202,11 +201,8 @@ impl<'a> Headline<'a> {
     /// Compares the user's own detector with phi, and says whether phi had an advantage.
     fn against_phi(&self) -> Option<String> {
         let phi = self.phi.filter(|phi| *phi != self.subject)?;
-        let cells = self.kinds.iter().flat_map(|kind| RATES.map(|rate| (kind, rate)));
-        let ratios = cells.filter_map(|(kind, rate)| {
-            Some(kind.periods(self.subject, rate)? / kind.periods(phi, rate)?)
-        });
-        let range = range(&ratios.collect::<Vec<_>>())?;
+        let ratios: Vec<f64> = self.shares(self.subject, phi).map(|share| share.value).collect();
+        let range = range(&ratios)?;
         Some(format!(
             " It needs {range} times as long as phi. {}",
             tuning::in_words(self.recordings)
@@ -217,12 +213,12 @@ impl<'a> Headline<'a> {
     /// is already in the verdict.
     fn winners(&self) -> Option<String> {
         let rivals = self.detectors.iter().chain(&self.others).enumerate().skip(1);
-        let leads = rivals.filter_map(|(place, it)| self.lead(place, it.short_name()));
-        let mut leads: Vec<Lead<'_>> = leads.filter(|lead| lead.share < LEAD).collect();
-        leads.sort_by(|a, b| a.share.total_cmp(&b.share));
-        let (Lead { detector, kind, rate, share }, others) = leads.split_first()?;
+        let leads = rivals.filter_map(|(place, it)| Some((it.short_name(), self.lead(place)?)));
+        let mut leads: Vec<_> = leads.filter(|(_, share)| share.value < LEAD).collect();
+        leads.sort_by(|(_, a), (_, b)| a.value.total_cmp(&b.value));
+        let ((detector, Share { kind, rate, value: share }), others) = leads.split_first()?;
         let place = if self.kinds.len() > 1 { format!(" on {kind}") } else { String::new() };
-        let others: Vec<&str> = others.iter().map(|lead| lead.detector).collect();
+        let others: Vec<&str> = others.iter().map(|(detector, _)| *detector).collect();
         let others = match others.as_slice() {
             [] => String::new(),
             _ => format!(" Also clearly faster at some rate: {}.", others.join(", ")),
@@ -236,13 +232,17 @@ impl<'a> Headline<'a> {
     }
 
     /// Returns where the detector at `place` does best against the subject.
-    fn lead<'b>(&'b self, place: usize, detector: &'b str) -> Option<Lead<'b>> {
+    fn lead(&self, place: usize) -> Option<Share<'_>> {
+        self.shares(place, self.subject).min_by(|a, b| a.value.total_cmp(&b.value))
+    }
+
+    /// Compares the detectors at two places, on each kind and at each rate that both have reached.
+    fn shares(&self, part: usize, whole: usize) -> impl Iterator<Item = Share<'_>> {
         let cells = self.kinds.iter().flat_map(|kind| RATES.map(|rate| (kind, rate)));
-        let leads = cells.filter_map(|(kind, rate)| {
-            let share = kind.periods(place, rate)? / kind.periods(self.subject, rate)?;
-            Some(Lead { detector, kind: &kind.name, rate, share })
-        });
-        leads.min_by(|a, b| a.share.total_cmp(&b.share))
+        cells.filter_map(move |(kind, rate)| {
+            let value = kind.periods(part, rate)? / kind.periods(whole, rate)?;
+            Some(Share { kind: &kind.name, rate, value })
+        })
     }
 
     /// Returns the table that has the ratios with the rule for outages, and `without` it.
@@ -348,9 +348,13 @@ mod tests {
         results.elsewhere.clear();
         for detector in &mut results.detectors {
             let is_own = detector.name == "chitchat";
-            detector.known.iter_mut().for_each(|at| at.periods = if is_own { 1.0 } else { 2.0 });
+            let periods = if is_own { 1.0 } else { 2.0 };
+            for at in &mut detector.known {
+                at.periods = periods;
+            }
             if is_own {
-                (detector.source, detector.known_as) = (exec::SOURCE.into(), Some("mine".into()));
+                detector.source = exec::SOURCE.into();
+                detector.known_as = Some("mine".into());
             }
         }
         assert_eq!(
