@@ -248,6 +248,24 @@ fn a_full_standard_error_does_not_block_the_agent() {
     drop(reader);
 }
 
+/// Starts a long trace of the member `two` into the file `out`.
+fn start_trace(agent: &Running, out: &Path) -> std::process::Child {
+    let mut trace = program(&["trace", "two", "--for", "1h", "--socket", &agent.socket(), "--out"]);
+    trace.arg(out).spawn().expect("it runs")
+}
+
+/// Waits until the trace in the file `out` has `more` heartbeats than it has now.
+fn await_heartbeats(out: &Path, more: usize) {
+    let text = || fs::read_to_string(out).unwrap_or_default();
+    let beats = || text().lines().filter(|line| !line.starts_with('#')).count();
+    let wanted = beats() + more;
+    let has_grown = (0..600).any(|_| {
+        thread::sleep(Duration::from_millis(100));
+        beats() >= wanted
+    });
+    assert!(has_grown, "{}", text());
+}
+
 /// Method: freeze a member until it is down, resume it, and freeze it again before the end.
 #[test]
 fn a_trace_goes_on_through_a_false_verdict_and_keeps_the_silence_at_its_end() {
@@ -255,27 +273,18 @@ fn a_trace_goes_on_through_a_false_verdict_and_keeps_the_silence_at_its_end() {
     let two = Running::start("two", &["--seed", &one.addr()]);
     assert_eq!(one.next_event()["event"], "up");
     let out = one.dir.path().join("trace");
-    let mut trace = program(&["trace", "two", "--for", "1h", "--socket", &one.socket(), "--out"]);
-    let mut trace = trace.arg(&out).spawn().expect("it runs");
-    let text = || fs::read_to_string(&out).unwrap_or_default();
-    let beats = || text().lines().filter(|line| !line.starts_with('#')).count();
-    for _ in 0..2 {
-        let before = beats();
-        let has_grown = (0..600).any(|_| {
-            thread::sleep(Duration::from_millis(100));
-            beats() >= before + 3
-        });
-        assert!(has_grown, "{}", text());
-        send(&two.child, Signal::SIGSTOP);
-        one.until("down", "name");
-        if before == 0 {
-            send(&two.child, Signal::SIGCONT);
-        }
-    }
+    let mut trace = start_trace(&one, &out);
+    await_heartbeats(&out, 3);
+    send(&two.child, Signal::SIGSTOP);
+    one.until("down", "name");
+    send(&two.child, Signal::SIGCONT);
+    await_heartbeats(&out, 3);
+    send(&two.child, Signal::SIGSTOP);
+    one.until("down", "name");
     send(&trace, Signal::SIGINT);
     assert!(trace.wait().expect("it ends").success());
     send(&two.child, Signal::SIGCONT);
-    let text = text();
+    let text = fs::read_to_string(&out).expect("it is kept");
     let last = text.lines().last().expect("a line");
     assert!(last.starts_with("# silence_at_end_ns: "), "{text}");
 }
@@ -286,13 +295,8 @@ fn a_trace_that_ends_before_its_time_is_an_error() {
     let two = Running::start("two", &["--seed", &one.addr()]);
     assert_eq!(one.next_event()["event"], "up");
     let out = one.dir.path().join("trace");
-    let mut trace = program(&["trace", "two", "--for", "1h", "--socket", &one.socket(), "--out"]);
-    let mut trace = trace.arg(&out).spawn().expect("it runs");
-    let has_begun = (0..600).any(|_| {
-        thread::sleep(Duration::from_millis(100));
-        fs::read_to_string(&out).is_ok_and(|text| text.contains("\n0 0\n"))
-    });
-    assert!(has_begun);
+    let mut trace = start_trace(&one, &out);
+    await_heartbeats(&out, 1);
     send(&two.child, Signal::SIGTERM);
     assert_eq!(trace.wait().expect("it ends").code(), Some(1));
     assert!(!fs::read_to_string(&out).expect("it is kept").contains("silence_at_end"));

@@ -59,6 +59,20 @@ impl Watched {
         findings.into_iter().map(|finding| (finding.kind, finding.hint)).collect()
     }
 
+    fn crash_three_times(&mut self, number: u16) {
+        for start in 2..5 {
+            self.net.power_off(number);
+            self.follow(10);
+            self.net.start_agent(number, start);
+            self.follow(20);
+        }
+    }
+
+    fn flapping(&self) -> Finding {
+        let findings = self.board.findings(self.net.node(1), &Listing::default());
+        findings.into_iter().find(|finding| finding.kind == Kind::Flapping).unwrap()
+    }
+
     /// Lets `links` lose one heartbeat in each `period` of seconds, so many times.
     fn lose(&mut self, links: &[(u16, u16)], period: u64, times: usize) -> Vec<String> {
         let mut events = Vec::new();
@@ -204,30 +218,39 @@ fn long_a_host_that_learns_late_of_a_larger_cut_does_not_blame_itself() {
 fn a_host_that_flaps_is_no_alarm_while_its_maintenance_lasts() {
     for is_maintenance in [true, false] {
         let mut cluster = Watched::new(3, 3, &[]);
-        for start in 2..5 {
-            cluster.net.power_off(3);
-            cluster.follow(10);
-            cluster.net.start_agent(3, start);
-            cluster.follow(20);
-        }
-        let finding = |cluster: &Watched| {
-            cluster.board.findings(cluster.net.node(1), &Listing::default()).remove(0)
-        };
-        let ends_at = finding(&cluster).ends_at.unwrap();
-        assert!(!finding(&cluster).in_maintenance);
+        cluster.crash_three_times(3);
+        let ends_at = cluster.flapping().ends_at.unwrap();
+        assert!(!cluster.flapping().in_maintenance);
 
         let now = cluster.net.now;
         cluster.net.node_mut(3).edit_record(now).in_maintenance = is_maintenance;
         cluster.follow(1);
         cluster.net.restart(3, Duration::from_mins(10));
         cluster.follow(2);
-        assert_eq!(finding(&cluster).in_maintenance, is_maintenance);
+        assert_eq!(cluster.flapping().in_maintenance, is_maintenance);
 
         cluster.follow((ends_at - cluster.net.now).as_secs() - 1);
-        assert!(!finding(&cluster).is_over);
+        assert!(!cluster.flapping().is_over);
         cluster.follow(3);
-        assert!(finding(&cluster).is_over, "it ends when it has said");
+        assert!(cluster.flapping().is_over, "it ends when it has said");
     }
+}
+
+/// Method: a partition begins during the maintenance, and member 3 does not come back.
+#[test]
+fn a_partition_neither_ends_nor_extends_the_note_of_a_maintenance() {
+    let mut cluster = Watched::new(5, 5, &[]);
+    cluster.crash_three_times(3);
+    let now = cluster.net.now;
+    cluster.net.node_mut(3).edit_record(now).in_maintenance = true;
+    cluster.follow(1);
+    cluster.net.restart(3, Duration::from_mins(1));
+    cluster.follow(2);
+    cluster.net.partition(&[1, 2, 4], &[5], true);
+    cluster.follow(30);
+    assert!(cluster.flapping().in_maintenance);
+    cluster.follow(40);
+    assert!(!cluster.flapping().in_maintenance, "it is overdue");
 }
 
 #[test]

@@ -91,6 +91,26 @@ fn the_time_of_a_state_is_a_bound_unless_the_reader_has_seen_it_begin() {
 }
 
 #[test]
+fn a_reader_that_is_cut_off_keeps_an_open_port_and_adds_no_closed_one() {
+    for is_port_closed in [true, false] {
+        let (mut net, mut board) = (Net::agents(3), Board::default());
+        let service = Service { is_port_closed, ..Service::new("a".parse().unwrap(), Alive) };
+        let now = net.now;
+        net.node_mut(1).edit_record(now).services = vec![service];
+        net.run_ms(2_000);
+        net.partition(&[2], &[1, 3], true);
+        for _ in 0..20 {
+            net.run_ms(1_000);
+            board.update(id(1), net.node(2), net.now);
+        }
+        let service = board.listing().iter().next().unwrap();
+        assert_eq!(service.reason, CutOff);
+        let expected = is_port_closed.then_some(Exclusion::PortRefuses);
+        assert_eq!(service.usability.exclusion(), expected);
+    }
+}
+
+#[test]
 fn only_the_first_failure_of_an_outage_is_new() {
     let (mut net, mut board) = (Net::agents(3), Board::default());
     let mut is_new = |(reason, failed)| {
