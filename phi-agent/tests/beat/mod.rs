@@ -6,7 +6,7 @@
 mod agents;
 mod checks;
 mod declared_jobs;
-mod host;
+pub(crate) mod host;
 mod invisible;
 mod jobs;
 mod kills;

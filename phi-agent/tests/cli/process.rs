@@ -1,6 +1,7 @@
 //! Goal: the agent copes with signals, damaged files and a poor environment.
 
 use super::*;
+use crate::beat::host::until;
 
 /// Goal: an agent that can open no more files still sends heartbeats, and answers again later.
 ///
@@ -259,11 +260,7 @@ fn await_heartbeats(out: &Path, more: usize) {
     let text = || fs::read_to_string(out).unwrap_or_default();
     let beats = || text().lines().filter(|line| !line.starts_with('#')).count();
     let wanted = beats() + more;
-    let has_grown = (0..600).any(|_| {
-        thread::sleep(Duration::from_millis(100));
-        beats() >= wanted
-    });
-    assert!(has_grown, "{}", text());
+    until("the trace has more heartbeats", || beats() >= wanted);
 }
 
 /// Method: freeze a member until it is down, resume it, and freeze it again before the end.
