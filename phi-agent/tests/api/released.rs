@@ -90,6 +90,12 @@ fn settings_and_key_of_f12c8fc_are_accepted() {
     assert_accepted_with_job(key, include_str!("../released/f12c8fc/phi.toml"));
 }
 
+#[test]
+fn settings_and_key_of_dc40637_are_accepted() {
+    let key = include_str!("../released/dc40637/test.key");
+    assert_accepted_with_job(key, include_str!("../released/dc40637/phi.toml"));
+}
+
 /// Method: the sample also has the table of a job.
 fn assert_accepted_with_job(key: &str, sample: &str) {
     let (settings, job) = sample.split_once("#[services.backup]\n").expect("a job");

@@ -232,7 +232,8 @@ fn assert_members_and_services_open(release: &str, services: &str, reasons: &[(&
     ip("addr add 192.0.2.1/24 dev lo");
     let _web = TcpListener::bind("192.0.2.1:8080").expect("a free port");
     let mut own = start_from(release, &["members", "services.json"], &[]);
-    let majority = json!({"present": 1, "known": 5, "held": false});
+    let known = if release == "dc40637" { 7 } else { 5 };
+    let majority = json!({"present": 1, "known": known, "held": false});
     assert_eq!(ask(&own, "status").get("majority"), Some(&majority));
     assert_eq!(own.member("left").get("state"), Some(&json!("left")));
     for &(name, reason) in reasons {
@@ -308,6 +309,13 @@ fn members_and_services_of_9c39669_open_whole() {
 #[test]
 fn members_and_services_of_f12c8fc_open_whole() {
     assert_members_and_jobs_open("f12c8fc", include_str!("../released/f12c8fc/services.json"));
+}
+
+/// Method: the same cluster, with two more members that only one host reaches. The file marks them
+/// as known from a single source, and they count.
+#[test]
+fn members_and_services_of_dc40637_open_whole() {
+    assert_members_and_jobs_open("dc40637", include_str!("../released/dc40637/services.json"));
 }
 
 fn assert_members_and_jobs_open(release: &str, services: &str) {

@@ -72,12 +72,7 @@ def replace_hosts(old: Path, new: Path, is_new_first: bool) -> Figures:
                 heir.stop(signal.SIGTERM)
                 start(heir, new, running)
             running.append(heir)
-            # An heir leaves the decision to others, and the released agents make none.
-            if old == new or retired is not bed.hosts[0]:
-                times.append(seconds_until_all_count(running, 3))
-            else:
-                time.sleep(REPLACED_S)
-                assert {count(it) for it in running} == {(3, 4)}
+            times.append(seconds_until_all_count(running, 3))
         return {"replaced_s": (max(times), REPLACED_S)}
 
 

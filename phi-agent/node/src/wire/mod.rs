@@ -135,7 +135,7 @@
 //! record field
 //! 3, 5  Services. Field 3 is frozen at ten reasons, and has the closest one. Field 5 has the
 //!       exact reason, the evidence and the port.
-//! 11    Reserved, like 21. Version 0.13.0 sends both, and they mean nothing.
+//! 11    Reserved, like 21. Earlier versions used both, so never reuse them.
 //! 13    Which services in maintenance have ended as planned.
 //! 14    The member's values: up to 64 pairs of UTF-8 strings, 2,048 bytes in total. A Cluster
 //!       always writes it.

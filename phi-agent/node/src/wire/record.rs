@@ -638,14 +638,14 @@ mod tests {
     }
 
     /// Method: the first record has services of each kind. The others are those of witnesses, after
-    /// the agent of a member with a port was killed.
+    /// the agent of a member with a port was killed, and then that port closed.
     #[test]
-    fn records_of_f12c8fc_are_understood() {
+    fn records_of_dc40637_are_understood() {
         use ServiceReason::{Alive, Exited, Maintenance, Starting};
 
-        let contents = captured(include_str!("../../../tests/released/f12c8fc/records.txt"));
+        let contents = captured(include_str!("../../../tests/released/dc40637/records.txt"));
         let own = &contents[0];
-        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.13.0");
+        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.14.0");
         let find = |name| own.services.iter().find(|it| it.name.as_str() == name).unwrap();
         let jobs = own.services.iter().filter(|service| service.is_job());
         let jobs = jobs.map(|job| (job.name.as_str(), job.reason, job.code));

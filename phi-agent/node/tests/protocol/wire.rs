@@ -316,11 +316,12 @@ fn encoded_messages_match_the_sample_bytes() {
     }
 }
 
-/// Method: these datagrams were captured in a cluster of 14 agents, of which two died and one left.
+/// Method: these datagrams were captured in a cluster of 14 agents, of which one died, one froze
+/// and one left.
 #[test]
-fn datagrams_of_f12c8fc_encode_to_the_same_bytes() {
-    let released = include_str!("../../../tests/released/f12c8fc/datagrams.txt");
-    assert_eq!(released.lines().count(), 33);
+fn datagrams_of_dc40637_encode_to_the_same_bytes() {
+    let released = include_str!("../../../tests/released/dc40637/datagrams.txt");
+    assert_eq!(released.lines().count(), 32);
     for line in released.lines() {
         let decoded = Datagram::decode(&unhex(line)).expect(line);
         assert_eq!(hex(&decoded.encode().expect("fits")), line);
