@@ -57,6 +57,47 @@ fn phi_run_is_offered_only_without_a_usable_unit() {
     assert_offered();
 }
 
+/// Method: the package's script runs on an empty `/etc`, with a mock of `systemctl` that prints
+/// what runs.
+#[test]
+fn the_package_refuses_an_upgrade_while_the_failover_recipe_is_in_use() {
+    const PREINST: &str = include_str!("../../packaging/debian/preinst");
+    const GUARD: &str = "ExecStartPre=/bin/sh -c 'rm /run/skip-guard 2>/dev/null && exit; …'";
+    const LOOP: &str = "ExecStart=/usr/share/phi/fail-over/loop";
+    if !is_in_namespace() {
+        return;
+    }
+    let refusal = |file: &str, text: &str, running: &str| {
+        mount_empty("/etc");
+        let file = Path::new("/etc/systemd/system").join(file);
+        fs::create_dir_all(file.parent().expect("a directory")).expect("writable");
+        fs::write(file, text).expect("writable");
+        let script = format!("systemctl() {{ echo '{running}'; }}\n{PREINST}");
+        let output = Command::new("sh").args(["-c", &script, "preinst", "upgrade"]).output();
+        let output = output.expect("it runs");
+        (!output.status.success()).then(|| String::from_utf8(output.stderr).expect("text"))
+    };
+
+    let enabled = "multi-user.target.wants/fail-over.service";
+    assert_eq!(refusal("fail-over.service", LOOP, ""), None, "a disabled loop");
+    assert_eq!(refusal(enabled, "ExecStart=/opt/own", "ExecStart=/opt/own"), None);
+    assert_eq!(refusal("postgresql@.service.d/guard.conf.old", GUARD, ""), None);
+    for (file, text, running, named) in [
+        ("postgresql@.service.d/guard.conf", GUARD, "", "guard.conf"),
+        ("db.service.d/renamed.conf", GUARD, "", "renamed.conf"),
+        (enabled, LOOP, "", enabled),
+        ("fail-over.service", LOOP, LOOP, "fail-over/loop"),
+    ] {
+        let message = refusal(file, text, running).expect(file);
+        let (found, steps) = message.split_once("1. On the standby").expect("the steps");
+        assert!(found.contains(named), "{message}");
+        // Users of the tarball find the same commands in the changelog.
+        for command in steps.lines().filter_map(|line| line.strip_prefix("     ")) {
+            assert!(include_str!("../../../CHANGELOG.md").contains(command), "{command}");
+        }
+    }
+}
+
 #[test]
 fn check_config_refuses_a_group_that_does_not_exist() {
     let (code, _, why) = outcome(&["check-config", "--socket-group", "no-such-group"]);
