@@ -177,7 +177,7 @@ impl Standing {
     }
 }
 
-/// How many members a node sees. Ask for the majority before you promote a replica.
+/// How many members a node sees. Ask for the majority before you act on a verdict.
 ///
 /// A node that starts for the first time knows only the members that it has met. So check, too,
 /// that `known` is at least the size of your cluster. A node with seeds sees no majority before it
