@@ -69,6 +69,9 @@ Examples:
 /SERVICE is up if any instance is up, and down only if all instances are down or have ended.
 /SERVICE has failed if it is down, and the last instance that was up has failed.
 
+While the agent confirms the loss of a host, `down` and `failed` wait for the result, even beyond
+--timeout. With --for, they do not.
+
 If the host is renamed, the command prints a notice and continues with the new name.
 
 Warning: to fail over, wait for `failed`, not `down`. A service is also down after a planned stop
@@ -89,6 +92,8 @@ async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
     let end = args.timeout.map_or(Timestamp::MAX, |it| clock::now() + it.0);
     let wanted = args.state.unwrap_or(Wanted::Up);
     let question = if wanted == Wanted::Failed { Question::Failure } else { Question::State };
+    // A handler asks just while the loss is confirmed. That cannot give `up`, or make up for --for.
+    let awaits_confirmation = wanted != Wanted::Up && args.lasts.0.is_zero();
     let mut streak = Streak { wanted, since: None, last_answer: None };
     // Once the agent has answered, its absence is only a doubt. It may be restarting.
     let mut answer = Ok(ask(&client, subject.who.as_ref(), question, end).await?);
@@ -101,7 +106,10 @@ async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
             continue;
         }
         let who = subject.who.as_ref();
-        if clock::now() >= end {
+        let is_pending = answer.as_ref().is_ok_and(|answer| answer.pending);
+        // The agent ends that within a lease, with a proof or with the loss of its majority.
+        let last_question = if is_pending && awaits_confirmation { Timestamp::MAX } else { end };
+        if clock::now() >= last_question {
             return Ok(give_up(&answer?, wanted, who));
         }
         let is_unknown = answer.as_ref().is_ok_and(|it| it.never_seen);
@@ -109,7 +117,7 @@ async fn wait(args: &WaitArgs) -> Result<Exit, Exit> {
             warn(&format!("this agent does not know {who} yet; waiting for it"));
             has_warned = true;
         }
-        clock::sleep_until(end.min(clock::now() + POLL)).await;
+        clock::sleep_until(last_question.min(clock::now() + POLL)).await;
         answer = ask(&client, who, question, end).await;
     }
     Ok(Exit::Done)
@@ -265,6 +273,7 @@ mod tests {
                 failed: None,
                 never_seen: false,
                 paused: now == 55,
+                pending: false,
             };
             assert_eq!(streak.record(Some(&answer)), lasted.map(Duration::from_nanos));
         }

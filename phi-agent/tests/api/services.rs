@@ -7,6 +7,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::Stdio;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill, killpg};
@@ -211,6 +213,31 @@ async fn a_wait_names_an_unknown_service_and_does_not_hang_on_a_frozen_agent() {
     let output = phi(&frozen, "wait db/pg down --timeout 0s").output().await.expect("it runs");
     assert_eq!(output.status.code(), Some(69));
     assert!(String::from_utf8_lossy(&output.stderr).contains("did not answer in time"));
+}
+
+/// Method: a mock agent answers at once that it is pending, three times, and then with a yes.
+#[tokio::test]
+async fn a_wait_asks_again_while_the_answer_is_pending() {
+    let answer = |is_pending: bool| {
+        let state = if is_pending { "unknown" } else { "down" };
+        let verdict = serde_json::json!({
+            "state": state, "why": "", "as_of_ns": "2", "since_ns": "1", "never_seen": false,
+            "failed": (!is_pending).then_some(true), "paused": false, "pending": is_pending,
+        });
+        verdict.to_string()
+    };
+    for (words, expected) in [("failed", 0), ("down", 0), ("up", 75), ("failed --for 1s", 75)] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let socket = dir.path().join("mock");
+        let listener = tokio::net::UnixListener::bind(&socket).expect("a free path");
+        let questions = Arc::new(AtomicUsize::new(0));
+        let verdict = async move || answer(questions.fetch_add(1, Ordering::Relaxed) < 3);
+        let mock = axum::Router::new().route("/v1/verdict", axum::routing::get(verdict));
+        let agent = tokio::spawn(async { axum::serve(listener, mock).await });
+        let exit = code(&mut phi(&socket, &format!("wait db/pg {words} --timeout 0s"))).await;
+        assert_eq!(exit, expected, "{words}");
+        agent.abort();
+    }
 }
 
 #[tokio::test]

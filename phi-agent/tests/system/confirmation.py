@@ -13,23 +13,24 @@ HANDLER = """#!/bin/sh
 [ "$PHI_EVENT_NEWLY_FAILED $PHI_EVENT_SERVICE" = "1 port" ] || exit 0
 began=$(date +%s.%N)
 {program} wait n3/port failed --timeout 0s
-echo "$? $began $(date +%s.%N)" >asked
+echo "$? $began $(date +%s.%N)" >"$0.asked"
 """
 
 
-def handle_death(bed: Testbed, asking: list[Host]) -> Figures:
-    """The third host loses its power. Each handler uses the program of its own agent."""
+def handle_death(bed: Testbed, asking: list[Host], client: Path | None = None) -> Figures:
+    """The third host loses its power. Each handler asks with `client`, or its agent's program."""
     serve(bed, bed.hosts[2])
-    for host in asking:
-        handler = host.folder / "handler"
-        handler.write_text(HANDLER.format(program=host.program))
+    files = []
+    for number, host in enumerate(asking):
+        handler = host.folder / f"handler-{number}"
+        handler.write_text(HANDLER.format(program=client or host.program))
         handler.chmod(0o755)
-        host.start("events.log", f"{host.program} events -f --services --exec ./handler")
+        files.append(handler.with_suffix(".asked"))
+        host.start("events.log", f"{host.program} events -f --services --exec {handler}")
     time.sleep(2)
     died = time.time()
     bed.power_off(bed.hosts[2])
-    files = [host.folder / "asked" for host in asking]
-    until(lambda: all(it.exists() and it.read_text() for it in files), "the handlers have asked")
+    until(lambda: all(it.exists() and it.read_text() for it in files), "all have asked", 60)
     answers = [[float(word) for word in it.read_text().split()] for it in files]
     return {
         "refused": (sum(code != 0 for code, _, _ in answers), 0),
@@ -58,6 +59,25 @@ def handler_among_released(program: Path) -> Figures:
         return handle_death(bed, asking)
 
 
+def handler_with_released_client(program: Path) -> Figures:
+    """The handlers ask with the released program `PHI_OLD`, which does not ask again."""
+    with testbed(program, 3) as bed:
+        return handle_death(bed, bed.hosts[:2], Path(os.environ["PHI_OLD"]))
+
+
+def handlers_on_a_slow_link(program: Path) -> Figures:
+    """With `wan` and a round trip of 0.6 s, the agent cannot hold an answer for long enough."""
+    with testbed(program, 3, {"PHI_PROFILE": "wan"}) as bed, bed.delayed(150):
+        time.sleep(20)  # the agents learn the new round trip
+        return {"refused": handle_death(bed, bed.hosts[:2] * 4)["refused"]}
+
+
+def twelve_handlers(program: Path) -> Figures:
+    """Their streams of events take all places of the user, so the agent holds no answer."""
+    with testbed(program, 3) as bed:
+        return {"refused": handle_death(bed, bed.hosts[:1] * 12)["refused"]}
+
+
 def many_held_answers(program: Path) -> Figures:
     """One user keeps asking on more connections than it may hold. Its other requests go on."""
     with testbed(program, 3) as bed:
@@ -82,4 +102,12 @@ def many_held_answers(program: Path) -> Figures:
         }
 
 
-CONFIRMATION = (handler_among_5, handler_among_21, handler_among_released, many_held_answers)
+CONFIRMATION = (
+    handler_among_5,
+    handler_among_21,
+    handler_among_released,
+    handler_with_released_client,
+    handlers_on_a_slow_link,
+    twelve_handlers,
+    many_held_answers,
+)

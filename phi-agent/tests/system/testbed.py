@@ -153,6 +153,34 @@ class Testbed:
         text = f"flush ruleset\ntable bridge phi {{\n{chain}\n}}\n"
         run("ip", "netns", "exec", self.hub, "nft", "-f", "-", text=text)
 
+    @contextlib.contextmanager
+    def delayed(self, millis: int) -> Iterator[None]:
+        """Delays the link of each host in both directions. Not every kernel has netem."""
+        with contextlib.ExitStack() as cleanup:
+
+            def start(*words: str) -> None:
+                command = ["ip", "netns", "exec", self.hub, *words]
+                # Both programs end when their input does.
+                with (self.folder / "delay.log").open("a") as log:
+                    process = subprocess.Popen(
+                        command, stdin=subprocess.PIPE, stdout=log, stderr=log
+                    )
+                cleanup.callback(process.wait)
+                cleanup.callback(process.kill)
+
+            for host in self.hosts:
+                near, far, own = (f"{host.name}-{end}" for end in ("near", "far", "bridge"))
+                lines = [f"link add name {own} up type bridge"]
+                lines += [f"tuntap add {tap} mode tap" for tap in (near, far)]
+                lines += [f"link set {port} up master {own}" for port in (near, host.name)]
+                lines += [f"link set {far} up master bridge"]
+                run("ip", "-n", self.hub, "-batch", "-", text="\n".join(lines) + "\n")
+                switch = host.folder / "switch"
+                start("vde_switch", "--hub", "--tap", near, "--sock", str(switch))
+                until((switch / "ctl").exists, "the switch runs")
+                start("wirefilter", "-v", f"{switch}:tap://{far}", "-d", str(millis))
+            yield
+
     def cut_off(self, *hosts: Host) -> None:
         self.drop(*(f'{way} "{host.name}"' for host in hosts for way in ("iifname", "oifname")))
 

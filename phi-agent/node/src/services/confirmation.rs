@@ -10,7 +10,7 @@
 //!    the proof comes at once, but the witnesses take their results back only at their next check.
 //!
 //! No earlier date will do. The agent may have been absent before the cut, and two witnesses may
-//! have had broken links.
+//! have had broken links. An answer about several instances needs this for each lost host.
 
 use std::time::Duration;
 
@@ -25,23 +25,22 @@ const NEWS: Duration = Duration::from_millis(100);
 /// A verdict about a lost host.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Loss {
-    pub(super) subject: Option<NodeId>,
+    pub(super) subject: NodeId,
     pub(super) since: Timestamp,
-    pub(super) is_failed: bool,
 }
 
-/// Returns whether a program may act on the verdict `found`.
-pub(super) fn is_confirmed(found: Loss, node: &Node, now: Timestamp) -> bool {
+/// Returns whether a program may act on an answer that rests on the verdict `found`.
+pub(super) fn is_confirmed(found: Loss, is_failed: bool, node: &Node, now: Timestamp) -> bool {
     let safeguards = node.config().safeguards;
     if !safeguards.has(Safeguard::FreshProof) {
         return true;
     }
     let Some(arrived) = node.proved_since_at(found.since) else { return false };
-    if !found.is_failed || !safeguards.has(Safeguard::Recheck) {
+    if !is_failed || !safeguards.has(Safeguard::Recheck) {
         return true;
     }
     // Witnesses check a host at its own interval.
-    let subject = found.subject.and_then(|id| node.member(id));
+    let subject = node.member(found.subject);
     let own_interval = node.config().identity.interval;
     let interval = subject.map_or(own_interval, |subject| subject.interval);
     now >= arrived + recheck_spacing(interval) + NEWS

@@ -216,6 +216,9 @@ pub(super) struct Answer {
     pub(super) number: usize,
     pub(super) failed: bool,
     pub(super) host_failed: bool,
+    /// Whether the question without a host gets a yes, while the agent of `host` has long listed
+    /// this instance as up.
+    pub(super) is_overlooked: bool,
 }
 
 /// An event of `observer` about the program with `number` on `host`.

@@ -84,7 +84,11 @@ impl FalseFailure {
             (false, true) => "is off as planned",
             (false, false) => return,
         };
-        let what = if failed { "it" } else { "its host" };
+        let what = match (failed, answer.host_failed) {
+            (true, _) => "it",
+            (false, true) => "its host",
+            (false, false) => "the whole service",
+        };
         report(format!("n{host}/s{number} {state}, but n{observer} says that {what} has failed"));
     }
 
@@ -101,7 +105,7 @@ impl FalseFailure {
 
     fn is_wrong(&self, answer: Answer, truth: &Truth) -> bool {
         let since = self.works_since.get(&(answer.host, answer.number));
-        (answer.failed || answer.host_failed)
+        (answer.failed || answer.host_failed || answer.is_overlooked)
             && since.is_some_and(|since| truth.has_lasted(*since, self.calm_for))
             && self.is_reached_by_majority(answer, truth)
             && !self.may_lack_witnesses(answer.host, truth)
@@ -173,6 +177,7 @@ mod tests {
         number: 0,
         failed: true,
         host_failed: false,
+        is_overlooked: false,
     };
 
     /// Host 0 of four has just stopped for maintenance, and host 1 is cut off from all others.
@@ -244,6 +249,15 @@ mod tests {
         stage.show(&planned).wait(9).show(&planned).show(&Observation::Failure(answer));
         stage.wait(2).show(&planned).show(&Observation::Failure(answer));
         assert_eq!(stage.found[1..], ["n0/s0 is off as planned, but n1 says that it has failed"]);
+    }
+
+    #[test]
+    fn a_failure_of_a_whole_service_with_a_working_instance_is_found() {
+        let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
+        stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+        let answer = Answer { failed: false, is_overlooked: true, ..FAILED };
+        stage.wait(11).show(&Observation::Failure(answer));
+        assert_eq!(stage.found, ["n0/s0 works, but n1 says that the whole service has failed"]);
     }
 
     #[test]

@@ -143,14 +143,7 @@ mod tests {
         let alive = ProgramFact { works: true, is_reported: true, ..ProgramFact::default() };
         stage.show(&Observation::Program(alive)).wait(20).show(&Observation::Program(alive));
         stage.show(&Observation::Program(ProgramFact { works: false, is_dead: true, ..alive }));
-        let answer = Answer {
-            observer: 1,
-            has_majority: true,
-            host: 0,
-            number: 0,
-            failed: false,
-            host_failed: false,
-        };
+        let answer = Answer { observer: 1, has_majority: true, ..Answer::default() };
         stage
             .wait(14)
             .show(&Observation::Failure(answer))

@@ -1,15 +1,19 @@
 //! Goal: a minority never says *failed*, and a program in a majority soon gets its answer.
 
 mod cuts;
+mod instances;
 
 use std::ops::Range;
 use std::time::Duration;
 
 use super::planned::site::Site;
 use super::script::SECOND;
+use crate::proto::Profile;
 use crate::services::verdict::{Question, Verdict};
 use crate::sim::facts::Phase;
-use crate::sim::network::rule::Ways;
+use crate::sim::network::delay::Delay;
+use crate::sim::network::effect::Effect;
+use crate::sim::network::rule::{Rule, Ways};
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::scenario::Scenario;
 use crate::sim::workload::{Life, Watch};
@@ -34,7 +38,11 @@ fn site(scenario: &Scenario, seed: u64) -> Site {
 impl Site {
     /// Returns what the agent on `host` says about a failure of the server, without holding it.
     fn ask(&mut self, host: usize) -> Verdict {
-        let (who, mut verdict) = ("n0/s0".parse().unwrap(), None);
+        self.ask_about("n0/s0", host)
+    }
+
+    fn ask_about(&mut self, who: &str, host: usize) -> Verdict {
+        let (who, mut verdict) = (who.parse().unwrap(), None);
         self.world.with_process(HostId::new(host), |process, now, outputs| {
             verdict = Some(process.ask_about_failure(&who, now, outputs));
         });
@@ -151,6 +159,30 @@ fn full_a_handler_that_asks_once_gets_its_yes_among_300() {
         println!("{dead} dead, {lapses} lapses: {handled:.1?}");
         assert!(handled.iter().all(|it| it.confirmed <= PROMISED));
     }
+}
+
+/// Method: `wan`, with a round trip of 0.6 s. Each handler asks for as long as it is told to.
+#[test]
+fn on_a_slow_link_the_answer_is_pending_until_it_is_a_yes() {
+    let scenario = scenario(3, None).in_profile(Profile::Wan);
+    let mut site = site(&scenario, 0);
+    let delay = Delay::LogNormal { median: Duration::from_millis(300), sigma: 0.0, spikes: 0.0 };
+    let ways = Ways::Both(Hosts::all(3), Hosts::all(3));
+    site.world.switch_rule(0, Rule::new(0, ways, Effect::Delay(delay)), true);
+    site.pass(30 * SECOND);
+    site.power_off(0..1);
+    let died = site.world.now;
+    while !site.lists_as_failed(1) {
+        assert!(site.world.now < died + 4 * PROMISED, "the failure is listed");
+        site.pass(STEP);
+    }
+    let listed = site.world.now;
+    while site.ask(1).is_pending() {
+        assert!(site.world.now < listed + PROMISED, "the confirmation ends");
+        site.pass(STEP);
+    }
+    assert_eq!(site.ask(1).failed(), Some(true));
+    assert!(site.world.now > listed + Question::Failure.held_for(), "holding is not enough");
 }
 
 #[test]
