@@ -24,8 +24,8 @@ use crate::time::Nanos;
 ///
 /// # Measurements
 ///
-/// The study that designed this model had 73 recordings, and chose the constants on 35 of them. On
-/// all 73, φ = 3 promised that 1 in 1,000 silences is longer. On average 0.94 were. On eight
+/// The constants were chosen on 35 recordings of real and emulated networks, and checked on 38
+/// more. φ = 3 promises that 1 in 1,000 silences is longer, and on all 73, 0.94 were. On eight
 /// networks that were recorded later, this model took 1.16 times as long as a fixed timeout that
 /// was chosen for each network in hindsight, at one mistake in 10,000 heartbeats.
 ///

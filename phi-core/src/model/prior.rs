@@ -12,7 +12,8 @@ pub(super) const PRIOR_WEIGHT: f64 = 100.0;
 /// (0.9, 0.03) (1.7, 0.01) (4.2, 3e-3) (8.5, 1e-3) (20, 3e-4) (40, 1e-4), then ∝ u^−1.5
 /// ```
 ///
-/// Source: measured. This is what the design study's 73 recordings have in common.
+/// The points were measured: they are what 73 recordings of real and emulated networks have in
+/// common. The tail is far heavier than a normal one, so a peer with little history gets more time.
 #[rustfmt::skip]
 pub(super) const PRIOR: [f64; EDGES] = [
     4.687_500_000e1, 4.628_372_777e1, 4.558_058_262e1, 4.474_439_740e1, 4.375_000_000e1,

@@ -35,8 +35,8 @@ use crate::time::Nanos;
 /// the memory of the pause before it. Lost heartbeats explain a long interval, so they do not make
 /// the peer look slow.
 ///
-/// Source: measured, as RS2. The constants were chosen on 35 of the design study's 73 recordings,
-/// and checked on the other 38.
+/// The constants are empirical. They were chosen on 35 recordings of real and emulated networks,
+/// and checked on 38 more.
 #[derive(Clone, Copy, Debug)]
 pub struct RobustScore {
     lateness: Lateness,

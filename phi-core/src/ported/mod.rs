@@ -13,7 +13,7 @@
 //!
 //! Do not read these φ as probabilities. They would be probabilities if real intervals followed the
 //! assumed distributions, and they do not. φ = 8.1 of [`Normal`] promises 8·10⁻⁹ false alarms per
-//! heartbeat. The median of the design study's 73 recordings had 3.4·10⁻³.
+//! heartbeat. On 73 recordings of real and emulated networks, the median was 3.4·10⁻³.
 //!
 //! Akka does not learn a silence that it has suspected. So pass your threshold to
 //! [`with_trusted_below`], too. Without that, one outage delays the next verdicts.
