@@ -14,7 +14,7 @@ use crate::time::{Nanos, Timestamp};
 ///
 /// The model `M` decides how suspicious a silence is. Use [`Responsive`] or [`Calibrated`], unless
 /// you bring thresholds from [another system](crate::ported), or a [model of your
-/// own](crate::model::Model). Your clock [must not wrap](Timestamp#ticks-that-wrap).
+/// own](crate::model::Model). If your clock wraps, use [`TickClock`](crate::TickClock).
 ///
 /// ```
 /// # use core::time::Duration;
@@ -284,7 +284,8 @@ impl Detector<Responsive> {
     /// when φ reaches 4, but not within 3 intervals.
     ///
     /// Unlike `Peers`, a detector learns from every silence. Call [`resume`](Self::resume) before
-    /// the heartbeat that ends an outage, or a crash loop teaches it to wait.
+    /// the heartbeat that ends an outage, or a crash loop teaches it to wait. `Peers` does
+    /// that if the peer was down, and silent for more than 10 intervals.
     #[must_use]
     pub fn down_at(&self) -> Timestamp {
         let shortest = Duration::from(self.model.interval()).saturating_mul(SHORTEST_INTERVALS);

@@ -158,7 +158,7 @@
 //!
 //! | what | limit |
 //! |---|---|
-//! | time | 584 years from your origin, in ns; [widen a 32-bit tick](Timestamp#ticks-that-wrap) |
+//! | time | 584 years from your origin, in ns; [`TickClock`] widens a 32-bit counter |
 //! | heartbeat interval | 1 ns to 13 days |
 //! | threshold | above 0, at most 10⁶ |
 //! | sequence numbers | any `u64`; widen smaller counters before they wrap |
@@ -211,6 +211,7 @@ pub mod ported;
 mod sequence;
 #[cfg(feature = "serde")]
 mod snapshot;
+mod tick;
 mod time;
 
 #[cfg(feature = "std")]
@@ -225,6 +226,7 @@ pub use model::responsive::Responsive;
 #[cfg(feature = "std")]
 pub use peers::{Change, Config, Peers, Status};
 pub use phi::{Phi, Threshold};
+pub use tick::TickClock;
 pub use time::Timestamp;
 
 #[cfg(test)]

@@ -26,22 +26,8 @@ use core::time::Duration;
 ///
 /// # Ticks that wrap
 ///
-/// **The clock must never wrap.** A 32-bit millisecond tick wraps after 49 days. A
-/// [`Detector`](crate::Detector) then rejects all heartbeats as
-/// [`Backwards`](crate::Heartbeat::Backwards), and never suspects the peer again. Widen such a tick
-/// by adding up its differences, at least once between two wraps:
-///
-/// ```
-/// # use core::time::Duration;
-/// # use phi_core::Timestamp;
-/// let (mut now, mut last_tick) = (Timestamp::ORIGIN, u32::MAX - 499);
-/// for tick in [500_u32, 1_500] {
-///     let elapsed_ms = tick.wrapping_sub(last_tick);
-///     now = now.saturating_add(Duration::from_millis(elapsed_ms.into()));
-///     last_tick = tick;
-/// }
-/// assert_eq!(now, Timestamp::from_nanos(2_000_000_000));
-/// ```
+/// The clock must never wrap, or a [`Detector`](crate::Detector) would reject all later heartbeats,
+/// and never suspect the peer again. [`TickClock`](crate::TickClock) converts a 32-bit counter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(u64);
 

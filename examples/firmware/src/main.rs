@@ -1,101 +1,77 @@
-//! Shows that phi-core runs in firmware: without `std`, an allocator or a C runtime.
+//! Watches a sensor from firmware: without `std`, an allocator or a C runtime.
 //!
 //! Run it on Linux with `cd examples/firmware && cargo run --release`.
 //!
 //! On a real board, only [`host`] would differ: it has the entry point and the output. This example
-//! reads no clock. The arrival times are made up.
+//! reads no clock. The ticks and the sensor's frames are made up.
 #![no_std]
 #![no_main]
 
 mod host;
 
-use core::fmt::Write as _;
+use core::fmt::{self, Write as _};
 use core::time::Duration;
 
-use phi_core::ported::{Normal, NormalConfig};
-use phi_core::{ConfigError, Detector, Threshold, Timestamp};
+use phi_core::{Detector, Responsive, TickClock, Timestamp};
 
-/// How many intervals the detector remembers. 16 of them take 128 bytes.
-const WINDOW: usize = 16;
+/// How often the sensor sends a frame.
+const INTERVAL: Duration = Duration::from_secs(1);
 
-/// The board's 32-bit millisecond tick at each heartbeat. It wraps after 49 days, as it does here.
-const TICKS: [u32; 8] = [4_294_964_296, 4_294_965_306, 4_294_966_281, 40, 990, 2_005, 3_020, 3_970];
+/// A silence is an outage if it takes the sensor down, and is longer than this.
+const OUTAGE: Duration = INTERVAL.saturating_mul(10);
 
-/// Widens the tick to a time that never wraps.
-///
-/// After a wrap of the bare tick, a detector would reject all heartbeats, and never suspect the
-/// peer again.
-struct Uptime {
-    tick: u32,
-    now: Timestamp,
+/// The board's 32-bit millisecond counter at the start. It wraps 10 s later.
+const FIRST_TICK: u32 = u32::MAX - 9_999;
+
+struct Sensor {
+    detector: Detector<Responsive>,
+    is_heard: bool,
 }
 
-impl Uptime {
-    /// Returns the time of `tick`. Call this at least once between two wraps.
-    fn at(&mut self, tick: u32) -> Timestamp {
-        let elapsed_ms = tick.wrapping_sub(self.tick);
-        self.tick = tick;
-        self.now = self.now.saturating_add(Duration::from_millis(elapsed_ms.into()));
-        self.now
-    }
-}
-
-/// What the detector says after these heartbeats.
-struct Reading {
-    /// φ after 1 s of silence.
-    early: f64,
-    /// φ after 3 s of silence.
-    late: f64,
-    /// When φ reaches 8.
-    deadline: Timestamp,
-    /// Whether φ has reached 8 at the deadline, but not 1 ns earlier.
-    exact: bool,
-}
-
-/// Prints the reading. Returns the exit code: 0 if the reading is correct, otherwise 1.
-fn run() -> u8 {
-    match read() {
-        Ok(reading) if reading.is_correct() => {
-            let Reading { early, late, deadline, .. } = reading;
-            let deadline_us = deadline.as_nanos() / 1_000;
-            let line = writeln!(
-                host::Output,
-                "phi after 1 s: {early:.3}, after 3 s: {late:.3}. It reaches 8 at {deadline_us} us"
-            );
-            u8::from(line.is_err())
+impl Sensor {
+    fn on_frame(&mut self, at: Timestamp) {
+        // A detector learns every silence. Outages would teach it to wait for up to 30 intervals.
+        if !self.is_up(at) && self.detector.elapsed(at) > OUTAGE {
+            self.detector.resume(at);
         }
-        _ => 1,
+        self.detector.heartbeat(at);
+        self.is_heard = true;
+    }
+
+    fn is_up(&self, now: Timestamp) -> bool {
+        self.is_heard && now < self.detector.down_at()
     }
 }
 
-/// Feeds the heartbeats to a detector and reads φ.
-fn read() -> Result<Reading, ConfigError> {
-    let config = NormalConfig::for_interval(Duration::from_secs(1))?;
-    let mut subject = Detector::new(Normal::new([0_u64; WINDOW], config)?, Timestamp::ORIGIN);
-    let mut uptime = Uptime { tick: TICKS[0], now: Timestamp::ORIGIN };
-    for tick in TICKS {
-        subject.heartbeat(uptime.at(tick));
-    }
-    let last = uptime.now;
-    let after = |seconds| subject.phi(last.saturating_add(Duration::from_secs(seconds))).value();
-    let threshold = Threshold::new(8.0)?;
-    let deadline = subject.deadline(threshold);
-    let before = deadline.saturating_sub(Duration::from_nanos(1));
-    let exact = subject.phi(deadline).reaches(threshold) && !subject.phi(before).reaches(threshold);
-    Ok(Reading { early: after(1), late: after(3), deadline, exact })
+/// Returns the exit code.
+fn run() -> u8 {
+    let Ok(model) = Responsive::new(INTERVAL) else { return 1 };
+    let sensor = Sensor { detector: Detector::new(model, Timestamp::ORIGIN), is_heard: false };
+    u8::from(watch(sensor).is_err())
 }
 
-impl Reading {
-    /// Returns whether the reading matches an independent calculation.
-    ///
-    /// That calculation uses the mean and the deviation of nine intervals: the seven between the
-    /// arrivals above, and the two that a new detector starts with.
-    fn is_correct(&self) -> bool {
-        let near = |value: f64, expected: f64| (value - expected).abs() < 1e-9 * expected;
-        let deadline_ns = 8_651_698_720_u64;
-        near(self.early, 0.310_595_992_416_65)
-            && near(self.late, 60.104_886_150_031)
-            && self.deadline.as_nanos().abs_diff(deadline_ns) <= 1
-            && self.exact
+/// Runs the main loop once a second, and prints each change.
+fn watch(mut sensor: Sensor) -> fmt::Result {
+    let mut clock = TickClock::<1_000>::new(FIRST_TICK);
+    let mut was_up = false;
+    for second in 0..90 {
+        let tick = FIRST_TICK.wrapping_add(1_000 * second);
+        let now = clock.at(tick);
+        if let Some(stamp) = take_frame(second, tick) {
+            sensor.on_frame(clock.at(stamp));
+        }
+        let is_up = sensor.is_up(now);
+        if is_up != was_up {
+            write!(host::Output, "{} at {second} s, ", if is_up { "up" } else { "down" })?;
+        }
+        was_up = is_up;
     }
+    writeln!(host::Output, "end")
+}
+
+/// Stands for an interrupt that has stamped a frame 2 ms before the main loop read `tick`.
+///
+/// The sensor fails three times. The third failure is noticed as quickly as the first.
+fn take_frame(second: u32, tick: u32) -> Option<u32> {
+    matches!(second, 0..20 | 40..50 | 70..80).then(|| tick.wrapping_sub(2))
 }
