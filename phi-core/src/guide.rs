@@ -1,52 +1,96 @@
-//! The exact guarantees of [`Peers`], and how to test a program that uses it.
+//! How to use [`Peers`]: what your program must do, recipes, and the exact rules.
 //!
-//! # When a peer is down
+//! # What your program must do
 //!
-//! A peer is down when it has been silent for 3 to 30 intervals. In between, its history and the
-//! [preset](crate#presets) decide. [`Config`] changes these limits.
+//! 1. **Hear each peer regularly**, and give that interval to a [preset](crate#presets). If a peer
+//!    only answers requests, [probe it](#pools).
+//! 2. **Pass on each message** with [`heartbeat`](Peers::heartbeat). [`expect`](Peers::expect) the
+//!    peers that should be there, so that you notice one that never speaks.
+//! 3. **Ask** with [`is_available`](Peers::is_available), [`up`](Peers::up) or
+//!    [`status`](Peers::status).
+//! 4. **To hear of changes, poll.** Wait for [`changed`](Peers::changed), or call
+//!    [`poll`](Peers::poll) at least once per interval. Each time, call it until it returns `None`.
 //!
-//! - **New peers.** A peer that you have not heard before is up from its first heartbeat on.
-//! - **Expected peers.** [`expect`](Peers::expect) a peer that should be there. If it never speaks,
-//!   it is down after 4.4 intervals, or after 28 with [`new`](Peers::new).
-//! - **Restarts.** If you pass [heartbeat numbers](Peers::heartbeat_seq), late and repeated
-//!   heartbeats do not revive a dead peer, unless they look like a peer that counts from the
-//!   beginning again.
-//! - **Other evidence.** If your program knows more, call [`mark_down`](Peers::mark_down) or
-//!   [`mark_restarted`](Peers::mark_restarted).
-//! - **Busy peers.** Messages without a number that are less than half an interval apart end the
-//!   silence, but are learnt as one heartbeat per interval. So bursts do not shorten the timeout.
-//! - **Peers that are gone.** A peer is forgotten after 100 times the longest silence, or when a
-//!   new one [needs its room](Config::with_max_peers), unless you expect it. If it comes back, it
-//!   is a new peer.
+//! # When your program is slow
 //!
-//! # Restarts of a peer
+//! While your program is paused, heartbeats wait in its socket, and all peers seem silent. Two
+//! rules say what `Peers` makes of that.
 //!
-//! A [heartbeat number](Peers::heartbeat_seq) that looks like a restart (0, 1, or 32 below the
-//! highest) begins a new silence for a peer that is up, and so do rising numbers after it. A peer
-//! that is down must prove its restart with three rising numbers, in one of two ways:
+//! **Until your program polls, each answer depends only on the heartbeats and the time.** After a
+//! pause, your peers are down until you have read their heartbeats, as with Akka's detector.
 //!
-//! - They start at 0 or 1, and arrive half an interval to 10 intervals apart.
-//! - They are all at least 32 below the highest one.
+//! **Once it polls, a gap between its calls is a pause.** The calls are `poll`, `heartbeat`,
+//! `heartbeat_seq` and `heartbeat_ref`. Your program *listens* while it makes one in each interval
+//! of the fastest peer, or has no peer to watch. The time for handling a change is a pause, too.
 //!
-//! Copies that arrive in such a pattern do revive a dead peer, until they stop.
+//! - A pause counts as silence only after your program has listened for 3 more intervals, or for
+//!   your own [shortest silence](Config::with_silence). Use that time to read what waits.
+//! - Once a peer is overdue, `poll` reports it within 3.1 intervals of listening.
+//! - A question takes a gap that is still open for a pause for at most 30 intervals. After a longer
+//!   pause, poll before you ask.
+//! - A program that hardly listens still finds its dead peers, only later. So a live peer can be
+//!   down if you stop three times before you read, or lag 20 intervals behind.
 //!
-//! # Times of arrival
+//! Questions change no state. A method without a time reads the real clock, or the last poll if
+//! that is later. With a clock of your own and no polls, use `status` and the methods that end in
+//! `_at`.
 //!
-//! [`heartbeat_at`](Peers::heartbeat_at) takes the time at which a heartbeat arrived. If the
-//! heartbeat waited beyond a call of `poll`, the next silence starts at that call, because newer
-//! heartbeats may still be waiting. A time in the future keeps the peer up until then, unless a
-//! heartbeat with an ordinary time follows and corrects it. One peer's wrong clock does not
-//! move the time at which other peers are judged.
+//! # Pools
 //!
-//! A heartbeat is *stale* if it was older than the longest silence when your program last
-//! [listened](#when-your-program-is-slow). **A stale heartbeat brings no peer up, and takes none
-//! down.** Its time still counts as the last heartbeat.
+//! A backend that is down gets no requests, and so sends no responses. If responses were the only
+//! heartbeats, one lull would take all backends down permanently. So probe each idle backend,
+//! whether it is up or down:
 //!
-//! | the peer is | after a stale heartbeat |
-//! |---|---|
-//! | up | It stays up while they keep coming, so your own backlog raises no alarm. |
-//! | down | It stays down. |
-//! | new | It is up at its first recent heartbeat, and down if it falls silent before that. |
+#![cfg_attr(feature = "tokio", doc = "```")]
+#![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
+//! # use std::{cell::Cell, time::Duration};
+//! # use phi_core::Peers;
+//! # use tokio::{sync::mpsc, time::{Instant, interval, sleep}};
+//! # #[tokio::main(flavor = "current_thread", start_paused = true)]
+//! # async fn main() {
+//! const INTERVAL: Duration = Duration::from_millis(200);
+//! # // A request comes every 5 s. Backend "a" hangs from 1 to 12 s, and "b" from 13 s on.
+//! # let (client, mut requests) = mpsc::channel(1);
+//! # tokio::spawn(async move {
+//! #     for _ in 0..4 { sleep(INTERVAL * 25).await; client.send("GET /").await.unwrap() }
+//! # });
+//! # let ((network, mut responses), start) = (mpsc::unbounded_channel(), Instant::now());
+//! # let served = Cell::new(0);
+//! # let send = |backend: &&'static str, request| {
+//! #     let hangs = if *backend == "a" { 1..12 } else { 13..99 };
+//! #     if !hangs.contains(&start.elapsed().as_secs()) {
+//! #         network.send(*backend).unwrap();
+//! #         served.set(served.get() + u32::from(request == "GET /"));
+//! #     }
+//! # };
+//! # let reject = |_| panic!("one backend is always healthy");
+//! let mut backends = Peers::responsive(INTERVAL);
+//! backends.expect("a");
+//! backends.expect("b");
+//! let mut ticks = interval(INTERVAL);
+//! loop {
+//!     tokio::select! {
+//!         // `send` does not wait. All responses arrive here, also those to probes.
+//!         Some(backend) = responses.recv() => backends.heartbeat(backend),
+//!         request = requests.recv() => match (request, backends.up().next()) {
+//!             (Some(request), Some(backend)) => send(backend, request),
+//!             (Some(request), None) => reject(request),
+//!             (None, _) => break,
+//!         },
+//!         _ = ticks.tick() => for backend in backends.keys() {
+//!             let now = Instant::now().into_std();
+//!             let status = backends.status(backend, now);
+//!             let heard = status.and_then(|status| status.last_heartbeat());
+//!             if heard.is_none_or(|heard| now - heard >= INTERVAL / 2) {
+//!                 send(backend, "GET /health");
+//!             }
+//!         },
+//!         change = backends.changed() => println!("{change:?}"),
+//!     }
+//! }
+//! # assert_eq!(served.get(), 4);
+//! # }
+//! ```
 //!
 //! # Servers with connections
 //!
@@ -100,6 +144,12 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! # Sharing `Peers` between tasks
+//!
+//! Give `Peers` one owner, and feed it through a channel, as above. Other tasks can follow
+//! [`live`](Peers::live). Do not write `shared.lock().await.changed().await`: that holds the lock
+//! while it waits, so no task can pass on a heartbeat, and live peers go down.
 //!
 //! # Last-seen times from a database
 //!
@@ -157,6 +207,41 @@
 //! }
 //! ```
 //!
+//! # Testing
+//!
+//! A test that never polls can advance its clock and ask. One that polls after a jump looks like a
+//! program that has paused. Wait for `changed` on tokio's paused clock, or turn [pause
+//! detection](Config::with_pause_detection) off:
+//!
+//! ```
+//! use std::time::{Duration, Instant};
+//! use phi_core::{Change, Config, Peers};
+//!
+//! let config = Config::responsive(Duration::from_secs(1))?.with_pause_detection(false);
+//! let mut peers = Peers::with_config(config);
+//! let start = Instant::now();
+//! peers.heartbeat_at("db-1", None, start);
+//! assert_eq!(peers.poll(start), Some(Change::Up("db-1")));
+//! assert_eq!(peers.poll(start + Duration::from_secs(60)), Some(Change::Down("db-1")));
+//! # Ok::<(), phi_core::ConfigError>(())
+//! ```
+//!
+//! # When a peer is down
+//!
+//! A peer is up from its first heartbeat on. It is down when it has been silent for 3 to 30
+//! intervals. In between, its history and the [preset](crate#presets) decide. [`Config`] changes
+//! these limits.
+//!
+//! - **Expected peers** that never speak are down after 4.4 intervals, or after 28 with
+//!   [`new`](Peers::new).
+//! - **Other evidence.** If your program knows more, call [`mark_down`](Peers::mark_down) or
+//!   [`mark_restarted`](Peers::mark_restarted).
+//! - **Busy peers.** Messages without a number that are less than half an interval apart end the
+//!   silence, but are learnt as one heartbeat per interval. So bursts do not shorten the timeout.
+//! - **Peers that are gone.** A peer is forgotten after 100 times the longest silence, or when a
+//!   new one [needs its room](Config::with_max_peers), unless you expect it. If it comes back, it
+//!   is a new peer.
+//!
 //! # Outages and crash loops
 //!
 //! A silence is an *outage* if it takes the peer down and lasts more than 10 intervals. Outages are
@@ -175,138 +260,35 @@
 //! silence](Config::with_silence). A silence that ends with a known restart is never learnt, so it
 //! also helps to number the heartbeats of each life from 0.
 //!
-//! # When your program is slow
+//! # Restarts of a peer
 //!
-//! Your program *listens* while it calls [`poll`](Peers::poll), [`heartbeat`](Peers::heartbeat) or
-//! [`heartbeat_seq`](Peers::heartbeat_seq) at least once per interval, or has no peer to watch.
-//! Waiting for [`changed`](Peers::changed) is enough. A longer gap between these calls is a
-//! *pause*, and so is the time from a change to the next call.
+//! If you pass [heartbeat numbers](Peers::heartbeat_seq), late and repeated heartbeats are ignored.
+//! But a number that looks like a restart (0, 1, or 32 below the highest) begins a new silence for
+//! a peer that is up, and so do rising numbers after it. A peer that is down must prove its restart
+//! with three rising numbers, in one of two ways:
 //!
-//! **A pause counts as silence only after your program has listened for 3 more intervals. Once a
-//! peer is overdue, `poll` reports it within 3.1 intervals of listening.**
+//! - They start at 0 or 1, and arrive half an interval to 10 intervals apart.
+//! - They are all at least 32 below the highest one.
 //!
-//! A program that hardly listens must still find its dead peers. So two more times count as
-//! listening:
+//! Copies that arrive in such a pattern do revive a dead peer, until they stop.
 //!
-//! - The last part of a long gap, as far as needed for 1.5 intervals since the previous long gap.
-//! - Whenever `poll` returns `None`, a tenth of the time for the changes before, at most 1.5
-//!   intervals.
+//! # Times of arrival
 //!
-//! | your program | a punctual peer | a dead peer |
-//! |---|---|---|
-//! | stops once, for any time | stays up | is down 3 intervals later, if it is overdue |
-//! | stops twice, and then reads all that waits | stays up | the same |
-//! | stops three times before it reads | can be down | is down |
-//! | reads all that waits in rounds | stays up | is down within two rounds after the overdue one |
-//! | always handles changes | can be down if you lag 20 intervals | is down 30 intervals late |
+//! [`heartbeat_at`](Peers::heartbeat_at) takes the time at which a heartbeat arrived. If the
+//! heartbeat waited beyond a call of `poll`, the next silence starts at that call, because newer
+//! heartbeats may still be waiting. A time in the future keeps the peer up until then, unless a
+//! heartbeat with an ordinary time follows and corrects it. Other peers are not affected.
 //!
-//! The intervals are those of the fastest peer. With a [shortest silence](Config::with_silence) of
-//! your own, that silence replaces the 3 intervals, and the other times change with it.
+//! A heartbeat is *stale* if it was older than the longest silence when your program last
+//! [listened](#when-your-program-is-slow). Until it polls, that is when it created `Peers`. **A
+//! stale heartbeat brings no peer up, and takes none down.** Its time still counts as the last
+//! heartbeat.
 //!
-//! ## Questions during a pause
-//!
-//! After a pause, [`is_available`](Peers::is_available), [`up`](Peers::up),
-//! [`status`](Peers::status) and [`phi`](Peers::phi) answer as they did before it. If you keep
-//! asking, but neither poll nor pass on heartbeats, that ends after 30 intervals.
-//!
-//! A program that has never polled has less protection. A time without heartbeats only counts as
-//! its pause if at least two peers were alive when it began. It counts for up to 30 intervals, or
-//! until you have kept asking for one interval. So two peers that die together are still up at your
-//! first question 25 intervals later, while a single peer is down after such a pause.
-//!
-//! Without polls, a pause shows only in the times of arrival, so a time in the future can hide one,
-//! or look like one. In a full table, a new peer with such a time can also replace a live one. And
-//! if most peers have such times, [`up`](Peers::up) and `phi` judge all peers at the latest one. If
-//! you pass on times from other clocks, poll regularly.
-//!
-//! # Sharing `Peers` between tasks
-//!
-//! `shared.lock().await.changed().await` holds the lock while it waits, so no task can pass on
-//! a heartbeat, and living peers go down. Give `Peers` one owner, and feed it through a
-//! channel.
-//!
-#![cfg_attr(feature = "tokio", doc = "```")]
-#![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
-//! # use std::{sync::Arc, time::Duration};
-//! # use phi_core::{Change, Peers};
-//! # use tokio::{sync::{Mutex, mpsc}, time::sleep};
-//! # #[tokio::main(flavor = "current_thread", start_paused = true)]
-//! # async fn main() {
-//! # let second = Duration::from_secs(1);
-//! // Wrong: the peer speaks every second, but its task waits for the lock.
-//! let shared = Arc::new(Mutex::new(Peers::responsive(second)));
-//! shared.lock().await.heartbeat("db-1");
-//! let reader = Arc::clone(&shared);
-//! tokio::spawn(async move {
-//!     loop {
-//!         sleep(second).await;
-//!         reader.lock().await.heartbeat("db-1");
-//!     }
-//! });
-//! assert_eq!(shared.lock().await.changed().await, Change::Up("db-1"));
-//! assert_eq!(shared.lock().await.changed().await, Change::Down("db-1"));
-//!
-//! // Right: the peer stays up for as long as it speaks.
-//! let (sender, mut heard) = mpsc::channel(1_024);
-//! let speaker = tokio::spawn(async move {
-//!     for _ in 0..60 {
-//!         sender.send("db-1").await.unwrap();
-//!         sleep(second).await;
-//!     }
-//! });
-//! let mut peers = Peers::responsive(second);
-//! loop {
-//!     tokio::select! {
-//!         Some(peer) = heard.recv() => peers.heartbeat(peer),
-//!         change = peers.changed() => if change == Change::Down("db-1") { break },
-//!     }
-//! }
-//! assert!(speaker.is_finished());
-//! # }
-//! ```
-//!
-//! # Testing
-//!
-//! A test that advances its clock and asks once looks like a program that has stalled. Turn [pause
-//! detection](Config::with_pause_detection) off to get the verdict at once:
-//!
-//! ```
-//! use std::time::{Duration, Instant};
-//! use phi_core::{Change, Config, Peers};
-//!
-//! let config = Config::responsive(Duration::from_secs(1))?.with_pause_detection(false);
-//! let mut peers = Peers::with_config(config);
-//! let start = Instant::now();
-//! peers.heartbeat_at("db-1", None, start);
-//! assert_eq!(peers.poll(start), Some(Change::Up("db-1")));
-//! assert_eq!(peers.poll(start + Duration::from_secs(60)), Some(Change::Down("db-1")));
-//! # Ok::<(), phi_core::ConfigError>(())
-//! ```
-//!
-//! If a test has its own times and never polls, pass the time to [`up_at`](Peers::up_at) or
-//! [`status`](Peers::status). [`is_available`](Peers::is_available) reads the real clock.
-//! [`up`](Peers::up) and [`phi`](Peers::phi) do so too, unless most peers are ahead of it.
-//!
-//! With tokio, a test that sleeps on paused time sees no `Down` afterwards, for the same reason.
-//! Turn pause detection off, or wait for the change:
-//!
-#![cfg_attr(feature = "tokio", doc = "```")]
-#![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
-//! # use std::time::Duration;
-//! # use phi_core::{Change, Peers};
-//! # use tokio::time::{Instant, sleep, timeout};
-//! # #[tokio::main(flavor = "current_thread", start_paused = true)]
-//! # async fn main() {
-//! let hour = Duration::from_hours(1);
-//! let mut peers = Peers::responsive(Duration::from_secs(1));
-//! peers.expect("db-1");
-//!
-//! sleep(hour).await; // wrong: nothing listens in this hour
-//! assert_eq!(peers.poll(Instant::now()), None);
-//!
-//! assert_eq!(timeout(hour, peers.changed()).await, Ok(Change::Down("db-1"))); // right
-//! # }
-//! ```
+//! | the peer is | after a stale heartbeat |
+//! |---|---|
+//! | up | It stays up while they keep coming, so your own backlog raises no alarm. |
+//! | down | It stays down. |
+//! | new | It is up at its first recent heartbeat, and down if it falls silent before that. |
 
 #[cfg(doc)]
 use crate::{Config, Peers};

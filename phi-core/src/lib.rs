@@ -2,10 +2,9 @@
 //! within 4.4 heartbeat intervals on a steady link, and waits longer if they are [often
 //! late](#presets).
 //!
-//! **Start with [`Peers`].** It watches any number of peers, takes any message as a heartbeat, and
-//! does not blame them for a pause of your program. If you came for the detector of [Hayashibara's
-//! paper](#sources) and of Akka, with its threshold of 8, use [`AkkaDetector`]. For `no_std`, there
-//! is [`Detector`].
+//! **Start with [`Peers`].** It watches any number of peers, and takes any message as a heartbeat.
+//! For the detector of [Hayashibara's paper](#sources) and of Akka, use [`AkkaDetector`]. For
+//! `no_std`, there is [`Detector`].
 //!
 //! ```
 //! use std::time::Duration;
@@ -16,9 +15,8 @@
 //! assert!(peers.is_available("db-1"));
 //! ```
 //!
-//! Without polls, several live peers that fall silent together look like a [pause of your
-//! program](guide#questions-during-a-pause), and can stay available for up to 30 intervals. To hear
-//! of each change in time, wait for it (feature `tokio`), or call [`Peers::poll`]:
+//! To hear of each change, wait for it (feature `tokio`), or call [`Peers::poll`]. `Peers` then
+//! also notices a pause of your program, and blames no peer for it:
 //!
 #![cfg_attr(feature = "tokio", doc = "```no_run")]
 #![cfg_attr(not(feature = "tokio"), doc = "```ignore")]
@@ -38,7 +36,7 @@
 //! # }
 //! ```
 //!
-//! The [guide] has the exact guarantees of `Peers`.
+//! The [guide] has recipes and the exact rules.
 //!
 //! # The textbook detector
 //!
@@ -70,7 +68,7 @@
 //!
 //! | | [`Peers::responsive`] | [`Peers::new`] |
 //! |---|---|---|
-//! | optimised for | fast detection: routing, pools | few false positives: failover |
+//! | optimised for | fast detection: [pools](guide#pools) | few false positives: failover |
 //! | intervals until `Down`, after the first heartbeat | 4.4 | 28 |
 //! | after 60 on-time heartbeats | 4.4 | 15 |
 //! | after 3,600 | 3 | 3 |
@@ -100,8 +98,8 @@
 //! - **A peer that never connects goes unnoticed**, because it has no last-seen time. Register the
 //!   peers that should be there with [`Peers::expect`].
 //! - **A local pause makes every peer look dead.** When your process resumes, its timers have
-//!   expired while heartbeats are still queued in the socket. `Peers` detects the pause, and [gives
-//!   you time to read them](guide#when-your-program-is-slow).
+//!   expired while heartbeats are still queued in the socket. If you poll, `Peers` [gives you time
+//!   to read them](guide#when-your-program-is-slow).
 //! - **Stale messages revive dead peers.** Networks can delay or duplicate packets. If you pass
 //!   [sequence numbers](Peers::heartbeat_seq), old heartbeats are ignored.
 //!

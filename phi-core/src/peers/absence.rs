@@ -12,13 +12,20 @@ pub(super) struct Absence {
     from: Timestamp,
     to: Timestamp,
     is_long: bool,
+    /// Whether the caller gave the time `to`. Only such a time can be in the future.
+    is_stamped: bool,
 }
 
 impl Absence {
     /// Creates the absence from the heartbeat at `from`, if there was one, until `to`.
-    pub(super) fn new(from: Option<Timestamp>, to: Timestamp, interval: Nanos) -> Self {
+    pub(super) fn new(
+        from: Option<Timestamp>,
+        to: Timestamp,
+        is_stamped: bool,
+        interval: Nanos,
+    ) -> Self {
         let is_long = from.is_some_and(|from| is_long(to.saturating_since(from), interval));
-        Self { from: from.unwrap_or_default(), to, is_long }
+        Self { from: from.unwrap_or_default(), to, is_long, is_stamped }
     }
 
     /// Returns whether this looks like an outage, given the absence `before` it.
@@ -30,9 +37,10 @@ impl Absence {
         self.is_long && !is_rhythm
     }
 
-    /// Returns whether `time` is inside this absence, and more than half an interval from its end.
-    pub(super) fn surrounds(&self, time: Timestamp, interval: Nanos) -> bool {
-        time >= self.from && self.to.saturating_since(time).get() > interval.get() / 2
+    /// Returns whether an arrival at `time` shows that the end of this absence was in the future.
+    pub(super) fn is_refuted_by(&self, time: Timestamp, interval: Nanos) -> bool {
+        let is_before_end = self.to.saturating_since(time).get() > interval.get() / 2;
+        self.is_stamped && time >= self.from && is_before_end
     }
 }
 

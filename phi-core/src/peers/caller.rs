@@ -1,6 +1,7 @@
 //! What the calls say about the caller: when it listened, and so at which time to judge its peers.
-
-use std::sync::{Mutex, PoisonError};
+//!
+//! A caller that has never polled has no timer, so its pauses look exactly like the death of all
+//! peers. Its calls are recorded for its first poll, but no answer depends on them until then.
 
 use super::config::Config;
 use super::pauses::Pauses;
@@ -9,8 +10,7 @@ use crate::time::{Nanos, Timestamp};
 
 /// The program that uses the table.
 ///
-/// Several methods take `watched`: 0 if no silence would change any peer, 1 if a time without
-/// heartbeats is the silence of a single peer, and otherwise more.
+/// Several methods take `is_watching`: whether a silence would change any peer.
 #[derive(Debug, Default)]
 pub(super) struct Caller {
     /// When it created the table. That counts as its first call.
@@ -20,17 +20,14 @@ pub(super) struct Caller {
     /// The pauses that show in the times of arrival, too. They decide what is learnt.
     ///
     /// Times of arrival prove no listening, because the caller may read one connection of many.
-    /// But they are all that a caller shows if it never polls.
     arrivals: Pauses,
     has_polled: bool,
     /// Whether it had no peer to watch, and has made no call since.
     is_idle: bool,
     /// No peer needed calls between the last call and this time.
     watched_from: Timestamp,
-    interval: Nanos,
-    doubt: Nanos,
-    /// When the first question came in the last pause.
-    first_asked: Mutex<Timestamp>,
+    /// How long a question takes an open gap for a pause.
+    open_pause_max: Nanos,
 }
 
 impl Caller {
@@ -47,7 +44,7 @@ impl Caller {
 
     /// Adapts to the settings, and to the interval of the fastest peer.
     pub(super) fn set_pace(&mut self, config: &Config, fastest: Nanos) {
-        (self.interval, self.doubt) = (config.interval, config.doubt());
+        self.open_pause_max = config.open_pause_max();
         for pauses in [&mut self.calls, &mut self.arrivals] {
             pauses.set_pace(fastest, config.shortest_at(fastest));
             pauses.is_off = !config.detects_pauses;
@@ -55,8 +52,8 @@ impl Caller {
     }
 
     /// Notes that a peer needs calls from `time` on.
-    pub(super) fn watch_from(&mut self, time: Timestamp, watched: usize) {
-        self.watched_from = self.needed_from(watched).min(time);
+    pub(super) fn watch_from(&mut self, time: Timestamp, is_watching: bool) {
+        self.watched_from = self.needed_from(is_watching).min(time);
     }
 
     /// Records a call on the common path. Returns false, and does nothing, for any other.
@@ -70,9 +67,9 @@ impl Caller {
     }
 
     /// Records a call that shows that the caller listens at `now`.
-    pub(super) fn on_call(&mut self, now: Timestamp, watched: usize) {
-        self.calls.record(now, self.needed_from(watched));
-        self.on_arrival(now, watched);
+    pub(super) fn on_call(&mut self, now: Timestamp, is_watching: bool) {
+        self.calls.record(now, self.needed_from(is_watching));
+        self.on_arrival(now, is_watching);
         self.is_idle = false;
     }
 
@@ -101,8 +98,9 @@ impl Caller {
     }
 
     /// Records any time of arrival.
-    pub(super) fn on_arrival(&mut self, at: Timestamp, watched: usize) {
-        self.arrivals.record(at, self.arrivals_needed_from(at, watched));
+    pub(super) fn on_arrival(&mut self, at: Timestamp, is_watching: bool) {
+        // Without polls, a gap between arrivals is the silence of the peers.
+        self.arrivals.record(at, self.needed_from(is_watching && self.has_polled));
     }
 
     /// Forgets what the times of arrival showed, because one was in the future. They go on from
@@ -130,10 +128,17 @@ impl Caller {
         self.calls.last()
     }
 
-    /// Returns the latest time on the caller's clock. Times of arrival can be wrong, so they count
-    /// only if it never polls.
-    pub(super) const fn latest(&self) -> Timestamp {
-        self.evidence().last()
+    /// Returns the latest time at which the caller counts as listening.
+    ///
+    /// Until it polls, that is its start. Otherwise, the heartbeats of one peer would move the
+    /// silence of another.
+    #[inline]
+    pub(super) const fn listened_until(&self) -> Timestamp {
+        if !self.has_polled {
+            core::hint::cold_path(); // a branch takes fewer instructions than a select
+            return self.start;
+        }
+        self.calls.last()
     }
 
     #[cfg(test)]
@@ -148,47 +153,46 @@ impl Caller {
 
     /// Returns the horizon of the latest call.
     pub(super) fn horizon(&self) -> Timestamp {
-        self.calls.horizon(Timestamp::ORIGIN, self.calls.last())
+        self.calls.horizon(Timestamp::ORIGIN, self.listened_until())
     }
 
     /// Returns the horizon for a silence from `since` until a heartbeat that arrived `at`.
     pub(super) fn horizon_of_arrival(&self, since: Timestamp, at: Timestamp) -> Timestamp {
-        self.arrivals.horizon(since, at)
+        if self.has_polled { self.arrivals.horizon(since, at) } else { at }
     }
 
-    /// Returns the horizon for a silence from `since` until `now`, which can be in a pause.
-    pub(super) fn horizon_at(&self, since: Timestamp, now: Timestamp, watched: usize) -> Timestamp {
-        let needed_from = self.arrivals_needed_from(now, watched);
-        let pauses = self.evidence();
-        pauses.horizon(since, pauses.pause_before(now, needed_from).unwrap_or(now))
+    /// Returns the horizon at `now`, which can be in a pause of any length.
+    pub(super) fn horizon_at(&self, now: Timestamp, is_watching: bool) -> Timestamp {
+        if self.is_clear(now) {
+            return now;
+        }
+        let pause = self.calls.pause_before(now, self.needed_from(is_watching));
+        self.calls.horizon(Timestamp::ORIGIN, pause.unwrap_or(now))
     }
 
     /// Returns true if the caller is clearly neither paused nor idle at `now`.
     #[inline]
     pub(super) fn is_listening(&self, now: Timestamp) -> bool {
-        self.evidence().is_listening(now)
+        !self.has_polled || self.calls.is_listening(now)
     }
 
-    /// Returns the horizon for a question. Questions do not show that the caller reads, so they
-    /// change no later result of `poll`.
+    /// Returns true if clearly no pause is under way or held back at `now`.
     #[inline]
-    pub(super) fn ask(&self, since: Timestamp, now: Timestamp, watched: usize) -> Timestamp {
-        if self.evidence().is_clear(now) { now } else { self.ask_any(since, now, watched) }
+    fn is_clear(&self, now: Timestamp) -> bool {
+        !self.has_polled || self.calls.is_clear(now)
     }
 
-    fn ask_any(&self, since: Timestamp, now: Timestamp, watched: usize) -> Timestamp {
-        let mut first_asked = self.first_asked.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_in_pause = |time| self.is_pause(self.evidence().last(), time);
-        // An earlier question can have been about the future.
-        if !is_in_pause(*first_asked) || (is_in_pause(now) && now < *first_asked) {
-            *first_asked = now;
-        }
-        // A caller that keeps asking runs. In the end, it must have had nothing to deliver.
-        let doubt = if self.has_polled { self.doubt } else { self.interval };
-        if now >= first_asked.saturating_add(doubt) {
-            return now;
-        }
-        self.horizon_at(since, now, watched)
+    /// Returns the horizon for a question about a silence from `since` until `now`.
+    #[inline]
+    pub(super) fn ask(&self, since: Timestamp, now: Timestamp, is_watching: bool) -> Timestamp {
+        if self.is_clear(now) { now } else { self.ask_any(since, now, is_watching) }
+    }
+
+    fn ask_any(&self, since: Timestamp, now: Timestamp, is_watching: bool) -> Timestamp {
+        let pause = self.calls.pause_before(now, self.needed_from(is_watching));
+        // A caller that polls only after heartbeats never ends the gap once all peers are dead.
+        let pause = pause.filter(|start| now.saturating_since(*start) <= self.open_pause_max);
+        self.calls.horizon(since, pause.unwrap_or(now))
     }
 
     /// Returns when the horizon reaches `time`, if there is no further pause.
@@ -201,33 +205,24 @@ impl Caller {
         &self,
         now: Timestamp,
         time: Timestamp,
-        watched: usize,
+        is_watching: bool,
     ) -> Timestamp {
-        let mut pauses = self.evidence().clone();
-        pauses.record(now, self.arrivals_needed_from(now, watched));
+        if self.is_clear(now) {
+            return time;
+        }
+        let mut pauses = self.calls.clone();
+        pauses.record(now, self.needed_from(is_watching));
         pauses.reaches(time).max(now)
     }
 
     /// Returns when the caller should call again, to show that it listens.
-    pub(super) fn next_call(&self, watched: usize) -> Timestamp {
-        let from = self.calls.last().max(self.needed_from(watched));
+    pub(super) fn next_call(&self, is_watching: bool) -> Timestamp {
+        let from = self.calls.last().max(self.needed_from(is_watching));
         from.saturating_add(Nanos::new(self.calls.gap_max().get() / 2))
     }
 
-    const fn evidence(&self) -> &Pauses {
-        if self.has_polled { &self.calls } else { &self.arrivals }
-    }
-
     /// Returns from when on a gap between calls is the caller's fault.
-    const fn needed_from(&self, watched: usize) -> Timestamp {
-        if watched == 0 { NEVER } else { self.watched_from }
-    }
-
-    /// Returns from when on a gap between arrivals that ends at `now` is the caller's fault.
-    fn arrivals_needed_from(&self, now: Timestamp, watched: usize) -> Timestamp {
-        let from = self.needed_from(watched);
-        // A caller that never polls has no timer. It also makes no calls if all peers are dead.
-        let is_long = now.saturating_since(self.latest().max(from)) > self.doubt;
-        if !self.has_polled && (watched == 1 || is_long) { NEVER } else { from }
+    const fn needed_from(&self, is_watching: bool) -> Timestamp {
+        if is_watching { self.watched_from } else { NEVER }
     }
 }

@@ -173,7 +173,8 @@ impl Config {
     /// Sets how many heartbeats in a row a peer that was down must send until it is up again.
     ///
     /// With a higher number, a peer with a bad connection changes its state less often. A silence
-    /// that is long enough for "down" starts the count again.
+    /// that is long enough for "down" starts the count again. Messages that are less than half an
+    /// interval apart count as one heartbeat per interval, so one burst is not enough.
     #[must_use]
     pub const fn with_trust_after(self, heartbeats: u32) -> Self {
         Self { trust_after: heartbeats, ..self }
@@ -183,6 +184,9 @@ impl Config {
     /// been down the longest, or a dead one that was never reported. It never replaces an expected
     /// one. If there is no such peer, its heartbeats are counted in
     /// [`Peers::ignored`](super::Peers::ignored).
+    ///
+    /// Without polls, the others are judged at the new peer's time of arrival. So a time in the
+    /// future can replace a live peer.
     #[must_use]
     pub const fn with_max_peers(self, peers: usize) -> Self {
         Self { peers_max: peers, ..self }
@@ -199,7 +203,7 @@ impl Config {
     }
 
     /// Sets whether a long gap between calls counts as a [pause of your
-    /// program](crate::guide#when-your-program-is-slow). By default, it does.
+    /// program](crate::guide#when-your-program-is-slow), once it polls. By default, it does.
     ///
     /// Turn this off [in tests](crate::guide#testing) that advance their clock in large steps. All
     /// time then counts as silence, so a real stall of your program would take every peer down.
@@ -224,9 +228,9 @@ impl Config {
         self.longest.scaled(self.interval, interval)
     }
 
-    /// Returns how long a time without calls counts as a pause, where it could also mean that all
-    /// peers are dead.
-    pub(super) fn doubt(&self) -> Nanos {
+    /// Returns how long a question takes a gap without calls for a pause. That gap can also mean
+    /// that all peers are dead.
+    pub(super) fn open_pause_max(&self) -> Nanos {
         Nanos::new(self.interval.get().saturating_mul(LONGEST_INTERVALS.into()))
     }
 

@@ -7,8 +7,6 @@
 mod absence;
 mod caller;
 mod config;
-mod newest;
-mod own_clock;
 mod pauses;
 mod peer;
 mod recount;
@@ -39,12 +37,7 @@ use crate::time::Timestamp;
 /// Tells which peers are up, from the heartbeats that they send.
 ///
 /// You choose the key `K` that names a peer, such as a `SocketAddr` or a `String`. Pass on each
-/// heartbeat, and ask for changes:
-///
-/// - With tokio, wait for [`changed`](Self::changed) next to your socket (feature `tokio`).
-/// - Otherwise, call [`poll`](Self::poll) at each [`next_deadline`](Self::next_deadline).
-///
-/// If you need no changes, never poll, and ask whether a peer [is available](Self::is_available):
+/// heartbeat, and ask whether a peer [is available](Self::is_available):
 ///
 /// ```
 /// use std::time::Duration;
@@ -55,25 +48,13 @@ use crate::time::Timestamp;
 /// assert!(peers.is_available("db-1"));
 /// ```
 ///
-/// Without polls, several live peers that fall silent together look like a [pause of your
-/// program](crate::guide#questions-during-a-pause). They stay available for up to 30 intervals, or
-/// until you have kept asking for one interval.
-///
-/// # When a peer is down
+/// To hear of each change, wait for [`changed`](Self::changed) next to your socket (feature
+/// `tokio`), or call [`poll`](Self::poll) at each [`next_deadline`](Self::next_deadline). `Peers`
+/// then also notices a pause of your program, and blames no peer for it.
 ///
 /// A peer is up from its first heartbeat on. It is down when it has been silent for 3 to 30
 /// intervals. In between, its history and the [preset](crate#presets) decide. [`Config`] changes
-/// these limits.
-///
-/// - **Short outages can go unreported** if the peer was late before, which can hide a [crash
-///   loop](crate::guide#outages-and-crash-loops). [`Config::with_silence`] caps the timeout.
-/// - **If you poll, do so at least once per interval**, or wait for `changed`. A longer gap is a
-///   [pause of your program](crate::guide#when-your-program-is-slow). After it, you have 3
-///   intervals to read the heartbeats that wait.
-/// - **A test that advances its clock** looks like such a pause. [Turn pause detection
-///   off](crate::guide#testing) there.
-///
-/// The [guide](crate::guide) has the exact guarantees.
+/// these limits, and the [guide](crate::guide) has the exact rules.
 #[derive(Debug)]
 pub struct Peers<K> {
     clock: Clock,
@@ -137,7 +118,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// The peer is never forgotten, until you [remove](Self::remove) it.
     pub fn expect(&mut self, key: K) {
         self.has_added = true;
-        self.table.expect(key, self.latest());
+        self.table.expect(key, self.now());
     }
 
     /// [Expects](Self::expect) heartbeats of this peer from `at` on, for programs with a clock of
@@ -161,7 +142,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     pub fn set_interval(&mut self, key: K, interval: Duration) {
         let interval = Config::for_nearest(interval).interval;
         self.has_added = true;
-        self.table.set_interval(key, interval, self.latest());
+        self.table.set_interval(key, interval, self.now());
     }
 
     /// Records a heartbeat that arrives now. Any message of the peer can count as one.
@@ -193,7 +174,6 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     #[inline]
     pub fn heartbeat_at(&mut self, key: K, seq: Option<u64>, at: impl Into<Instant>) {
         let at = self.convert(at.into());
-        self.note_stamp(at);
         self.table.heartbeat_at(key, seq, at);
     }
 
@@ -211,8 +191,8 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         K: Borrow<Q>,
         Q: Eq + Hash + ToOwned<Owned = K> + ?Sized,
     {
-        let at = self.table.note_call(self.clock.now());
-        self.table.record_ref(key, seq, at);
+        let arrival = self.table.note_call(self.clock.now());
+        self.table.record_ref(key, seq, arrival);
     }
 
     /// Does the same as [`heartbeat_at`](Self::heartbeat_at), with a borrowed key.
@@ -223,9 +203,8 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         Q: Eq + Hash + ToOwned<Owned = K> + ?Sized,
     {
         let at = self.convert(at.into());
-        self.note_stamp(at);
-        self.table.note_arrival(at);
-        self.table.record_ref(key, seq, at);
+        let arrival = self.table.note_arrival(at);
+        self.table.record_ref(key, seq, arrival);
     }
 
     /// Takes a peer down at once, for example because it refused a connection. Returns whether the
@@ -306,9 +285,6 @@ impl<K: Clone + Eq + Hash> Peers<K> {
 
     /// Returns whether a peer is up now, as its [`status`](Self::status) says. An unknown peer is
     /// not available.
-    ///
-    /// This needs no [`poll`](Self::poll). But if you do poll, do so regularly.
-    /// It reads the real clock, so a program with its own times needs [`status`](Self::status).
     #[must_use]
     pub fn is_available<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> bool
     where
@@ -319,12 +295,8 @@ impl<K: Clone + Eq + Hash> Peers<K> {
 
     /// Returns the state of one peer at the current time `now`, or `None` if the peer is unknown.
     ///
-    /// **Call [`poll`](Self::poll) regularly, or never.** After the first poll, a gap between calls
-    /// is a [pause of your program](crate::guide#questions-during-a-pause). So if you poll only
-    /// after heartbeats, your last peer stays up for 30 intervals after its crash.
-    ///
-    /// The answer agrees with [`up_at`](Self::up_at). It cannot look back: a time before the last
-    /// call of `poll` or [`heartbeat`](Self::heartbeat) counts as the time of that call.
+    /// It cannot look back: once you [`poll`](Self::poll), a time before your last poll or
+    /// [`heartbeat`](Self::heartbeat) counts as the time of that call.
     ///
     /// ```
     /// # use std::time::{Duration, Instant};
@@ -344,7 +316,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     {
         let instant = now.into();
         let now = if instant == self.given.0 { self.given.1 } else { self.clock.at(instant) };
-        let now = now.max(self.table.caller().last_call());
+        let now = now.max(self.table.caller().listened_until());
         Some(Status { question: self.table.question(key, now)?, clock: &self.clock })
     }
 
@@ -354,13 +326,6 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     }
 
     /// Returns the peers that are up now, in any order. This looks at every peer.
-    ///
-    /// After a [pause](crate::guide#questions-during-a-pause), these are the peers from before it.
-    ///
-    /// **If your program has a clock of its own and never polls, use [`up_at`](Self::up_at).** This
-    /// method follows such a clock only if most peers, and at least two, were last heard more than
-    /// a tenth of an interval ahead of the real clock. Otherwise, it cannot tell your clock from a
-    /// peer's wrong one, and a dead peer can stay up.
     pub fn up(&self) -> impl Iterator<Item = &K> {
         self.table.up(self.now())
     }
@@ -378,32 +343,32 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// assert_eq!(peers.up_at(start + Duration::from_secs(5)).count(), 0);
     /// ```
     pub fn up_at(&self, now: impl Into<Instant>) -> impl Iterator<Item = &K> {
-        self.table.up(self.clock.at(now).max(self.table.caller().last_call()))
+        self.table.up(self.clock.at(now).max(self.table.caller().listened_until()))
     }
 
-    /// Returns false from a peer's first heartbeat until the next [`poll`](Self::poll), and always
-    /// in a program that never polls. To ask whether a peer is up now, use
-    /// [`is_available`](Self::is_available).
-    ///
-    /// This method only says whether the last change that `poll` returned was [`Change::Up`].
+    /// Returns whether the last change that [`poll`](Self::poll) returned for a peer was
+    /// [`Change::Up`]. Until you poll, this is the same as [`is_available`](Self::is_available).
     #[must_use]
+    #[inline]
     pub fn is_up(&self, key: &K) -> bool {
-        self.table.is_up(key)
+        if self.table.caller().has_polled() {
+            self.table.is_up(key)
+        } else {
+            self.is_available(key)
+        }
     }
 
-    /// Returns the peers whose last change was [`Change::Down`], in any order. Each comes with the
-    /// time of its last heartbeat, or `None` if it never spoke. This looks at every peer.
+    /// Returns the peers whose last change was [`Change::Down`], in any order. Until you poll, it
+    /// returns those that are down now. This looks at every peer.
     ///
-    /// A peer stays in this list until it is up, removed or
-    /// [forgotten](crate::guide#when-a-peer-is-down).
+    /// Each comes with the time of its last heartbeat, or `None` if it never spoke. A peer stays in
+    /// this list until it is up, removed or [forgotten](crate::guide#when-a-peer-is-down).
     pub fn down(&self) -> impl Iterator<Item = (&K, Option<Instant>)> {
-        self.table.down().map(|(key, heard)| (key, heard.map(|at| self.clock.instant(at))))
+        let down = self.table.down(|| self.now());
+        down.map(|(key, heard)| (key, heard.map(|at| self.clock.instant(at))))
     }
 
     /// Returns [φ](Status::phi) of a peer now, or `None` if the peer is unknown.
-    ///
-    /// If your program has a clock of its own and never polls, pass the time to
-    /// [`status`](Self::status) instead. This method has the same limit as [`up`](Self::up).
     #[must_use]
     pub fn phi(&self, key: &K) -> Option<Phi> {
         self.table.phi(key, self.now())
@@ -451,32 +416,10 @@ impl<K: Clone + Eq + Hash> Peers<K> {
         self.table.ignored()
     }
 
-    /// Returns the time at which to judge peers. The clock of the polls wins if it is ahead.
-    ///
-    /// One time of arrival does not count, because one in the future would make all others late.
+    /// Returns the time for a method that takes none: the real clock, or the last poll if that is
+    /// later. Times of arrival do not count, because one in the future would make all others late.
     fn now(&self) -> Timestamp {
-        self.table.own_time(self.clock.now()).max(self.table.caller().last_call())
-    }
-
-    /// Returns the time at which to add a peer. The caller's clock wins if it is ahead.
-    fn latest(&self) -> Timestamp {
-        self.clock.now().max(self.table.caller().latest())
-    }
-
-    /// Notes a time of arrival. Without polls, only these show that the caller has another clock.
-    #[inline]
-    fn note_stamp(&mut self, at: Timestamp) {
-        if self.has_added {
-            self.note_stamp_after_adding(at);
-        }
-    }
-
-    #[cold]
-    #[inline(never)] // so that other heartbeats test only one flag
-    fn note_stamp_after_adding(&mut self, at: Timestamp) {
-        if !self.table.caller().has_polled() {
-            self.compare_clocks(at);
-        }
+        self.clock.now().max(self.table.caller().last_call())
     }
 
     /// Converts a given time. A poll often gets the time of the heartbeat before it.
@@ -491,6 +434,6 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     #[cold]
     fn compare_clocks(&mut self, given: Timestamp) {
         self.has_added = false;
-        self.table.adopt_clock(given, self.latest());
+        self.table.adopt_clock(given, self.now());
     }
 }

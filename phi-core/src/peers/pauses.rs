@@ -8,7 +8,25 @@
 //!                                  └────hold─────┘
 //! ```
 //!
-//! The hold runs on the *listening clock*, which stands still in pauses.
+//! The hold is the shortest silence of the fastest peer, which is 3 intervals by default. It runs
+//! on the *listening clock*, which stands still in pauses. A gap of more than an interval between
+//! two calls is a pause, and so is the time from a change to the next call.
+//!
+//! A caller that hardly listens must still find its dead peers. So two more times count as
+//! listening:
+//!
+//! - The end of a long gap, so that the listening clock advances by at least half a hold from one
+//!   long gap to the next. A caller that reads in rounds then releases each pause after two rounds.
+//! - A tenth of the time that the caller spent on changes, up to half a hold. It is credited when
+//!   `poll` returns `None`, because the caller can read only then.
+//!
+//! | the caller | a punctual peer | a dead peer |
+//! |---|---|---|
+//! | stops once, for any time | stays up | is down 3 intervals later, if it is overdue |
+//! | stops twice, and then reads all that waits | stays up | the same |
+//! | stops three times before it reads | can be down | is down |
+//! | reads all that waits in rounds | stays up | is down within two rounds after the overdue one |
+//! | always handles changes | can be down at a lag of 20 intervals | is down 30 intervals late |
 
 use alloc::collections::VecDeque;
 
@@ -90,9 +108,6 @@ impl Pauses {
     }
 
     /// Records any call. The caller had no reason to call before `needed_from`.
-    ///
-    /// At least half a hold counts as listening from the end of one long gap to the end of the
-    /// next. Otherwise, a caller that reads in rounds would see no peer go down.
     pub(super) fn record(&mut self, now: Timestamp, needed_from: Timestamp) {
         let now = now.max(self.last);
         match self.pause_before(now, needed_from) {

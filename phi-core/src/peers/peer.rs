@@ -45,14 +45,8 @@ pub(super) struct Beat {
     pub(super) at: Timestamp,
     /// When the silence after it begins, which can be later.
     pub(super) since: Timestamp,
-}
-
-impl Beat {
-    #[inline]
-    pub(super) fn new(seq: Option<u64>, at: Timestamp, last_call: Timestamp) -> Self {
-        // If the heartbeat waited beyond a call, the next ones may still be waiting.
-        Self { seq, at, since: at.max(last_call) }
-    }
+    /// Whether the caller gave the time of arrival.
+    pub(super) is_stamped: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -77,6 +71,8 @@ pub(super) struct Peer {
     state: State,
     /// How many heartbeats came in a row, unless the peer is up.
     in_a_row: u32,
+    /// When the last of them arrived.
+    counted: Timestamp,
     /// Whether the peer is kept however long it is silent.
     pub(super) is_expected: bool,
 }
@@ -97,6 +93,7 @@ impl Peer {
             is_marked_down: false,
             state: State::Awaited,
             in_a_row: 0,
+            counted: now,
             is_expected: false,
         }
     }
@@ -144,8 +141,10 @@ impl Peer {
     /// Records any heartbeat.
     pub(super) fn heartbeat(&mut self, beat: Beat, horizon: Timestamp, config: &Config) {
         let is_late = self.is_late(horizon, config);
-        let in_a_row = if is_late { 1 } else { self.in_a_row.saturating_add(1) };
-        let absence = Absence::new(self.heard(), beat.at, self.interval);
+        let before = if is_late { 0 } else { self.in_a_row };
+        let counts = before == 0 || self.extends_streak(beat.at);
+        let in_a_row = before.saturating_add(counts.into());
+        let absence = Absence::new(self.heard(), beat.at, beat.is_stamped, self.interval);
         let was_absent = self.is_clearly_late(beat.at);
         if is_late && !config.learns_outages && absence.is_outage(&self.absence, self.interval) {
             self.skip_silence();
@@ -154,8 +153,8 @@ impl Peer {
             self.restart = None;
             self.is_marked_down = false;
             self.end_recount(beat);
-            if self.state != State::Up {
-                self.in_a_row = in_a_row;
+            if self.state != State::Up && counts {
+                (self.in_a_row, self.counted) = (in_a_row, beat.at);
             }
             let was_down = self.state == State::Awaited && (is_late || self.is_recovering());
             let is_recovering = was_down && in_a_row < config.trust_after;
@@ -167,6 +166,14 @@ impl Peer {
         if was_absent && self.detector.last() == beat.at {
             self.absence = absence;
         }
+    }
+
+    /// Returns whether a message counts as one more heartbeat in a row.
+    ///
+    /// A bad connection delivers what it has queued at once, with or without numbers. So a burst
+    /// counts once in each interval.
+    fn extends_streak(&self, at: Timestamp) -> bool {
+        !self.follows_closely(at) || at.saturating_since(self.counted) >= self.interval
     }
 
     /// Returns whether the caller passes the time of the last heartbeat again, as a monitor does
@@ -268,11 +275,12 @@ impl Peer {
     /// and the caller's clock has not reached its end either.
     pub(super) fn try_rewind(&mut self, beat: Beat) -> bool {
         let is_new = beat.seq.is_none_or(|seq| self.detector.is_new(seq));
-        let is_refuted = is_new && self.absence.surrounds(beat.since, self.interval);
+        let is_refuted = is_new && self.absence.is_refuted_by(beat.since, self.interval);
         if is_refuted {
             self.detector.rewind(beat.at);
             self.since = beat.since;
             self.absence = Absence::default();
+            self.counted = Timestamp::ORIGIN; // `beat` is no part of a burst with the wrong one
         }
         is_refuted
     }
@@ -298,7 +306,12 @@ impl Peer {
     /// Returns whether a message has no number, and follows the last one within half an interval.
     #[inline]
     const fn is_in_burst(&self, beat: Beat) -> bool {
-        beat.seq.is_none() && self.gap(beat.at).get() < self.interval.get() / 2
+        beat.seq.is_none() && self.follows_closely(beat.at)
+    }
+
+    #[inline]
+    const fn follows_closely(&self, at: Timestamp) -> bool {
+        self.gap(at).get() < self.interval.get() / 2
     }
 
     #[inline]
@@ -317,7 +330,8 @@ impl Peer {
     /// learnt as one punctual heartbeat in each interval.
     #[inline(never)] // so that regular heartbeats stay short
     fn try_burst(&mut self, at: Timestamp, since: Timestamp) -> bool {
-        if self.is_repeat(Beat { seq: None, at, since }) || !self.detector.try_skip(at) {
+        let beat = Beat { seq: None, at, since, is_stamped: true };
+        if self.is_repeat(beat) || !self.detector.try_skip(at) {
             return false;
         }
         self.since = since;
@@ -363,15 +377,17 @@ impl Peer {
         self.interval
     }
 
-    /// Scales the limits and what was learnt to another interval.
-    pub(super) fn set_interval(&mut self, interval: Nanos, now: Timestamp, config: &Config) {
-        let before = self.interval();
-        // The silence so far was in order at the longer interval.
-        if interval < before && self.is_watched() {
+    /// Starts the silence again at `now`, unless the peer was reported as down.
+    pub(super) fn excuse_silence(&mut self, now: Timestamp) {
+        if self.is_watched() {
             self.since = self.since.max(now);
             self.skip_silence();
         }
-        self.detector.model_mut().rescale(before, interval);
+    }
+
+    /// Scales the limits and what was learnt to another interval.
+    pub(super) fn set_interval(&mut self, interval: Nanos, config: &Config) {
+        self.detector.model_mut().rescale(self.interval, interval);
         (self.interval, self.shortest) = (interval, config.shortest_at(interval));
     }
 

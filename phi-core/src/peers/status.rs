@@ -51,7 +51,8 @@ impl Status<'_> {
 
     /// Returns when the peer will be down if it stays silent, or `None` if it is already down.
     ///
-    /// A further [pause of your program](crate::guide#when-your-program-is-slow) delays that time.
+    /// If your program polls, this assumes that it does not
+    /// [pause](crate::guide#when-your-program-is-slow) from now on.
     #[must_use]
     pub fn down_at(&self) -> Option<Instant> {
         self.question.down_at().map(|at| self.clock.instant(at))
@@ -91,7 +92,7 @@ pub(super) struct Question<'a> {
     pub(super) peer: &'a Peer,
     pub(super) config: &'a Config,
     pub(super) caller: &'a Caller,
-    pub(super) watched: usize,
+    pub(super) is_watching: bool,
     pub(super) now: Timestamp,
 }
 
@@ -118,7 +119,7 @@ impl Question<'_> {
     #[inline]
     pub(super) fn phi(&self) -> Phi {
         // Only a pause within this silence lowers φ.
-        let horizon = self.caller.ask(self.peer.since(), self.now, self.watched);
+        let horizon = self.caller.ask(self.peer.since(), self.now, self.is_watching);
         self.peer.phi(horizon, self.config)
     }
 
@@ -127,13 +128,10 @@ impl Question<'_> {
             return None;
         }
         let deadline = self.peer.deadline(self.config);
-        if self.horizon() == self.now {
-            return Some(deadline); // no pause is held back
-        }
-        Some(self.caller.reaches_from(self.now, deadline, self.watched))
+        Some(self.caller.reaches_from(self.now, deadline, self.is_watching))
     }
 
     fn horizon(&self) -> Timestamp {
-        self.caller.ask(Timestamp::ORIGIN, self.now, self.watched)
+        self.caller.ask(Timestamp::ORIGIN, self.now, self.is_watching)
     }
 }

@@ -7,17 +7,12 @@ use core::hash::Hash;
 
 use super::caller::Caller;
 use super::config::Config;
-use super::newest::{Heard, Newest};
-use super::own_clock::OwnClock;
 use super::peer::{Beat, Peer, State};
 use super::slots::Slots;
 use super::status::Question;
 use super::timers::{NEVER, Timers};
 use crate::phi::Phi;
 use crate::time::{Nanos, Timestamp};
-
-/// A time is ahead of the real clock if it leads by more than an interval divided by this.
-const SKEW_PARTS: u64 = 10;
 
 /// A change of one peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -27,6 +22,15 @@ pub enum Change<K> {
     Up(K),
     /// The peer has been silent for too long.
     Down(K),
+}
+
+/// The time of a heartbeat, and where that time comes from.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Arrival {
+    /// The time of the call that passed it on.
+    Read(Timestamp),
+    /// A time that the caller gave.
+    Stamped(Timestamp),
 }
 
 /// All peers.
@@ -42,9 +46,6 @@ pub(super) struct Table<K> {
     faster: BTreeSet<(Nanos, usize)>,
     ignored: u64,
     caller: Caller,
-    /// These two are up to date only until the first poll.
-    newest: Newest,
-    own_clock: OwnClock,
 }
 
 impl<K: Clone + Eq + Hash> Table<K> {
@@ -59,8 +60,6 @@ impl<K: Clone + Eq + Hash> Table<K> {
             faster: BTreeSet::new(),
             ignored: 0,
             caller: Caller::new(start),
-            newest: Newest::default(),
-            own_clock: OwnClock::default(),
         };
         table.set_pace();
         table
@@ -68,10 +67,10 @@ impl<K: Clone + Eq + Hash> Table<K> {
 
     /// Adds a peer that should send heartbeats from `now` on, and keeps it until it is removed.
     pub(super) fn expect(&mut self, key: K, now: Timestamp) {
-        let now = now.max(self.caller.last_call());
-        self.caller.watch_from(now, self.watched());
+        let now = now.max(self.caller.listened_until());
+        self.caller.watch_from(now, self.is_watching());
         let slot = self.peers.find(&key).unwrap_or_else(|| {
-            self.make_room(self.caller.latest()); // a full table still takes an expected peer
+            self.make_room(self.caller.last_call()); // a full table still takes an expected peer
             self.peers.insert(key, Peer::new(now, &self.config))
         });
         if let Some(peer) = self.peers.value_mut(slot) {
@@ -84,19 +83,24 @@ impl<K: Clone + Eq + Hash> Table<K> {
     /// far ahead of `now` that it comes from another clock.
     pub(super) fn adopt_clock(&mut self, given: Timestamp, now: Timestamp) {
         if self.caller.is_pause(now, given) {
-            let latest = self.caller.latest();
-            self.peers.values_mut().for_each(|peer| peer.postpone(latest, given));
+            let last_call = self.caller.last_call();
+            self.peers.values_mut().for_each(|peer| peer.postpone(last_call, given));
         }
     }
 
     /// Sets a valid interval for one peer. Adds the peer if it is new.
     pub(super) fn set_interval(&mut self, key: K, interval: Nanos, now: Timestamp) {
-        self.caller.watch_from(now, self.watched());
+        self.caller.watch_from(now, self.is_watching());
         let Some(slot) = self.peers.find(&key).or_else(|| self.add(key, now)) else { return };
         if let Some(peer) = self.peers.value_mut(slot).filter(|peer| peer.interval() != interval) {
             self.faster.remove(&(peer.interval(), slot));
             self.faster.extend((interval < self.config.interval).then_some((interval, slot)));
-            peer.set_interval(interval, now, &self.config);
+            // Without polls, no report has recorded that the peer is down.
+            let is_down = !self.caller.has_polled() && peer.is_late(now, &self.config);
+            if interval < peer.interval() && !is_down {
+                peer.excuse_silence(now); // it was in order at the longer interval
+            }
+            peer.set_interval(interval, &self.config);
             self.set_pace();
         }
         self.schedule(slot, now);
@@ -105,60 +109,73 @@ impl<K: Clone + Eq + Hash> Table<K> {
     /// Records a heartbeat that the caller reads `now`.
     #[inline]
     pub(super) fn heartbeat(&mut self, key: K, seq: Option<u64>, now: Timestamp) {
-        let at = self.note_call(now);
-        self.record(self.peers.find(&key), || key, seq, at);
+        let arrival = self.note_call(now);
+        self.record(self.peers.find(&key), || key, seq, arrival);
     }
 
     /// Records a heartbeat that arrived `at`, and that the caller may have read much later.
     #[inline]
     pub(super) fn heartbeat_at(&mut self, key: K, seq: Option<u64>, at: Timestamp) {
-        self.note_arrival(at);
-        self.record(self.peers.find(&key), || key, seq, at);
+        let arrival = self.note_arrival(at);
+        self.record(self.peers.find(&key), || key, seq, arrival);
     }
 
-    /// Notes that the caller reads a heartbeat `now`. Returns the time of arrival to record.
+    /// Notes that the caller reads a heartbeat `now`.
     #[inline]
-    pub(super) fn note_call(&mut self, now: Timestamp) -> Timestamp {
+    pub(super) fn note_call(&mut self, now: Timestamp) -> Arrival {
         if !self.caller.try_call(now) {
             self.note_any_call(now);
         }
-        self.caller.last_call()
+        Arrival::Read(self.caller.last_call())
     }
 
     #[inline(never)]
     fn note_any_call(&mut self, now: Timestamp) {
-        let watched = self.watched();
-        if watched > 0 && self.caller.was_idle_until(now) {
+        let is_watching = self.is_watching();
+        if is_watching && self.caller.was_idle_until(now) {
             // Only this call shows how old the heartbeats were that ended the idle time.
             for slot in self.peers.slots_where(|peer| peer.has_stale_streak(now, &self.config)) {
                 self.edit(slot, Peer::end_streak);
             }
         }
-        self.caller.on_call(now, watched);
+        self.caller.on_call(now, is_watching);
     }
 
     fn note_if_idle(&mut self) {
-        if self.watched() == 0 {
+        if !self.is_watching() {
             self.caller.on_idle();
         }
     }
 
     /// Notes a time of arrival that the caller has passed.
     #[inline]
-    pub(super) fn note_arrival(&mut self, at: Timestamp) {
+    pub(super) fn note_arrival(&mut self, at: Timestamp) -> Arrival {
         if !self.caller.try_arrival(at) {
-            self.caller.on_arrival(at, self.watched());
+            self.caller.on_arrival(at, self.is_watching());
+        }
+        Arrival::Stamped(at)
+    }
+
+    #[inline]
+    fn beat(&self, seq: Option<u64>, arrival: Arrival) -> Beat {
+        match arrival {
+            Arrival::Read(at) => Beat { seq, at, since: at, is_stamped: false },
+            Arrival::Stamped(at) => {
+                // If the heartbeat waited beyond a call, the next ones may still be waiting.
+                let since = at.max(self.caller.listened_until());
+                Beat { seq, at, since, is_stamped: true }
+            }
         }
     }
 
     /// Records a heartbeat whose time was noted. Only a new peer needs a copy of the key.
     #[inline]
-    pub(super) fn record_ref<Q>(&mut self, key: &Q, seq: Option<u64>, at: Timestamp)
+    pub(super) fn record_ref<Q>(&mut self, key: &Q, seq: Option<u64>, arrival: Arrival)
     where
         K: Borrow<Q>,
         Q: Eq + Hash + ToOwned<Owned = K> + ?Sized,
     {
-        self.record(self.peers.find(key), || key.to_owned(), seq, at);
+        self.record(self.peers.find(key), || key.to_owned(), seq, arrival);
     }
 
     #[inline]
@@ -167,16 +184,15 @@ impl<K: Clone + Eq + Hash> Table<K> {
         slot: Option<usize>,
         key: impl FnOnce() -> K,
         seq: Option<u64>,
-        at: Timestamp,
+        arrival: Arrival,
     ) {
-        let beat = Beat::new(seq, at, self.caller.last_call());
+        let beat = self.beat(seq, arrival);
         if let Some((slot, peer)) = slot.and_then(|slot| Some((slot, self.peers.value_mut(slot)?)))
             && peer.try_heartbeat(beat)
         {
-            self.late.set(slot, peer.suspicious_from());
-            return self.note_silence(slot);
+            return self.late.set(slot, peer.suspicious_from());
         }
-        self.record_any(slot, key, seq, at);
+        self.record_any(slot, key, seq, arrival);
     }
 
     /// Records any heartbeat. Adds the peer if it has no slot.
@@ -186,20 +202,20 @@ impl<K: Clone + Eq + Hash> Table<K> {
         slot: Option<usize>,
         key: impl FnOnce() -> K,
         seq: Option<u64>,
-        at: Timestamp,
+        arrival: Arrival,
     ) {
-        let beat = Beat::new(seq, at, self.caller.last_call());
+        let beat = self.beat(seq, arrival);
         let known = slot.and_then(|slot| self.peers.get(slot));
         if known.is_some_and(|(_, peer)| peer.is_repeat(beat)) {
             return;
         }
-        self.caller.watch_from(beat.since, self.watched());
+        self.caller.watch_from(beat.since, self.is_watching());
         let Some(slot) = slot.or_else(|| self.add(key(), beat.since)) else {
             self.ignored = self.ignored.saturating_add(1);
             return;
         };
         let Some(peer) = self.peers.value_mut(slot) else { return };
-        let is_stale = peer.is_stale(beat.at, self.caller.last_call(), &self.config);
+        let is_stale = peer.is_stale(beat.at, self.caller.listened_until(), &self.config);
         if !is_stale && peer.try_rewind(beat) {
             self.caller.rewind_arrivals(beat.at);
         }
@@ -255,7 +271,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
 
     /// Returns a dead peer that the caller neither expects nor was told about.
     fn find_unreported(&mut self, now: Timestamp) -> Option<usize> {
-        let horizon = self.caller.horizon_at(Timestamp::ORIGIN, now, self.watched());
+        let horizon = self.caller.horizon_at(now, self.is_watching());
         while let Some(slot) = self.late.expired(horizon) {
             let (_, peer) = self.peers.get(slot)?;
             if !peer.is_late(horizon, &self.config) {
@@ -277,26 +293,9 @@ impl<K: Clone + Eq + Hash> Table<K> {
         self.changed.set(slot, peer.up_at(&self.config));
         self.late.set(slot, peer.late_at(horizon, &self.config));
         self.forgotten.set(slot, peer.forgotten_at(&self.config));
-        self.note_silence(slot);
-    }
-
-    /// Notes when the silence of a peer began. Without polls, only the peers tell about the caller.
-    #[inline]
-    fn note_silence(&mut self, slot: usize) {
-        if !self.caller.has_polled() {
-            self.note_unpolled_silence(slot);
-        }
-    }
-
-    #[inline(never)] // so that the heartbeats of a caller that polls stay short
-    fn note_unpolled_silence(&mut self, slot: usize) {
-        let Some((_, peer)) = self.peers.get(slot) else { return };
-        self.newest.record(Heard { slot, since: peer.since() });
-        self.own_clock.on_edit();
     }
 
     fn forget(&mut self, slot: usize) {
-        self.own_clock.on_edit();
         for timers in [&mut self.changed, &mut self.late, &mut self.forgotten] {
             timers.set(slot, NEVER);
         }
@@ -356,13 +355,13 @@ impl<K: Clone + Eq + Hash> Table<K> {
     /// Returns a time before which no peer changes without a heartbeat.
     pub(super) fn next_deadline(&self) -> Option<Timestamp> {
         let change = self.caller.reaches(self.earliest_silence()).min(self.changed.earliest());
-        let call = self.caller.next_call(self.watched());
+        let call = self.caller.next_call(self.is_watching());
         (self.peers.len() > 0).then_some(change.min(call))
     }
 
     /// Returns the peers that are up at `now`.
     pub(super) fn up(&self, now: Timestamp) -> impl Iterator<Item = &K> {
-        let horizon = self.caller.ask(Timestamp::ORIGIN, now, self.watched());
+        let horizon = self.caller.ask(Timestamp::ORIGIN, now, self.is_watching());
         let is_up = move |peer| self.question_about(peer, now).state_at(horizon) == State::Up;
         self.peers.iter().filter_map(move |(key, peer)| is_up(peer).then_some(key))
     }
@@ -378,9 +377,18 @@ impl<K: Clone + Eq + Hash> Table<K> {
         self.peers.value_of(key).is_some_and(|peer| peer.state() == State::Up)
     }
 
-    /// Returns the peers whose last reported change was "down", and when each was last heard.
-    pub(super) fn down(&self) -> impl Iterator<Item = (&K, Option<Timestamp>)> {
-        let down = self.peers.iter().filter(|(_, peer)| peer.state() == State::Down);
+    /// Returns the peers that are down, and when each was last heard. Once the caller polls, these
+    /// are the peers whose last reported change was "down".
+    pub(super) fn down(
+        &self,
+        now: impl FnOnce() -> Timestamp,
+    ) -> impl Iterator<Item = (&K, Option<Timestamp>)> {
+        let now = (!self.caller.has_polled()).then(now);
+        let state = move |peer: &Peer| match now {
+            Some(now) => self.question_about(peer, now).state(),
+            None => peer.state(),
+        };
+        let down = self.peers.iter().filter(move |(_, peer)| state(peer) == State::Down);
         down.map(|(key, peer)| (key, peer.heard()))
     }
 
@@ -401,7 +409,8 @@ impl<K: Clone + Eq + Hash> Table<K> {
 
     #[inline]
     fn question_about<'a>(&'a self, peer: &'a Peer, now: Timestamp) -> Question<'a> {
-        Question { peer, config: &self.config, caller: &self.caller, watched: self.watched(), now }
+        let is_watching = self.is_watching();
+        Question { peer, config: &self.config, caller: &self.caller, is_watching, now }
     }
 
     pub(super) fn remove(&mut self, key: &K) -> bool {
@@ -436,40 +445,11 @@ impl<K: Clone + Eq + Hash> Table<K> {
         &self.caller
     }
 
-    /// Returns the latest time of arrival if the caller never polls, and the peers show that its
-    /// clock is ahead of the real one. Otherwise, returns `real`, the time of the real clock.
-    pub(super) fn own_time(&self, real: Timestamp) -> Timestamp {
-        // The clocks of hosts always differ a little, and that must not help a wrong one to win.
-        let limit = real.saturating_add(Nanos::new(self.config.interval.get() / SKEW_PARTS));
-        let latest = self.caller.latest();
-        let times = self.peers.iter().filter_map(|(_, peer)| peer.heard());
-        let may_be_own = !self.caller.has_polled() && latest > limit;
-        if may_be_own && self.own_clock.is_ahead_of(limit, times) { latest } else { real }
-    }
-
-    /// Returns the number of peers, or 0 if no silence would change any of them. Without polls, it
-    /// is 1 if all but one were dead at the last heartbeat.
+    /// Returns whether a silence would change any peer.
     #[inline]
-    fn watched(&self) -> usize {
-        if self.late.earliest().min(self.changed.earliest()) == NEVER {
-            return 0;
-        }
-        if self.caller.has_polled() || self.had_two_live_peers() { self.len() } else { 1 }
-    }
-
-    /// Returns whether a second peer was alive when the last heartbeat arrived.
-    #[inline]
-    fn had_two_live_peers(&self) -> bool {
-        let Some(second) = self.newest.second() else { return false };
-        // This also covers a peer that was removed just now, which leaves the third one unknown.
-        let is_recent = self.caller.latest().saturating_since(second.since) < self.config.shortest;
-        is_recent || self.was_alive(second.slot)
-    }
-
-    #[inline(never)]
-    fn was_alive(&self, slot: usize) -> bool {
-        let horizon = self.caller.horizon_of_arrival(Timestamp::ORIGIN, self.caller.latest());
-        self.peers.get(slot).is_some_and(|(_, peer)| !peer.is_late(horizon, &self.config))
+    fn is_watching(&self) -> bool {
+        // The timers give only a lower bound, which can outlast the last peer.
+        self.len() > 0 && self.late.earliest().min(self.changed.earliest()) != NEVER
     }
 
     fn set_pace(&mut self) {

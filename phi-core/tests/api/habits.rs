@@ -1,5 +1,5 @@
 //! Goal: programs with unusual habits find their dead peers, and keep the live ones. They pass
-//! stored times again, have a clock of their own, or ask only once.
+//! stored times again, or have a clock of their own.
 //!
 //! Method: tokio's time is paused. Presets, intervals, peers and moments are drawn at random.
 #![cfg(feature = "tokio")]
@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use phi_core::{Change, Config, Peers, Phi, Threshold};
+use phi_core::{Change, Config, Peers, Threshold};
 use proptest::prelude::*;
 use tokio::time::{Instant, advance};
 
@@ -97,11 +97,9 @@ fn replay(setup: Setup, lives: &[u32]) {
         for (key, _) in lives().filter(|(_, life)| round <= **life) {
             peers.heartbeat_at(key, None, now);
         }
-        assert_eq!(set(peers.up()), set(peers.up_at(now)));
         for (key, life) in lives() {
             let status = peers.status(&key, now).expect("known");
-            assert_eq!(peers.phi(&key), Some(status.phi()));
-            assert_eq!(set(peers.up()).contains(&key), status.is_up());
+            assert_eq!(set(peers.up_at(now)).contains(&key), status.is_up());
             assert!(round > *life || status.is_up(), "{key} lives");
             assert!(round < life.saturating_add(setup.timeout()) || !status.is_up(), "{key} died");
         }
@@ -122,23 +120,6 @@ async fn hear_wrong_clocks(setup: Setup, wrong: u32, others: u32, (lead, skew): 
         assert_eq!(set(peers.up()), (0..wrong + others).collect());
         assert!(peers.phi(&wrong).is_none_or(|phi| phi.value() < 1.0));
     }
-}
-
-/// Never polls. The `dead` peers fall silent `ago` intervals before the `live` ones. The first
-/// question comes `silence` intervals after that.
-async fn ask_once(setup: Setup, [live, dead]: [u32; 2], ago: u32, silence: u32) {
-    let mut peers = setup.peers();
-    for round in 0..10 + ago {
-        advance(setup.interval).await;
-        let speakers = if round < 10 { live + dead } else { live };
-        (0..speakers).for_each(|key| peers.heartbeat(key));
-    }
-    advance(setup.interval * silence).await;
-    // Peers that fall silent together look like a pause of the program.
-    let wanted: BTreeSet<u32> = (0..live).filter(|_| live > 1).collect();
-    assert_eq!(set(peers.up()), wanted);
-    assert_eq!(peers.is_available(&0), live > 1);
-    assert_eq!(peers.phi(&0), Some(if live > 1 { Phi::ZERO } else { Phi::MAX }));
 }
 
 proptest! {
@@ -178,7 +159,7 @@ proptest! {
     }
 
     #[test]
-    fn up_and_phi_follow_the_clock_of_a_test(
+    fn up_at_and_status_follow_the_clock_of_a_test(
         setup in setups(),
         lives in prop::collection::vec(1..100_u32, 1..6),
     ) {
@@ -186,23 +167,12 @@ proptest! {
     }
 
     #[test]
-    fn the_wrong_clocks_of_one_peer_or_of_a_minority_change_nothing(
+    fn wrong_clocks_take_no_other_peer_down(
         setup in setups(),
-        (wrong, others) in prop_oneof![(Just(1), 0..5_u32), (2..5_u32, 4..9_u32)],
+        (wrong, others) in (1..5_u32, 0..9_u32),
         leads in (5..100_000_u32, 0..100_u32),
     ) {
         run(hear_wrong_clocks(setup, wrong, others, leads));
-    }
-
-    #[test]
-    fn peers_that_are_already_dead_do_not_make_a_silence_a_pause(
-        millis in 10..60_000_u64,
-        counts in [1..4_u32, 0..4_u32],
-        ago in prop_oneof![5..40_u32, 40..1_000_u32],
-        silence in 5..=30_u32,
-    ) {
-        let setup = Setup { is_responsive: true, interval: Duration::from_millis(millis) };
-        run(ask_once(setup, counts, ago, silence));
     }
 }
 
@@ -230,15 +200,6 @@ async fn a_test_with_one_peer_needs_up_at() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_goodbye_just_before_a_pause_takes_no_other_peer_down() {
-    let mut peers = Peers::responsive(SECOND);
-    (0..3).for_each(|key| peers.heartbeat(key));
-    peers.remove(&1);
-    advance(SECOND * 25).await;
-    assert_eq!(set(peers.up()), [0, 2].into());
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_peer_is_available_without_a_poll() {
     let mut peers = Peers::<String>::responsive(SECOND);
     peers.expect("mute".to_owned());
@@ -247,7 +208,6 @@ async fn a_peer_is_available_without_a_poll() {
         ["db-1", "mute", "unknown"].map(|key| peers.is_available(key)),
         [true, false, false]
     );
-    assert!(!peers.is_up(&"db-1".to_owned()), "no poll has reported it");
     advance(SECOND * 31).await;
     assert!(!peers.is_available("db-1"));
 }

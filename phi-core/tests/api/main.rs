@@ -10,6 +10,7 @@ mod pauses;
 mod peers;
 mod programs;
 mod properties;
+mod questions;
 mod released;
 mod rivals;
 mod snapshot;

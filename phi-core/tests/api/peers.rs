@@ -199,7 +199,7 @@ async fn a_borrowed_key_is_copied_only_for_a_new_peer() {
     assert_eq!(COPIES.load(Ordering::Relaxed), 0);
 }
 
-/// Goal: the README's table of presets is right, and its failover keeps its minimum at any age.
+/// Goal: the README's timeouts are right, and its failover keeps its minimum at any age.
 #[tokio::test(start_paused = true)]
 async fn a_punctual_hour_lowers_the_timeout_to_the_shortest_silence() {
     let second = Duration::from_secs(1);

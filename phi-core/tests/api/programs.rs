@@ -19,7 +19,7 @@ const INTERVAL: Duration = TICK.saturating_mul(TICKS_PER_INTERVAL);
 
 /// The peers below this key come and go.
 const KEYS: u8 = 4;
-/// This peer speaks at each tick, so a program without polls never seems to pause.
+/// This peer speaks at each tick.
 const STEADY: u8 = KEYS;
 /// This peer's clock is wrong. It has no model, and must take no other peer down.
 const SKEWED: u8 = KEYS + 1;
@@ -65,7 +65,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 enum State {
     Undecided,
     Up,
-    Down { heartbeats: u32 },
+    Down { heartbeats: u32, counted: Instant },
 }
 
 /// What the guide promises for one peer.
@@ -78,7 +78,6 @@ struct Model {
 
 struct Program {
     setup: Setup,
-    start: Instant,
     peers: Peers<u8>,
     models: BTreeMap<u8, Model>,
     /// The last change that `poll` returned for each peer.
@@ -96,18 +95,22 @@ impl Program {
             model.state = if is_stale { State::Undecided } else { State::Up };
             model.silent_since = Instant::now();
         }
-        Self { setup, start: Instant::now(), peers, models: saved, reports: BTreeMap::new() }
+        Self { setup, peers, models: saved, reports: BTreeMap::new() }
     }
 
     fn hear(&mut self, key: u8) {
         let now = Instant::now();
         self.peers.heartbeat_at(key, None, now);
-        let state = match self.models.get(&key).map(|model| model.state) {
-            Some(State::Down { heartbeats }) if heartbeats + 1 < self.setup.trust_after => {
-                State::Down { heartbeats: heartbeats + 1 }
+        let mut state = State::Up;
+        if let Some(Model { state: before @ State::Down { heartbeats, counted }, heard, .. }) =
+            self.models.get(&key).copied()
+        {
+            if heartbeats > 0 && now - heard < INTERVAL / 2 && now - counted < INTERVAL {
+                state = before;
+            } else if heartbeats + 1 < self.setup.trust_after {
+                state = State::Down { heartbeats: heartbeats + 1, counted: now };
             }
-            _ => State::Up,
-        };
+        }
         self.models.insert(key, Model { state, heard: now, silent_since: now });
     }
 
@@ -146,14 +149,10 @@ impl Program {
         if self.setup.polls {
             self.poll();
         }
-        // Without polls, the first time in the future looks like the end of a pause.
-        let is_in_grace = self.start.elapsed() <= TICK + self.setup.timeout;
-        let may_wait = !self.setup.polls && self.setup.skew_ticks > 0 && is_in_grace;
         for (key, model) in &mut self.models {
             let status = self.peers.status(key, Instant::now()).expect("known");
-            let is_waiting = may_wait && status.down_at().is_some();
-            if model.silent_since.elapsed() >= self.setup.timeout && !is_waiting {
-                model.state = State::Down { heartbeats: 0 };
+            if model.silent_since.elapsed() >= self.setup.timeout {
+                model.state = State::Down { heartbeats: 0, counted: model.heard };
             }
             assert_eq!(status.is_up(), model.state == State::Up, "peer {key}: {model:?}");
             assert_eq!(status.last_heartbeat(), Some(model.heard.into_std()));

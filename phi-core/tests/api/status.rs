@@ -148,10 +148,10 @@ async fn it_needs_no_poll_and_no_owned_key() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_question_about_the_future_does_not_prolong_a_pause() {
+async fn an_open_gap_is_a_pause_for_30_intervals_whatever_was_asked_before() {
     let (mut peers, start) = (Peers::responsive(SECOND), Instant::now());
     peers.heartbeat(0);
     assert_eq!(peers.poll(start), Some(Change::Up(0)));
     let is_up = |seconds| peers.status(&0, start + SECOND * seconds).expect("known").is_up();
-    assert_eq!([3_600, 10, 39, 40].map(is_up), [true, true, true, false]);
+    assert_eq!([3_600, 10, 31, 30].map(is_up), [false, true, false, true]);
 }

@@ -106,22 +106,9 @@ fn all_peers_are_up_after_a_pause() {
             caller.now += 5_000;
             assert_eq!(caller.up(), peers, "the pause goes on");
             caller.now += 25_000;
-            assert_eq!(caller.up(), 0, "a caller that keeps asking is not paused forever");
+            assert_eq!(caller.up(), 0, "a gap that stays open is no pause forever");
             assert!(!caller.poll(), "questions change nothing");
         }
-    }
-}
-
-#[test]
-fn a_caller_that_never_polls_may_pause_for_30_intervals() {
-    for (pause, up) in [(10_000, 20), (31_000, 0)] {
-        let mut caller = Caller::new(responsive(), 20, 0);
-        for now in (0..60_000).step_by(50) {
-            caller.now = now;
-            caller.read(now);
-        }
-        caller.now += pause;
-        assert_eq!(caller.up(), up);
     }
 }
 

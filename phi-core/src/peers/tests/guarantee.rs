@@ -98,7 +98,6 @@ struct Run {
     senders: Vec<Sender>,
     checker: Checker,
     now: u64,
-    asked: u64,
     downs: u64,
 }
 
@@ -129,17 +128,7 @@ impl Run {
         };
         let senders = (0..PEERS).map(&mut sender).collect();
         let timeouts = (timeouts.0 * INTERVAL, timeouts.1 * INTERVAL);
-        Self {
-            seed,
-            draw,
-            table,
-            timeouts,
-            senders,
-            checker: Checker::default(),
-            now: 0,
-            asked: 0,
-            downs: 0,
-        }
+        Self { seed, draw, table, timeouts, senders, checker: Checker::default(), now: 0, downs: 0 }
     }
 
     fn wait(&mut self, longest_ms: u64) {
@@ -202,9 +191,9 @@ impl Run {
         false
     }
 
-    /// Checks that the first question in a pause blames no peer either.
-    fn ask(&mut self) {
-        if core::mem::replace(&mut self.asked, self.now) > self.checker.last_call {
+    /// Checks that a question in the first 30 intervals of a pause blames no peer either.
+    fn ask(&self) {
+        if self.now - self.checker.last_call > 30 * INTERVAL {
             return;
         }
         let up: Vec<usize> = self.table.up(micros(self.now)).copied().collect();

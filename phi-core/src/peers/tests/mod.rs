@@ -150,6 +150,20 @@ fn a_bad_connection_causes_fewer_changes_with_more_heartbeats_in_a_row() {
     assert_eq!(changes(3), 3, "up, down, and up again when it is regular");
 }
 
+/// Goal: a burst is one heartbeat in a row, and constant talk is one in each interval.
+#[test]
+fn a_burst_earns_no_trust() {
+    for is_numbered in [false, true] {
+        let mut program = Program::new(responsive().with_trust_after(3));
+        program.hear_regularly(1, 0, 10);
+        program.changes_until(at(20_000));
+        for millis in (20_000..20_003).chain((30_000..33_000).step_by(10)) {
+            program.hear(1, is_numbered.then_some(millis), at(millis));
+        }
+        assert_eq!(program.changes, [(at(32_000), Change::Up(1))]);
+    }
+}
+
 /// Goal: old heartbeats that arrive late or twice do not revive a dead peer.
 #[test]
 fn late_copies_revive_no_peer() {
