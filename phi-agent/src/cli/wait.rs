@@ -62,7 +62,7 @@ enum Wanted {
 
 const AFTER_HELP: &str = "\
 Examples:
-  phi wait db1/pg failed --for 15s && ./fail-over
+  phi wait app1/worker failed --for 15s && ./fence-and-replace
   phi wait /web up --timeout 1m
   phi wait --majority --timeout 0s
 
@@ -76,7 +76,8 @@ If the host is renamed, the command prints a notice and continues with the new n
 
 Warning: to fail over, wait for `failed`, not `down`. A service is also down after a planned stop
 or when only `phi beat` has died, and a host is down when only its agent has died. Even a failed
-service may still be running, because phi does no fencing.
+service may still be running, because phi does no fencing. Nor does phi know whether a replacement
+has current data, so fail a database over with its own tool.
 
 Exit codes: 0 condition met, 1 not met, 75 undetermined (minority, suspect, unknown, never seen),
 69 agent unavailable, 77 permission denied. Act only on 0. In a minority, --majority exits with 1.";
