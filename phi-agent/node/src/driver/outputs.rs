@@ -25,7 +25,7 @@ use crate::event_log::EventLog;
 use crate::findings::FindingEvent;
 use crate::mailbox::Mailbox;
 use crate::proto::NodeControl as _;
-use crate::proto::{self, Event, Node};
+use crate::proto::{self, Event, Member, Node, SeedState};
 use crate::services::ServiceError;
 use crate::wire::Refusal;
 
@@ -172,6 +172,9 @@ impl Outputs {
                 let (what, advice) = explain_refusal(reason);
                 log!(warn, %by, "Another agent refuses this one: {what}; {advice}");
             }
+            Output::Seed { addr, state: SeedState::Answers } if is_absent_at(addr, node) => {
+                self.seeds.record_absent(addr, now);
+            }
             Output::Seed { addr, state } => self.seeds.record(addr, state, now),
             Output::Heard(heard) => self.listeners.report(&heard),
             Output::Report { by, report } => {
@@ -196,6 +199,12 @@ impl Outputs {
             self.unsent.record(to, &error);
         }
     }
+}
+
+/// Returns whether `addr` belongs to a member, and none of those is present.
+fn is_absent_at(addr: SocketAddr, node: &Node) -> bool {
+    let there = node.members().filter(|member| member.addr == addr);
+    there.map(Member::is_present).max() == Some(false)
 }
 
 /// Returns the cause of a refusal, and what an operator can do.

@@ -1,4 +1,4 @@
-//! Writes the events of members and services to the log, which is the agent's durable history.
+//! Writes the events of members and services to the log.
 //!
 //! Text from a check goes only into a quoted field, so that it cannot pass for a line or a field.
 
@@ -129,7 +129,12 @@ fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
     let Event { name, id, addr, incarnation, .. } = event;
     let phi = event.phi.and_then(finite);
     let cause = event.cause.as_ref();
-    let reason = cause.map(|cause| cause.reason.as_str());
+    // The wire has one value for a missing host and for one that is overdue after a planned stop.
+    let reason =
+        cause.map(|cause| if cause.is_missing() { "missing" } else { cause.reason.as_str() });
+    // After its own start, an agent learns of old deaths again.
+    let state_age_s =
+        (event.change == Change::State && !event.before.is_zero()).then(|| seconds(event.before));
     // A refusal is an answer of the host, too.
     let host_answers = cause.map(|cause| cause.host_answers || cause.reason == Reason::Refused);
     let accusers = cause.iter().flat_map(|cause| cause.accusers.as_slice());
@@ -137,15 +142,18 @@ fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
     let accused_by = (!accusers.is_empty()).then(|| accusers.join(","));
     if event.change == Change::State && event.liveness == Liveness::Down {
         let observers = cause.map(|cause| cause.observers);
-        let silent_s = cause.and_then(|cause| cause.silent).map(|span| seconds(span.get()));
+        let silent = cause.filter(|cause| !cause.is_missing()).and_then(|cause| cause.silent);
+        let silent_s = silent.map(|span| seconds(span.get()));
         let confirmed = !event.unconfirmed;
         log!(warn, %name, %id, %addr, %incarnation, reason, phi, host_answers,
-            accused_by, observers, confirmed, silent_s, skipped, delayed_s, "Member is down");
+            accused_by, observers, confirmed, silent_s, state_age_s, skipped, delayed_s,
+            "Member is down");
     } else {
         let (change, state) = (event.change.as_str(), event.liveness.as_str());
         let back_within_s = event.back_within.map(seconds);
         log!(info, %name, %id, %addr, %incarnation, change, state, phi, reason,
-            host_answers, accused_by, back_within_s, skipped, delayed_s, "Member changed");
+            host_answers, accused_by, back_within_s, state_age_s, skipped, delayed_s,
+            "Member changed");
     }
 }
 

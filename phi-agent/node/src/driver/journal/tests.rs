@@ -4,6 +4,7 @@ use super::*;
 use crate::log::capture::Capture;
 use crate::proto::test_network::{Net, id};
 use crate::services::{Layer, Registry};
+use crate::wire::{Cause, Span};
 
 #[test]
 fn a_hung_agent_and_a_pulled_cable_read_differently() {
@@ -21,6 +22,23 @@ fn a_hung_agent_and_a_pulled_cable_read_differently() {
         let line = log.take().pop().unwrap();
         let facts = format!("host_answers={hangs} accused_by=\"n2,n3\" observers=2 confirmed=true");
         assert!(line.starts_with("Member is down name=n1") && line.contains(&facts), "{line}");
+    }
+}
+
+#[test]
+fn a_host_that_has_only_lost_its_power_is_missing_and_old_news_has_its_age() {
+    let net = Net::agents(3);
+    let member = net.node(2).member(id(1)).unwrap();
+    let late = Cause::did_not_return(member.id, member.state.incarnation);
+    let missing = Cause { silent: Some(Span::of(Duration::from_secs(4))), ..late.clone() };
+    for (cause, reason) in [(late, "did-not-return"), (missing, "missing")] {
+        let (liveness, cause, before) = (Liveness::Down, Some(cause), Duration::from_secs(90));
+        let event = Event { liveness, before, cause, ..member.event(Change::State, net.now) };
+        let log = Capture::start();
+        Journal::default().on_member(&Arc::new(event), false);
+        let line = log.take().pop().unwrap();
+        assert!(line.contains(&format!("reason=\"{reason}\"")), "{line}");
+        assert!(line.ends_with("confirmed=true state_age_s=90.0"), "{line}");
     }
 }
 

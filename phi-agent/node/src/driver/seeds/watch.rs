@@ -120,6 +120,13 @@ impl SeedWatch {
         self.update(now);
     }
 
+    /// Records that the seed at `addr` is a member that is absent. It has no problem of its own
+    /// then, although it does not answer.
+    pub(crate) fn record_absent(&mut self, addr: SocketAddr, now: Timestamp) {
+        self.states.insert(addr, SeedState::Answers);
+        self.update_with("The seed is a member that is absent", now);
+    }
+
     /// Records whether a datagram to `to` could be sent.
     pub(crate) fn record_sending(&mut self, to: SocketAddr, is_sent: bool, now: Timestamp) {
         // Nearly always, all can be sent.
@@ -148,6 +155,11 @@ impl SeedWatch {
     }
 
     fn update(&mut self, now: Timestamp) {
+        self.update_with("The seed answers now", now);
+    }
+
+    /// `solved` is the line for a seed whose problem has ended.
+    fn update_with(&mut self, solved: &str, now: Timestamp) {
         for (resolved, shown) in &mut self.seeds {
             let problem = problem(resolved, &self.states, &self.no_route);
             if problem == shown.problem {
@@ -159,7 +171,7 @@ impl SeedWatch {
             if let Some(problem) = problem {
                 log!(warn, %seed, "A seed does not answer: {problem}");
             } else if resolved.addrs.iter().any(answers) {
-                log!(info, %seed, "The seed answers now");
+                log!(info, %seed, "{solved}");
             } else {
                 log!(info, %seed, "The seed has a new address");
             }
@@ -233,6 +245,20 @@ mod tests {
         assert_eq!(shown(&watch)[..2], [(None, at(4)), (None, at(4))]);
         watch.resolve(seeds, at(5));
         assert_eq!(shown(&watch)[2], lost, "the look-up failed before, too");
+    }
+
+    #[test]
+    fn the_log_does_not_say_that_an_absent_member_answers() {
+        let (addr, now) = (SocketAddr::from(([10, 0, 0, 1], 1)), Timestamp::ORIGIN);
+        let seed =
+            Resolved { seed: "db1".parse().expect("legal"), addrs: vec![addr], problem: None };
+        let mut watch = SeedWatch::default();
+        watch.resolve(vec![seed], now);
+        watch.record(addr, SeedState::Silent, now);
+        let log = crate::log::capture::Capture::start();
+        watch.record_absent(addr, now);
+        assert_eq!(log.take(), ["The seed is a member that is absent seed=db1:16180"]);
+        assert_eq!(watch.all()[0].problem, None);
     }
 
     #[test]
