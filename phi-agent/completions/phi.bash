@@ -46,6 +46,9 @@ _phi() {
             phi,members)
                 cmd="phi__subcmd__members"
                 ;;
+            phi,outages)
+                cmd="phi__subcmd__outages"
+                ;;
             phi,run)
                 cmd="phi__subcmd__run"
                 ;;
@@ -100,6 +103,9 @@ _phi() {
             phi__subcmd__help,members)
                 cmd="phi__subcmd__help__subcmd__members"
                 ;;
+            phi__subcmd__help,outages)
+                cmd="phi__subcmd__help__subcmd__outages"
+                ;;
             phi__subcmd__help,run)
                 cmd="phi__subcmd__help__subcmd__run"
                 ;;
@@ -146,7 +152,7 @@ _phi() {
 
     case "${cmd}" in
         phi)
-            opts="-h -V --json --socket --help --version status members services available beat wait events watch web leave forget key run check-config trace demo simulate help"
+            opts="-h -V --json --socket --help --version status members services available beat wait events outages watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -472,7 +478,7 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help)
-            opts="status members services available beat wait events watch web leave forget key run check-config trace demo simulate help"
+            opts="status members services available beat wait events outages watch web leave forget key run check-config trace demo simulate help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -626,6 +632,20 @@ _phi() {
             return 0
             ;;
         phi__subcmd__help__subcmd__members)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__help__subcmd__outages)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -864,6 +884,32 @@ _phi() {
                     ;;
                 --format)
                     COMPREPLY=($(compgen -W "json prometheus hosts" -- "${cur}"))
+                    return 0
+                    ;;
+                --socket)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        phi__subcmd__outages)
+            opts="-h --since --until --json --socket --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --since)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --until)
+                    COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
                 --socket)

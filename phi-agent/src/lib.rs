@@ -8,6 +8,7 @@ pub mod api;
 #[doc(hidden)]
 pub mod cli;
 mod diagnosis;
+mod outages;
 #[doc(hidden)]
 pub mod settings;
 mod system;

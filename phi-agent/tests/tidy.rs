@@ -46,7 +46,7 @@ const NODE: &[&[&str]] = &[
     &["testing"],
 ];
 const AGENT: &[&[&str]] =
-    &[&["system", "views"], &["diagnosis"], &["api"], &["settings"], &["cli"]];
+    &[&["system", "views"], &["diagnosis"], &["outages"], &["api"], &["settings"], &["cli"]];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("a workspace").to_owned()

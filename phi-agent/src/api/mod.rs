@@ -12,6 +12,7 @@
 //! | `GET /v1/events` | NDJSON: a snapshot, then every change, numbered |
 //! | `GET /metrics` | the figures of this agent for Prometheus |
 //! | `GET /v1/history` | the newest events, as far back as they are kept; `?since=1h` for fewer |
+//! | `GET /v1/outages` | past outages and unseen time, with sums; `?who=db1&since=30d` |
 //! | `GET /v1/services` | the services of all members; `?history=true` adds their newest events |
 //! | `PUT /v1/services/{name}` | a heartbeat of a service on this host; `DELETE` removes it |
 //! | `GET /v1/service-events` | NDJSON: all services, then every change, numbered |
@@ -52,6 +53,7 @@ pub mod line;
 pub mod listener;
 mod metrics;
 pub mod metrics_port;
+mod outages;
 mod peer;
 mod places;
 mod problem;

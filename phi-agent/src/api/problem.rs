@@ -20,7 +20,8 @@ pub(super) enum Problem {
     #[error(
         "unknown path; use /v1/status, /v1/self, /v1/members, /v1/members/{{name-or-id}}, \
          /v1/members/{{name-or-id}}/arrivals, /v1/available, /v1/events, /v1/history, \
-         /v1/services, /v1/services/{{name}}, /v1/service-events, /v1/verdict or /v1/leave"
+         /v1/outages, /v1/services, /v1/services/{{name}}, /v1/service-events, /v1/verdict \
+         or /v1/leave"
     )]
     NoSuchPath,
     #[error("the path is not valid UTF-8; check its % escapes")]
@@ -92,6 +93,10 @@ pub(super) enum Problem {
          disk, start the agent, and repeat this"
     )]
     MaintenanceLost,
+    #[error(
+        "cannot read the record of outages: {0}; check the state directory, or ask another agent"
+    )]
+    Unreadable(String),
     /// With what is missing, and what to do.
     #[error("{0}")]
     WaitingForAddress(String),
@@ -159,6 +164,9 @@ impl Problem {
             }
             Self::BadPath | Self::BadName(_) => {
                 (StatusCode::BAD_REQUEST, "bad-path", "Invalid path")
+            }
+            Self::Unreadable(_) => {
+                (StatusCode::INTERNAL_SERVER_ERROR, "unreadable", "Record of outages not readable")
             }
             Self::BadQuery(_) => (StatusCode::BAD_REQUEST, "bad-query", "Invalid query"),
             Self::MethodNotAllowed => {

@@ -1,4 +1,4 @@
-//! The client's side of the routes for services, verdicts and findings.
+//! The client's side of the routes for services, verdicts, findings and outages.
 
 use hyper::Request;
 use hyper::http::request::Builder;
@@ -11,6 +11,8 @@ use super::ask_error::AskError;
 use super::client::{ApiClient, Lines};
 use crate::views::available::AvailableView;
 use crate::views::findings::{FindingsView, LinksView};
+use crate::views::outages::OutagesView;
+use crate::views::period::Period;
 use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView};
 
 impl ApiClient {
@@ -30,6 +32,16 @@ impl ApiClient {
 
     pub(crate) async fn findings(&self, history: bool) -> Result<FindingsView, AskError> {
         self.get(&format!("/v1/findings?history={history}")).await
+    }
+
+    pub(crate) async fn outages(
+        &self,
+        who: Option<&Who>,
+        period: Period,
+    ) -> Result<OutagesView, AskError> {
+        let (since, until) = (String::from(period.since), String::from(period.until));
+        let who = who.map_or_default(|who| format!("&who={who}"));
+        self.get(&format!("/v1/outages?since={since}&until={until}{who}")).await
     }
 
     pub(crate) async fn links(&self) -> Result<LinksView, AskError> {

@@ -18,6 +18,7 @@ mod leave;
 mod limited;
 mod logging;
 mod members;
+mod outages;
 mod reload;
 mod run;
 mod secret;
@@ -62,6 +63,7 @@ Examples:
   phi                                Show what is wrong, since when, and what to do
   phi status db3                     Show why db3 is down
   phi events --since 1h              Show what happened in the last hour
+  phi outages --since 7d             Show what was down this week, and for how long
   phi leave --back-within 30s        Stop this agent for a restart, without an alert
   phi key new                        Generate a key, to be copied to all hosts
   phi run                            Start the first agent
@@ -87,6 +89,8 @@ enum Command {
     Wait(wait::WaitArgs),
     /// Show recent events and their causes, or follow new ones
     Events(events::EventsArgs),
+    /// Show past outages, and the availability of hosts and services
+    Outages(outages::OutagesArgs),
     /// Show the suspicion level of all members in real time
     Watch(watch::WatchArgs),
     /// Serve the web UI
@@ -180,6 +184,7 @@ async fn run_command(command: Command) -> Exit {
         Command::Beat(args) => beat::run(&args).await,
         Command::Wait(args) => wait::run(&args).await,
         Command::Events(args) => events::run(&args).await,
+        Command::Outages(args) => outages::run(&args).await,
         Command::Watch(args) => watch::run(&args).await,
         Command::Web(args) => web::run(&args).await,
         Command::Leave(args) => leave::run(&args).await,

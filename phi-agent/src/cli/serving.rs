@@ -5,7 +5,7 @@
 use std::fs::File;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread;
 
@@ -37,6 +37,8 @@ struct Sockets {
     api: Clients,
     /// For Prometheus, if the operator asks for it.
     metrics: Option<tokio::net::TcpListener>,
+    /// Where the thread that serves them keeps the record of outages.
+    state_dir: Option<PathBuf>,
 }
 
 impl Server {
@@ -74,7 +76,8 @@ impl Sockets {
         let Settings { socket, values, .. } = settings;
         let _registers_there = runtime.enter();
         let api = open_socket(socket, values.socket_group.as_deref())?;
-        Ok(Self { api, metrics: values.metrics.map(listen_for_metrics).transpose()? })
+        let metrics = values.metrics.map(listen_for_metrics).transpose()?;
+        Ok(Self { api, metrics, state_dir: settings.options.state_dir.clone() })
     }
 
     async fn answer(self, agent: Control, stop: oneshot::Receiver<()>) {
@@ -85,7 +88,7 @@ impl Sockets {
         let until_stopped = async {
             let _stopped_or_dropped = stop.await;
         };
-        server::serve_clients(self.api, agent, port, until_stopped).await;
+        server::serve_clients(self.api, agent, port, self.state_dir, until_stopped).await;
     }
 }
 

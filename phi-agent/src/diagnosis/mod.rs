@@ -9,6 +9,7 @@ mod keys;
 mod member;
 mod neighbour_table;
 mod outages;
+pub(crate) mod past;
 mod problem;
 mod problems;
 mod seeds;

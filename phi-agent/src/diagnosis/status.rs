@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::problem::Problem;
 use super::words::{address, due, is_missing, is_new, just_connected, since};
-use super::{keys, problems, setup, size, versions};
+use super::{keys, past, problems, setup, size, versions};
 use crate::views::change::EventView;
 use crate::views::own::{MajorityView, SelfView};
 use crate::views::view::MembersView;
@@ -148,6 +148,7 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
         versions::note(members),
         keys::note(members, own),
         setup::restart_note(own),
+        own.outages_gap.as_deref().map(past::gap),
         new,
         insecure,
     ];

@@ -75,6 +75,9 @@ pub struct SelfView {
     pub unsent: u64,
     /// Why it cannot save its state now, with the directory. Null if it can.
     pub unsaved: Option<String>,
+    /// Why it cannot save its record of outages now, with the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outages_gap: Option<String>,
     /// Why the last reload of its settings has failed. Null if it has not.
     pub reload_error: Option<String>,
     /// The settings that a reload has found changed, and that take effect only at the next start.
@@ -249,6 +252,7 @@ impl SelfView {
             receive_drops,
             unsent: node.unsent,
             unsaved: node.unsaved.clone(),
+            outages_gap: None,
             reload_error: node.reload_error.clone(),
             needs_restart: node.needs_restart.clone(),
             timers_late: LatenessView::from(&node.timers_late),

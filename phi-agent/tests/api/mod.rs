@@ -6,7 +6,7 @@ mod clients;
 mod documents;
 mod findings;
 mod handlers;
-mod openapi;
+pub(crate) mod openapi;
 mod released;
 #[cfg(feature = "schema-tests")]
 mod requests;

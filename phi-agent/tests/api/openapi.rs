@@ -139,6 +139,8 @@ async fn answers_match_the_document() {
     let down = events.iter().find(|event| event["event"] == "down").expect("one is down");
     assert_eq!((&down["name"], &down["reason"]), (&"late".into(), &"did-not-return".into()));
     check("Problem", &one(socket, "/v1/history?since=soon").await);
+    check("Outages", &one(socket, "/v1/outages?who=late&since=30d").await);
+    check("Problem", &one(socket, "/v1/outages?until=soon").await);
 
     for status in [one(socket, "/v1/status").await, program(socket, &["status", "--json"]).await] {
         check("Status", &status);

@@ -13,6 +13,7 @@ mod locks;
 mod members;
 mod morning;
 mod newcomer;
+mod outages;
 mod packaged;
 mod planned;
 mod pods;

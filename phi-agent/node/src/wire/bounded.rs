@@ -142,7 +142,10 @@ impl Labels {
         Self::new(labels)
     }
 
-    pub(crate) fn is_ephemeral(&self) -> bool {
+    /// Returns whether they mark their member as ephemeral.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn is_ephemeral(&self) -> bool {
         self.iter().any(|(key, value)| (key.as_str(), value) == EPHEMERAL)
     }
 

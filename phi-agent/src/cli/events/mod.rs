@@ -19,7 +19,7 @@ use super::terminal::Screen;
 use super::{SocketArg, connect, limited};
 use crate::api::ask_error::AskError;
 use crate::api::change::EventView;
-use crate::settings::HumanDuration;
+use crate::views::period::When;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -29,9 +29,9 @@ pub(super) struct EventsArgs {
     #[arg(value_parser = super::nonempty())]
     name: Option<String>,
 
-    /// Show only events from this long ago or later
+    /// Show only events from this time on, such as 1h, 02:00 or "2027-01-08 02:00"
     #[arg(long, value_name = "TIME")]
-    since: Option<HumanDuration>,
+    since: Option<When>,
 
     /// Keep printing new events as they occur
     #[arg(short, long)]
@@ -81,8 +81,8 @@ services are included. With --exec, the command ignores SIGHUP and waits if the 
 unavailable. SIGTERM or SIGINT lets a running handler finish; a second signal kills it.
 
 The agent keeps the last few hundred events in memory, and the first line of output shows how far
-back they go. For older events, see the log: journalctl -u phi. Clients that must not miss an event
-should use `GET /v1/events`.";
+back they go. For older outages, run `phi outages`, and for older events, see the log:
+journalctl -u phi. Clients that must not miss an event should use `GET /v1/events`.";
 
 pub(super) async fn run(args: &EventsArgs) -> Exit {
     match try_run(args).await {
@@ -98,7 +98,7 @@ async fn try_run(args: &EventsArgs) -> Result<(), Exit> {
     }
     // The streams begin before the history is read, so that no event falls between the two.
     let streams = if args.follow { Some(feed.open().await?) } else { None };
-    let since = args.since.map(|since| since.0);
+    let since = args.since.map(When::age);
     let past = feed.past(since).await?;
     check_name(args, &feed, &past).await?;
 
