@@ -7,8 +7,10 @@ use phi_node::internal::proto::Liveness;
 use super::problem::{Kind, Problem};
 use super::split::{far_side, silent_members};
 use super::words::{JUST_CONNECTED_S, address, few, just_connected};
-use crate::views::own::SelfView;
-use crate::views::terms::{Reason, SeedFault, Standing};
+use crate::views::change::EventView;
+use crate::views::own::{SeedView, SelfView};
+use crate::views::terms::{EventKind, Reason, SeedFault, Standing};
+use crate::views::value::seconds;
 use crate::views::view::{MemberView, MembersView};
 
 /// Nothing expires without a majority, so only the operator can end the count of retired members.
@@ -18,7 +20,8 @@ const FORGET: &str = "for each one that will never return: phi forget NAME --wit
 pub(super) fn standing(view: &MembersView, own: &SelfView) -> Option<Problem> {
     let port = own.addr.port();
     // One that was away would not answer in any case.
-    let mut others: Vec<&MemberView> = view.members.iter().filter(|it| !it.is_self).collect();
+    let counts = |member: &&MemberView| !member.is_self && member.state != Liveness::Left;
+    let mut others: Vec<&MemberView> = view.members.iter().filter(counts).collect();
     others.sort_by_cached_key(|member| member.state != Liveness::Up);
     let other = others.first().map_or_default(|member| member.addr.ip().to_string());
     let (kind, what, advice) = match own.standing() {
@@ -49,7 +52,7 @@ fn about_self(kind: Kind, own: &SelfView, what: String, advice: String) -> Probl
 
 /// Returns the problem of a host that has just started, and looks for members that it knew before.
 pub(super) fn not_met_yet(own: &SelfView, view: &MembersView) -> Option<Problem> {
-    let names = not_met(own).filter(|_| view.members.len() > 1)?;
+    let names = not_met(own).filter(|_| !view.is_alone())?;
     // With a majority, the agent drops these members by itself within seconds.
     if !own.majority.held && just_connected(view).is_none() {
         let what = format!("this host knew {names} before its start, and has not met them since");
@@ -60,7 +63,7 @@ pub(super) fn not_met_yet(own: &SelfView, view: &MembersView) -> Option<Problem>
 }
 
 /// Returns the problem of a host that sees no majority.
-pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
+pub(super) fn majority(view: &MembersView, own: &SelfView, past: &[EventView]) -> Option<Problem> {
     let majority = own.majority;
     if majority.held {
         return None;
@@ -70,7 +73,7 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
         let what =
             format!("this host has just connected, and has heard {heard} of {known} members");
         (what, "try again in a few seconds".to_owned())
-    } else if view.members.len() > 1 {
+    } else if !view.is_alone() {
         let mut what = format!("this host sees {} of {} members", majority.present, majority.known);
         let mut advice = "do not promote a replica before the others are back".to_owned();
         if let Some(names) = deaf_members(view) {
@@ -97,7 +100,28 @@ pub(super) fn majority(view: &MembersView, own: &SelfView) -> Option<Problem> {
     } else {
         alone(view, own)
     };
-    Some(Problem::new(Kind::NoMajority, what, advice))
+    Some(dated(Problem::new(Kind::NoMajority, what, advice), view, past))
+}
+
+/// Adds when the majority was lost. The deaths do not show that, because some may be much older.
+fn dated(problem: Problem, view: &MembersView, past: &[EventView]) -> Problem {
+    let loss = past.iter().rfind(|event| event.is(EventKind::MajorityLost));
+    // Without that event, it was lost before the oldest one that is kept, or before the start.
+    let event = loss.or_else(|| past.first().filter(|oldest| oldest.seq > 1));
+    let (since, age_s) = if let Some(event) = event {
+        (Some(event.time.clone()), Some(seconds(view.as_of_ns.0 - event.mono_ns.0)))
+    } else {
+        let own = view.members.iter().find(|member| member.is_self);
+        own.map_or_default(|own| (own.agent_since.clone(), own.agent_age_s))
+    };
+    // A stalled agent reports the loss only when it wakes up.
+    let is_late = |loss: &EventView| {
+        let mut stalls = past.iter().filter(|event| event.is(EventKind::Stalled));
+        stalls.any(|stall| {
+            stall.mono_ns.0.as_nanos().abs_diff(loss.mono_ns.0.as_nanos()) < 1_000_000_000
+        })
+    };
+    Problem { since, age_s, since_is_bound: loss.is_none_or(is_late), ..problem }
 }
 
 /// Names the hosts that may be on the far side of a split, with the address of one of them.
@@ -125,12 +149,21 @@ fn alone(view: &MembersView, own: &SelfView) -> (String, String) {
     let before = not_met(own);
     let before = before.map(|names| format!("; before its start it knew {names}"));
     let what = "this host has met no other member yet".to_owned() + &before.unwrap_or_default();
-    // This host can be among its own seeds.
-    let seed = own.seeds.iter().find(|seed| seed.problem.is_some());
+    // This host can be among its own seeds, and so can one that has left.
+    let counts = |seed: &&SeedView| {
+        own.not_met.is_empty()
+            || own.not_met.iter().any(|member| seed.is_at(&member.name, member.addr))
+    };
+    let seed = own.seeds.iter().filter(counts).find(|seed| seed.problem.is_some());
     let seed = seed.map(|seed| seed.host().to_owned());
     let other = seed.or_else(|| Some(own.not_met.first()?.addr.ip().to_string()));
     let other = other.unwrap_or_else(|| "another host".to_owned());
-    let age = view.members.first().and_then(|own| own.agent_age_s).unwrap_or_default();
+    let age = view
+        .members
+        .iter()
+        .find(|member| member.is_self)
+        .and_then(|own| own.agent_age_s)
+        .unwrap_or_default();
     let advice = if age < JUST_CONNECTED_S {
         "try again in a few seconds: the agent has just started".to_owned()
     } else if has_network(own) {
@@ -154,4 +187,52 @@ fn not_met(own: &SelfView) -> Option<String> {
     let names = own.not_met.iter().map(|it| format!("{} ({})", it.name, address(it.addr)));
     let names: Vec<String> = names.collect();
     (!names.is_empty()).then(|| few(&names))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+    use crate::diagnosis::{Status, cluster};
+
+    #[tokio::test]
+    async fn a_host_that_boots_alone_names_a_host_that_counts_and_all_that_it_knew() {
+        let (mut view, mut own) = cluster(1).await;
+        "cut-off".clone_into(&mut own.standing);
+        view.members[0].agent_age_s = Some(60.0);
+        let retired = &mut view.members[1];
+        (retired.state, retired.addr) = (Liveness::Left, "192.0.2.4:1".parse().unwrap());
+        let seeds = json!([{ "seed": "192.0.2.4:1", "problem": "silent", "age_s": 9 }]);
+        own.seeds = from_value(seeds).unwrap();
+        own.not_met = vec![from_value(json!({ "name": "db", "addr": "192.0.2.7:1" })).unwrap(); 11];
+        let status = Status::new(&view, &own, &[]);
+        assert!(status.problems[0].advice.ends_with("ping 192.0.2.7"), "{status:?}");
+        assert!(status.summary().starts_with("1 up, 11 not met, 1 left"), "{status:?}");
+    }
+
+    #[tokio::test]
+    async fn only_its_event_dates_the_loss_of_the_majority() {
+        let (view, mut own) = cluster(2).await;
+        own.majority.held = false;
+        let event = |kind: &str, seq: u64, second: u64| -> EventView {
+            let member = &view.members[0];
+            let event = json!({
+                "event": kind, "seq": seq, "time": kind, "mono_ns": format!("{second}000000000"),
+                "name": member.name, "id": member.id, "addr": member.addr, "labels": {},
+                "incarnation": member.incarnation,
+            });
+            from_value(event).unwrap()
+        };
+        let start = view.members[0].agent_since.as_deref().unwrap();
+        for (past, since, is_bound) in [
+            (vec![event("down", 1, 1)], start, true),
+            (vec![event("down", 900, 1)], "down", true),
+            (vec![event("stalled", 1, 1), event("majority-lost", 2, 9)], "majority-lost", false),
+            (vec![event("majority-lost", 1, 9), event("stalled", 2, 9)], "majority-lost", true),
+        ] {
+            let problem = majority(&view, &own, &past).unwrap();
+            assert_eq!((problem.since.as_deref(), problem.since_is_bound), (Some(since), is_bound));
+        }
+    }
 }

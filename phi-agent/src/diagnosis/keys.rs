@@ -132,7 +132,7 @@ fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Opti
     let from = name(key.from);
     let users = uses.iter().filter_map(|key| member_at(key.from));
     let up = users.filter(|member| member.state == Liveness::Up).count();
-    let is_outsider = !is_connected || view.members.len() < 2;
+    let is_outsider = !is_connected || view.is_alone();
     let was_member = member_at(key.from).is_some() || is_remembered(key.from, own);
     // A key may only be sent where the settings, or a common key, show that it belongs.
     let advice = if key.id == "plaintext" {

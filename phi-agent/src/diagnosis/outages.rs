@@ -41,12 +41,7 @@ impl Status {
                 && hosts.contains(&host_of(problem))
         };
         let beneath: Vec<_> = self.problems.extract_if(place + 1.., is_part).collect();
-        // Hosts that had died before the split must not date it.
-        let dated = silent.iter().filter_map(|member| Some((member, member.state_age_s?)));
-        let newest = dated.min_by(|a, b| a.1.total_cmp(&b.1)).map(|(member, _)| member);
         if let Some(split) = self.problems.get_mut(place) {
-            split.since = newest.and_then(|member| member.since.clone());
-            split.age_s = newest.and_then(|member| member.state_age_s);
             split.beneath = beneath;
         }
     }

@@ -22,9 +22,9 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
     let mut keys = keys::problems(view, own);
     keys.extend(setup::no_key(own));
     let is_connected = own.is_connected();
-    let about_self = standing(view, own).or_else(|| majority(view, own));
+    let about_self = standing(view, own).or_else(|| majority(view, own, past));
     let mut problems: Vec<Problem> = about_self.into_iter().collect();
-    let is_alone = view.members.len() < 2;
+    let is_alone = view.is_alone();
     let has_silent_seed = is_alone && seeds::has_silent(view, own);
     let is_shut_out = !keys.is_empty() || is_refused_for_start_count(own);
     if has_silent_seed || is_shut_out && (!is_connected || is_alone) {

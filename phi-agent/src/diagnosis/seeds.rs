@@ -46,7 +46,7 @@ fn unexplained<'a>(view: &'a MembersView, own: &'a SelfView) -> impl Iterator<It
 fn advice(seed: &SeedView, view: &MembersView, own: &SelfView) -> String {
     let advice = match seed.problem() {
         // An agent ignores datagrams under a key that it lacks, so a wrong key looks like silence.
-        Some(SeedFault::Silent) if view.members.len() < 2 => {
+        Some(SeedFault::Silent) if view.is_alone() => {
             let host = seed.host().trim_matches(['[', ']']);
             return format!(
                 "it may have another key: compare `phi key` here and on {host}; if they are the \
@@ -58,7 +58,7 @@ fn advice(seed: &SeedView, view: &MembersView, own: &SelfView) -> String {
              phi; if not, check that its agent runs, compare `phi key` here and there, and allow \
              UDP"
         }
-        Some(SeedFault::NoRoute) if view.members.len() > 1 => {
+        Some(SeedFault::NoRoute) if !view.is_alone() => {
             "if its network is gone for good, correct `seeds`, and then: systemctl reload phi; if \
              not, check the routes of this host: ip route"
         }

@@ -71,9 +71,11 @@ impl Status {
         format!("{verdict}{}", self.counts)
     }
 
-    /// Returns whether past events matter: only for a member that is down, or a missing seed.
+    /// Returns whether past events matter: only for a member that is down, a lost majority, or a
+    /// missing seed.
     pub(crate) fn needs_history(members: &MembersView, own: &SelfView) -> bool {
         members.members.iter().any(|member| member.state == Liveness::Down)
+            || !own.majority.held
             || own.seeds.iter().any(|seed| seed.problem.is_some())
     }
 }
@@ -99,7 +101,7 @@ fn alone(own: &SelfView) -> String {
 
 /// Returns whether the list of members describes the present. That of a cut-off host is old.
 fn is_current(members: &MembersView, own: &SelfView) -> bool {
-    own.is_connected() || members.members.len() < 2
+    own.is_connected() || members.is_alone()
 }
 
 /// Returns how many members there are in each state, and who says so.
@@ -112,6 +114,7 @@ fn counts(members: &MembersView, own: &SelfView) -> String {
         // Missing members have the state `away` too.
         (count(Liveness::Away).saturating_sub(missing), "away"),
         (missing, "not back"),
+        (own.not_met.len(), "not met"),
         (count(Liveness::Down), "down"),
         (count(Liveness::Left), "left"),
     ];

@@ -156,6 +156,12 @@ impl MembersView {
         self.standing() == Standing::Connected
     }
 
+    /// Returns whether it lists no other member that counts. Those that have left are listed from
+    /// the start, even if this agent has met no member.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.members.iter().all(|member| member.is_self || member.state == Liveness::Left)
+    }
+
     /// Returns the document of the agent that saw `seen`, with the members that `filter` admits.
     pub(crate) fn new(seen: &Observation, filter: &Filter) -> Self {
         let namesakes = namesakes(seen);
