@@ -5,6 +5,7 @@ import { demoView } from "./demo.js";
 import { h, patch } from "./dom.js";
 import { linksView } from "./links.js";
 import { memberView } from "./member.js";
+import { loadOutages, outagesView } from "./outages.js";
 import { current, link } from "./route.js";
 import { servicesView } from "./services.js";
 import { subscribe } from "./stream.js";
@@ -43,6 +44,7 @@ function content(state) {
   if (route.view === "timeline") return timelineView(state, route);
   if (route.view === "services") return servicesView(state, route);
   if (route.view === "links") return linksView(state, route);
+  if (route.view === "outages") return outagesView(route);
   const tile = chosen();
   if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail, isGone());
   // The name may belong to several members, or to none.
@@ -78,6 +80,7 @@ function render() {
         tab("Services", { view: "services" }),
         tab("Links", { view: "links" }),
         tab("Timeline", { view: "timeline" }),
+        tab("Outages", { view: "outages" }),
       ),
       h(
         "small",
@@ -128,6 +131,7 @@ async function loadDetail() {
 
 function refresh() {
   loadDetail();
+  loadOutages(route, refresh);
   render();
 }
 

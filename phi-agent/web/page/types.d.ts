@@ -126,8 +126,23 @@ interface Process {
   state: "running" | "paused" | "killed";
 }
 
+/** A row of the record of outages, and its place on the bars, from 0 to 1. */
+interface Piece extends Record<"who" | "from" | "until" | "length" | "why" | "kind", string> {
+  bars: string[];
+  begin: number;
+  end: number;
+}
+
+interface Picture {
+  axis: string[];
+  bars: { who: string; sums: string; unplanned_s: number }[];
+  rows: Piece[];
+  complete_from: number;
+  notes: string[];
+}
+
 /** What a tab shows. It is the fragment of the address. */
-type Route = Partial<Record<"view" | "member" | "group" | "q", string>>;
+type Route = Partial<Record<"view" | "member" | "group" | "q" | "days", string>>;
 
 type Props = Record<string, string | number | boolean | undefined | ((event: Event) => void)>;
 type Child = View | string | false | null | undefined;

@@ -428,6 +428,50 @@ test("a time is true or named as a bound, and a maintenance ends an alarm", asyn
   assert.deepEqual(errors, []);
 });
 
+test("past outages are bars, and each leads to its rows", async (t) => {
+  const ago = (hours) => new Date(Date.now() - hours * 3_600_000).toISOString();
+  const row = (from, until, fields) => {
+    const times = { from: ago(from), until: ago(until), length_s: (from - until) * 3600 };
+    return JSON.stringify({ ...times, count: 1, planned: false, reason: "silent", ...fields });
+  };
+  const rows = [
+    '{"version":1}',
+    row(200, 150, { host: "old", why: "silent" }),
+    row(20, 18, { host: "db1", why: "silent: host down, cut off or blocked", services: ["pg"] }),
+    row(15, 12, { why: "this agent crashed, or its host lost power" }),
+    row(9, 8, { host: "db1", planned: true, why: "its agent had announced a stop" }),
+    row(3, 2.99, { host: "web1", service: "backup", why: HTML }),
+  ];
+  mkdirSync(`${dir}/past`);
+  writeFileSync(`${dir}/past/outages.jsonl`, `${rows.join("\n")}\n`);
+  const stop = row(0.01, 0.01, { ongoing: true, why: "this agent was stopped" });
+  writeFileSync(`${dir}/past/outages-open.jsonl`, stop);
+  const { socket } = await agent(t, "past", ANY_PORT);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+
+  await page.click("nav >> text=Outages");
+  await shows(page, "#outages summary", /db1\/pg90.4\d+ % up · 2 h unplanned/);
+  const bar = page.locator("[id=outages-db1]");
+  const share = async (kind) =>
+    (await bar.locator(`.${kind}`).evaluate((path) => path.getBBox().width)) * 24;
+  assert.deepEqual((await Promise.all(["outage", "planned"].map(share))).map(Math.round), [2, 1]);
+  const bars = await page.locator("#outages summary svg").all();
+  const lefts = await Promise.all(bars.map(async (other) => (await other.boundingBox()).x));
+  assert.equal(new Set(lefts).size, 1, "all bars share the axis");
+  await bar.locator("svg").click();
+  await shows(page, "#outages li", "db1: silent: host down, cut off or blocked; with pg");
+  await page.click("#outages summary >> text=web1/backup");
+  await shows(page, "#outages li", HTML);
+  await shows(page, "#outages p", "past did not see 3 h");
+  await audit(page, "outages");
+
+  assert.equal(await page.locator("[id=outages-old]").count(), 0);
+  await page.click("#outages nav >> text=Month");
+  await shows(page, "#outages summary", /old.*2 days 2 h unplanned/);
+  await audit(page, "outages-month");
+  assert.deepEqual(errors, []);
+});
+
 test("the buttons of the demo work", async (t) => {
   const demo = start(t, "demo", "--web");
   const { page, errors } = await open(t, await firstLine(demo));

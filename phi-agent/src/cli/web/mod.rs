@@ -9,6 +9,7 @@ pub(super) mod controls;
 mod documents;
 mod feed;
 mod model;
+mod outages;
 mod series;
 mod server;
 

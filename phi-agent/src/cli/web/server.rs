@@ -18,8 +18,8 @@ use tokio::sync::{Notify, watch};
 use super::access::Token;
 use super::controls::Controls;
 use super::documents::json;
-use super::feed;
 use super::model::{Model, Part};
+use super::{feed, outages};
 use crate::api::client::ApiClient;
 use crate::api::connections::{Limits, serve_tcp};
 
@@ -48,7 +48,7 @@ const FILES: &[(&str, &str, &str)] = files! {
     "text/css": "style.css",
     "image/svg+xml": "icon.svg",
     "text/javascript": "answer.js" "chart.js" "demo.js" "dom.js" "links.js" "main.js" "member.js"
-        "route.js" "services.js" "stream.js" "tiles.js" "timeline.js",
+        "outages.js" "route.js" "services.js" "stream.js" "tiles.js" "timeline.js",
 };
 
 pub(super) struct Site {
@@ -88,6 +88,10 @@ impl Site {
             // A member can be forgotten while a tab shows it. That is no error.
             let detail = self.model.borrow().detail(id, clock::now());
             ("application/json", detail.unwrap_or_else(|| "null".to_owned()).into())
+        } else if let Some(days) = path.strip_prefix("outages/") {
+            let (client, days) = (self.client.clone(), days.parse().ok()?);
+            let picture = async move { Ok::<_, !>(outages::picture(&client, days).await) };
+            ("application/json", Body::from_stream(stream::once(picture)))
         } else {
             let path = if path.is_empty() { "index.html" } else { path };
             let &(_, kind, content) = FILES.iter().find(|(name, ..)| *name == path)?;
