@@ -1,0 +1,222 @@
+"""Causes a known list of outages, and compares it with the record of each host that survives.
+
+With `SHOW=1`, it prints what `phi outages` says. The rollback needs the released program `PHI_OLD`.
+"""
+
+import math
+import os
+import signal
+import subprocess
+import time
+from dataclasses import dataclass
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from testbed import Agent, Figures, Host, Testbed, loopback, testbed, until
+
+SLACK_S = 5
+# An agent counts this long after its start as unseen.
+SETTLING_S = 15
+JOB = '[services.backup]\nuser = "root"\nevery = "1h"\ngrace = "1h"\n'
+
+Row = dict[str, Any]
+
+
+@dataclass
+class Outage:
+    who: str
+    begin: float
+    end: float = math.inf
+    is_planned: bool = False
+    count: int = 1
+
+
+def who(row: Row) -> str:
+    return "/".join(row[part] for part in ("host", "service") if part in row)
+
+
+def span(row: Row) -> tuple[float, float]:
+    begin, end = (datetime.fromisoformat(row[field]).timestamp() for field in ("from", "until"))
+    return begin, end
+
+
+def is_about(row: Row, outage: Outage) -> bool:
+    begin, end = span(row)
+    overlaps = begin <= outage.end + SLACK_S and end >= outage.begin - SLACK_S
+    return overlaps and (who(row), row["planned"]) == (outage.who, outage.is_planned)
+
+
+def is_right(row: Row, outage: Outage) -> bool:
+    """A bound may miss a part of the outage, but add nothing to it."""
+    begin, end = span(row)
+    late, early = begin - outage.begin, min(outage.end, time.time()) - end
+    return (
+        min(late, early) >= -SLACK_S
+        and (late <= SLACK_S or "from_is_bound" in row)
+        and (early <= SLACK_S or "until_is_bound" in row)
+        and row["count"] == outage.count
+        and ("ongoing" in row) == math.isinf(outage.end)
+    )
+
+
+def is_unseen(outage: Outage, unseen: list[Row]) -> bool:
+    spans = map(span, unseen)
+    return any(begin - SLACK_S <= outage.begin and outage.end <= end + SLACK_S for begin, end in spans)
+
+
+def mistakes(host: Host, outages: list[Outage]) -> list[str]:
+    answer = host.ask("GET /v1/outages")
+    found = []
+    for outage in outages:
+        rows = [row for row in answer["outages"] if is_about(row, outage)]
+        is_listed = len(rows) == 1 and is_right(rows[0], outage)
+        if not is_listed and (rows or not is_unseen(outage, answer["unseen"])):
+            found.append(f"{host.name} has {rows} for {outage}")
+    for row in answer["outages"]:
+        if row["host"] == host.name and row["reason"] == "maintenance":
+            del row["service"]  # a host sees only the end of its own reboot, in its services
+        if not any(is_about(row, outage) for outage in outages):
+            found.append(f"{host.name} has invented {row}")
+    return found
+
+
+class Night:
+    """Seven hosts. n2 has a job, n3 and n4 have a server each, and n6 and n7 share a rack."""
+
+    def __init__(self, bed: Testbed) -> None:
+        self.bed, self.hosts = bed, {host.name: host for host in bed.hosts}
+        self.outages: list[Outage] = []
+        self.hosts["n2"].declare(JOB)
+        self.hosts["n2"].output("phi beat backup -- true")
+        self.pg = self.hosts["n3"].start_server("pg", 5432, "--port 5432")
+        self.hosts["n4"].start_server("redis", 6379, "--port 6379")
+        time.sleep(SETTLING_S + SLACK_S)
+
+    def begin(self, name: str, is_planned: bool = False, count: int = 1) -> Outage:
+        self.outages.append(Outage(name, time.time(), is_planned=is_planned, count=count))
+        return self.outages[-1]
+
+    def boot(self, *hosts: Host) -> float:
+        """Returns when the agents ran again."""
+        self.bed.drop()
+        for host in hosts:
+            host.start_agent()
+        until(lambda: all(host.present() for host in hosts), "the agents answer")
+        booted = time.time()
+        for host in hosts:
+            for name, port in {"n3": [("pg", 5432)], "n4": [("redis", 6379)]}.get(host.name, []):
+                host.start_server(name, port, f"--port {port}")
+        return booted
+
+    def crash(self) -> None:
+        outage = self.begin("n3/pg")
+        os.kill(self.pg, signal.SIGKILL)
+        time.sleep(8)
+        self.hosts["n3"].start_server("pg", 5432, "--port 5432")
+        outage.end = time.time()
+
+    def lose_host(self) -> None:
+        outage = self.begin("n4")
+        self.bed.power_off(self.hosts["n4"])
+        time.sleep(20)
+        outage.end = self.boot(self.hosts["n4"])
+
+    def reboot(self) -> None:
+        outage = self.begin("n3", is_planned=True)
+        self.hosts["n3"].output("phi leave --back-within 5m")
+        self.bed.power_off(self.hosts["n3"])
+        time.sleep(15)
+        outage.end = self.boot(self.hosts["n3"])
+
+    def flap_rack(self) -> None:
+        outages = [self.begin(name, count=3) for name in ("n6", "n7")]
+        rack = '{ "n6", "n7" }'
+        # After two lapses, the observers wait longer. A third cut of 7 s would give no verdict.
+        for pause_s, cut_s in ((0, 7), (12, 7), (12, 20)):
+            time.sleep(pause_s)
+            self.bed.drop(f"iifname {rack} oifname != {rack}", f"iifname != {rack} oifname {rack}")
+            time.sleep(cut_s)
+            self.bed.drop()
+        for outage in outages:
+            outage.end = time.time()
+
+    def restart_agents(self, hosts: list[Host]) -> None:
+        for host in hosts:
+            outage = self.begin(host.name, is_planned=True)
+            host.stop(signal.SIGTERM)
+            host.start_agent()
+            until(lambda host=host: host.present() == len(hosts), f"{host.name} is back")
+            outage.end = time.time()
+            time.sleep(3)
+
+    def cut_power(self, lost: Host, survivors: list[Host]) -> None:
+        self.begin(lost.name)
+        outages = [self.begin(host.name) for host in survivors]
+        self.bed.power_off(*self.bed.hosts)
+        time.sleep(20)
+        self.boot(*survivors)
+        # A host without power answers nothing.
+        self.bed.cut_off(*(host for host in self.bed.hosts if host not in survivors))
+        for outage in outages:
+            outage.end = time.time()
+
+
+def post_mortem(program: Path) -> Figures:
+    with testbed(program, 7) as bed:
+        night = Night(bed)
+        n1, n2, n3, n4, n5, n6, n7 = bed.hosts
+        for step in (night.crash, night.lose_host, night.reboot, night.flap_rack):
+            step()
+            time.sleep(SETTLING_S + SLACK_S)
+        # These two last through the restarts and the power cut.
+        job = night.begin("n2/backup")
+        n2.output("phi beat backup -- false")
+        night.begin("n4")
+        bed.power_off(n4)
+        time.sleep(SETTLING_S)
+        night.restart_agents([n1, n2, n3, n5, n6, n7])
+        time.sleep(SETTLING_S)
+        survivors = [n1, n2, n3, n6, n7]
+        night.cut_power(n5, survivors)
+        time.sleep(2 * SETTLING_S)
+        n2.output("phi beat backup -- true")
+        job.end = time.time()
+        time.sleep(SLACK_S)
+
+        found = [mistake for host in survivors for mistake in mistakes(host, night.outages)]
+        for mistake in found:
+            print(mistake)
+        if os.environ.get("SHOW"):
+            print(*(host.output("phi outages") for host in survivors), n1.output("phi"), sep="\n")
+        dead = n1.ask("GET /v1/outages?who=/redis")["outages"]
+        return {"mistakes": (len(found), 0), "rows_without_redis": (2 - len(dead), 0)}
+
+
+def outages_after_rollback(program: Path) -> Figures:
+    def record(agent: Agent) -> Any:
+        return agent.ask("GET /v1/outages")
+
+    with loopback(1) as [agent]:
+        agent.join(program)
+        for command in ("false", "true"):
+            beat = [str(program), "beat", "job", "--every=1h", "--grace=1h", "--", command]
+            subprocess.run(beat, env=agent.env, check=False)
+            time.sleep(SETTLING_S)
+        before = record(agent)["outages"]
+        assert len(before) == 1, before
+        agent.stop(signal.SIGTERM)
+        agent.join(os.environ["PHI_OLD"])
+        rollback = Outage("", time.time())
+        time.sleep(4 * SLACK_S)
+        rollback.end = time.time()
+        agent.stop(signal.SIGTERM)
+        agent.join(program)
+        after = record(agent)
+        return {
+            "changed_rows": (int(after["outages"] != before), 0),
+            "rollback_counts_as_seen": (int(not is_unseen(rollback, after["unseen"])), 0),
+        }
+
+
+OUTAGES = (post_mortem, outages_after_rollback)
