@@ -75,7 +75,7 @@ pub(super) fn majority(view: &MembersView, own: &SelfView, past: &[EventView]) -
         (what, "try again in a few seconds".to_owned())
     } else if !view.is_alone() {
         let mut what = format!("this host sees {} of {} members", majority.present, majority.known);
-        let mut advice = "do not promote a replica before the others are back".to_owned();
+        let mut advice = "start no failover before the others are back".to_owned();
         if let Some(names) = deaf_members(view) {
             what = format!("{what}, and is not heard by {names}");
             advice = format!("allow UDP port {} from this host to them; {advice}", own.addr.port());

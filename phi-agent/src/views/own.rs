@@ -118,7 +118,7 @@ impl From<&Lateness> for LatenessView {
     }
 }
 
-/// Whether an agent sees a majority of the members. Ask for this before you promote a replica.
+/// Whether an agent sees a majority of the members. Ask for this before you act on a verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MajorityView {
