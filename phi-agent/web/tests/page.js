@@ -75,7 +75,7 @@ test("five real agents", async (t) => {
   });
 
   await step("the keyboard finds a member, and its link shows all observers", async () => {
-    for (const key of [...Array(5).fill("Tab"), ..."web1", "Tab", "Tab", "Enter"])
+    for (const key of [...Array(6).fill("Tab"), ..."web1", "Tab", "Tab", "Enter"])
       await page.keyboard.press(key);
     await shows(page, "#member h2", "web1");
     await page.reload();
