@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use super::Cluster;
 use super::address::{Address, HostName};
 use crate::driver::{Options, Seed, clock, start_thread};
+use crate::engine::Conditions;
 use crate::error::Error;
 use crate::ident::Name;
 use crate::mailbox::{Mailbox, changed};
@@ -33,6 +35,7 @@ struct Draft {
     /// Whether the user has chosen the interval, so that a profile leaves it alone.
     has_interval: bool,
     forget_after: Option<Duration>,
+    conditions: Conditions,
 }
 
 /// The error of an illegal argument, in a form that can be cloned.
@@ -114,6 +117,9 @@ impl Builder {
     ///
     /// One seed that answers is enough. A name can stand for many members, and is looked up again
     /// and again. All members can have the same seeds, even if one is the member itself.
+    ///
+    /// A member whose only seed is itself cannot tell whether its cluster is running already. So
+    /// its first [tenure](Cluster::tenure) begins once the cluster has found it, or after 6 s alone.
     pub fn seed(self, seed: impl Display) -> Self {
         self.with(|it| parse_seed("Builder::seed", seed).map(|seed| it.seeds.push(seed)))
     }
@@ -204,6 +210,50 @@ impl Builder {
                 return Err(Error::invalid("Builder::forget_after", &format!("{time:?}"), problem));
             }
             draft.forget_after = Some(time);
+            Ok(())
+        })
+    }
+
+    /// Lets this member have a [tenure](Cluster::tenure) only while `count` members with different
+    /// names are up, itself included. The tenure still needs the majority too.
+    ///
+    /// Set this on every member that owns work. Without it, members that restart while they are cut
+    /// off take themselves for a new cluster, and get tenures.
+    ///
+    /// **Choose more than half of the most members that can run**, such as 3 for up to five. Count
+    /// the agents of `phi` in the same cluster, the extra pods of a deploy, and those that were
+    /// replaced while their host was only cut off. A member that has ended counts for another 15 s,
+    /// unless its successor has its name. Raise the quorum before you add members.
+    ///
+    /// **The price:** fewer than `count` members do no work, even after graceful leaves.
+    ///
+    /// The others must have answered this member directly, within the last 9.25 s by default. Up to
+    /// a quorum of 5, the heartbeats show that. Beyond it, each member probes about `count` others
+    /// every three intervals. [`Cluster::majority`] and the lists do not depend on the quorum.
+    pub fn quorum(self, count: usize) -> Self {
+        self.edit(|draft| {
+            let problem = "use more than half of the most members that can run";
+            let invalid = || Error::invalid("Builder::quorum", "0", problem);
+            draft.conditions.quorum = Some(NonZeroUsize::new(count).ok_or_else(invalid)?);
+            Ok(())
+        })
+    }
+
+    /// Lets this member have a [tenure](Cluster::tenure) only while its own `service` is up. Call
+    /// it again to add another service.
+    ///
+    /// The member keeps running while your loop hangs, so it would keep its tenure and its work.
+    /// With this, the tenure ends before [`Member::is_serving`](crate::Member::is_serving) turns
+    /// false on any other member, and the others may take the work then. Each tenure begins a
+    /// second later than without this, so that the others can see the service first.
+    ///
+    /// **Call [`beat`](Cluster::beat) also while there is no tenure**, or none ever begins. The
+    /// piece of work in which the loop hung still finishes, so fence its writes.
+    pub fn tenure_needs(self, service: impl AsRef<str>) -> Self {
+        let service = service.as_ref();
+        self.edit(|draft| {
+            let invalid = |problem| Error::invalid("Builder::tenure_needs", service, problem);
+            draft.conditions.services.insert(service.parse().map_err(invalid)?);
             Ok(())
         })
     }
@@ -302,6 +352,7 @@ impl Draft {
             advertise_name: None,
             has_interval: false,
             forget_after: None,
+            conditions: Conditions::default(),
         })
     }
 
@@ -313,7 +364,7 @@ impl Draft {
                 Error::Invalid(format!("`Builder::label`: with the label phi.ephemeral, {it}"))
             })?;
         }
-        Ok((options, Mailbox::new(self.values, self.forget_after)))
+        Ok((options, Mailbox::new(self.values, self.forget_after, self.conditions)))
     }
 }
 

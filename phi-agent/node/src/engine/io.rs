@@ -11,6 +11,7 @@ use phi_core::Timestamp;
 
 use super::labels::Relabelled;
 use super::roster::Update;
+use super::tenure::Conditions;
 use crate::findings::FindingEvent;
 use crate::ident::{Name, NodeId};
 use crate::proto;
@@ -78,6 +79,8 @@ pub(crate) enum Input<'a> {
     Forget(NodeId),
     /// Forget ephemeral members so long after they are gone.
     ForgetAfter(Duration),
+    /// What the tenure of a `Cluster` needs besides the majority.
+    TenureNeeds(&'a Conditions),
     /// The disk has begun to refuse the changes of the services, or takes them again.
     Unsaved(bool),
     /// The host may have been suspended. The monotonic clock does not show that.

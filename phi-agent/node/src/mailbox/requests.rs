@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::engine::Input;
+use crate::engine::{Conditions, Input};
 use crate::error::Error;
 use crate::ident::{Name, NodeId};
 use crate::proto::Leave;
@@ -39,12 +39,22 @@ pub(super) struct New {
     /// Only absent members get in here, so it is no larger than the table.
     forgotten: BTreeSet<NodeId>,
     forget_after: Option<Duration>,
+    conditions: Option<Conditions>,
     leaves: bool,
 }
 
 impl Requests {
-    pub(super) fn new(values: Values, forget_after: Option<Duration>) -> Self {
-        let new = New { values: Some(values.clone()), forget_after, ..New::default() };
+    pub(super) fn new(
+        values: Values,
+        forget_after: Option<Duration>,
+        conditions: Conditions,
+    ) -> Self {
+        let new = New {
+            values: Some(values.clone()),
+            forget_after,
+            conditions: Some(conditions),
+            ..New::default()
+        };
         Self { values, services: BTreeSet::new(), seeds: None, is_leaving: false, new }
     }
 
@@ -133,6 +143,9 @@ impl New {
         }
         if let Some(time) = self.forget_after {
             tell(Input::ForgetAfter(time));
+        }
+        if let Some(conditions) = &self.conditions {
+            tell(Input::TenureNeeds(conditions));
         }
         for id in self.forgotten {
             tell(Input::Forget(id));

@@ -151,7 +151,7 @@ pub(crate) use node::{LeaveStep, NodeControl};
 pub(crate) use records::Reading;
 #[cfg(any(feature = "sim", feature = "testing"))]
 pub(crate) use rng::Rng;
-pub(crate) use send::UnknownKey;
+pub(crate) use send::{BACKOFF_MAX, UnknownKey};
 #[cfg(feature = "sim")]
 pub(crate) use table::rings::Rings;
 #[cfg(feature = "sim")]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use super::listing::{Listed, Listing, Turn};
-use crate::engine::{AbsentMember, Event, Member};
+use crate::engine::{AbsentMember, Conditions, Event, Member};
 use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
 use crate::wire::Values;
@@ -24,7 +24,7 @@ pub(super) struct Embedder {
 
 impl Embedder {
     pub(super) fn start(forget_after: Option<Duration>) -> Self {
-        let mailbox = Mailbox::new(Values::default(), forget_after);
+        let mailbox = Mailbox::new(Values::default(), forget_after, Conditions::default());
         Self { reader: mailbox.subscribe(), mailbox }
     }
 

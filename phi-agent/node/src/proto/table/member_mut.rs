@@ -38,6 +38,7 @@ macro_rules! writable {
 impl MemberMut<'_> {
     writable! {
         advertises_mut => path.advertises: bool,
+        answered_mut => path.answered: Option<Timestamp>,
         cause_mut => cause: Option<Cause>,
         heard_again_mut => since_verdict.heard_again: Option<Timestamp>,
         unconfirmed_claim_mut => claims.unconfirmed_claim: Option<Box<UnconfirmedClaim>>,

@@ -17,6 +17,8 @@ pub(crate) struct Path {
     pub(crate) placed: Incarnation,
     /// When this node learned of its process at this address, or met it there.
     pub(crate) introduced: Timestamp,
+    /// When this node sent the newest question that the member has answered directly.
+    pub(crate) answered: Option<Timestamp>,
     /// What this process and this node show each other. `None` until both have proved themselves.
     pub(crate) tokens: Option<SessionTokens>,
     /// Whether others have reported a later address since the last handshake.
@@ -37,6 +39,7 @@ impl Path {
             source,
             placed,
             introduced: now,
+            answered: None,
             tokens: None,
             may_have_moved: false,
             advertises: false,

@@ -7,7 +7,8 @@ use futures_util::FutureExt;
 use phi_node::testing::Network;
 use phi_node::{Cluster, Error};
 
-use super::{find, pass, start};
+use super::log::Log;
+use super::{find, member, pass, start, wait_for_tenures};
 
 /// Lets so many milliseconds pass. With a majority and a list, `cluster` must have the new plan.
 /// Returns the milliseconds without a list.
@@ -105,4 +106,93 @@ async fn a_hung_service_changes_the_list_but_does_not_remove_its_member() {
     pass(500).await;
     let list = all[0].available_changed(2.0, &all[0].available(2.0).unwrap()).await.unwrap();
     assert!(list[2].is_serving("api") && !list[2].is_serving("compaction"));
+}
+
+const BEAT: Duration = Duration::from_millis(200);
+
+/// Lets a loop beat for `services` for so many milliseconds.
+async fn work(cluster: &Cluster, services: &[&str], millis: u64) {
+    for _ in 0..millis / 200 {
+        for service in services {
+            cluster.beat(service, BEAT).unwrap();
+        }
+        pass(200).await;
+    }
+}
+
+/// Lets the loop of a worker hang among `count` other members, and looks each millisecond.
+async fn hang_among(count: usize, changes_values: bool) {
+    let network = Network::new(1);
+    let others = start(&network, count).await;
+    let worker = network.start(member("worker").tenure_needs("work")).unwrap();
+    work(&worker, &["work"], 4_000).await;
+    let first = worker.tenure();
+    let is_serving = |other| find(other, "worker").unwrap().is_serving("work");
+    for millis in 0..11_000 {
+        if millis % 200 == 0 && changes_values {
+            worker.set("step", millis.to_string()).unwrap();
+        }
+        if millis % 200 == 0 && !(3_000..6_400).contains(&millis) {
+            worker.beat("work", BEAT).unwrap();
+        }
+        pass(1).await;
+        assert!(worker.tenure().is_none() || others.iter().all(is_serving), "{millis} ms");
+        assert!(millis != 6_000 || !others.iter().any(is_serving));
+        assert!(worker.available(2.0).is_some(), "it still routes");
+    }
+    assert!(first.is_some() && worker.tenure().is_some() && worker.tenure() != first);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hung_loop_has_no_tenure_while_another_member_may_take_its_work() {
+    hang_among(2, false).await;
+}
+
+/// Method: the worker changes a value so often that each record must wait for its turn. Most of the
+/// others are not its neighbours, so they get its records later still.
+#[tokio::test(start_paused = true)]
+async fn a_tenure_waits_until_distant_members_see_the_service() {
+    hang_among(10, true).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_tenure_needs_all_named_services_and_no_other() {
+    let (network, log) = (Network::new(1), Log::start());
+    let builder = Cluster::builder("test", "worker").tenure_needs("read").tenure_needs("write");
+    let worker = network.start(builder).unwrap();
+    work(&worker, &["read", "batch"], 25_000).await;
+    assert_eq!(worker.tenure(), None);
+    let lines = log.with("has no tenure");
+    assert_matches!(&lines[..], [line] if line.contains("service=write"));
+
+    work(&worker, &["read", "write", "batch"], 2_000).await;
+    let first = worker.tenure();
+    work(&worker, &["read", "write"], 5_000).await;
+    assert!(!worker.local_member().is_serving("batch"));
+    assert!(first.is_some() && worker.tenure() == first);
+
+    worker.remove_service("read").unwrap();
+    pass(1).await;
+    assert_eq!(worker.tenure(), None);
+    let refused = network.start(member("other").tenure_needs("no spaces"));
+    assert_matches!(refused, Err(Error::Invalid(text)) if text.contains("Builder::tenure_needs"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_that_is_not_needed_may_stop_or_beat_only_during_a_tenure() {
+    let network = Network::new(1);
+    let all = start(&network, 3).await;
+    let (worker, first) = (&all[2], all[2].tenure());
+    work(worker, &["batch"], 1_000).await;
+    pass(5_000).await;
+    assert!(!worker.local_member().is_serving("batch") && worker.tenure() == first);
+
+    network.cut([worker]);
+    while worker.tenure().is_some() {
+        work(worker, &["work"], 200).await;
+    }
+    pass(5_000).await;
+    network.heal();
+    assert!(wait_for_tenures(&all).await < 5_000);
+    assert!(!worker.local_member().is_serving("work"));
 }
