@@ -2,15 +2,16 @@
 //!
 //! Run `cargo run -p phi-examples --bin scheduler coordinator`. It prints its seed. Start workers
 //! with other names and that seed, as in `scheduler w1 127.0.0.1:40123`. Then stop one with
-//! `kill`, `kill -9` or `kill -STOP`, and watch its shards move.
+//! `kill`, `kill -9` or `kill -STOP`, and watch its shards move. For more than three processes, set
+//! `QUORUM` to more than half of their number.
 //!
-//! `tests/scheduler.rs` takes this code through crashes, freezes, partitions and deploys.
+//! `tests/scheduler.rs` takes this code through crashes, freezes, hangs, partitions and restarts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
-use phi_node::{Cluster, Error, Member};
+use phi_node::{Builder, Cluster, Error, Member};
 use tokio::time::Instant;
 
 /// A set of shards, with one bit for each.
@@ -18,6 +19,7 @@ pub(crate) type Shards = u64;
 pub(crate) const SHARD_COUNT: u32 = 48;
 
 pub(crate) const COORDINATOR: &str = "coordinator";
+const WORK: &str = "work";
 pub(crate) const STEP: Duration = Duration::from_millis(200);
 /// After its start or a partition, the coordinator needs this long to find all workers.
 const SETTLE: Duration = Duration::from_secs(5);
@@ -25,12 +27,13 @@ const SETTLE: Duration = Duration::from_secs(5);
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<()> {
     let name = std::env::args().nth(1).context("usage: scheduler NAME [SEED…]")?;
+    let quorum = std::env::var("QUORUM").map_or(Ok(2), |text| text.parse()).context("QUORUM")?;
     #[cfg(unix)]
     let mut sigterm = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
     #[cfg(windows)]
     let mut sigterm = tokio::signal::windows::ctrl_shutdown()?;
 
-    let cluster = Cluster::builder("scheduler", &name).seeds(std::env::args().skip(2)).start()?;
+    let cluster = member(&name, quorum).seeds(std::env::args().skip(2)).start()?;
     println!("seed {}", cluster.local_addr());
     let (mut coordinator, mut worker) = (Coordinator::default(), Worker::default());
     while tokio::time::timeout(STEP, sigterm.recv()).await.is_err() {
@@ -42,6 +45,13 @@ async fn main() -> anyhow::Result<()> {
         }
     }
     Ok(cluster.leave().await?)
+}
+
+/// Describes the member of a process. The quorum keeps a restarted minority from owning shards.
+pub(crate) fn member(name: &str, quorum: usize) -> Builder {
+    let builder = Cluster::builder("scheduler", name).quorum(quorum);
+    // A worker whose loop hangs loses its tenure, so the coordinator may move its shards.
+    if name == COORDINATOR { builder } else { builder.tenure_needs(WORK) }
 }
 
 /// A worker publishes `holds`: its tenure, and the shards that it may be working on.
@@ -61,7 +71,7 @@ impl Worker {
     pub(crate) fn step(&mut self, cluster: &Cluster) -> Result<(), Error> {
         self.held = self.shards(cluster);
         self.tenure = cluster.tenure();
-        cluster.beat("work", 5 * STEP)?;
+        cluster.beat(WORK, 5 * STEP)?;
         let Some(tenure) = self.tenure else { return cluster.set("holds", "") };
         let term = format!("{}@{tenure}", cluster.local_member().id());
         // Without a coordinator, each worker keeps what it has.
@@ -91,8 +101,9 @@ impl Coordinator {
         if since.elapsed() < SETTLE {
             return Ok(());
         }
-        let held: BTreeMap<&str, Shards> = members.iter().filter_map(holds).collect();
-        // A worker that is down, has left or has a new tenure works on none of its old shards.
+        let workers = members.iter().filter(|member| member.is_serving(WORK));
+        let held: BTreeMap<&str, Shards> = workers.filter_map(holds).collect();
+        // A worker that is down, hangs, has left or has a new tenure works on none of its shards.
         self.granted.retain(|term, _| held.contains_key(term.as_str()));
         for (term, shards) in &held {
             let others = union(self.granted.values());
