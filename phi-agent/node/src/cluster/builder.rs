@@ -119,7 +119,7 @@ impl Builder {
     /// and again. All members can have the same seeds, even if one is the member itself.
     ///
     /// A member whose only seed is itself cannot tell whether its cluster is running already. So
-    /// its first [tenure](Cluster::tenure) begins once the cluster has found it, or after 6 s alone.
+    /// its first [tenure](Cluster::tenure) begins when the cluster finds it, or after 6 s alone.
     pub fn seed(self, seed: impl Display) -> Self {
         self.with(|it| parse_seed("Builder::seed", seed).map(|seed| it.seeds.push(seed)))
     }
