@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from owners import OWNERS
 from testbed import Agent, Figures, Host, network, run, until
 
 FREEZE_S = 8
@@ -101,4 +102,5 @@ def workers_that_still_run(program: Path) -> Figures:
         return {"confirmed": (is_confirmed, 0), "failures": (failures(agent), 0)}
 
 
-WORKERS = (frozen_worker, frozen_worker_among_released, killed_worker, workers_that_still_run)
+FAULTS = (frozen_worker, frozen_worker_among_released, killed_worker, workers_that_still_run)
+WORKERS = (*FAULTS, *OWNERS)
