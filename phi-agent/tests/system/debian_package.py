@@ -4,7 +4,6 @@
 those of the real package. Only the lines that cargo-deb generates are written here.
 """
 
-import os
 import shutil
 import subprocess
 import tempfile
@@ -36,8 +35,8 @@ def copy(source: Path, target: Path, mode: int) -> None:
     target.chmod(mode)
 
 
-def copy_assets(program: Path, crate: Path, root: Path) -> None:
-    manifest = tomllib.loads((crate / "Cargo.toml").read_text())
+def copy_assets(program: Path, root: Path) -> None:
+    manifest = tomllib.loads((CRATE / "Cargo.toml").read_text())
     for asset in manifest["package"]["metadata"]["deb"]["assets"]:
         if isinstance(asset, dict):
             link = root / asset["dest"]
@@ -46,20 +45,20 @@ def copy_assets(program: Path, crate: Path, root: Path) -> None:
             continue
         pattern, destination, mode = asset
         is_program = pattern == "target/release/phi"
-        sources = {"phi": program} if is_program else {it.name: it for it in crate.glob(pattern)}
+        sources = {"phi": program} if is_program else {it.name: it for it in CRATE.glob(pattern)}
         assert sources, f"Cargo.toml names {pattern}, which does not exist"
         for name, source in sources.items():
             target = root / destination / name if destination.endswith("/") else root / destination
             copy(source, target, int(mode, 8))
 
 
-def build_package(program: Path, version: str, package: Path, crate: Path = CRATE) -> None:
+def build_package(program: Path, version: str, package: Path) -> None:
     """Writes the file `package`. A higher `version` makes it an upgrade."""
-    packaging = crate / "packaging"
+    packaging = CRATE / "packaging"
     with tempfile.TemporaryDirectory() as folder:
         root = Path(folder)
         root.chmod(0o755)
-        copy_assets(program, crate, root)
+        copy_assets(program, root)
         copy(packaging / "phi.service", root / "usr/lib/systemd/system/phi.service", 0o644)
         copy(packaging / "phi.sysusers", root / "usr/lib/sysusers.d/phi.conf", 0o644)
         for name, lines in GENERATED.items():
@@ -72,12 +71,3 @@ def build_package(program: Path, version: str, package: Path, crate: Path = CRAT
         )
         command = ["dpkg-deb", "-Znone", "--build", str(root), str(package)]
         subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
-
-
-def build_real_package(program: Path, package: Path) -> None:
-    """Writes the file `package` with the script that builds a release."""
-    with tempfile.TemporaryDirectory() as target:
-        environment = os.environ | {"PHI_CURRENT": str(program.resolve()), "CARGO_TARGET_DIR": target}
-        subprocess.run([CRATE / "packaging/build"], env=environment, stdout=subprocess.DEVNULL, check=True)
-        (built,) = Path(target).glob("package-deb/*.deb")
-        shutil.copyfile(built, package)

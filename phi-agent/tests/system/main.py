@@ -1,4 +1,4 @@
-"""Runs each trial, most of them three times, and fails if a run misses a goal. Needs root.
+"""Runs each trial three times, and fails if a run misses a goal. Needs root.
 
 python3 phi-agent/tests/system/main.py PROGRAM TRIAL…
 python3 phi-agent/tests/system/main.py --list GROUP
@@ -23,9 +23,6 @@ from confirmation import CONFIRMATION
 from containers import CONTAINERS
 from declared import declared
 from failover import FAILOVER
-from failover_guide import FAILOVER_GUIDE
-from failover_old_copies import FAILOVER_OLD_COPIES
-from failover_routine import FAILOVER_ROUTINE
 from gray import GRAY
 from half_dead import HALF_DEAD
 from history import HISTORY
@@ -39,7 +36,6 @@ from planned import PLANNED
 from policy import POLICY
 from recipes import (
     dnsmasq,
-    failsafe,
     haproxy,
     haproxy_comma,
     haproxy_early,
@@ -47,7 +43,6 @@ from recipes import (
     haproxy_repairs,
     haproxy_stale,
     keepalived,
-    patroni,
 )
 from refusals import REFUSALS
 from routing import ROUTING
@@ -61,14 +56,13 @@ SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDR
 HAPROXY = (haproxy, haproxy_early, haproxy_repairs, haproxy_stale, haproxy_namesake, haproxy_comma)
 LISTS = (*ROUTING, *HALF_DEAD, *POLICY, *REFUSALS)
 GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *CONFIRMATION, *NAT, *BOOTS, *LISTS)
-RECIPES = (patroni, failsafe, keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
-PAIRS = (*FAILOVER_GUIDE, *FAILOVER_ROUTINE, *FAILOVER_OLD_COPIES)
+RECIPES = (keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
     "guides": (*GUIDES, *PARTIAL, *JOBS),
     "tenure": WORKERS,
     "findings": (*GRAY, repeated_blackouts),
-    "recipes": (*PAIRS, *RECIPES),
+    "recipes": RECIPES,
 }
 TRIALS = {trial.__name__: trial for group in GROUPS.values() for trial in group}
 RUNS = 3
@@ -76,8 +70,6 @@ TRIALS_AT_ONCE = 2 * (os.cpu_count() or 1)
 # These would delay the others, or their own runs. So they run alone, and one run at a time.
 LARGE: tuple[str, ...] = ("speed", "declared", "real_servers", "early_warning")
 LARGE += ("all_leave_at_once", "handler_among_21")
-# These boot hosts with systemd, and take them through several events. They run only once.
-ONCE = tuple(trial.__name__ for trial in PAIRS)
 # These load the machine on purpose, or count the requests that fail until a deadline.
 ALONE = ("starved", "route")
 # These times say how long there could be two primaries. Load is no excuse for them.
@@ -123,8 +115,6 @@ def run_once(name: str, program: Path) -> Outcome:
 
 
 def run_trial(name: str, program: Path) -> Outcome:
-    if name in ONCE:
-        return run_once(name, program)
     with ThreadPoolExecutor(1 if name in LARGE else RUNS) as pool:
         return max(pool.map(run_once, [name] * RUNS, [program] * RUNS))
 

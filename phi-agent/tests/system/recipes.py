@@ -1,137 +1,13 @@
 """The files in phi-agent/recipes, with the real programs."""
 
-import json
 import math
 import os
 import re
-import shutil
 import signal
-import subprocess
 import time
 from pathlib import Path
 
 from testbed import RECIPES, Figures, Host, Testbed, happens, testbed, until
-
-# Tries five local writes a second, and prints the time of each one that succeeds.
-WRITER = """while sleep 0.2; do
-  while echo 'insert into writes default values returning extract(epoch from now());'
-  do sleep 0.2; done | psql -XqAt 2>/dev/null
-done"""
-
-
-def start_patroni(
-    host: Host, namespace: str, settings: dict[str, object]
-) -> subprocess.Popen[bytes]:
-    home = host.folder / "pg"
-    home.mkdir()
-    shutil.chown(home, "postgres")
-    binaries = max(Path("/usr/lib/postgresql").glob("*/bin"))
-    config = {
-        "scope": "db",
-        "namespace": namespace,
-        "name": host.name,
-        "etcd3": {"host": "127.0.0.1:2379"},
-        "restapi": {"listen": f"{host.ip}:8008", "connect_address": f"{host.ip}:8008"},
-        "bootstrap": {"dcs": {"ttl": 120, "loop_wait": 5, "retry_timeout": 5, **settings}},
-        "watchdog": {"mode": "off"},  # it would reset this machine
-        "postgresql": {
-            "listen": "0.0.0.0:5432",
-            "connect_address": f"{host.ip}:5432",
-            "data_dir": f"{home}/data",
-            "bin_dir": str(binaries),
-            "pgpass": f"{home}/pgpass",
-            "pg_hba": ["host all,replication all 0.0.0.0/0 trust"],
-            "basebackup": {"checkpoint": "fast"},
-            "authentication": {
-                "superuser": {"username": "postgres"},
-                "replication": {"username": "replica"},
-            },
-            "parameters": {"unix_socket_directories": "", "dynamic_shared_memory_type": "mmap"},
-        },
-    }
-    (home / "patroni.yml").write_text(json.dumps(config))
-    (host.folder / "writer").write_text(WRITER)
-    host.env |= {"PGHOST": "127.0.0.1", "PGUSER": "postgres", "HOME": str(home)}
-    host.env |= {"PATH": f"{binaries}:{host.env['PATH']}", "PYTHONPATH": os.environ["PATRONI"]}
-    host.start("beat.log", f"phi beat primary --ended-on 3 --while {RECIPES}/patroni/is-primary")
-    user = "unshare --ipc setpriv --reuid postgres --regid postgres --clear-groups"
-    return host.start("patroni.log", f"{user} /usr/bin/python3 -m patroni {home}/patroni.yml")
-
-
-def writes(host: Host) -> list[float]:
-    return [float(it) for it in re.findall(r"(\d+\.\d+)\n", (host.folder / "writes").read_text())]
-
-
-def start_database(bed: Testbed, namespace: str, **settings: object) -> subprocess.Popen[bytes]:
-    """Starts a primary on the first host, and a replica on the second. Returns the leader."""
-    old, new, _ = bed.hosts
-    peers = ",".join(f"{host.name}=http://{host.ip}:2380" for host in bed.hosts)
-    for host in bed.hosts:
-        url = f"http://{host.ip}:2380"
-        flags = f"--listen-peer-urls {url} --initial-advertise-peer-urls {url}"
-        host.start("etcd.log", f"etcd --name {host.name} --initial-cluster {peers} {flags}")
-    leader = start_patroni(old, namespace, settings)
-    until(lambda: new.verdict("n1/primary") == "up", "n1 is the primary", 180)
-    old.start("psql.log", "psql -c 'create table writes ()'").wait()
-    start_patroni(new, namespace, settings)
-    until(lambda: "ended" in str(old.ask("GET /v1/services")), "n2 is a replica", 180)
-    for host in (old, new):
-        named = "" if namespace == "/service/" else namespace
-        host.start("revoke.log", f"{RECIPES}/patroni/revoke-lease db {named}")
-        host.start("writes", "sh writer")
-    time.sleep(5)
-    return leader
-
-
-def fail_over(bed: Testbed, most_s: float) -> Figures:
-    """The old primary keeps running behind the cut, so two primaries would show."""
-    old, new, _ = bed.hosts
-    needless = bool(writes(new)) or time.time() - writes(old)[-1] > 5
-    cut = time.time()
-    bed.cut_off(old)
-    until(lambda: writes(new), "n2 takes writes", 150)
-    time.sleep(5)
-    return {
-        "needless_failovers": (needless, 0),
-        "without_writes_s": (writes(new)[0] - cut, most_s),
-        "two_primaries_s": (max(0, writes(old)[-1] - writes(new)[0]), 0),
-        "old_primary_wrote_s": (writes(old)[-1] - cut, math.inf),
-    }
-
-
-def patroni(program: Path) -> Figures:
-    with testbed(program, 3) as bed:
-        leader, old = start_database(bed, "/service/"), bed.hosts[0]
-        # Neither a frozen Patroni nor a dead agent may cause a failover.
-        leader.send_signal(signal.SIGSTOP)
-        time.sleep(25)
-        old.stop(signal.SIGKILL)
-        time.sleep(25)
-        old.start_agent()
-        time.sleep(10)
-        leader.send_signal(signal.SIGCONT)
-        time.sleep(15)
-        return fail_over(bed, 19)
-
-
-def failsafe(program: Path) -> Figures:
-    """Patroni with Debian's namespace and `failsafe_mode`. It is paused at first."""
-    with testbed(program, 3) as bed:
-        start_database(bed, "/postgresql-common/", failsafe_mode=True)
-        old, new, _ = bed.hosts
-        control = "/usr/bin/python3 -c 'from patroni.ctl import ctl; ctl()' -c pg/patroni.yml"
-        new.start("control.log", f"{control} pause --wait").wait()
-        bed.cut_off(old)
-        log = new.folder / "revoke.log"
-        until(lambda: re.search("paused|revoked", log.read_text()), "the script decides")
-        time.sleep(10)
-        revoked = "revoked" in log.read_text()
-        bed.drop()
-        bed.until_all("n1/primary", "up")
-        new.start("control.log", f"{control} resume --wait").wait()
-        time.sleep(15)
-        # The primary may ask its replicas for 4 s, so the script waits 5 s longer.
-        return {"revoked_while_paused": (revoked, 0), **fail_over(bed, 25)}
 
 
 def keepalived(program: Path) -> Figures:

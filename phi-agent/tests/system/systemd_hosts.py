@@ -1,10 +1,10 @@
 """Debian hosts with real systemd and phi's package, as containers on a network of their own.
 
-    with site(program, ["db1", "db2", "app1"], packages=["postgresql"]) as hosts:
+    with site(program, ["db1", "db2", "app1"], packages=["cron"]) as hosts:
         hosts["db1"].run("systemctl restart phi")
         hosts["db1"].power_off()
 
-Needs root, mmdebstrap, systemd-container, iproute2 and nftables. Several sites can run at once. The
+Needs root, mmdebstrap, systemd-container and iproute2. Several sites can run at once. The
 hosts share the kernel, with its clocks and its page cache. So a power cut loses no written data.
 """
 
@@ -21,12 +21,11 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from debian_package import CRATE, build_package
+from debian_package import build_package
 from testbed import run, until
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "phi-ci"
-DEBIAN_12 = "bookworm"
-DEBIAN_13 = "trixie"
+RELEASE = "bookworm"
 BASE_PACKAGES = ("systemd-sysv", "dbus", "sudo", "iproute2", "procps", "python3")
 ENVIRONMENT = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin", "HOME": "/root", "LANG": "C.UTF-8"}
 # The hierarchies in which systemd keeps its processes, with cgroups v2 and with the hybrid layout.
@@ -39,10 +38,10 @@ HIERARCHIES = [
 TIMEOUT_S = 180
 
 
-def root_file_system(packages: Sequence[str], release: str) -> Path:
+def root_file_system(packages: Sequence[str]) -> Path:
     """Returns a Debian system with these packages. The first call takes a few minutes."""
     included = ",".join(sorted({*BASE_PACKAGES, *packages}))
-    root = CACHE / f"root-{release}-{hashlib.sha256(included.encode()).hexdigest()[:12]}"
+    root = CACHE / f"root-{RELEASE}-{hashlib.sha256(included.encode()).hexdigest()[:12]}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with root.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -51,7 +50,7 @@ def root_file_system(packages: Sequence[str], release: str) -> Path:
             partial = Path(tempfile.mkdtemp(prefix="partial-", dir=CACHE))
             partial.chmod(0o755)
             flags = ["--quiet", "--variant=minbase", f"--include={included}"]
-            run("mmdebstrap", *flags, release, str(partial))
+            run("mmdebstrap", *flags, RELEASE, str(partial))
             partial.rename(root)
     return root
 
@@ -73,7 +72,7 @@ class SystemdHost:
     def attempt(self, command: str, timeout_s: float = TIMEOUT_S) -> subprocess.CompletedProcess[str]:
         """Runs a bash command as root, and returns its status and all that it prints.
 
-        The command belongs to no unit, and `freeze` misses it. Start daemons with `systemd-run`.
+        The command belongs to no unit. Start daemons with `systemd-run`.
         """
         assert self.is_on(), f"{self.name} is off"
         enter = ["nsenter", f"--target={self._init_pid}", "--all"]
@@ -106,16 +105,6 @@ class SystemdHost:
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text)
         file.chmod(mode)
-
-    def download(self, package: str) -> str:
-        """Fetches a package of this host's release, and returns its path on the host."""
-        # The host has no route to a mirror, so this machine's apt works on the host's files.
-        apt = ["apt-get", "-qq", f"-oDir={self.root}", "-oAPT::Sandbox::User=root"]
-        apt.append(f"-oDir::State::status={self.root}/var/lib/dpkg/status")
-        run(*apt, "update")
-        subprocess.run([*apt, "download", package], cwd=self.root / "root", check=True)
-        (file,) = (self.root / "root").glob(f"{package}_*.deb")
-        return f"/root/{file.name}"
 
     def is_on(self) -> bool:
         return self._container is not None and self._container.poll() is None
@@ -163,25 +152,12 @@ class SystemdHost:
         time.sleep(off_s)
         self.power_on()
 
-    def freeze(self) -> None:
-        """Stops all processes. The kernel still answers, unless the host is also cut off."""
-        (self._groups[0] / "cgroup.freeze").write_text("1")
-
-    def thaw(self) -> None:
-        (self._groups[0] / "cgroup.freeze").write_text("0")
-
     def cut(self) -> None:
         """Drops all packets from and to this host, which still sees its link as up."""
         run("ip", "-n", self._hub, "link", "set", self.name, "nomaster")
 
     def reconnect(self) -> None:
         run("ip", "-n", self._hub, "link", "set", self.name, "master", "bridge")
-
-    def drop(self, *rules: str) -> None:
-        """Drops the incoming packets that match these rules of nftables, and no others."""
-        chain = "".join(f"{rule} drop\n" for rule in rules)
-        table = f"table inet trial {{ chain input {{ type filter hook input priority 0\n{chain}}}\n}}"
-        run("ip", "netns", "exec", self._namespace, "nft", "-f", "-", text=f"flush ruleset\n{table}\n")
 
     def _find_init(self) -> bool:
         assert self._container is not None
@@ -265,18 +241,9 @@ class Site:
 
 
 @contextlib.contextmanager
-def site(
-    program: Path,
-    names: Sequence[str],
-    packages: Sequence[str] = (),
-    release: str = DEBIAN_12,
-    crate: Path = CRATE,
-) -> Iterator[Site]:
-    """Yields hosts whose agents have met. After an error, it says where their journals are.
-
-    phi's package has the files of `crate`, and a version below that of any real package.
-    """
-    base = root_file_system(packages, release)
+def site(program: Path, names: Sequence[str], packages: Sequence[str] = ()) -> Iterator[Site]:
+    """Yields hosts whose agents have met. After an error, it says where their journals are."""
+    base = root_file_system(packages)
     with contextlib.ExitStack() as cleanup:
         folder = Path(tempfile.gettempdir()) / f"phi-site-{os.urandom(4).hex()}"
         folder.mkdir()
@@ -292,7 +259,7 @@ def site(
         hosts = Site(folder, names)
         hosts.shared.mkdir()
         hosts.shared.chmod(0o1777)
-        build_package(program, "0", hosts.shared / "phi.deb", crate)
+        build_package(program, "0", hosts.shared / "phi.deb")
         addresses = "".join(f"{host.ip} {host.name}\n" for host in hosts.hosts)
         for host in hosts.hosts:
             host.create(base, cleanup)
