@@ -3,6 +3,7 @@
 //! It runs on the thread of the API, and reaches the disk through further threads. So neither a
 //! heartbeat nor a look waits for the disk.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
@@ -251,6 +252,17 @@ fn drain(news: &mut Receiver<Arc<News>>, glimpses: &mut Glimpses) -> bool {
 
 /// Gives `report` the rows from the disk, and the `recent` ones.
 pub(super) fn fill(report: &mut Report, files: Option<&Files>, recent: &[Row]) -> io::Result<()> {
+    // If the file was deleted or damaged, the time before its first row must not look healthy.
+    let first = Cell::new(None);
+    if let Some(files) = files {
+        files.read(FINAL, |_| first.get().is_none(), |row| first.set(Some(row.from)))?;
+    }
+    let unseen = recent.iter().find(|row| row.host.is_none());
+    let begin = first.get().or_else(|| Some(unseen?.from)).unwrap_or_else(|| report.now());
+    if begin > WallTime::EPOCH {
+        report.add_unseen(Unseen::NotRecorded.row(WallTime::EPOCH, begin));
+    }
+
     let keys: BTreeSet<_> = recent.iter().map(files::key).collect();
     let mut pass = |has_host: bool, add: fn(&mut Report, Row)| -> io::Result<()> {
         // An outage begins with its host, so most lines need no parsing in the first pass.

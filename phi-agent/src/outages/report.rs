@@ -70,6 +70,10 @@ impl Report {
         }
     }
 
+    pub(super) const fn now(&self) -> WallTime {
+        self.now
+    }
+
     /// Adds a row without a host. These must come in the order in which they were recorded.
     pub(super) fn add_unseen(&mut self, mut row: Row) {
         if let Some(from) = self.misdated.take() {

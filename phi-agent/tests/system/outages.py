@@ -193,6 +193,57 @@ def post_mortem(program: Path) -> Figures:
         return {"mistakes": (len(found), 0), "rows_without_redis": (2 - len(dead), 0)}
 
 
+def dates_after_stall_and_power_cut(program: Path) -> Figures:
+    """Each time that `phi` shows must be true, or be marked as a bound."""
+
+    def is_wrong(shown: Row, truth: float) -> bool:
+        late = datetime.fromisoformat(shown["since"]).timestamp() - truth
+        return late < -SLACK_S or (late > SLACK_S and "since_is_bound" not in shown)
+
+    with testbed(program, 5) as bed:
+        n1, n2, n3, n4, n5 = bed.hosts
+        server = n2.start_server("pg", 5432)
+        n3.start_server("redis", 6379)
+        n4.start_server("web", 80)
+        time.sleep(SETTLING_S)
+        n1.process.send_signal(signal.SIGSTOP)
+        frozen = time.time()
+        os.kill(server, signal.SIGKILL)
+        n3.output("phi beat redis --back-within 10m")
+        n4.output("phi leave --back-within 10m")
+        time.sleep(30)
+        n1.process.send_signal(signal.SIGCONT)
+        time.sleep(SETTLING_S)
+        shown = [*map(n1.service, ("pg", "redis", "web")), n1.ask("GET /v1/members/n4")]
+        wrong = [row for row in shown if is_wrong(row, frozen)]
+        texts = [n1.output("phi")]
+
+        n4.start_agent()
+        bed.power_off(n5)
+        until(lambda: n1.ask("GET /v1/members/n5")["state"] == "down", "n5 is down")
+        died = time.time()
+        for _ in range(2):
+            time.sleep(SETTLING_S)
+            bed.power_off(*bed.hosts)
+            cut = time.time()
+            time.sleep(SETTLING_S)
+            bed.cut_off(n3, n4, n5)
+            n1.start_agent()
+            n2.start_agent()
+            until(lambda: n1.ask("GET /v1/members/n5").get("state") == "down", "n5 is still down")
+        time.sleep(SLACK_S)
+        dead = n1.ask("GET /v1/members/n5")
+        problems = n1.ask("GET /v1/status")["problems"]
+        [majority] = [problem for problem in problems if problem["problem"] == "no-majority"]
+        wrong += [dead] if is_wrong(dead, died) or "since_is_bound" in dead else []
+        wrong += [majority] if is_wrong(majority, cut) else []
+        if os.environ.get("SHOW"):
+            print(*texts, n1.output("phi; phi status n5; phi outages; tail -20 phi.log"), sep="\n")
+        for row in wrong:
+            print(row)
+        return {"wrong_dates": (len(wrong), 0)}
+
+
 def outages_after_rollback(program: Path) -> Figures:
     def record(agent: Agent) -> Any:
         return agent.ask("GET /v1/outages")
@@ -219,4 +270,4 @@ def outages_after_rollback(program: Path) -> Figures:
         }
 
 
-OUTAGES = (post_mortem, outages_after_rollback)
+OUTAGES = (post_mortem, dates_after_stall_and_power_cut, outages_after_rollback)

@@ -78,6 +78,15 @@ fn without_a_checkpoint_the_time_since_the_last_row_is_unseen() {
 }
 
 #[test]
+fn the_time_of_a_deleted_file_is_unseen() {
+    let (_dir, files) = files();
+    let unseen = || describe(&answer(Some(&files), &[], None, (0, 300), 300).unseen[0]);
+    assert_eq!(unseen(), "not-recorded <0-300 300s");
+    files.append(&[row(200)]).unwrap();
+    assert_eq!(unseen(), "not-recorded <0-200 200s");
+}
+
+#[test]
 fn a_full_file_loses_its_oldest_rows_and_their_time_is_unseen() {
     let (_dir, files) = files();
     let long = |number: i64| Row { why: "x".repeat(50_000), ..row(number * 100) };
