@@ -64,9 +64,9 @@ pub(crate) fn incomplete(view: &ServicesView, own: &SelfView) -> Option<String> 
 /// Returns the time by which the maintenance of a service ends.
 pub(crate) fn maintenance_end(service: &ServiceView) -> Option<String> {
     let end = time(service.back_by.as_ref()?, service.back_within_s?);
-    // A record has the time that was left when it was written, which may be hours ago.
-    let is_bound = service.since_is_bound && service.reason == ServiceReason::Maintenance;
-    Some(if is_bound { format!("{end}, perhaps much earlier") } else { end })
+    // A record has the time that was left when it was written, which may be hours ago. After a
+    // stall, the same holds for the announcement of a host.
+    Some(if service.since_is_bound { format!("{end}, perhaps much earlier") } else { end })
 }
 
 /// Returns when a declared job on this host last succeeded, in words.

@@ -217,6 +217,8 @@ def dates_after_stall_and_power_cut(program: Path) -> Figures:
         shown = [*map(n1.service, ("pg", "redis", "web")), n1.ask("GET /v1/members/n4")]
         wrong = [row for row in shown if is_wrong(row, frozen)]
         texts = [n1.output("phi")]
+        late_s = shown[-1]["back_within_s"] - (frozen + 600 - time.time())
+        wrong += [shown[-1]] if late_s > SLACK_S and "since_is_bound" not in shown[-1] else []
 
         n4.start_agent()
         bed.power_off(n5)

@@ -7,6 +7,7 @@ use phi_core::Timestamp;
 
 use super::checks::connects::Connects;
 use super::checks::own_port::listeners;
+use super::clients::dates::Dates;
 use super::clients::findings;
 use super::clients::inquiries::{Inquiries, Testimony};
 use super::clients::listeners::Listeners;
@@ -38,6 +39,7 @@ pub(super) struct Outputs {
     pub(super) connects: Connects,
     pub(super) inquiries: Inquiries,
     pub(super) member_log: EventLog<Event>,
+    pub(super) dates: Dates,
     pub(super) of_findings: Subscribers<FindingEvent, 256>,
     pub(super) news: NewsChannel,
     /// It is there if this agent is the node of a `Cluster`.
@@ -59,6 +61,7 @@ impl Outputs {
             connects: Connects::default(),
             inquiries: Inquiries::default(),
             member_log: EventLog::default(),
+            dates: Dates::default(),
             of_findings: Subscribers::NONE,
             news: NewsChannel::NONE,
             mailbox: None,
@@ -163,7 +166,8 @@ impl Outputs {
                 let from = self.routes.source((to, &bytes), cause, node);
                 self.send(to, from, &bytes, now);
             }
-            Output::Event(event) => {
+            Output::Event(mut event) => {
+                self.dates.on_event(&mut event);
                 let event = self.member_log.add(|_numbered_by_the_node| *event);
                 self.journal.on_member(&event, self.mailbox.is_some());
                 self.news.send(News::Member(event));

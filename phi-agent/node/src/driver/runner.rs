@@ -290,7 +290,12 @@ impl Runner {
 
     pub(super) fn services(&mut self) -> ServiceSnapshot {
         self.tell(Input::Look { has_failed: None });
-        ServiceSnapshot::of(&self.engine, self.local_addr(), self.damaged.clone())
+        ServiceSnapshot::of(
+            &self.engine,
+            self.local_addr(),
+            self.damaged.clone(),
+            &self.outputs.dates.stalls,
+        )
     }
 
     /// Hands in a report about a service. Returns what the engine has taken it for.
@@ -312,7 +317,18 @@ impl Runner {
 
     pub(super) fn observe(&self) -> Observation {
         let (own, node) = (self.observe_self(), self.engine.node());
-        Observation { members: MemberObservation::all(node, own.as_of), ..own }
+        self.with_members(MemberObservation::all(node, own.as_of), own)
+    }
+
+    pub(super) fn with_members(
+        &self,
+        mut members: Vec<MemberObservation>,
+        own: Observation,
+    ) -> Observation {
+        for member in &mut members {
+            self.outputs.dates.correct(member);
+        }
+        Observation { members, ..own }
     }
 
     /// Leaves out the other members.

@@ -19,8 +19,8 @@ use super::runner::{Command, Runner, Sources};
 use super::seeds::resolver;
 use super::seeds::seed::Seed;
 use super::state::dir::{State, StateDir};
-use super::state::services_file;
 use super::state::writer::StateWriter;
+use super::state::{services_file, verdicts_file};
 use super::system::DropCounter;
 use super::{clock, entropy};
 use crate::engine::{Engine, Input, Launch};
@@ -78,6 +78,8 @@ impl Agent {
         let dir = state.dir.as_mut().filter(|_| mailbox.is_none());
         let services = dir.map(services_file::load).transpose()?.unwrap_or_default();
 
+        let verdicts = verdicts_file::load(&state).unwrap_or_default();
+
         let (command_sender, commands) = mpsc::channel(COMMANDS_MAX);
         let mut seeds = options.seeds;
         let seed_names = seeds.iter().map(Seed::to_string).collect();
@@ -102,6 +104,7 @@ impl Agent {
         let outputs = Outputs::new(socket, StateWriter::start(state));
         let mut runner = Runner::new(engine, inbox, outputs, Sources { commands, seeds });
         runner.damaged = services.damaged;
+        runner.outputs.dates.verdicts = verdicts;
         if let Some(mailbox) = mailbox {
             runner.attach(Arc::clone(mailbox), has_seeds);
         }

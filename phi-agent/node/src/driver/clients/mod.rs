@@ -1,5 +1,6 @@
 //! What clients read and follow: snapshots of the node, and streams of its changes.
 
+pub(super) mod dates;
 pub(super) mod departure;
 pub(super) mod findings;
 pub(super) mod followers;

@@ -1,16 +1,18 @@
 //! What a [`Handle`](crate::driver::Handle) gets of the services.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use phi_core::{Phi, Timestamp};
 
+use super::dates::Stalls;
 use crate::driver::clock;
 use crate::driver::network::interfaces;
 use crate::engine::{Engine, Stale};
 use crate::ident::{Name, NodeId};
+use crate::proto::Member;
 use crate::services::{JobTimes, Listing, ServiceEvent, ServiceObservation};
 
 /// All services at one instant.
@@ -34,12 +36,23 @@ pub struct ServiceSnapshot {
     job_deadlines: BTreeMap<Name, Timestamp>,
     job_times: BTreeMap<Name, JobTimes>,
     maintenance_ends: BTreeMap<Name, Timestamp>,
+    stalls: Stalls,
+    /// The members whose absence was announced during one of those.
+    announced_late: BTreeSet<NodeId>,
 }
 
 impl ServiceSnapshot {
-    pub(crate) fn of(engine: &Engine, bound: SocketAddr, damaged: Option<PathBuf>) -> Self {
+    pub(crate) fn of(
+        engine: &Engine,
+        bound: SocketAddr,
+        damaged: Option<PathBuf>,
+        stalls: &Stalls,
+    ) -> Self {
         let (node, services, as_of) = (engine.node(), engine.services(), clock::now());
         let readiness = engine.readiness(as_of);
+        let is_late = |member: &&Member| {
+            member.state.back_by.is_some() && stalls.may_have_delayed(member.since)
+        };
         Self {
             as_of,
             history: services.board.log.events().iter().cloned().collect(),
@@ -53,6 +66,8 @@ impl ServiceSnapshot {
             job_deadlines: services.registry.job_deadlines(),
             job_times: services.registry.job_times(),
             maintenance_ends: services.registry.maintenance_ends(),
+            stalls: stalls.clone(),
+            announced_late: node.members().filter(is_late).map(|member| member.id).collect(),
         }
     }
 
@@ -68,6 +83,10 @@ impl ServiceSnapshot {
                 // The record gives only an upper bound.
                 own.back_by = self.maintenance_ends.get(&own.name).copied();
             }
+        }
+        for service in &mut all {
+            service.since_is_bound |= self.stalls.may_have_delayed(service.since)
+                || service.maintenance && self.announced_late.contains(&service.id);
         }
         all.sort_by(|a, b| a.member.cmp(&b.member));
         all

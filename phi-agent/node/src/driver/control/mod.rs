@@ -123,7 +123,7 @@ impl Control {
         let seen = self.ask(move |runner| {
             let own = runner.observe_self();
             let members = MemberObservation::matching(is_wanted, runner.engine.node(), own.as_of);
-            Observation { members, ..own }
+            runner.with_members(members, own)
         });
         seen.await.map(Observation::sorted)
     }

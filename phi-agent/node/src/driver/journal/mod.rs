@@ -133,8 +133,8 @@ fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
     let reason =
         cause.map(|cause| if cause.is_missing() { "missing" } else { cause.reason.as_str() });
     // After its own start, an agent learns of old deaths again.
-    let state_age_s =
-        (event.change == Change::State && !event.before.is_zero()).then(|| seconds(event.before));
+    let is_old = event.change == Change::State && event.before >= Duration::from_secs(1);
+    let state_age_s = is_old.then(|| seconds(event.before));
     // A refusal is an answer of the host, too.
     let host_answers = cause.map(|cause| cause.host_answers || cause.reason == Reason::Refused);
     let accusers = cause.iter().flat_map(|cause| cause.accusers.as_slice());

@@ -13,6 +13,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -257,6 +258,12 @@ impl StateDir {
     pub(crate) fn load_addrs(&self) -> Vec<SocketAddr> {
         let text = self.members_text().unwrap_or_default();
         text.lines().map_while(|line| line.parse().ok()).collect()
+    }
+
+    /// Returns when the members file was written, in the time since 1970.
+    pub(crate) fn members_date(&self) -> Option<Duration> {
+        let seconds = self.members_text().ok()?.lines().nth(1)?.parse().ok()?;
+        Duration::try_from_secs_f64(seconds).ok()
     }
 
     fn members_text(&self) -> io::Result<String> {

@@ -4,4 +4,5 @@ pub(super) mod dir;
 pub(super) mod error;
 mod memory_file;
 pub(super) mod services_file;
+pub(super) mod verdicts_file;
 pub(super) mod writer;
