@@ -31,6 +31,7 @@ from lapses import repeated_blackouts
 from majority import MAJORITY
 from nat import NAT
 from ordinary import ORDINARY
+from outages import OUTAGES
 from partial import PARTIAL
 from planned import PLANNED
 from policy import POLICY
@@ -59,7 +60,7 @@ GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *CONFIRMATION, *NAT, *BOOTS
 RECIPES = (keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
-    "guides": (*GUIDES, *PARTIAL, *JOBS),
+    "guides": (*GUIDES, *PARTIAL, *JOBS, *OUTAGES),
     "tenure": WORKERS,
     "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,
